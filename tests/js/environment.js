@@ -11,6 +11,7 @@ for (const file of readdirSync(locales))
   LANGUAGES[file.replace(".json", "")] = JSON.parse(readFileSync(new URL(`${locales}/${file}`), "utf8"));
 LANGUAGES.en.labels = {}; // the models' own names are English
 
+globalThis.addEventListener = () => {}; // no test sends events to the window
 globalThis.location = new URL("https://example.com/prefix/#/photos");
 Object.defineProperty(navigator, "languages", { value: ["en"] });
 

@@ -152,3 +152,9 @@ async def test_a_key_that_is_typed_during_the_start_is_kept(
     async with page.expect_request("**/counts"):  # the last step of the start
         typed.set()
     assert await page.get_by_label("API key").input_value() == "photo_key"
+
+
+async def test_start_survives_a_broken_connection(service: PageService, page: Page) -> None:
+    await page.route("**/session", lambda route: route.abort(), times=1)
+    await page.goto(service.url)
+    await expect(page.locator("body[data-scopes~=upload]")).to_be_attached()

@@ -19,19 +19,36 @@ export function onCounts(listener) {
   return () => listeners.delete(listener);
 }
 
-let due = 0;
 let timer = 0;
+let isDue = false; // whether a change has set the timer
+let isReading = false;
+let pauseMs = SOON_MS; // between a response and the next request
 
-/** Refresh the counts soon; many changes cause one request. */
+/**
+ * Refresh the counts soon; many changes cause one request.
+ *
+ * The API caches the counts, so its next response may still lack the change. Requests therefore continue, with pauses
+ * that grow to the usual interval.
+ */
 export function recount(inMs = SOON_MS) {
-  if (due) return;
-  due = setTimeout(async () => {
-    clearTimeout(timer);
-    if (!document.hidden) known = await fetchJson("/counts", { quiet: true }).catch(() => known);
-    due = 0;
-    timer = setTimeout(recount, POLL_INTERVAL_MS);
-    for (const listener of [...listeners]) listener();
-  }, inMs);
+  pauseMs = SOON_MS;
+  if (isDue || isReading) return;
+  isDue = true;
+  clearTimeout(timer);
+  timer = setTimeout(readCounts, inMs);
+}
+
+async function readCounts() {
+  const before = JSON.stringify(known);
+  const isFollowUp = !isDue && pauseMs < POLL_INTERVAL_MS;
+  isDue = false;
+  isReading = true;
+  pauseMs = Math.min(2 * pauseMs, POLL_INTERVAL_MS);
+  if (!document.hidden) known = await fetchJson("/counts", { quiet: true }).catch(() => known);
+  isReading = false;
+  timer = setTimeout(readCounts, pauseMs);
+  if (isFollowUp && JSON.stringify(known) === before) return; // listeners may send requests of their own
+  for (const listener of [...listeners]) listener();
 }
 
 export function followCounts() {

@@ -2,6 +2,8 @@
 
 import { apiUrl, fetchJson, reportKeyNeeded } from "./api.js";
 
+const RETRY_DELAYS_MS = [200, 1000, 3000];
+
 /** @type {Api.CallerDocument} */
 let session = { name: null, scopes: [] };
 export const userName = () => session.name;
@@ -26,8 +28,21 @@ function take(response) {
   document.body.dataset.scopes = response.scopes.join(" ");
 }
 
+/** Retry after a broken connection, because the web UI can do nothing without its scopes. */
+async function fetchSession() {
+  for (const delayMs of RETRY_DELAYS_MS) {
+    try {
+      return await fetchJson("/session");
+    } catch (error) {
+      if (error.status) throw error;
+    }
+    await new Promise((resolve) => setTimeout(resolve, delayMs));
+  }
+  return fetchJson("/session");
+}
+
 export async function readSession() {
-  take(await fetchJson("/session"));
+  take(await fetchSession());
   if (!session.scopes.length) reportKeyNeeded();
 }
 
