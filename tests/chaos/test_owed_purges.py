@@ -22,7 +22,7 @@ async def servers(data_folder: Path) -> AsyncIterator[EmbeddedServers]:
 
 
 async def test_every_owed_purge_arrives(
-    fleet: Fleet, servers: EmbeddedServers, tmp_path: Path
+    fleet: Fleet, servers: EmbeddedServers, data_folder: Path
 ) -> None:
     async with purge_api() as cdn:
         cdn.down, purging = True, {"PHOTO_PURGE_URLS": cdn.url}
