@@ -12,6 +12,7 @@ from lifecycle.model import (
     EDITS,
     FIXED_CREATOR,
     LISTED_WORD,
+    MAX_LISTED_REPORTS,
     MODERATOR,
     OPERATOR,
     ORIGINAL,
@@ -22,6 +23,7 @@ from lifecycle.model import (
     Library,
     Photo,
     Report,
+    Reports,
     Upload,
 )
 from lifecycle.outside import Attempt, Response
@@ -177,7 +179,7 @@ class Checks:
                 creator=document["creator"],
                 drawn=_drawn_creator(document),
                 edit=_name_edit(document["edit"]),
-                reports=tuple(Report(each["kind"], each["hold"]) for each in document["reports"]),
+                reports=_read_reports(photo, document),
                 verdict=(document["moderation"] or {}).get("verdict"),
             )
         return document
@@ -443,6 +445,16 @@ def _find_missing_text(photo: Photo, response: Response) -> str | None:
     if has_statement != (photo.verdict == "rejected") and not photo.restored:
         return f"its statement does not fit the verdict: {response.body!r}"
     return None
+
+
+def _read_reports(photo: Photo, document: dict[str, Any]) -> Reports:
+    """Return the open reports. A status document lists the first ones, and counts all."""
+    listed = tuple(Report(each["kind"], each["hold"]) for each in document["reports"])
+    count = document["report_count"]
+    for reports in photo.possible("reports"):
+        if reports[:MAX_LISTED_REPORTS] == listed and len(reports) == count:
+            return reports
+    raise AssertionError(f"{count} reports, beginning with {listed}, are not those of {photo}")
 
 
 def _drawn_creator(document: dict[str, Any]) -> str | None:

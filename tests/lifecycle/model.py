@@ -18,6 +18,7 @@ VISITOR, BACK_END, MODERATOR, OPERATOR = "visitor", "back-end", "moderator", "op
 ORIGINAL, CLEAN, WATERMARKED, SIZE = "original", "size-l", "size-l-watermarked", "w16"
 CROP = f"w{SIDE}-16x9.png"  # no picture is wider, so this is the largest crop of that ratio
 MAX_PHOTOS, MAX_BYTES = 3, 100_000  # the quota of each owner; only a padded file exceeds the bytes
+MAX_LISTED_REPORTS = 20
 SPAM = File(-1)  # the moderator has imported its hash into the blocklist
 LOOKALIKE = File(-100_010)  # only its mirror image is on the blocklist
 COPIED = File(-3)  # several photos have it, so no moderator blocks it
