@@ -518,8 +518,24 @@ async def test_trash_and_photo_say_who_has_deleted(desk: Desk, page: Page) -> No
     await page.get_by_role("link", name="gone-1.jpg").click()
     await expect(page.locator(".empty")).to_contain_text("Deleted by the owner.")
 
-    erased = await desk.upload("erased.jpg")
-    await desk.api.json(f"/photos/{erased}?erase=true", "DELETE", 202)
-    await desk.open(f"photos/{erased}")
-    await expect(page.locator(".empty")).to_contain_text("cannot be restored. Deleted by")
+
+async def test_only_a_full_erasure_removes_who_has_deleted(desk: Desk, page: Page) -> None:
+    owner = replace(desk, api=await desk.api.token(uuid4().hex))
+
+    async def erase_and_open(caller: Caller) -> None:
+        photo_id = await owner.upload("erased.jpg")
+        await caller.json(f"/photos/{photo_id}?erase=true", "DELETE", 202)
+
+        async def is_erased() -> bool:
+            document = await desk.api.json(f"/status/{photo_id}")
+            return document["preset"] == "erased"
+
+        await until(is_erased)
+        await desk.open(f"photos/{photo_id}")
+
+    notice = page.locator(".empty")
+    await erase_and_open(owner.api)
+    await expect(notice).to_contain_text("cannot be restored. Deleted by the owner.")
+    await erase_and_open(desk.api)
+    await expect(notice).to_contain_text("cannot be restored.All photos")
     await desk.check_view()
