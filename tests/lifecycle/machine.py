@@ -564,8 +564,10 @@ class PhotoLife(RuleBasedStateMachine):
         outcome = 200 if kind == "report" or may_appeal else 409
         if self.send(OPERATOR, "POST", url, photo, outcome, **body):
             self.send(MODERATOR, "POST", url, photo, **body)
-            self.check.expect_event(photo, "photo.reported")
-            photo.report(Report(kind, hold))
+            report = Report(kind, hold)
+            if photo.has_event_for(report):
+                self.check.expect_event(photo, "photo.reported")
+            photo.report(report)
         self.check.photo(photo)
         self.check.review_queue()
         if photo.owner in self.owners:

@@ -332,6 +332,15 @@ class Photo:
     def see(self) -> None:
         self.seen, self.seen_file = self.revision, True
 
+    def has_event_for(self, report: Report) -> bool:
+        """Once the list is full, only the first appeal and a takedown must have an event."""
+        if len(self.reports) < MAX_LISTED_REPORTS:
+            return True
+        if report.hold and self.verdict in RELEASED:
+            return True
+        is_appealed = any(each.kind == "appeal" for each in self.reports)
+        return report.kind == "appeal" and not is_appealed
+
     def report(self, report: Report) -> None:
         self.reports += (report,)
         if report.hold and self.verdict in RELEASED:

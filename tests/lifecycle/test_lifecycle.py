@@ -24,7 +24,15 @@ from hypothesis.internal.conjecture.providers import HypothesisProvider
 from hypothesis.stateful import run_state_machine_as_test
 
 from lifecycle.machine import PhotoLife
-from lifecycle.model import BACK_END, MAX_PHOTOS, OPERATOR, VISITOR, WAITING, Report
+from lifecycle.model import (
+    BACK_END,
+    MAX_LISTED_REPORTS,
+    MAX_PHOTOS,
+    OPERATOR,
+    VISITOR,
+    WAITING,
+    Report,
+)
 from lifecycle.pictures import SIGN, File
 from lifecycle.service import Service
 from photo_pipeline.storage.blobs import _SIZES, rendition_key
@@ -262,6 +270,14 @@ def test_detection_does_not_release_a_photo_that_was_held_during_its_run(life):
     photo.report(Report("report", hold=True))
     life.finish()
     assert photo.verdict == "review"
+
+
+def test_reports_beyond_the_list_are_counted_and_can_hold(life):
+    for _ in range(MAX_LISTED_REPORTS + 1):
+        life.report(number=0, kind="report", hold=False)
+    life.report(number=0, kind="report", hold=True)
+    assert life.pick(0).verdict == "review"
+    life.finish()
 
 
 def test_undoing_a_decision_reopens_its_reports(life):
