@@ -83,8 +83,9 @@ async def test_operator_restores_by_undo_row_selection_and_period(
     await page.goto(f"{api.url}/#/trash?deleted_from={since}")
     await expect(rows).to_have_text(["5.jpg", "4.jpg"])
     await page.get_by_role("button", name="Restore all 2").click()
-    await client.delete(ids[3])  # too late for the question
     question = page.get_by_role("dialog", name="Restore 2 photos?")
+    await expect(question).to_be_visible()
+    await client.delete(ids[3])  # too late for the question
     await question.get_by_role("button", name="Restore").click()
     await expect(rows).to_have_text(["3.jpg"])
     await page.get_by_role("link", name="Photos", exact=True).click()

@@ -73,6 +73,12 @@ class Desk:
     async def status(self, photo_id: str) -> Any:
         return await self.api.json(f"/status/{photo_id}")
 
+    async def until_reported(self, photo_id: str) -> None:
+        async def is_reported() -> bool:
+            return bool((await self.status(photo_id)).get("report_count"))
+
+        await until(is_reported)
+
     async def until_queue_is_empty(self) -> None:
         async def is_empty() -> bool:
             return not (await self.api.json("/review"))["items"]
@@ -331,11 +337,7 @@ async def test_report_on_a_similar_photo_links_to_the_rejected_one(desk: Desk, p
     rejected = await desk.upload("source.jpg")
     similar = await desk.upload("resized.jpg", new_picture("source.jpg", 600))
     await desk.decide(rejected, "reject", copies=True)
-
-    async def is_reported() -> bool:
-        return bool((await desk.status(similar)).get("report_count"))
-
-    await until(is_reported)
+    await desk.until_reported(similar)
     await desk.open("review")
     link = page.get_by_role("link", name="Similar to a rejected photo")
     await expect(link).to_be_visible()
@@ -405,6 +407,7 @@ async def test_one_rejection_takes_down_copies_and_keeps_evidence(
     await expect(page.locator(".alike li", has_text="Rejected")).to_have_count(2)
     await expect(page.locator(".alike p")).to_have_text("2 identical copies and 1 similar photo")
     await expect(page.locator(".facts")).to_contain_text(PRESERVED)
+    await desk.until_reported(smaller)
     await expect(page.locator("[data-count=review]")).to_contain_text("1")
     assert (await desk.status(smaller))["report_count"] == 1
 
@@ -510,6 +513,7 @@ async def test_trash_and_photo_say_who_has_deleted(desk: Desk, page: Page) -> No
     await owner.client.delete(by_owner)
     body = {"action": "delete", "photos": {"ids": [by_job]}}
     job = await desk.api.json("/jobs", "POST", 202, json=body)
+    await desk.client.wait_for_job(job["id"])
     await desk.open("trash")
     await expect(page.locator(".trash li", has_text="gone-")).to_contain_text(
         [f"Deleted by job {job['id']} of operator", "Deleted by the owner", "Deleted by operator"]
