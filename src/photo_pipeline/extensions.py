@@ -84,6 +84,6 @@ def _entry_points() -> Mapping[str, Mapping[str, EntryPoint]]:
 
 
 def _describe(point: EntryPoint) -> str:
-    kind = point.group.rpartition(".")[2].removesuffix("s")  # "stage" or "subscriber"
+    kind = "stage" if point.group == STAGES else "subscriber"
     package = f" of package {point.dist.name} {point.dist.version}" if point.dist else ""
     return f"{kind} {point.name!r}{package}"

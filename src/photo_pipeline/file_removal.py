@@ -37,7 +37,9 @@ async def remove_deleted(photo: Photo, photos: Photos, blobs: Blobs) -> str | No
 
     Return the reason if the storage keeps old versions. May raise a RetryableError.
     """
-    return await _remove_all(photo, photos, blobs) if may_remove_files(photo) else None
+    if not may_remove_files(photo):
+        return None
+    return await _remove_all(photo, photos, blobs)
 
 
 async def empty_trash(tombstone: Photo, photos: Photos, blobs: Blobs) -> None:

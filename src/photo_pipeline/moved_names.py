@@ -79,8 +79,10 @@ class MovedModules(MetaPathFinder, Loader):
     ) -> ModuleSpec | None:
         del path, target
         name = fullname.removeprefix(PREFIX)
+        if name not in MOVED:
+            return None
         is_package = any(moved.startswith(f"{name}.") for moved in MOVED)
-        return ModuleSpec(fullname, self, is_package=is_package) if name in MOVED else None
+        return ModuleSpec(fullname, self, is_package=is_package)
 
     def exec_module(self, module: ModuleType) -> None:
         forward_moved_names(module.__name__)

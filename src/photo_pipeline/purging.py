@@ -74,7 +74,8 @@ class CachePurger:
             return False
         # A cache that no longer states its batch may have purged only the first id.
         accepted = owed[: self.batch or self._stated_batch]
-        self.error, self._failures = None, 0
+        self.error = None
+        self._failures = 0
         if len(accepted) >= MIN_BULK_TAGS:
             self._batching_until = now() + BULK_INTERVAL_S
         await self.store.settle(self.cache, accepted, repeat_before)
@@ -86,7 +87,8 @@ class CachePurger:
         delay_s = min(delays_s[step], MAX_RETRY_DELAY_S)
         if isinstance(error, WebhookFailedError):
             delay_s = max(delay_s, min(error.wait_s, MAX_RETRY_AFTER_S))
-        self.error, self._failures = error.message, self._failures + 1
+        self.error = error.message
+        self._failures += 1
         self._paused_until = asyncio.get_running_loop().time() + delay_s
         log.warning("cache.not_purged", error=error.message, delay_s=round(delay_s, 3))
 
@@ -104,10 +106,12 @@ class _Leader:
         """Take or renew the lease, and assign new purges to the caches."""
         now = asyncio.get_running_loop().time()
         errors = {each.cache: each.error for each in self.purgers if each.error}
-        leads = was_leader = self.leads
+        was_leader = self.leads
+        leads = was_leader
         if not was_leader or now >= self.renew_at or errors != self.reported:
             leads = await self.store.lead(self.process, LEASE_S, errors)
-            self.renew_at, self.reported = now + LEASE_S / 3, errors
+            self.renew_at = now + LEASE_S / 3
+            self.reported = errors
         if leads:
             # A new leader also reassigns the purges of caches that are no longer configured.
             await self.store.assign([each.cache for each in self.purgers], reassign=not was_leader)

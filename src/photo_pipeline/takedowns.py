@@ -41,10 +41,12 @@ async def unless_unavailable() -> AsyncIterator[None]:
 
 async def record_takedowns(records: Iterable[Takedown], blobs: Blobs) -> int:
     """Store the *records* that the storage lacks; return how many. May raise a RetryableError."""
-    pending, written = list(records), 0
+    pending = list(records)
+    written = 0
     for start in range(0, len(pending), CONCURRENT_WRITES):
         batch = pending[start : start + CONCURRENT_WRITES]
-        written += sum(await asyncio.gather(*(write_takedown(each, blobs) for each in batch)))
+        were_missing = await asyncio.gather(*(write_takedown(each, blobs) for each in batch))
+        written += sum(were_missing)
     return written
 
 
@@ -63,7 +65,8 @@ async def record_owner_erasure(job: StoredJob, stores: Stores, blobs: Blobs) -> 
 
     Return how many records were missing. May raise a RetryableError.
     """
-    subject, at = job.owner_hash or "", job.created_at
+    subject = job.owner_hash or ""
+    at = job.created_at
     # Update the database first: ``recover`` repeats any recorded erasure that the database lacks.
     await stores.erasures.remember_owner(subject, at)
     details = TakedownDetails(

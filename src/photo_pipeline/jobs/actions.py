@@ -86,7 +86,8 @@ class Reprocess:
             return SKIPPED
         if photo.status not in TERMINAL:  # another run has just started
             return None
-        planned = (await self._plan_of(job)).for_photo(photo)
+        plan = await self._plan_of(job)
+        planned = plan.for_photo(photo)
         if planned.problem:
             return PhotoResult(Result.FAILED, planned.problem)
         try:

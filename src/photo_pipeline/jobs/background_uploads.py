@@ -27,7 +27,8 @@ async def start_waiting(
         ended = await _ended(active, photos)
         active -= ended
         throttle.add_ended(len(ended))
-        free = min(await throttle.may_start(len(active)), MAX_ACTIVE - len(active))
+        capacity = await throttle.may_start(len(active))
+        free = min(capacity, MAX_ACTIVE - len(active))
         if free > 0:
             waiting = await photos.background(free)
             starts = (start_background(photo, photos, publisher) for photo in waiting)

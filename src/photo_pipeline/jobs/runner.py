@@ -54,8 +54,10 @@ def _limit(job: StoredJob, share: int) -> int:
     """Return how many photos *job* may start in one step, with this *share* of the workers."""
     if job.action in WORKER_ACTIONS:
         return share
-    # An erased photo stays active for several steps, and counts towards the batch until it ends.
-    return BATCH_SIZE - len(job.active) if job.action is JobAction.ERASE else BATCH_SIZE
+    if job.action is JobAction.ERASE:
+        # An erased photo stays active for several steps, and counts for the batch until it ends.
+        return BATCH_SIZE - len(job.active)
+    return BATCH_SIZE
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -177,6 +179,7 @@ class JobRunner:
         ids = await self.jobs.next_photos(job, limit)
         if not ids:
             raise LookupError(f"photo {job.begun} of {job.total} is missing in the list of the job")
-        runs = {photo_id: run for photo_id, (run, _) in (await self.photos.runs(ids)).items()}
+        states = await self.photos.runs(ids)
+        runs = {photo_id: run for photo_id, (run, _) in states.items()}
         photos = (ActivePhoto(id=each, run=runs.get(each, 0)) for each in ids)
         return await self.jobs.save(job.begin(tuple(photos)))

@@ -83,7 +83,10 @@ class Throttle:
 
     def _measure(self) -> None:
         now = self._clock()
-        if (seconds := now - self._measured_at) > 0:
+        seconds = now - self._measured_at
+        if seconds > 0:
+            recent_speed = self._ended / seconds
             weight = 1 - math.exp(-seconds / SPEED_WINDOW_S)
-            self.speed += weight * (self._ended / seconds - self.speed)
-            self._measured_at, self._ended = now, 0
+            self.speed += weight * (recent_speed - self.speed)
+            self._measured_at = now
+            self._ended = 0

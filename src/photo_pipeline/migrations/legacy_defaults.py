@@ -19,7 +19,8 @@ NOTICE: Final = (
 
 def insecure_defaults(settings: Settings, roles: Collection[str]) -> list[str]:
     """Return what the legacy defaults expose in a process with *roles*."""
-    http, access = settings.http, settings.access
+    http = settings.http
+    access = settings.access
     found: list[str] = []
     if access.strict_defaults is not None:  # the operator has chosen, so no warning is needed
         return found

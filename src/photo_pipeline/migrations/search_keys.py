@@ -32,7 +32,8 @@ def reindex_task(keys: MongoSearchKeys) -> Callable[[asyncio.Event], Awaitable[i
 
     async def renew(stop: asyncio.Event) -> int:
         nonlocal since
-        updated, now = 0, utc_now()
+        updated = 0
+        now = utc_now()
         in_upgrade = since < started + UPGRADE
         # A worker that lacks the setting indexes new photos without the allowed labels.
         may_differ = in_upgrade or bool(allowed_labels())

@@ -20,12 +20,14 @@ async def clean_tombstones(
     tombstones: MongoTombstones, photos: Photos, bookmark: MongoBookmark, stop: asyncio.Event
 ) -> int:
     """Clean the tombstones that follow *bookmark*; return how many texts and vectors were found."""
-    cleaned, after = 0, await bookmark.take(pause=timedelta(0))
+    cleaned = 0
+    after = await bookmark.take(pause=timedelta(0))
     for _ in range(PAGES_PER_ROUND):
         if after is None or stop.is_set():
             break
         ids = await tombstones.ids(after, PAGE_SIZE)
-        cleaned += await tombstones.clear_texts(ids) + await remove_vectors(ids, photos)
+        cleaned += await tombstones.clear_texts(ids)
+        cleaned += await remove_vectors(ids, photos)
         after = ids[-1] if len(ids) == PAGE_SIZE else None
         await bookmark.move(after or "")  # after the last page, the next round starts over
     return cleaned
@@ -33,7 +35,9 @@ async def clean_tombstones(
 
 async def remove_vectors(deleted: Sequence[str], photos: Photos) -> int:
     """Remove the vectors of the *deleted* photos; return how many had one."""
-    if with_vector := await photos.vectors.recipes(deleted):  # omits photos without a vector
-        for photo_id, (run, _) in (await photos.runs(list(with_vector))).items():
+    with_vector = await photos.vectors.recipes(deleted)  # omits photos without a vector
+    if with_vector:
+        runs = await photos.runs(list(with_vector))
+        for photo_id, (run, _) in runs.items():
             await photos.vectors.remove(photo_id, run)
     return len(with_vector)

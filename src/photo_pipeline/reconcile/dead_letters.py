@@ -151,13 +151,15 @@ class DeletedTexts:
 
     async def __call__(self, stop: asyncio.Event) -> int:
         """Return how many case files still had texts."""
-        now, changed = utc_now(), 0
+        now = utc_now()
+        changed = 0
         if now - self.scanned_at > FULL_SCAN_INTERVAL:
             async for photo_ids in self.dead_letters.photo_ids():
                 if stop.is_set():
                     return changed
                 changed += await erase_of_deleted(photo_ids, self.dead_letters, self.photos)
-            self.scanned_at, self.since = now, _NEVER
+            self.scanned_at = now
+            self.since = _NEVER
         await self._remove_messages(stop)
         self.since = now - OVERLAP
         return changed

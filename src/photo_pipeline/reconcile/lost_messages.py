@@ -76,8 +76,9 @@ async def republish_lost(
     total = 0
     for stage, queue in search.queues.items():
         now = utc_now()  # drained_until needs a time from before the count
-        ready = await _ready(queue, count_queues)
-        drained = drained_until(now, ready, await photos.begun(stage))
+        ready = await _count_ready(queue, count_queues)
+        begun = await photos.begun(stage)
+        drained = drained_until(now, ready, begun)
         # Let the workers record the photos that have just left the queue.
         await wait_for_stop(stop, search.start_s)
         republished = 0
@@ -90,11 +91,12 @@ async def republish_lost(
             log.warning("reconcile.message_lost", photo_id=photo.id, stage=stage)
             await dispatch(photo, photos, publisher)
             metrics.reconciled.labels("lost").inc()
-            total, republished = total + 1, republished + 1
+            total += 1
+            republished += 1
             # RabbitMQ wrongly reports 0 messages while a quorum queue has no leader. The first
             # confirmed publish proves that the queue has a leader, so count again.
             needs_recount = republished == 1 and ready == 0
-            if needs_recount and await _ready(queue, count_queues) > MAX_NEW:
+            if needs_recount and await _count_ready(queue, count_queues) > MAX_NEW:
                 log.info("reconcile.not_empty", queue=queue)
                 break
     return total
@@ -106,17 +108,21 @@ def drained_until(now: datetime, ready: int, begun: Sequence[datetime]) -> datet
     *ready* messages were counted in the queue after *now*. *begun* says when each photo in progress
     was queued; times in the future come from a fast clock and are ignored.
     """
-    return now if ready == 0 else max((at for at in begun if at <= now), default=None)
+    if ready == 0:
+        return now
+    return max((queued_at for queued_at in begun if queued_at <= now), default=None)
 
 
 async def _lost(
     stage: str, drained: datetime | None, search: LostMessageSearch, photos: Photos
 ) -> AsyncIterator[Photo]:
-    if drained is not None:
-        for status in StageStatus:
-            async for photo in photos.waiting(stage, status, drained - search.patience(status)):
-                yield photo
+    if drained is None:
+        return
+    for status in StageStatus:
+        async for photo in photos.waiting(stage, status, drained - search.patience(status)):
+            yield photo
 
 
-async def _ready(queue: str, count_queues: CountQueues) -> int:
-    return (await count_queues([queue]))[queue].ready
+async def _count_ready(queue: str, count_queues: CountQueues) -> int:
+    counts = await count_queues([queue])
+    return counts[queue].ready

@@ -67,7 +67,8 @@ def sweep_task(
                 size_keys = [key for keys in page.values() for key in keys if is_size(key)]
                 used = await size_uses.used(size_keys) if size_keys else set()
                 deleted += await sweep(page, photos, blobs, metrics, stop, used=used)
-                if (budget := budget - len(page)) <= 0 or stop.is_set():
+                budget -= len(page)
+                if budget <= 0 or stop.is_set():
                     return deleted
         next_shard = SHARDS[(SHARDS.index(shard) + 1) % len(SHARDS)]
         await bookmark.move(next_shard)

@@ -46,8 +46,10 @@ async def flush_outbox(
     down, only one deletion is tried, because each may wait until its time limit. Raises a
     RetryableError when RabbitMQ or MongoDB is unavailable; the other outboxes then stay pending.
     """
-    flushed, storage_down = 0, False
-    async for photo in photos.pending_outbox(before=utc_now() - timedelta(seconds=MIN_AGE_S)):
+    flushed = 0
+    storage_down = False
+    before = utc_now() - timedelta(seconds=MIN_AGE_S)
+    async for photo in photos.pending_outbox(before=before):
         if stop.is_set():
             break
         if storage_down and photo.status is PhotoStatus.DELETED:

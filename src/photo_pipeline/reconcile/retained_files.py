@@ -48,7 +48,8 @@ async def _resume_erasure(tombstone: Photo, stores: Stores) -> None:
     # Read the photo again when it can no longer be preserved, and so no erasure can be deferred.
     if not await stores.photos.retention.begin_emptying(tombstone):
         return
-    trash = (await stores.photos.get(tombstone.id)).trash
+    current = await stores.photos.get(tombstone.id)
+    trash = current.trash
     if trash and trash.erasure:
         actor = Actor(by_owner=trash.erasure is ErasureScope.OWNER_DATA)
         await erase_one_photo(tombstone.id, stores, actor)

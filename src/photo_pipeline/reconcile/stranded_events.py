@@ -27,7 +27,8 @@ async def warn_of_stranded_events(
     Raises BrokerUnavailableError or StoreUnavailableError.
     """
     if others := await prefixes.others(prefix):
-        for other, queues in (await count_stranded(others)).items():
+        stranded = await count_stranded(others)
+        for other, queues in stranded.items():
             log.warning(
                 "events.left_behind",
                 queues=dict(queues),

@@ -13,7 +13,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.removal.takedowns import takedowns_of
+from photo_pipeline.domain.removal.takedowns import Takedown, takedowns_of
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.inventory import PAGE
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
@@ -41,7 +41,9 @@ class TakedownRecorder:
         if (position := await self.bookmark.take(pause=timedelta(0))) is None:
             return 0
         since = datetime.fromisoformat(position) if position else datetime.fromtimestamp(0, UTC)
-        written, pages_left, until = 0, PAGES_PER_ROUND, utc_now() - OVERLAP
+        written = 0
+        pages_left = PAGES_PER_ROUND
+        until = utc_now() - OVERLAP
         async with aclosing(self.sources.changed(since)) as pages:
             async for photo_ids, page_end in pages:
                 written += await self._record_photos(photo_ids)
@@ -62,6 +64,8 @@ class TakedownRecorder:
         for start in range(0, len(photo_ids), PAGE):
             photos = await self.stores.photos.get_all(photo_ids[start : start + PAGE])
             entries = await self.stores.blocklist.entries([photo.id for photo in photos])
-            records = (r for photo in photos for r in takedowns_of(photo, entries.get(photo.id)))
+            records: list[Takedown] = []
+            for photo in photos:
+                records += takedowns_of(photo, entries.get(photo.id))
             written += await record_takedowns(records, self.blobs)
         return written

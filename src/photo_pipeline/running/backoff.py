@@ -12,7 +12,8 @@ def backoff_s(tries: int, *, first_s: float = 0.25, longest_s: float = 5.0) -> f
     The delay doubles from *first_s* up to *longest_s*, to spare a server that is recovering. Jitter
     shortens it by up to half, so that clients do not all return at once.
     """
-    delay_s = min(longest_s, first_s * 2.0 ** min(tries - 1, _MAX_DOUBLINGS))
+    doublings = min(tries - 1, _MAX_DOUBLINGS)
+    delay_s = min(longest_s, first_s * 2.0**doublings)
     return random.uniform(delay_s / 2, delay_s)  # noqa: S311  # not cryptographic
 
 

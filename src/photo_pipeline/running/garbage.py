@@ -11,7 +11,10 @@ Python's default, collections take a tenth of the start-up time."""
 KEPT_BYTES: Final = 8 * 1024 * 1024  # several times the renditions of a photo
 
 _DEFAULT_THRESHOLD: Final = gc.get_threshold()
-_M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD = -1, -3  # mallopt(3)
+
+# parameters of mallopt(3)
+_M_TRIM_THRESHOLD: Final = -1
+_M_MMAP_THRESHOLD: Final = -3
 
 
 def collect_seldom() -> None:

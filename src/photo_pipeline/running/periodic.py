@@ -86,7 +86,8 @@ async def reloading(
     reload: Callable[[bool], Awaitable[None]], interval_s: float
 ) -> AsyncIterator[None]:
     """Call *reload* repeatedly while the block runs; its argument is true after SIGHUP."""
-    loop, hangup = asyncio.get_running_loop(), asyncio.Event()
+    loop = asyncio.get_running_loop()
+    hangup = asyncio.Event()
 
     async def repeat() -> Never:
         while True:

@@ -42,7 +42,8 @@ async def sharing_metrics(
     metrics: Metrics, mailboxes: Sequence[Mailbox], index: int
 ) -> AsyncIterator[None]:
     """Serve the requests in ``mailboxes[index]``, and let *metrics* gather from all processes."""
-    loop, reader = asyncio.get_running_loop(), mailboxes[index].reader
+    loop = asyncio.get_running_loop()
+    reader = mailboxes[index].reader
     for end in mailboxes[index]:
         end.settimeout(0)  # non-blocking
     responses: set[asyncio.Task[None]] = set()
@@ -88,7 +89,8 @@ async def _ask(mailbox: Mailbox) -> list[Metric]:
 
 async def _gather(mailboxes: Sequence[Mailbox]) -> CollectorRegistry:
     merged: dict[str, Metric] = {}
-    for index, families in enumerate(await asyncio.gather(*map(_ask, mailboxes))):
+    by_process = await asyncio.gather(*map(_ask, mailboxes))
+    for index, families in enumerate(by_process):
         for family in families:
             label = {LABEL: str(index)}
             family.samples = [each._replace(labels=each.labels | label) for each in family.samples]

@@ -71,7 +71,8 @@ class Attempt:
 
     async def finish(self, results: Results, *, stays: bool) -> None:
         """End the current stage, and start the next one if the photo *stays* in this process."""
-        stage, photo = self.current.stage, results.photo
+        stage = self.current.stage
+        photo = results.photo
         # The verdict and the vector of a candidate take effect only when it is swapped in.
         label = None if self.replaces else await self.detection.store_and_match(stage, results)
         at = utc_now()
@@ -107,7 +108,10 @@ class Attempt:
 
     def mark_saved(self) -> set[str]:
         """Forget the saved changes and pictures; return the keys of the files to delete."""
-        replaced, self.replaced = self.replaced, set()
-        self.message, self._changes, self.pictures = self.current, [], {}
+        replaced = self.replaced
+        self.replaced = set()
+        self.message = self.current
+        self._changes = []
+        self.pictures = {}
         self.detection.clear()
         return replaced

@@ -146,15 +146,16 @@ class StageConsumer:
         return photo
 
     async def _transform(self, attempt: Attempt, photo: Photo) -> None:
-        message, stages = attempt.message, [self.name]
-        pending = self.pauses.request_models(photo.preset.stages)
-        if pending and self.name == DETECT:
-            raise pending
+        message = attempt.message
+        stages = [self.name]
+        model_pending = self.pauses.request_models(photo.preset.stages)
+        if model_pending and self.name == DETECT:
+            raise model_pending
         # Only a first attempt runs several stages, so that a retry shows which stage is at fault.
         if message.attempt == 1 and not attempt.redelivered:
-            runnable = (
-                self.runner.stages.keys() - self.pauses.stages - ({DETECT} if pending else set())
-            )
+            runnable = self.runner.stages.keys() - self.pauses.stages
+            if model_pending:
+                runnable.discard(DETECT)
             stages += takewhile(lambda stage: stage in runnable, message.remaining)
         if not attempt.replaces:
             photo = await attempt.detection.prepare(photo)
@@ -227,7 +228,8 @@ class StageConsumer:
                 return
             if photo.status is PhotoStatus.PROCESSING:
                 done = changes.photo_done(at=utc_now(), run=photo.run)
-                photo = (await self.recorder.apply(attempt, done)).photo
+                recorded = await self.recorder.apply(attempt, done)
+                photo = recorded.photo
             await self.recorder.publish_outcome(attempt, photo)
         except errors.RetryableError:
             raise

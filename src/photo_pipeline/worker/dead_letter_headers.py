@@ -28,7 +28,8 @@ def dead_letter_headers(
     Pass ``with_traceback=False`` where errors may contain secrets: a traceback quotes the messages
     of *error* and of all its causes. The headers then still name the error's type and frames.
     """
-    reason, origin = stage_error(error), origin_of(error)
+    reason = stage_error(error)
+    origin = origin_of(error)
     text = "".join(traceback.format_exception(error)) if with_traceback else None
     return DeadLetterHeaders(
         code=reason.code,

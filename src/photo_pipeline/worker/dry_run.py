@@ -44,13 +44,15 @@ class DryRuns:
         return Settlement.ACK
 
     async def _try_stage(self, request: DryRunMessage) -> DryRunResponse:
-        started, failure = time.monotonic(), None
+        started = time.monotonic()
+        failure = None
         try:
             photo = await self.consumer.recorder.photos.get(request.photo_id)
             async with aclosing(self.consumer.runner.run(photo, [self.consumer.name])) as run:
                 await anext(run)
         except Exception as error:  # noqa: BLE001  # any error is the result
-            reason, origin = stage_error(error), origin_of(error)
+            reason = stage_error(error)
+            origin = origin_of(error)
             failure = DryRunError(
                 code=reason.code,
                 message=reason.message,

@@ -39,7 +39,8 @@ class Failures:
 
         If that fails too, because RabbitMQ or MongoDB is down, the result is RETURNED.
         """
-        number, crashes = attempt.message.attempt, attempt.message.crashes
+        number = attempt.message.attempt
+        crashes = attempt.message.crashes
         try:
             match decide(error, attempt=number, crashes=crashes, delays_s=self.retry_delays_s):
                 case Retry() as retry:
@@ -62,7 +63,8 @@ class Failures:
             return AttemptResult.UNHANDLED
 
     async def _retry(self, attempt: Attempt, retry: Retry, error: Exception) -> AttemptResult:
-        reason, delay_s = retry.error, retry.delay_s
+        reason = retry.error
+        delay_s = retry.delay_s
         is_retry = retry.result is AttemptResult.RETRYING
         event = "stage.retrying" if is_retry else "stage.postponed"
         log.warning(event, code=reason.code, error=reason.message, delay_s=delay_s)
@@ -104,7 +106,11 @@ class Failures:
         return AttemptResult.FAILED
 
     async def _record(
-        self, attempt: Attempt, failed: Callable[..., Change], reason: StageError, error: Exception
+        self,
+        attempt: Attempt,
+        make_change: Callable[..., Change],
+        reason: StageError,
+        error: Exception,
     ) -> AttemptResult | None:
         """Record the failure and return None, or return a result if the failure no longer matters.
 
@@ -112,9 +118,15 @@ class Failures:
         duplicate delivery succeeded. The message is then requeued, so that the consumer forwards
         the photo. Only ForwardFailedError, which is permanent, fails such a photo.
         """
-        stage, number = attempt.message.stage, attempt.message.attempt
-        change = failed(stage, error=reason, attempt=number, worker=attempt.worker, at=utc_now())
-        photo = (await self.recorder.apply(attempt, *attempt.pending_start, change)).photo
+        change = make_change(
+            attempt.message.stage,
+            error=reason,
+            attempt=attempt.message.attempt,
+            worker=attempt.worker,
+            at=utc_now(),
+        )
+        recorded = await self.recorder.apply(attempt, *attempt.pending_start, change)
+        photo = recorded.photo
         match attempt.stage_status(photo):
             case None:
                 return AttemptResult.OBSOLETE

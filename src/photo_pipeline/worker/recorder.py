@@ -24,7 +24,8 @@ class Recorder:
 
     async def read(self, attempt: Attempt) -> Photo:
         """Return the photo as its stages see it, and note whether the run replaces its original."""
-        photo, run = await self.photos.get(attempt.message.photo_id), attempt.message.run
+        photo = await self.photos.get(attempt.message.photo_id)
+        run = attempt.message.run
         attempt.replaces = photo.replacement is not None and photo.replacement.run == run
         return _seen_by(attempt, photo)
 
@@ -39,7 +40,8 @@ class Recorder:
         message = attempt.message
         result = await self.photos.apply(message.photo_id, message.run, *changes)
         if result.applied:
-            events = status_events(result.photo, result.photo.revision - len(changes))
+            revision_before = result.photo.revision - len(changes)
+            events = status_events(result.photo, revision_before)
             await self.publisher.status(*events, trace=attempt.trace)
         return result
 

@@ -67,7 +67,8 @@ def decide(
     max_attempts = MAX_ATTEMPTS_WITHOUT_MODEL if is_pending else len(delays_s) + 1
     if not reason.retryable or attempt >= max_attempts:
         return GiveUp(reason)
-    return Retry(delays_s[min(attempt, len(delays_s)) - 1], attempt + 1, crashes, reason)
+    delay_index = min(attempt, len(delays_s)) - 1  # the last delay repeats
+    return Retry(delays_s[delay_index], attempt + 1, crashes, reason)
 
 
 def stage_error(error: Exception) -> StageError:

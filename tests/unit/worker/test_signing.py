@@ -74,10 +74,10 @@ async def test_an_expired_certificate_signs_nothing(tmp_path: Path) -> None:
 async def test_detection_is_not_repeated_for_a_certificate(signer: str, tmp_path: Path) -> None:
     world = World()
     photo = await _run(world)
-    before = source(photo, "one")[1]
+    before = source(photo, "one").sha256
     parameters = {"rendition": "one"}
     recipe = recipe_hash(photo, "detect", DETECT, parameters)
     world.signer = _certificate(tmp_path)
     photo = await _run(world, photo)
-    assert source(photo, "one")[1] == before
+    assert source(photo, "one").sha256 == before
     assert recipe_hash(photo, "detect", DETECT, parameters, signer) == recipe

@@ -70,7 +70,8 @@ class Health:
         If several checks fail for the same reason, the later ones say ``see <first check>``.
         """
         # Copy both, because a role that starts meanwhile adds checks and fallbacks.
-        names, fallbacks = list(self._checks), dict(self._fallbacks)
+        names = list(self._checks)
+        fallbacks = dict(self._fallbacks)
         results, fallback_results = await asyncio.gather(
             asyncio.gather(*(_result(self._checks[name]) for name in names)),
             asyncio.gather(*(_result(check) for _, check in fallbacks.values())),

@@ -18,7 +18,9 @@ log = structlog.get_logger()
 
 def _unless_bad_request(record: logging.LogRecord) -> bool:
     """Drop aiohttp's errors about invalid HTTP: port scanners cause many, and they get a 400."""
-    error = record.exc_info[1] if record.exc_info else None
+    if not record.exc_info:
+        return True
+    _, error, _ = record.exc_info
     return type(error).__module__ != "aiohttp.http_exceptions"
 
 

@@ -17,14 +17,23 @@ def console_processors(*, colors: bool) -> list[Any]:
 
 def as_sentence(_: Any, __: str, event: MutableMapping[str, Any]) -> str:
     """Return ``warning: model download failed: <error> (model yunet.onnx); <remedy>``."""
-    level, name, _ = (event.pop(key) for key in ("level", "event", "timestamp"))
-    error, remedy, trace = (event.pop(key, "") for key in ("error", "remedy", "exception"))
+    level = event.pop("level")
+    name = event.pop("event")
+    del event["timestamp"]
+    error = event.pop("error", "") or event.pop("reason", "")
+    remedy = event.pop("remedy", "")
+    trace = event.pop("exception", "")
+
+    severity = "" if level == "info" else level
     words = name if " " in name else re.sub("[._]", " ", name)  # libraries log sentences already
-    parts = ("" if level == "info" else level, words, str(error or event.pop("reason", "")))
+    sentence = ": ".join(filter(None, (severity, words, str(error))))
     details = ", ".join(f"{key.replace('_', ' ')} {value}" for key, value in event.items())
-    line = ": ".join(filter(None, parts))
-    line += (details and f" ({details})") + (remedy and f"; {remedy}")
-    return f"\n{_MARGIN}".join(map(_printable, (line, *trace.splitlines())))
+    if details:
+        sentence += f" ({details})"
+    if remedy:
+        sentence += f"; {remedy}"
+    lines = [sentence, *trace.splitlines()]
+    return f"\n{_MARGIN}".join(map(_printable, lines))
 
 
 def _printable(text: str) -> str:

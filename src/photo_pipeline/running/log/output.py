@@ -60,10 +60,12 @@ class LogOutput:
         rest = memoryview(data)
         try:
             while rest and not self._may_block:
-                rest = rest[os.write(self._descriptor, rest) :]
+                written = os.write(self._descriptor, rest)
+                rest = rest[written:]
             # A descriptor that polls as writable accepts PIPE_BUF bytes without blocking.
             while rest and self._poll.poll(0):
-                rest = rest[os.write(self._descriptor, rest[: select.PIPE_BUF]) :]
+                written = os.write(self._descriptor, rest[: select.PIPE_BUF])
+                rest = rest[written:]
         except BlockingIOError:
             pass
         except OSError:
@@ -95,7 +97,8 @@ class LogOutput:
                 self._waiting.clear()
                 dropped = self._dropped
                 if not rest:  # caught up: ``write`` no longer needs this thread
-                    self._thread, self._dropped = None, 0
+                    self._thread = None
+                    self._dropped = 0
             if not rest:
                 break
             while rest:

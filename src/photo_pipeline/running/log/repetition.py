@@ -23,9 +23,11 @@ class OncePerSecond(logging.Filter):
         if record.levelno < logging.WARNING:
             return True
         exception = record.exc_info[0] if record.exc_info else None
-        kind = record.name, str(record.msg).partition("\n")[0], exception
+        first_line, _, _ = str(record.msg).partition("\n")
+        kind = record.name, first_line, exception
         passed_at, left_out = self._seen.get(kind, (float("-inf"), 0))
-        if (now := time.monotonic()) < passed_at + INTERVAL_S:
+        now = time.monotonic()
+        if now < passed_at + INTERVAL_S:
             self._seen[kind] = passed_at, left_out + 1
             return False
         if len(self._seen) >= _MAX_KINDS:

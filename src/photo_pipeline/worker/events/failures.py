@@ -52,14 +52,17 @@ class EventFailures:
         match decide(error, attempt=attempt, crashes=0, delays_s=self.retry_delays_s):
             case Retry(delay_s, next_attempt, _, reason, result):
                 event = "event.retrying" if result is AttemptResult.RETRYING else "event.postponed"
-                asked_s = min(error.wait_s, MAX_WAIT_S) if isinstance(error, RetryableError) else 0
+                asked_s = _retry_after_s(error)
                 wait_s = round(max(delay_s, asked_s), 3)
                 log.warning(event, code=reason.code, error=reason.message, delay_s=wait_s)
-                not_before = math.ceil(clock.unix_time() + asked_s) if asked_s > delay_s else None
+                not_before = None
+                if asked_s > delay_s:
+                    not_before = math.ceil(clock.unix_time() + asked_s)
                 if not isinstance(error, StoreUnavailableError):  # counting needs the database
                     # The event counts as retrying for *counted_s*, or until ``ended`` stops that.
                     # ``ended`` ignores first attempts, so a margin would count those for too long.
-                    counted_s = wait_s + (ATTEMPT_MARGIN_S if next_attempt > 1 else 0)
+                    margin_s = ATTEMPT_MARGIN_S if next_attempt > 1 else 0
+                    counted_s = wait_s + margin_s
                     await self._count(_message_id(delivery, receiver), counted_s)
                 await self._repeat(delivery, receiver, next_attempt, delay_s, not_before)
                 return result
@@ -118,13 +121,20 @@ class EventFailures:
             attempt=attempt,
             with_traceback=False,  # libraries quote URLs, and webhook URLs contain secrets
         )
+        if receiver:
+            headers[RECEIVER] = receiver
         await self.publisher.dead_letter(
             delivery.body,
             key=self.key,
             message_id=_message_id(delivery, receiver),
             photo_id=delivery.correlation_id,
-            headers=headers | ({RECEIVER: receiver} if receiver else {}),
+            headers=headers,
         )
+
+
+def _retry_after_s(error: Exception) -> float:
+    """Return how long the receiver has asked us to wait."""
+    return min(error.wait_s, MAX_WAIT_S) if isinstance(error, RetryableError) else 0
 
 
 def attempt_of(delivery: Delivery) -> int:

@@ -110,7 +110,8 @@ class EventDistributor:
         return Settlement.ACK
 
     async def _pass_on(self, delivery: Delivery, receiver: str) -> None:
-        attempt, header = attempt_of(delivery), delivery.headers.get(NOT_BEFORE)
+        attempt = attempt_of(delivery)
+        header = delivery.headers.get(NOT_BEFORE)
         not_before = header if isinstance(header, int) else None
         properties = repeat_properties(delivery, receiver, attempt=attempt, not_before=not_before)
         await self.publisher.resend(delivery.body, key=self.keys[receiver], **properties)

@@ -31,11 +31,13 @@ async def subject_for(
     if logo_source and not is_needed:
         # Pass the owner's logo only if it is still the logo that was drawn.
         is_same = logo is not None and logo_digest(logo) == photo.watermarking.owner_logo
-        return replace(photo.subject, drawn_logo=DrawnLogo(logo_source, logo if is_same else None))
+        drawn_logo = DrawnLogo(logo_source, logo if is_same else None)
+        return replace(photo.subject, drawn_logo=drawn_logo)
     layers = photo.layers
     texts = layers.resolved
+    date = texts.get(TAKEN_AT, photo.created_at.isoformat())
     attribution = Attribution(
-        year=texts.get(TAKEN_AT, photo.created_at.isoformat())[:4],
+        year=date[:4],
         creator=layers.given.get(CREATOR),
         # If a client has cleared the creator, ignore the file's creator too.
         embedded_creator=None if layers.given.get(CREATOR) == "" else layers.of_file.get(CREATOR),

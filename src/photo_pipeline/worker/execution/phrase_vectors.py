@@ -32,9 +32,9 @@ class PhraseVectors:
         vectors = {phrase: self._cached[phrase] for phrase in wanted if phrase in self._cached}
         missing = tuple(phrase for phrase in wanted if phrase not in vectors)
         for start in range(0, len(missing), MAX_PHRASES):
-            some = missing[start : start + MAX_PHRASES]
-            response = await self._ask(SearchRequest(phrases=some))
-            received = dict(zip(some, response.vectors, strict=True))
+            batch = missing[start : start + MAX_PHRASES]
+            response = await self._ask(SearchRequest(phrases=batch))
+            received = dict(zip(batch, response.vectors, strict=True))
             vectors |= received
             self._cached.update(received)
         return {phrase: vectors[phrase] for phrase in wanted}

@@ -8,7 +8,7 @@ import hashlib
 import json
 import platform
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo
 from photo_pipeline.domain.stage import ORIGINAL, Stage
@@ -18,15 +18,22 @@ from photo_pipeline.worker.execution.signing import signing_recipe
 _HASH_CHARACTERS: Final = 32  # 128 bits: no accidental collision, and still a readable path
 
 
-def source(photo: Photo, name: str) -> tuple[str, str]:
-    """Return the storage key of the picture *name*, and its SHA-256 before it was signed."""
+class InputFile(NamedTuple):
+    """Where a picture that a stage reads is stored, and its SHA-256 before it was signed."""
+
+    key: str
+    sha256: str
+
+
+def source(photo: Photo, name: str) -> InputFile:
+    """Return the stored file of the picture *name*."""
     if name == ORIGINAL:
-        return photo.original, photo.sha256
+        return InputFile(photo.original, photo.sha256)
     rendition = photo.rendition(name)
     if rendition is None:
         raise MissingBlobError(f"no earlier stage has made rendition {name!r}")
     signed = rendition.credentials
-    return rendition.key, signed.unsigned_sha256 if signed else rendition.sha256
+    return InputFile(rendition.key, signed.unsigned_sha256 if signed else rendition.sha256)
 
 
 def edit_of_input(
@@ -57,13 +64,15 @@ def recipe_hash(
     """
     parsed = stage.typed(parameters)
     recipe = {
-        "inputs": {name: source(photo, name)[1] for name in stage.reads(parsed)},  # checksums
+        "inputs": {name: source(photo, name).sha256 for name in stage.reads(parsed)},
         "stage": stage_name,
         "version": stage.version,
         "parameters": dict(parameters),
     }
+    if ingredients is None:
+        ingredients = stage.ingredients(parsed)
     # The following keys are left out if empty, so that the hashes of earlier releases stay valid.
-    if ingredients := stage.ingredients(parsed) if ingredients is None else ingredients:
+    if ingredients:
         recipe["ingredients"] = dict(ingredients)
     if edit := edit_of_input(photo, stage_name, stage, parsed):
         recipe["edit"] = edit

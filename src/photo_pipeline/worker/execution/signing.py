@@ -59,7 +59,8 @@ def sign_picture(photo: Photo, picture: Picture, recipe: str, signer: Certificat
     should_embed = wanted == "embedded" or (wanted == "auto" and max(size) >= EMBED_FROM)
     embed = should_embed and can_embed(picture.data)
     sources = [each for each in photo.renditions if is_copy(picture.name, each.name)]
-    edits = [edit for source in sources for edit in source.edits] + [*picture.edits]
+    inherited_edits = [edit for source in sources for edit in source.edits]
+    edits = [*inherited_edits, *picture.edits]
     history = actions(
         (photo.width, photo.height),
         size,

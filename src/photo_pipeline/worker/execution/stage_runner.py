@@ -22,7 +22,7 @@ from photo_pipeline.worker.execution.attribution import subject_for
 from photo_pipeline.worker.execution.phrase_vectors import PhraseVectors
 from photo_pipeline.worker.execution.recipe import edit_of_input, recipe_hash, source
 from photo_pipeline.worker.execution.signing import SignedPicture, sign_picture, usable
-from photo_pipeline.worker.sandbox.executor import Sandbox, Step
+from photo_pipeline.worker.sandbox.executor import Input, Sandbox, Step
 
 _Ingredients = Mapping[str, str] | None  # None: those that the stage reports now
 
@@ -94,11 +94,8 @@ class StageRunner:
             stage = self.stages[name]
             preset = stage.typed(photo.preset.stages.get(name, {}))  # as it was at the upload
             needs_attribution = stage.needs_attribution(preset)
-            if (
-                not groups
-                or needs_attribution
-                or (name == DETECT and may_draw and checks_watermark)
-            ):
+            needs_drawn_watermark = name == DETECT and may_draw and checks_watermark
+            if not groups or needs_attribution or needs_drawn_watermark:
                 groups.append({})
             may_draw |= needs_attribution
             groups[-1][name] = preset
@@ -111,10 +108,12 @@ class StageRunner:
         photo, plan = await self._plan(photo, presets)
         sources = {name: source(photo, name) for each in plan.values() for name in each.inputs}
         with ExitStack() as files:
-            inputs = {
-                picture: unstored.get(key) or files.enter_context(await self.blobs.open(key))
-                for picture, (key, _) in sources.items()
-            }
+            inputs: dict[str, Input] = {}
+            for picture, file in sources.items():
+                if data := unstored.get(file.key):
+                    inputs[picture] = data
+                else:
+                    inputs[picture] = files.enter_context(await self.blobs.open(file.key))
             steps = [each.for_sandbox for each in plan.values()]
             async with aclosing(self.executor.run_all(inputs, steps)) as outputs:
                 for name in presets:
@@ -144,9 +143,9 @@ class StageRunner:
                 if name == RESIZE and photo.embedded is None:  # results before 0.3.0 lack the texts
                     photo = await self._with_metadata(photo)
                 continue
-            vectors = (
-                await self.phrase_vectors.for_sandbox(parameters) if self.phrase_vectors else {}
-            )
+            vectors: Mapping[str, Any] = {}
+            if self.phrase_vectors:
+                vectors = await self.phrase_vectors.for_sandbox(parameters)
             for_sandbox = step._replace(parameters={**step.parameters, **vectors})
             inputs = [picture for picture in reads if picture not in made]
             if needs_original(name, photo):
@@ -163,7 +162,8 @@ class StageRunner:
         return with_slot(photo, RESIZE, facts={**photo.facts(RESIZE), EMBEDDED: embedded})
 
     async def _reusable(self, photo: Photo, step: Step) -> bool:
-        state, stage = photo.stages[step.stage], self.stages[step.stage]
+        state = photo.stages[step.stage]
+        stage = self.stages[step.stage]
         if state.recipe is None or not stage.complete(state.facts):
             return False
         if state.recipe != self._recipe(photo, step, usable(self.signer)):
@@ -183,15 +183,19 @@ class StageRunner:
     def _recipe(
         self, photo: Photo, step: Step, signer: Certificate | None, pinned: _Ingredients = None
     ) -> str:
-        stage, signer_id = self.stages[step.stage], signer.id if signer else None
+        stage = self.stages[step.stage]
+        signer_id = signer.id if signer else None
         return recipe_hash(photo, step.stage, stage, step.parameters, signer_id, pinned)
 
     def _results(self, photo: Photo, planned: _PlannedStep, output: Output) -> Results:
         step = planned.step
-        name, before, signer = step.stage, photo.stages[step.stage], usable(self.signer)
+        name = step.stage
+        before = photo.stages[name]
+        signer = usable(self.signer)
         recipe = self._recipe(photo, step, signer, planned.ingredients)
         photo = with_slot(photo, name, recipe=recipe, renditions=(), facts=output.recorded)
-        renditions, pictures = [], _edit_files(photo, name)
+        renditions = []
+        pictures = _edit_files(photo, name)
         for picture in output.pictures:
             signed = SignedPicture(data=picture.data)
             if signer:

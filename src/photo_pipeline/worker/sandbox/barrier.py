@@ -70,8 +70,9 @@ def program_files() -> Iterator[Path]:
     yield from map(Path, _SYSTEM_FILES)
     # Yield the folders from which the top-level modules and packages were imported.
     modules = [module for name, module in sys.modules.items() if "." not in name]
-    files = {Path(file) for module in modules if (file := getattr(module, "__file__", None))}
-    yield from {file.parent.parent if file.stem == "__init__" else file.parent for file in files}
+    files = [getattr(module, "__file__", None) for module in modules]
+    sources = {Path(file) for file in files if file}
+    yield from {file.parent.parent if file.stem == "__init__" else file.parent for file in sources}
     mapped = Path("/proc/self/maps").read_text(encoding="utf-8", errors="surrogateescape")
     # The sixth column of an executable mapping is the path of its library, if it has one.
     paths = (line.split(maxsplit=5)[-1] for line in mapped.splitlines() if "r-xp" in line)
@@ -83,5 +84,6 @@ def _drop_capabilities(libc: ctypes.CDLL) -> None:
     header = (ctypes.c_uint32 * 2)(_CAPABILITY_VERSION_3, 0)
     sets = (ctypes.c_uint32 * 6)()  # effective, permitted, inheritable: low words, then high words
     libc.capget(header, sets)
-    kept = sets[1] & _CAP_DAC_READ_SEARCH  # sets[1] has the permitted capabilities
+    _, permitted, *_ = sets
+    kept = permitted & _CAP_DAC_READ_SEARCH
     libc.capset(header, (ctypes.c_uint32 * 6)(kept, kept))  # effective, permitted; the rest is 0

@@ -43,7 +43,9 @@ from photo_pipeline.worker.sandbox.protocol import SandboxPacket
 from photo_pipeline.worker.sandbox.responses import encode_output, encode_receipts
 
 _PR_SET_PDEATHSIG: Final = 1  # prctl(2)
-_STDIN, _STDOUT, _STDERR = 0, 1, 2
+_STDIN: Final = 0
+_STDOUT: Final = 1
+_STDERR: Final = 2
 
 
 def main() -> None:
@@ -133,7 +135,8 @@ def _answers(
         if "read_metadata" in header:
             yield SandboxPacket({"embedded": read_upload(available[ORIGINAL]).embedded})
             return
-        stored = dict(zip(header.get("outputs", ()), blobs[len(available) :], strict=True))
+        output_blobs = blobs[len(available) :]
+        stored = dict(zip(header.get("outputs", ()), output_blobs, strict=True))
         for step in header["steps"]:
             stage = stages[step["stage"]]
             parameters = stage.typed(step["parameters"])

@@ -77,7 +77,8 @@ class Sandbox:
                 async for response in responses:
                     output = decode_output(response)
                     if len(groups) > 1:  # other child processes may need these pictures
-                        inputs = {**inputs, **{p.name: p.data for p in output.pictures}}
+                        made = {picture.name: picture.data for picture in output.pictures}
+                        inputs = {**inputs, **made}
                     yield output
 
     async def read_metadata(self, original: BinaryIO) -> dict[str, str]:
@@ -85,7 +86,8 @@ class Sandbox:
         request = SandboxPacket({"inputs": [ORIGINAL], "read_metadata": True})
         exchange = self.pools[RESIZE].responses(request, 1, [original], upload=False)
         async with aclosing(exchange) as responses:
-            return _TEXTS.validate_python((await anext(responses)).header["embedded"])
+            response = await anext(responses)
+            return _TEXTS.validate_python(response.header["embedded"])
 
     async def check(
         self, step: Step, inputs: Mapping[str, bytes], outputs: Mapping[str, bytes]

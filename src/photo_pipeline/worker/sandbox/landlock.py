@@ -11,15 +11,20 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
 
-_CREATE_RULESET, _ADD_RULE, _RESTRICT_SELF = 444, 445, 446
+_CREATE_RULESET: Final = 444
+_ADD_RULE: Final = 445
+_RESTRICT_SELF: Final = 446
 _GET_VERSION: Final = 1
 _PATH_BENEATH: Final = 1
 
-_READ_FILE, _READ_DIR = 1 << 2, 1 << 3
+_READ_FILE: Final = 1 << 2
+_READ_DIR: Final = 1 << 3
 _FILE_RIGHTS: Final = {1: 13, 2: 14, 3: 15, 5: 16, 9: 17}
 """The number of file access rights, by the first ABI version that has them."""
-_TCP, _TCP_SINCE = 0b11, 4  # bind and connect
-_SCOPES, _SCOPES_SINCE = 0b11, 6  # abstract Unix sockets, signals
+_TCP: Final = 0b11  # bind and connect
+_TCP_SINCE: Final = 4
+_SCOPES: Final = 0b11  # abstract Unix sockets, signals
+_SCOPES_SINCE: Final = 6
 
 
 def restrict_files(libc: ctypes.CDLL, readable: Iterable[Path]) -> bool:

@@ -28,19 +28,23 @@ class ChildHeap:
         self._trimmed_bytes = self._resident_bytes()
 
     def _resident_bytes(self) -> int:
-        return int(os.pread(self._statm, 100, 0).split()[1]) * os.sysconf("SC_PAGESIZE")
+        _, resident_pages, *_ = os.pread(self._statm, 100, 0).split()
+        return int(resident_pages) * os.sysconf("SC_PAGESIZE")
 
     def trim_if_grown(self, channel: socket.socket) -> None:
         """Return free memory to the system; keep some of it if *channel* gets a request soon."""
         growth = self._resident_bytes() - self._trimmed_bytes
-        if growth > MAX_BUSY_GROWTH_BYTES or (
-            growth > MAX_IDLE_GROWTH_BYTES and not select.select([channel], [], [], IDLE_AFTER_S)[0]
-        ):
-            release_buffers()
-            gc.collect()  # the traceback of an error can hold pictures in a reference cycle
-            if hasattr(_LIBC, "malloc_trim"):  # glibc's ``free`` returns only the top of the heap
-                _LIBC.malloc_trim(0)
-            self._trimmed_bytes = self._resident_bytes()
+        if growth <= MAX_IDLE_GROWTH_BYTES:
+            return
+        if growth <= MAX_BUSY_GROWTH_BYTES:
+            has_request, _, _ = select.select([channel], [], [], IDLE_AFTER_S)
+            if has_request:
+                return
+        release_buffers()
+        gc.collect()  # the traceback of an error can hold pictures in a reference cycle
+        if hasattr(_LIBC, "malloc_trim"):  # glibc's ``free`` returns only the top of the heap
+            _LIBC.malloc_trim(0)
+        self._trimmed_bytes = self._resident_bytes()
 
 
 def report_out_of_memory_crashes() -> None:

@@ -28,7 +28,8 @@ class ChildPool:
         self._free: asyncio.Queue[asyncio.Task[ChildProcess]] = asyncio.Queue()
         self._slots: set[asyncio.Task[ChildProcess]] = set()
         self._stopping: set[asyncio.Task[None]] = set()
-        self.last_upload_at = self._renewed_at = float("-inf")
+        self.last_upload_at = float("-inf")
+        self._renewed_at = float("-inf")
         self.other_work_s = 0.0  # how long the child processes have worked on anything but uploads
         for _ in range(settings.concurrency):
             self._free.put_nowait(self._start())
@@ -67,7 +68,8 @@ class ChildPool:
         if upload:
             self.last_upload_at = time.monotonic()
         slot, child = await self._take_child()
-        pending, started = count, time.monotonic()
+        pending = count
+        started = time.monotonic()
         try:
             child.send(request, files)
             while pending:

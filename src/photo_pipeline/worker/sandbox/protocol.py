@@ -27,9 +27,11 @@ _PAYLOAD: Final = b"\0"  # a message needs at least one byte beside its descript
 
 # Python builds for old systems, such as conda-forge's, lack memfd_create and these constants. So we
 # call the C library, with the values from <linux/fcntl.h> and <linux/memfd.h>.
-_ADD_SEALS, _GET_SEALS = 1033, 1034
+_ADD_SEALS: Final = 1033
+_GET_SEALS: Final = 1034
 _SEALS: Final = 0x2 | 0x4 | 0x8  # against shrinking, growing and writing
-_CLOSE_ON_EXEC, _ALLOW_SEALING = 0x1, 0x2
+_CLOSE_ON_EXEC: Final = 0x1
+_ALLOW_SEALING: Final = 0x2
 _LIBC: Final = ctypes.CDLL(None, use_errno=True)
 
 
@@ -42,7 +44,8 @@ class SandboxPacket(NamedTuple):
 
 def send(channel: socket.socket, packet: SandboxPacket, files: Sequence[BinaryIO] = ()) -> None:
     """Send *packet*, and *files* that the receiver may read."""
-    head = json.dumps({**packet.header, "sizes": [len(blob) for blob in packet.blobs]}).encode()
+    sizes = [len(blob) for blob in packet.blobs]
+    head = json.dumps({**packet.header, "sizes": sizes}).encode()
     with os.fdopen(_create_file(), "wb") as file:
         file.writelines([_LENGTH.pack(len(head)), head, *packet.blobs])
         file.flush()
@@ -77,9 +80,10 @@ def read(file: BinaryIO, max_header_bytes: int = MAX_HEADER_BYTES) -> SandboxPac
         (length,) = _LENGTH.unpack(file.read(_LENGTH.size))
         header = json.loads(file.read(min(length, max_header_bytes)))
         sizes = [int(size) for size in header["sizes"]]
-        size = os.fstat(file.fileno()).st_size
+        file_size = os.fstat(file.fileno()).st_size
     except (OSError, struct.error, KeyError, TypeError) as error:
         raise ValueError(f"invalid packet: {error}") from error
-    if _LENGTH.size + length + sum(sizes) != size or min(sizes, default=0) < 0:
+    announced_size = _LENGTH.size + length + sum(sizes)
+    if announced_size != file_size or min(sizes, default=0) < 0:
         raise ValueError("invalid packet: wrong size")
     return SandboxPacket(header, [file.read(size) for size in sizes])

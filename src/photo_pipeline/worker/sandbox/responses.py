@@ -33,11 +33,12 @@ def decode_output(packet: SandboxPacket) -> Output:
         _PICTURE.validate_python({**picture, "data": data})
         for picture, data in zip(header["pictures"], blobs, strict=True)
     )
+    vector = header.get("vector")
     return Output(
         pictures=pictures,
         facts=header["facts"],
         timings_ms=header["timings_ms"],
-        vector=bytes.fromhex(vector) if (vector := header.get("vector")) else None,
+        vector=bytes.fromhex(vector) if vector else None,
     )
 
 
@@ -46,9 +47,11 @@ def encode_receipts(
 ) -> SandboxPacket:
     if stage.check is None:
         raise UnexpectedError("this stage cannot check its renditions")
-    receipts = stage.check(inputs, outputs, parameters).items()
-    return SandboxPacket({"receipts": {name: r.model_dump(mode="json") for name, r in receipts}})
+    receipts = stage.check(inputs, outputs, parameters)
+    encoded = {name: receipt.model_dump(mode="json") for name, receipt in receipts.items()}
+    return SandboxPacket({"receipts": encoded})
 
 
 def decode_receipts(packet: SandboxPacket) -> dict[str, Receipt]:
-    return {name: Receipt.model_validate(r) for name, r in packet.header["receipts"].items()}
+    encoded = packet.header["receipts"]
+    return {name: Receipt.model_validate(receipt) for name, receipt in encoded.items()}

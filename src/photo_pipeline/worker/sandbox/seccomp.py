@@ -25,11 +25,24 @@ class Instruction(NamedTuple):
 
 # <linux/seccomp.h>, <linux/audit.h>, <linux/bpf_common.h>, <linux/sched.h>
 _SET_MODE_FILTER: Final = 1
-_ALL_THREADS, _SPEC_ALLOW = 1 << 0, 1 << 2
+_ALL_THREADS: Final = 1 << 0
+_SPEC_ALLOW: Final = 1 << 2
 """SPEC_ALLOW leaves the slow speculative store bypass mitigation off, as Linux does since 5.16."""
-_ALLOW, _FAIL = 0x7FFF0000, 0x00050000
-_LOAD, _IF_EQUAL, _IF_AT_LEAST, _IF_ANY_BIT, _RETURN = 0x20, 0x15, 0x35, 0x45, 0x06
-_NUMBER, _PLATFORM, _ARGUMENTS = 0, 4, 16  # offsets in struct seccomp_data
+_ALLOW: Final = 0x7FFF0000
+_FAIL: Final = 0x00050000
+
+# opcodes
+_LOAD: Final = 0x20
+_IF_EQUAL: Final = 0x15
+_IF_AT_LEAST: Final = 0x35
+_IF_ANY_BIT: Final = 0x45
+_RETURN: Final = 0x06
+
+# offsets in struct seccomp_data
+_NUMBER: Final = 0
+_PLATFORM: Final = 4
+_ARGUMENTS: Final = 16
+
 _CLONE_THREAD: Final = 0x10000
 _AF_UNIX: Final = 1
 _DATAGRAMS: Final = 2  # the bit that only SOCK_DGRAM and SOCK_RAW have, among Unix sockets
@@ -81,7 +94,11 @@ SELF_ONLY: Final = {
     "migrate_pages": (256, 238), "move_pages": (279, 239),
 }
 # fmt: on
-OPEN, OPENAT, CLONE, FCNTL, IOCTL = (2, None), (257, 56), (56, 220), (72, 25), (16, 29)
+OPEN: Final = (2, None)
+OPENAT: Final = (257, 56)
+CLONE: Final = (56, 220)
+FCNTL: Final = (72, 25)
+IOCTL: Final = (16, 29)
 SOCKETPAIR: Final = (53, 199)
 _REFUSED_COMMANDS: Final = {
     # F_SETOWN and F_SETOWN_EX choose the process that gets the signals of a file.
@@ -96,11 +113,13 @@ with ENOSYS, so that libraries fall back to older calls."""
 
 def restrict_calls(libc: ctypes.CDLL) -> bool:
     """Refuse harmful system calls in this process, permanently; return whether it worked."""
-    if platform.machine() not in PLATFORMS:
+    machine = platform.machine()
+    if machine not in PLATFORMS:
         return False
-    code = [struct.pack("=HBBI", *each) for each in filter_for(platform.machine(), os.getpid())]
+    instructions = filter_for(machine, os.getpid())
+    code = [struct.pack("=HBBI", *instruction) for instruction in instructions]
     program = ctypes.create_string_buffer(b"".join(code))
-    seccomp = {"x86_64": 317, "aarch64": 277}[platform.machine()]
+    seccomp = {"x86_64": 317, "aarch64": 277}[machine]
     head = struct.pack("@HP", len(code), ctypes.addressof(program))  # struct sock_fprog
     choices = (_ALL_THREADS | _SPEC_ALLOW, _ALL_THREADS)  # gVisor refuses _SPEC_ALLOW
     return any(libc.syscall(seccomp, _SET_MODE_FILTER, flags, head) == 0 for flags in choices)
@@ -117,7 +136,8 @@ def filter_for(machine: str, pid: int) -> list[Instruction]:
             yield Instruction(_IF_EQUAL, 0, len(then), number)
             yield from then
 
-    allow, refuse = _result(_ALLOW), _result(_FAIL | errno.EPERM)
+    allow = _result(_ALLOW)
+    refuse = _result(_FAIL | errno.EPERM)
     code = [
         _load(_PLATFORM),
         Instruction(_IF_EQUAL, 1, 0, PLATFORMS[machine]),
