@@ -1,5 +1,6 @@
 """Take a photo out of the trash, for a request or for a job."""
 
+from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain.actor import Actor
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
@@ -8,7 +9,7 @@ from photo_pipeline.domain.removal.trash import photo_restored, require_restorab
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import PhotoDeletedError
 from photo_pipeline.storage.blobs import Blobs
-from photo_pipeline.storage.mongo.blocklist import MongoBlocklist, label_to_hold
+from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 
 
 async def restoring_changes(

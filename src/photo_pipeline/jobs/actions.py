@@ -12,6 +12,7 @@ from typing import Final
 import structlog
 from cachetools import FIFOCache
 
+from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.messages import outcome_of_run, run_of_job
 from photo_pipeline.domain.photo import Photo, utc_now
@@ -29,7 +30,7 @@ from photo_pipeline.errors import (
 from photo_pipeline.outbox import begin_run, erase_deleted, publish_restore
 from photo_pipeline.restoring import restoring_changes
 from photo_pipeline.storage.blobs import Blobs
-from photo_pipeline.storage.mongo.blocklist import MongoBlocklist, label_to_hold
+from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.photos import Photos, find_photo, mark_deleted, update_photo

@@ -10,7 +10,6 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
 from typing import Final
 
 import structlog
@@ -30,6 +29,7 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError, RetryableError
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.outbox import RemoveDeadMessages, try_to_remove
+from photo_pipeline.reconcile.deleted_texts import erase_of_deleted
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection, MongoDeadLetters
 from photo_pipeline.storage.photos import Photos, find_photo
@@ -38,16 +38,9 @@ log = structlog.get_logger()
 
 PREFETCH: Final = 10  # an outage may cause thousands at once; each takes a few quick queries
 
-ERASE_INTERVAL_S: Final = 5.0
-OVERLAP: Final = timedelta(seconds=5)  # for clocks that differ, and updates that are under way
-FULL_SCAN_INTERVAL: Final = timedelta(hours=1)
-"""Full scans catch deletions by an earlier release, and messages that could not be removed."""
-
 CLOSE_INTERVAL_S: Final = 5.0
 CLOSE_BATCH: Final = 200
 CLOSE_PAUSE_S: Final = 1.0  # between batches, because an outage may leave very many open cases
-
-_NEVER: Final = datetime.fromtimestamp(0, UTC)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -123,57 +116,6 @@ class DeadLetterRecorder:
         for case_id in earlier:
             await self.dead_letters.close(case_id, entry)
         await try_to_remove(case.stage, earlier, self.remove_dead_messages)
-
-
-async def erase_of_deleted(
-    photo_ids: Sequence[str], dead_letters: MongoDeadLetters, photos: Photos
-) -> int:
-    """Erase the case files of the deleted photos among *photo_ids*; return how many."""
-    runs = await photos.runs(photo_ids)
-    deleted = [id_ for id_, (_, status) in runs.items() if status is PhotoStatus.DELETED]
-    return await dead_letters.erase(deleted, utc_now()) if deleted else 0
-
-
-@dataclass(slots=True, kw_only=True)
-class DeletedTexts:
-    """The periodic task that removes the dead letters of deleted photos.
-
-    A dead letter is a message in RabbitMQ and a case file in MongoDB. A deletion erases only the
-    case file, so this task removes the message. It also erases case files that earlier releases
-    have left.
-    """
-
-    dead_letters: MongoDeadLetters
-    photos: Photos
-    remove_dead_messages: RemoveDeadMessages
-    scanned_at: datetime = _NEVER  # the last full scan
-    since: datetime = _NEVER  # cases erased since this time may still have their message
-
-    async def __call__(self, stop: asyncio.Event) -> int:
-        """Return how many case files still had texts."""
-        now = utc_now()
-        changed = 0
-        if now - self.scanned_at > FULL_SCAN_INTERVAL:
-            async for photo_ids in self.dead_letters.photo_ids():
-                if stop.is_set():
-                    return changed
-                changed += await erase_of_deleted(photo_ids, self.dead_letters, self.photos)
-            self.scanned_at = now
-            self.since = _NEVER
-        await self._remove_messages(stop)
-        self.since = now - OVERLAP
-        return changed
-
-    async def _remove_messages(self, stop: asyncio.Event) -> None:
-        # Only open cases have a message, because closing a case removes it.
-        erased = CaseSelection(state=CaseState.OPEN, erased_since=self.since)
-        by_stage: defaultdict[str, list[str]] = defaultdict(list)
-        async for case in self.dead_letters.oldest(erased):
-            by_stage[case.stage].append(case.id)
-        for stage, case_ids in by_stage.items():
-            if stop.is_set():
-                return
-            await try_to_remove(stage, case_ids, self.remove_dead_messages)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -15,7 +15,7 @@ import structlog
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.roles.presets_file import PresetsFile, make_plans, read_presets_file
-from photo_pipeline.running.periodic import reloading
+from photo_pipeline.running.reloading import reloading
 from photo_pipeline.settings import Settings
 
 log = structlog.get_logger()

@@ -31,12 +31,11 @@ from photo_pipeline.reconcile import (
 )
 from photo_pipeline.reconcile.dead_letters import (
     CLOSE_INTERVAL_S,
-    ERASE_INTERVAL_S,
     PREFETCH,
     DeadLetterRecorder,
-    DeletedTexts,
     SupersededCases,
 )
+from photo_pipeline.reconcile.deleted_texts import ERASE_INTERVAL_S, DeletedTexts
 from photo_pipeline.roles.consumers import consuming_queue
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks

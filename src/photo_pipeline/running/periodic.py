@@ -1,4 +1,4 @@
-"""Run periodic tasks, and check files for changes, until the process stops.
+"""Run periodic tasks until the process stops.
 
 Several replicas may run the same task at the same time. At worst, they publish a message twice,
 which stages tolerate.
@@ -6,16 +6,14 @@ which stages tolerate.
 
 import asyncio
 import random
-import signal
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
-from typing import Final, Never
+from typing import Final
 
 import structlog
 
 from photo_pipeline.errors import RetryableError
-from photo_pipeline.running.lifecycle import run_in_background, wait_for_stop
+from photo_pipeline.running.lifecycle import wait_for_stop
 
 log = structlog.get_logger()
 
@@ -24,9 +22,6 @@ SPREAD: Final = (0.75, 1.25)  # jitter for the interval, so that replicas drift 
 
 CreateIndexes = Callable[[], Awaitable[None]]
 """Create the missing indexes of a store; may raise a RetryableError."""
-
-_hangups: set[asyncio.Event] = set()
-"""One event per watched file. A signal can have only one handler, so that handler sets them all."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,33 +74,3 @@ async def _create_indexes(create: CreateIndexes) -> None:
         except RetryableError as error:
             log.warning("reconcile.not_indexed", error=error.message)
         await asyncio.sleep(INDEX_RETRY_S)
-
-
-@asynccontextmanager
-async def reloading(
-    reload: Callable[[bool], Awaitable[None]], interval_s: float
-) -> AsyncIterator[None]:
-    """Call *reload* repeatedly while the block runs; its argument is true after SIGHUP."""
-    loop = asyncio.get_running_loop()
-    hangup = asyncio.Event()
-
-    async def repeat() -> Never:
-        while True:
-            signalled = await wait_for_stop(hangup, interval_s)
-            hangup.clear()
-            await reload(signalled)
-
-    _hangups.add(hangup)
-    loop.add_signal_handler(signal.SIGHUP, _wake_all)
-    try:
-        async with run_in_background(repeat()):
-            yield
-    finally:
-        _hangups.remove(hangup)
-        if not _hangups:
-            loop.remove_signal_handler(signal.SIGHUP)
-
-
-def _wake_all() -> None:
-    for hangup in _hangups:
-        hangup.set()

@@ -8,6 +8,7 @@ the verdict again from the moderator's decision.
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 
+from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain.changes import Change, with_new_watermark
 from photo_pipeline.domain.moderation import Moderation
 from photo_pipeline.domain.photo import DETECT, Photo
@@ -15,7 +16,7 @@ from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.search.vectors import VECTOR_BYTES, expects_vector
 from photo_pipeline.domain.status import StageStatus
 from photo_pipeline.errors import UnexpectedError
-from photo_pipeline.storage.mongo.blocklist import MongoBlocklist, label_to_hold
+from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.vectors import Vectors, lacking_vectors
 from photo_pipeline.worker.execution.stage_runner import Results, with_slot
 

@@ -9,11 +9,12 @@ from photo_pipeline.roles.storages import storage_identity
 from photo_pipeline.storage.defaults import Defaults, reading_defaults
 from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.mongo.access.credentials import MongoSessions
-from photo_pipeline.storage.mongo.client import Database, inspect_database, open_database
+from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.installation.first_defaults import (
     began_strict,
     would_begin_strict,
 )
+from photo_pipeline.storage.mongo.installation.inspection import inspect_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from support.pipeline import make_photo
 

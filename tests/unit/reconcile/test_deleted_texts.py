@@ -17,11 +17,8 @@ from photo_pipeline.domain.photo import Erasure, Photo, utc_now
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.reconcile import outbox
-from photo_pipeline.reconcile.dead_letters import (
-    FULL_SCAN_INTERVAL,
-    DeadLetterRecorder,
-    DeletedTexts,
-)
+from photo_pipeline.reconcile.dead_letters import DeadLetterRecorder
+from photo_pipeline.reconcile.deleted_texts import FULL_SCAN_INTERVAL, DeletedTexts
 from support.api import api_over
 from support.fakes.dead_letters import FakeDeadLetters, died, make_case
 from support.pipeline import World, make_photo

@@ -11,7 +11,6 @@ from typing import Final
 from aiohttp import hdrs, web
 from aiohttp.helpers import ETAG_ANY
 
-from photo_pipeline.domain.photo import Photo
 from photo_pipeline.errors import PreconditionFailedError, RangeNotSatisfiableError
 
 _MAX_DIGITS: Final = 15  # enough for any file size, and quick to parse
@@ -62,25 +61,3 @@ def requested_part(request: web.Request, etag: str, size: int) -> ByteRange:
     if start >= size:
         raise RangeNotSatisfiableError(size)
     return ByteRange(start, stop, size, partial=True)
-
-
-def require_match(request: web.Request, photo: Photo, *, since: int | None = None) -> None:
-    """Raise PreconditionFailedError if ``If-Match`` does not name the revision of *photo*.
-
-    With *since*, any revision from *since* on matches. The caller's update must expect the current
-    revision, and the caller must repeat this check if the update is not applied.
-    """
-    accepted = range(photo.revision if since is None else since, photo.revision + 1)
-    if not names_revision(request, accepted):
-        raise PreconditionFailedError(
-            f"the photo has changed: its revision is now {photo.revision}"
-        )
-
-
-def names_revision(request: web.Request, revisions: range) -> bool:
-    """Return whether ``If-Match`` is missing, or names one of the *revisions*."""
-    if request.if_match is None:
-        return True
-    # An ETag is "REVISION", or "REVISION-SUFFIX" if the status document can change without one.
-    sent = {tag.value.partition("-")[0] for tag in request.if_match}
-    return not sent.isdisjoint({*map(str, revisions), ETAG_ANY})

@@ -4,7 +4,6 @@ import asyncio
 import re
 from collections.abc import AsyncIterator, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager, nullcontext, suppress
-from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any, Final, Never
 
@@ -273,22 +272,3 @@ async def check(database: Database, *, within_s: float | None = None) -> None:
     """Raise StoreUnavailableError unless the server responds within *within_s* or TIMEOUT_MS."""
     with mongo_errors(), pymongo.timeout(within_s):
         await database.command("ping")
-
-
-@dataclass(frozen=True, slots=True)
-class DatabaseState:
-    """The version of MongoDB, and the name of its replica set or None."""
-
-    version: str
-    replica_set: str | None
-
-
-async def inspect_database(database: Database) -> DatabaseState:
-    """Read and write as a role does; raise StoreUnavailableError if that is not possible."""
-    with mongo_errors():
-        # This id matches nothing, but the update still needs a primary and write permission.
-        await database["photos"].update_one({"_id": ""}, {"$set": {"status": ""}})
-        await database["photos"].find_one({"_id": ""})
-        hello = await database.command("hello")
-        build = await database.command("buildInfo")
-    return DatabaseState(str(build["version"]), hello.get("setName"))

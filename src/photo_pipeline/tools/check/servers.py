@@ -10,7 +10,8 @@ from photo_pipeline.clock import MAX_SKEW_S
 from photo_pipeline.errors import BrokerUnavailableError, StoreUnavailableError
 from photo_pipeline.roles.resources import installed_subscribers
 from photo_pipeline.settings import BrokerSettings, StoreSettings, each_host
-from photo_pipeline.storage.mongo.client import inspect_database, open_database
+from photo_pipeline.storage.mongo.client import open_database
+from photo_pipeline.storage.mongo.installation.inspection import inspect_database
 from photo_pipeline.storage.mongo.server_time import measure_skew
 from photo_pipeline.tools.check.finding import Finding, failed, ok, warning
 from photo_pipeline.tools.check.settings_list import hosts_of

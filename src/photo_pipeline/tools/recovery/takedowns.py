@@ -15,6 +15,7 @@ from functools import partial
 from pathlib import PurePosixPath
 from typing import Final
 
+from photo_pipeline.blocklist_matching import find_label, label_to_hold
 from photo_pipeline.domain.changes import Change, photo_edited
 from photo_pipeline.domain.photo import Erasure, ErasureScope, OriginalFile, Photo, utc_now
 from photo_pipeline.domain.presets.plans import Plans
@@ -30,7 +31,6 @@ from photo_pipeline.file_removal import empty_trash
 from photo_pipeline.storage.blobs import SHARDS, Blobs, archived_originals, photo_prefixes, shard_of
 from photo_pipeline.storage.inventory import is_photo_id
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
-from photo_pipeline.storage.mongo.blocklist import find_label, label_to_hold
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 from photo_pipeline.storage.photos import Selection, find_photo, update_photo
 from photo_pipeline.storage.stores import Stores

@@ -1,21 +1,13 @@
-"""The progress of a file, and how to follow its photo across broken connections."""
+"""The progress of a file, from its upload to its outcome."""
 
-import asyncio
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Final
 
-from photo_pipeline.client import BusyError, Client, UnreachableError
-from photo_pipeline.client.client import MAX_WAIT_S
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.status import TERMINAL, StageStatus
-from photo_pipeline.running.backoff import backoff_s
-from photo_pipeline.tools.client.connection import TRIES
 from photo_pipeline.tools.submit.result import Ending
-
-MIN_WAIT_S: Final = 0.5  # long polls are this short at first and after a change, to show progress
-POLL_PAUSE_S: Final = 0.5  # between requests, in case the service responds at once
 
 
 class Phase(StrEnum):
@@ -85,31 +77,3 @@ def progress_of(document: StatusDocument) -> Progress:
         stages={stage.name: stage.status for stage in document.stages},
         revision=document.revision,
     )
-
-
-async def follow(service: Client, photo_id: str, report: Report) -> StatusDocument:
-    """Report the photo's progress until it has an outcome, and return its status document.
-
-    Raises UnreachableError or BusyError after TRIES failed retries in a row. Raises RefusedError or
-    UnexpectedAnswerError if retrying cannot help.
-    """
-    now = asyncio.get_running_loop().time
-    progress, failures, wait_s = Progress(), 0, MIN_WAIT_S
-    while True:
-        began = now()
-        try:
-            document = await service.status(photo_id, wait_s=wait_s)
-        except (UnreachableError, BusyError):
-            failures += 1
-            if failures > TRIES:
-                raise
-            report(replace(progress, phase=Phase.RECONNECTING))
-            await asyncio.sleep(backoff_s(failures))
-            continue
-        has_changed = document.revision > progress.revision
-        wait_s = MIN_WAIT_S if has_changed else min(2 * wait_s, MAX_WAIT_S)
-        progress, failures = progress_of(document), 0
-        report(progress)
-        if document.status in TERMINAL:
-            return document
-        await asyncio.sleep(began + POLL_PAUSE_S - now())

@@ -30,9 +30,10 @@ from photo_pipeline.errors import MissingScopeError
 from photo_pipeline.running.backoff import backoff_s, with_jitter_s
 from photo_pipeline.tools.client.console import printable
 from photo_pipeline.tools.submit.already_uploaded import UploadedPhotos, own_metadata
+from photo_pipeline.tools.submit.following import follow
 from photo_pipeline.tools.submit.journal import Journal, JournalError, file_state
 from photo_pipeline.tools.submit.output.saved import SaveFolder
-from photo_pipeline.tools.submit.progress import Phase, Progress, Report, follow
+from photo_pipeline.tools.submit.progress import Phase, Progress, Report
 from photo_pipeline.tools.submit.result import Ending, SubmitResult, final_result
 from photo_pipeline.tools.submit.sources.fetching import Fetcher, FetchError, LocalFile
 from photo_pipeline.tools.submit.sources.source import Source

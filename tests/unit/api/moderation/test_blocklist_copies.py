@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from PIL import Image, ImageOps
 
+from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.moderation import (
     DoubtfulLabel,
@@ -28,7 +29,6 @@ from photo_pipeline.domain.removal.blocklist import blocklist_entry
 from photo_pipeline.domain.runs.editing import run_edited, with_edit
 from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
 from photo_pipeline.stages.detect import DetectParameters, detect
-from photo_pipeline.storage.mongo.blocklist import label_to_hold
 from photo_pipeline.worker.execution.stage_runner import with_slot
 from support.api import Client
 from support.copies import CHANGES, as_jpeg, hashed, notice, sample

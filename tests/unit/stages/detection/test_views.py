@@ -10,6 +10,7 @@ import pytest
 from PIL import Image
 from pillow_heif import from_pillow
 
+from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.detectors import unsafe
 from photo_pipeline.detectors.faces_to_blur import faces_to_hide
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict, judged
@@ -24,7 +25,6 @@ from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
 from photo_pipeline.imaging.modes import on_background
 from photo_pipeline.settings import WorkSettings
 from photo_pipeline.stages import load
-from photo_pipeline.storage.mongo.blocklist import label_to_hold
 from photo_pipeline.worker.execution.stage_runner import StageRunner
 from photo_pipeline.worker.sandbox.executor import Sandbox, Step, sandbox
 from support import hdr_photos

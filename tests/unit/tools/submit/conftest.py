@@ -3,11 +3,11 @@
 import pytest
 
 from photo_pipeline.tools.client import connection
-from photo_pipeline.tools.submit import progress, upload
+from photo_pipeline.tools.submit import following, upload
 
 
 @pytest.fixture(autouse=True)
 def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
     """Shorten the pauses between tries."""
-    for module in (connection, progress, upload):
+    for module in (connection, following, upload):
         monkeypatch.setattr(module, "backoff_s", lambda _: 0.001)

@@ -15,7 +15,7 @@ from photo_pipeline.api.uploading.idempotency import idempotency_key
 from photo_pipeline.client.transport import base_url
 from photo_pipeline.domain.photo import PhotoError
 from photo_pipeline.tools.client.connection import shown_url
-from photo_pipeline.tools.submit import progress, upload
+from photo_pipeline.tools.submit import following, upload
 from photo_pipeline.tools.submit.progress import Phase, Progress
 from photo_pipeline.tools.submit.result import Ending
 from photo_pipeline.tools.submit.upload import Order
@@ -34,7 +34,7 @@ from support.fake_service import (
 async def test_the_status_is_requested_until_the_outcome(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(progress, "POLL_PAUSE_S", 0)
+    monkeypatch.setattr(following, "POLL_PAUSE_S", 0)
     files = files_in(tmp_path, "a.jpg")
     seen: list[Progress] = []
     async with serving(Fake(cuts=2, grows=True)) as fake:  # aiohttp repeats the first itself
@@ -51,7 +51,7 @@ async def test_the_status_is_requested_until_the_outcome(
 async def test_polling_backs_off_without_progress(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(progress, "POLL_PAUSE_S", 0)
+    monkeypatch.setattr(following, "POLL_PAUSE_S", 0)
     files, stop = files_in(tmp_path, "a.jpg"), asyncio.Event()
     async with serving(Fake(lives={"a.jpg": UNENDED})) as fake:
 
@@ -67,7 +67,7 @@ async def test_the_outcome_is_unknown_if_the_service_stops_responding(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     files_in(tmp_path, "a.jpg")
-    monkeypatch.setattr(progress, "TRIES", 3)
+    monkeypatch.setattr(following, "TRIES", 3)
     async with serving(Fake(down=True)) as fake:
         assert await asyncio.wait_for(run([tmp_path], fake.url, as_json=True), 10) == 1
     result = json.loads(capsys.readouterr().out)[0]

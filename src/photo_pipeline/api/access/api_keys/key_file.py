@@ -14,7 +14,7 @@ from photo_pipeline.api.access.api_keys.key_limits import KeyLimits
 from photo_pipeline.api.access.api_keys.keys import ApiKey, Keyring, key_line, make_key, parse_keys
 from photo_pipeline.api.access.caller import parse_scopes
 from photo_pipeline.errors import SettingsError, reading_setting
-from photo_pipeline.running.periodic import reloading
+from photo_pipeline.running.reloading import reloading
 from photo_pipeline.text.user_input import read_text
 
 log = structlog.get_logger()

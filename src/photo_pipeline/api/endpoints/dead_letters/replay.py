@@ -5,7 +5,6 @@ message from RabbitMQ. A crash in between leaves an open case or a leftover mess
 nothing.
 """
 
-from datetime import timedelta
 from typing import Final
 
 import structlog
@@ -18,19 +17,20 @@ from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import OPERATION, json_body
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.dead_letters import documents
+from photo_pipeline.api.endpoints.dead_letters.dry_run import DeadLetterTrial, dry_run
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.runs import start_processing
+from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain.amqp_headers import RECEIVER, RepeatHeaders
 from photo_pipeline.domain.dead_letters import replay
 from photo_pipeline.domain.dead_letters.case_file import CaseEntry, CaseFile, CaseState
 from photo_pipeline.domain.document import status_document
-from photo_pipeline.domain.messages import DryRunError, DryRunMessage, deletion_event
-from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.messages import deletion_event
+from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.trace_context import trace_of
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.outbox import remove_messages
-from photo_pipeline.storage.mongo.blocklist import label_to_hold
 from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection
 from photo_pipeline.storage.photos import find_photo
 
@@ -38,61 +38,6 @@ log = structlog.get_logger()
 
 MAX_REPLAYS: Final = 500  # per request, to respond within seconds and not to delay new photos
 MAX_REFUSALS: Final = 100  # listed in a response
-
-MARGIN_S: Final = 5.0  # added to the stage's timeout, to deliver the message and load the photo
-MAX_CASES: Final = 100  # at most this many dead letters are examined to find a suitable one
-
-
-class DeadLetterTrial(BaseModel):
-    """The result of a dry run of dead letter ``id``; ``error`` is null if the stage succeeded."""
-
-    id: str
-    photo_id: str
-    stage: str
-    worker: str
-    version: str
-    work_ms: int
-    error: DryRunError | None
-
-
-async def _dry_run(services: Services, selection: CaseSelection) -> DeadLetterTrial:
-    """Let a worker run the stage on the photo of the first suitable dead letter (case).
-
-    Raises UnknownDeadLetterError if there is no case, and TrialUnansweredError if no worker
-    replies. If no case is suitable, this raises the error of the last case.
-    """
-    case, photo = await _first_replayable(services, selection)
-    queue = services.names.stage_queue(case.stage)
-    if not (await services.count_queues([queue]))[queue].consumers:
-        raise errors.TrialUnansweredError(f"no worker is running for stage {case.stage}")
-    timeout_s = services.settings.work.stage_timeout_s + MARGIN_S
-    request = DryRunMessage(
-        photo_id=photo.id, stage=case.stage, answer_before=utc_now() + timedelta(seconds=timeout_s)
-    )
-    reply = await services.ask_worker(request, photo.trace)
-    return DeadLetterTrial(id=case.id, **reply.model_dump())
-
-
-async def _first_replayable(services: Services, selection: CaseSelection) -> tuple[CaseFile, Photo]:
-    """Return the first case that a replay would send to a stage, with its photo."""
-    reason: errors.PermanentError = errors.UnknownDeadLetterError("no open dead letter matches")
-    checked = 0
-    async for case in services.stores.dead_letters.oldest(selection):
-        try:
-            stored = await find_photo(services.stores.photos, case.photo_id)
-            match replay.decide(case, stored, at=utc_now()):
-                case replay.RunAgain(photo) | replay.SendAgain(photo):
-                    return case, photo
-                case replay.NotifyAgain() | replay.NotifyDeletion():
-                    reason = errors.NotReplayableError(
-                        "no dry run for events: the subscriber would act on the event"
-                    )
-        except errors.PermanentError as error:
-            reason = error
-        checked += 1
-        if checked == MAX_CASES:
-            break
-    raise reason
 
 
 class ReplayBody(BaseModel, frozen=True, extra="forbid"):
@@ -139,7 +84,7 @@ async def replay_dead_letters(request: web.Request) -> web.Response:
     services = request.app[SERVICES]
     selection = CaseSelection(state=CaseState.OPEN, fingerprint=body.fingerprint)
     if body.dry_run:
-        trial = await _dry_run(services, selection)
+        trial = await dry_run(services, selection)
         return json_response(Replayed(replayed=[], refused=[], more=False, trial=trial))
     return json_response(await _replay_all(services, selection), status=202)
 

@@ -17,11 +17,12 @@ from photo_pipeline.api.access.rules import REVIEW
 from photo_pipeline.api.contract import parts
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
-from photo_pipeline.api.http.ranges import names_revision, require_match
+from photo_pipeline.api.http.revisions import names_revision, require_match
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.copies import start_rejecting_copies
 from photo_pipeline.api.services.preserving import preserve
 from photo_pipeline.api.services.runs import Ignored, IgnoredField
+from photo_pipeline.blocklist_matching import find_label
 from photo_pipeline.domain.changes import Change, decision_withdrawn, photo_judged
 from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.moderation import BY_A_PERSON, Gate, Moderation, Verdict, decided
@@ -36,7 +37,7 @@ from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import OneOf, read_body
 from photo_pipeline.outbox import publish_review
-from photo_pipeline.storage.mongo.blocklist import MongoBlocklist, find_label
+from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.photos import update_photo
 from photo_pipeline.takedowns import try_to_record
 from photo_pipeline.text.user_input import parse_times

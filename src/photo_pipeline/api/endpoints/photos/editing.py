@@ -17,7 +17,7 @@ from photo_pipeline.api.access.rules import EDIT, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, IF_MATCH, JSON, NO_CACHE, PHOTOS, json_body
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
-from photo_pipeline.api.http.ranges import require_match
+from photo_pipeline.api.http.revisions import require_match
 from photo_pipeline.api.services import SERVICES, picture_edits
 from photo_pipeline.api.services.owner_limits import update_within_limits
 from photo_pipeline.api.services.runs import changed_response, start_processing

@@ -19,11 +19,11 @@ from photo_pipeline.api.services.runs import (
     start_processing,
 )
 from photo_pipeline.api.uploading.fields import MAX_ALT_TEXT_LENGTH, parse_alt_text
+from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.http.validation import BODY_BYTES, read_body
-from photo_pipeline.storage.mongo.blocklist import label_to_hold
 from photo_pipeline.storage.photos import update_photo
 
 log = structlog.get_logger()

@@ -12,7 +12,7 @@ from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, IF_MATCH, PHOTOS, STATUS_LOCATION
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.uploads.description import REFUSALS, form_body
-from photo_pipeline.api.http.ranges import require_match
+from photo_pipeline.api.http.revisions import require_match
 from photo_pipeline.api.services import SERVICES, runs
 from photo_pipeline.api.services.owner_limits import DailyRun, update_within_limits
 from photo_pipeline.api.uploading.acceptance import (

@@ -1,0 +1,70 @@
+"""Let a worker try the stage of a dead letter again, without storing the result."""
+
+from datetime import timedelta
+from typing import Final
+
+from pydantic import BaseModel
+
+from photo_pipeline import errors
+from photo_pipeline.api.services import Services
+from photo_pipeline.domain.dead_letters import replay
+from photo_pipeline.domain.dead_letters.case_file import CaseFile
+from photo_pipeline.domain.messages import DryRunError, DryRunMessage
+from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection
+from photo_pipeline.storage.photos import find_photo
+
+MARGIN_S: Final = 5.0  # added to the stage's timeout, to deliver the message and load the photo
+MAX_CASES: Final = 100  # at most this many dead letters are examined to find a suitable one
+
+
+class DeadLetterTrial(BaseModel):
+    """The result of a dry run of dead letter ``id``; ``error`` is null if the stage succeeded."""
+
+    id: str
+    photo_id: str
+    stage: str
+    worker: str
+    version: str
+    work_ms: int
+    error: DryRunError | None
+
+
+async def dry_run(services: Services, selection: CaseSelection) -> DeadLetterTrial:
+    """Let a worker run the stage on the photo of the first suitable dead letter (case).
+
+    Raises UnknownDeadLetterError if there is no case, and TrialUnansweredError if no worker
+    replies. If no case is suitable, this raises the error of the last case.
+    """
+    case, photo = await _first_replayable(services, selection)
+    queue = services.names.stage_queue(case.stage)
+    if not (await services.count_queues([queue]))[queue].consumers:
+        raise errors.TrialUnansweredError(f"no worker is running for stage {case.stage}")
+    timeout_s = services.settings.work.stage_timeout_s + MARGIN_S
+    request = DryRunMessage(
+        photo_id=photo.id, stage=case.stage, answer_before=utc_now() + timedelta(seconds=timeout_s)
+    )
+    reply = await services.ask_worker(request, photo.trace)
+    return DeadLetterTrial(id=case.id, **reply.model_dump())
+
+
+async def _first_replayable(services: Services, selection: CaseSelection) -> tuple[CaseFile, Photo]:
+    """Return the first case that a replay would send to a stage, with its photo."""
+    reason: errors.PermanentError = errors.UnknownDeadLetterError("no open dead letter matches")
+    checked = 0
+    async for case in services.stores.dead_letters.oldest(selection):
+        try:
+            stored = await find_photo(services.stores.photos, case.photo_id)
+            match replay.decide(case, stored, at=utc_now()):
+                case replay.RunAgain(photo) | replay.SendAgain(photo):
+                    return case, photo
+                case replay.NotifyAgain() | replay.NotifyDeletion():
+                    reason = errors.NotReplayableError(
+                        "no dry run for events: the subscriber would act on the event"
+                    )
+        except errors.PermanentError as error:
+            reason = error
+        checked += 1
+        if checked == MAX_CASES:
+            break
+    raise reason
