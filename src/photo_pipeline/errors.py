@@ -294,14 +294,18 @@ class StorageFullError(BlobUnavailableError):
 class StorageReserveError(StorageFullError, own_code=False):
     """The photo storage has no room for uploads, because the rest is reserved for renditions.
 
-    Unlike other storage errors, its message is safe to show to clients.
+    Unlike other storage errors, its message is safe to show to clients. The message consists of
+    ``reason`` and ``remedy``.
     """
 
+    remedy = "make room, or change PHOTO_STORAGE_RESERVE_BYTES"
+
     def __init__(self, free_bytes: int, needed_bytes: int) -> None:
-        super().__init__(
+        self.reason = (
             f"the photo storage has {free_bytes / 1e9:,.1f} GB free, and uploads are refused below "
-            f"{needed_bytes / 1e9:,.1f} GB; make room, or change PHOTO_STORAGE_RESERVE_BYTES"
+            f"{needed_bytes / 1e9:,.1f} GB"
         )
+        super().__init__(f"{self.reason}; {self.remedy}")
 
 
 class WrongStorageError(BlobUnavailableError, own_code=False):
@@ -663,6 +667,14 @@ class InvalidRequestError(BadInputError):
     """
 
 
+class InvalidQueryError(InvalidRequestError, own_code=False):
+    """The query parameters are invalid; ``reason`` begins with the parameter's name."""
+
+    def __init__(self, reason: str) -> None:
+        super().__init__(f"invalid query: {reason}")
+        self.reason = reason
+
+
 class FieldTooLargeError(BadInputError):
     """A form field is too long.
 
@@ -675,6 +687,10 @@ class PreconditionFailedError(BadInputError, http_status=412):
 
     Remedy: Read the resource again, and retry with its current `ETag`.
     """
+
+
+class TusVersionError(PreconditionFailedError, own_code=False):
+    """The request does not name the supported version of tus."""
 
 
 class RangeNotSatisfiableError(BadInputError, http_status=416):
@@ -714,6 +730,10 @@ class WrongContentTypeError(UnsupportedFormatError, own_code=False):
     """The request has a Content-Type that the endpoint does not accept."""
 
 
+class TextInsteadOfFileError(UnsupportedFormatError, own_code=False):
+    """The form has text, such as a path, where the content of a file belongs."""
+
+
 class KeyReusedError(BadInputError, http_status=422, code="idempotency_key_reused"):
     """This Idempotency-Key was already used for a different upload.
 
@@ -749,6 +769,10 @@ class UnreadableImageError(BadInputError, http_status=422):
     """
 
 
+class DamagedRecordError(UnreadableImageError, own_code=False):
+    """The record of an edit or a takedown in the photo storage cannot be parsed."""
+
+
 class TooManyPixelsError(BadInputError, http_status=422):
     """The image has too many pixels.
 
@@ -775,6 +799,19 @@ def reading_setting(name: str) -> Iterator[None]:
 
 class EmbeddedServerError(SetupError):
     """An embedded server is missing or did not start."""
+
+
+class ServerNotInstalledError(EmbeddedServerError, own_code=False):
+    """The program of an embedded server is not installed.
+
+    The message consists of ``reason`` and ``remedy``.
+    """
+
+    remedy = "run both in containers with docker compose"
+
+    def __init__(self, reason: str) -> None:
+        super().__init__(f"{reason}; or {self.remedy}")
+        self.reason = reason
 
 
 def error_class(code: str) -> type[PhotoPipelineError] | None:

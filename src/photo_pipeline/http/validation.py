@@ -11,7 +11,7 @@ from aiohttp import http_exceptions, web
 from pydantic import BaseModel, BeforeValidator, ValidationError
 from pydantic_core import CoreSchema, core_schema
 
-from photo_pipeline.errors import BodyTooLargeError, InvalidRequestError
+from photo_pipeline.errors import BodyTooLargeError, InvalidQueryError, InvalidRequestError
 from photo_pipeline.text import user_input
 from photo_pipeline.text.validation import describe_errors, unknown_field
 
@@ -62,17 +62,17 @@ def parse_query(
         elif not is_cache_buster and (
             strict or user_input.find_similar(raw, fields, cutoff=user_input.MIN_SIMILARITY)
         ):
-            raise InvalidRequestError(f"invalid query: {raw}: {unknown_field(model)}")
+            raise InvalidQueryError(f"{raw}: {unknown_field(model)}")
     scalars = {name for name in values if get_origin(fields[name].annotation) is not tuple}
     if exact and (repeated := [name for name in scalars if len(values[name]) > 1]):
-        raise InvalidRequestError(f"invalid query: {repeated[0]}: must have one value")
+        raise InvalidQueryError(f"{repeated[0]}: must have one value")
     try:
         return model.model_validate(
             {name: each[0] if name in scalars else each for name, each in values.items()}
             | ({wildcard: wildcard_values} if wildcard and wildcard_values else {})
         )
     except ValidationError as error:
-        raise InvalidRequestError(f"invalid query: {describe_errors(error, model)}") from error
+        raise InvalidQueryError(describe_errors(error, model)) from error
 
 
 def _named_value(term: str, raw: str, value: str) -> tuple[str, str] | None:
@@ -86,7 +86,7 @@ def _named_value(term: str, raw: str, value: str) -> tuple[str, str] | None:
         return brackets[1:-1].replace("][", "."), value
     name, has_value, value = value.partition("=")
     if not (name and has_value):
-        raise InvalidRequestError(f"invalid query: {term}: must be NAME=VALUE, such as order=7")
+        raise InvalidQueryError(f"{term}: must be NAME=VALUE, such as order=7")
     return name, value
 
 

@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pictures.edit import UNEDITED, PhotoEdit
-from photo_pipeline.errors import UnreadableImageError
+from photo_pipeline.errors import DamagedRecordError
 from photo_pipeline.storage.blobs import Blobs, photo_prefixes
 
 _FOLDER: Final = "edits"
@@ -32,7 +32,7 @@ def edit_files(photo: Photo) -> dict[str, bytes]:
 
 
 async def read_edit(photo_id: str, blobs: Blobs) -> StoredEdit | None:
-    """Return a photo's latest stored edit, or None; raise UnreadableImageError if it is damaged."""
+    """Return a photo's latest stored edit, or None; raise DamagedRecordError if it is damaged."""
     names = await blobs.names(_folder(photo_id))
     latest = max((int(found[1]) for name in names if (found := _NAME.fullmatch(name))), default=0)
     if not latest:
@@ -41,7 +41,7 @@ async def read_edit(photo_id: str, blobs: Blobs) -> StoredEdit | None:
     try:
         edit = PhotoEdit.model_validate_json(await blobs.read(key))
     except ValueError as error:
-        raise UnreadableImageError(f"the edit in {key} is damaged") from error
+        raise DamagedRecordError(f"the edit in {key} is damaged") from error
     return StoredEdit(edit.or_none(), datetime.fromtimestamp(latest / 1000, UTC))
 
 

@@ -11,7 +11,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from photo_pipeline.domain.removal.takedowns import Takedown, TakedownDetails, TakedownKind
-from photo_pipeline.errors import UnreadableImageError
+from photo_pipeline.errors import DamagedRecordError
 from photo_pipeline.storage.blobs import TAKEDOWNS, Blobs, shard_of
 
 OWNERS: Final = "owners"
@@ -47,9 +47,9 @@ async def list_takedowns(shard: str, blobs: Blobs) -> dict[str, list[Takedown]]:
 
 
 async def with_details(record: Takedown, blobs: Blobs) -> Takedown:
-    """Return a listed *record* with its details; raise UnreadableImageError if they are damaged."""
+    """Return a listed *record* with its details; raise DamagedRecordError if they are damaged."""
     try:
         details = TakedownDetails.model_validate_json(await blobs.read(_key(record)))
     except ValueError as error:
-        raise UnreadableImageError(f"{_key(record)} is damaged") from error
+        raise DamagedRecordError(f"{_key(record)} is damaged") from error
     return record.model_copy(update={"details": details})

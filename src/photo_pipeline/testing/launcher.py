@@ -22,7 +22,7 @@ from yarl import URL
 from photo_pipeline.api.access.api_keys.keys import key_line, make_key
 from photo_pipeline.api.access.caller import Scope, parse_scopes
 from photo_pipeline.client import Client, RefusedError, UnreachableError
-from photo_pipeline.errors import EmbeddedServerError
+from photo_pipeline.errors import EmbeddedServerError, ServerNotInstalledError
 from photo_pipeline.testing.options import Options
 from photo_pipeline.testing.service import Service
 from photo_pipeline.tools.embedded.launch import Launch
@@ -122,8 +122,8 @@ class Launcher:
         await self._stack.aclose()
         try:
             await find_binaries()
-        except EmbeddedServerError as error:  # cut the advice to run Compose from the message
-            raise EmbeddedServerError(error.message.partition("; or run")[0]) from None
+        except ServerNotInstalledError as error:  # its remedy, Compose, does not help in tests
+            raise EmbeddedServerError(error.reason) from None
         folder = self._folder / "servers"
         self._stack.callback(shutil.rmtree, folder, ignore_errors=True)
         self._servers = await self._stack.enter_async_context(embedded_servers(folder))

@@ -222,7 +222,7 @@ def _check_format(part: Part, head: bytes, limits: FileLimits) -> None:
     except errors.UnsupportedFormatError:
         if part.filename:
             raise
-        raise errors.UnsupportedFormatError(
+        raise errors.TextInsteadOfFileError(
             "the part 'file' contains text instead of a file; in curl, @ comes before the path: "
             "-F file=@photo.jpg"
         ) from None

@@ -1,7 +1,6 @@
 """Check RabbitMQ and MongoDB."""
 
 import re
-from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from photo_pipeline.broker.inspection import BrokerState, inspect_broker
@@ -13,6 +12,7 @@ from photo_pipeline.settings import BrokerSettings, StoreSettings, each_host
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.installation.inspection import inspect_database
 from photo_pipeline.storage.mongo.server_time import measure_skew
+from photo_pipeline.text.connection_errors import ConnectionProblem, connection_problem
 from photo_pipeline.tools.check.finding import Finding, failed, ok, warning
 from photo_pipeline.tools.check.settings_list import hosts_of
 
@@ -22,53 +22,68 @@ SUPPORTED_MONGODB: Final = (7, 0)
 
 
 class _Remedy(NamedTuple):
-    """How to correct an error that matches *pattern*; *lasting* if waiting does not help."""
+    """How to correct an error; *lasting* if waiting does not help."""
 
-    pattern: str
     text: str
     lasting: bool = False
 
 
-_RABBITMQ: Final = (
-    _Remedy("wrong user", "change them in PHOTO_AMQP_URL"),
-    _Remedy(
-        "virtual host",
-        "create it with `rabbitmqctl add_vhost`, or correct the end of PHOTO_AMQP_URL",
+_RABBITMQ: Final = {
+    ConnectionProblem.WRONG_LOGIN: _Remedy("change them in PHOTO_AMQP_URL"),
+    ConnectionProblem.VIRTUAL_HOST_DENIED: _Remedy(
+        "create it with `rabbitmqctl add_vhost`, or correct the end of PHOTO_AMQP_URL"
     ),
-    _Remedy(
-        "ACCESS_REFUSED",
-        "grant the user full access: rabbitmqctl set_permissions -p VHOST USER '.*' '.*' '.*'",
+}
+_AMQP_REPLY_CODES: Final = {
+    "ACCESS_REFUSED": _Remedy(
+        "grant the user full access: rabbitmqctl set_permissions -p VHOST USER '.*' '.*' '.*'"
     ),
-    _Remedy(
-        "PRECONDITION_FAILED",
+    "PRECONDITION_FAILED": _Remedy(
         "this queue exists with other arguments: change PHOTO_TOPOLOGY_PREFIX, or delete the "
         "queue once it is empty",
         lasting=True,
     ),
-)
-_MONGODB: Final = (
-    _Remedy(
-        "wrong user",
-        "change them in PHOTO_MONGO_URL; a user of another database needs ?authSource=NAME",
+}
+_MONGODB: Final = {
+    ConnectionProblem.WRONG_LOGIN: _Remedy(
+        "change them in PHOTO_MONGO_URL; a user of another database needs ?authSource=NAME"
     ),
-    _Remedy("password", "add a user and password to PHOTO_MONGO_URL", lasting=True),
-    _Remedy("this user", "grant the user the readWrite role on this database"),
-)
+    ConnectionProblem.NO_LOGIN: _Remedy("add a user and password to PHOTO_MONGO_URL", lasting=True),
+    ConnectionProblem.DATABASE_DENIED: _Remedy(
+        "grant the user the readWrite role on this database"
+    ),
+}
 
 
-def _connection(server: str, variable: str) -> Sequence[_Remedy]:
-    return (
-        _Remedy(
-            "unknown authority",
-            "set SSL_CERT_FILE to the CA certificate; see docs/operations/running.md#tls",
-            lasting=True,
-        ),
-        _Remedy(
-            "another host name", f"correct the host in {variable}, or the certificate", lasting=True
-        ),
-        _Remedy("expired", "renew the certificate", lasting=True),
-        _Remedy("", f"start {server}, or correct {variable}"),  # matches every other error
-    )
+def _rabbitmq_remedy(error: BrokerUnavailableError) -> _Remedy:
+    driver_error = str(error.__cause__)
+    problem = connection_problem(driver_error)
+    if problem in _RABBITMQ:
+        return _RABBITMQ[problem]
+    for reply_code, remedy in _AMQP_REPLY_CODES.items():
+        if reply_code in driver_error:
+            return remedy
+    return _connection_remedy(problem, "RabbitMQ", "PHOTO_AMQP_URL")
+
+
+def _mongodb_remedy(error: StoreUnavailableError) -> _Remedy:
+    problem = connection_problem(str(error.__cause__))
+    if problem in _MONGODB:
+        return _MONGODB[problem]
+    return _connection_remedy(problem, "MongoDB", "PHOTO_MONGO_URL")
+
+
+def _connection_remedy(problem: ConnectionProblem | None, server: str, variable: str) -> _Remedy:
+    match problem:
+        case ConnectionProblem.UNKNOWN_AUTHORITY:
+            text = "set SSL_CERT_FILE to the CA certificate; see docs/operations/running.md#tls"
+            return _Remedy(text, lasting=True)
+        case ConnectionProblem.WRONG_CERTIFICATE:
+            return _Remedy(f"correct the host in {variable}, or the certificate", lasting=True)
+        case ConnectionProblem.EXPIRED_CERTIFICATE:
+            return _Remedy("renew the certificate", lasting=True)
+        case _:
+            return _Remedy(f"start {server}, or correct {variable}")
 
 
 async def check_rabbitmq(settings: BrokerSettings, *, optional: bool = False) -> Finding:
@@ -78,14 +93,13 @@ async def check_rabbitmq(settings: BrokerSettings, *, optional: bool = False) ->
         retry_delays_s=settings.retry_delays_s,
         subscribers=installed_subscribers(settings),
     )
-    remedies = (*_RABBITMQ, *_connection("RabbitMQ", "PHOTO_AMQP_URL"))
     states: list[BrokerState] = []
     errors: dict[str, _Remedy] = {}
     for url in each_host(settings.amqp_url):
         try:
             states.append(await inspect_broker(url, topology))
         except BrokerUnavailableError as error:
-            errors[f"{hosts_of(url)}: {error.message}"] = _find(remedies, error.message)
+            errors[f"{hosts_of(url)}: {error.message}"] = _rabbitmq_remedy(error)
     first_remedy = next((each.text for each in errors.values()), "")
     if not states and optional:
         return warning(f"{'; '.join(errors)}; uploads are accepted but not processed", first_remedy)
@@ -108,7 +122,7 @@ async def check_mongodb(settings: StoreSettings) -> Finding:
             measured = await measure_skew(database)
     except StoreUnavailableError as error:
         reason = error.message.removeprefix("MongoDB: ")
-        remedy = _find((*_MONGODB, *_connection("MongoDB", "PHOTO_MONGO_URL")), reason)
+        remedy = _mongodb_remedy(error)
         mentions_host = re.match(r"\S+:\d+: ", reason)
         text = reason if mentions_host else f"{where}: {reason}"
         return failed(text, remedy.text, lasting=remedy.lasting)
@@ -122,13 +136,10 @@ async def check_mongodb(settings: StoreSettings) -> Finding:
     return _check_version(state.version, SUPPORTED_MONGODB, text)
 
 
-def _find(remedies: Sequence[_Remedy], error: str) -> _Remedy:
-    return next(remedy for remedy in remedies if re.search(remedy.pattern, error))
-
-
 def _check_version(version: str, supported: tuple[int, int], text: str) -> Finding:
-    numbers = re.match(r"(\d+)\.(\d+)", version)
-    if numbers and (int(numbers[1]), int(numbers[2])) < supported:
-        remedy = f"upgrade to {supported[0]}.{supported[1]} or newer"
+    numbers = re.match(r"(?P<major>\d+)\.(?P<minor>\d+)", version)
+    if numbers and (int(numbers["major"]), int(numbers["minor"])) < supported:
+        major, minor = supported
+        remedy = f"upgrade to {major}.{minor} or newer"
         return warning(f"{text}; this version is no longer supported", remedy)
     return ok(text)

@@ -34,8 +34,8 @@ async def check_storage(settings: Settings) -> Finding:
         url, PHOTOS, "PHOTO_STORAGE_URL", settings.store, erases=True
     )
     if finding.verdict is Severity.OK and free_bytes < reserve_bytes:
-        text, _, remedy = StorageReserveError(free_bytes, reserve_bytes).message.partition("; ")
-        return warning(f"{url}: {text}", remedy)
+        refusal = StorageReserveError(free_bytes, reserve_bytes)
+        return warning(f"{url}: {refusal.reason}", refusal.remedy)
     return finding
 
 

@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from photo_pipeline.errors import EmbeddedServerError
+from photo_pipeline.errors import EmbeddedServerError, ServerNotInstalledError
 from photo_pipeline.tools.embedded.mongod import find_mongod, start_mongod
 from photo_pipeline.tools.embedded.ports import PORTS_PER_SERVER
 from photo_pipeline.tools.embedded.process import Server
@@ -85,9 +85,7 @@ async def find_binaries() -> Binaries:
         missing.append("rabbitmq-server (apt-get install rabbitmq-server)")
     if mongod is None:
         missing.append("mongod (pip install 'photo-pipeline[embedded]')")
-    raise EmbeddedServerError(
-        f"not installed: {' and '.join(missing)}; or run both in containers with docker compose"
-    )
+    raise ServerNotInstalledError(f"not installed: {' and '.join(missing)}")
 
 
 @contextmanager

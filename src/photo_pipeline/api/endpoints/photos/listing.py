@@ -20,7 +20,7 @@ from photo_pipeline.api.services.search.photo_query import PhotoTerms, selection
 from photo_pipeline.domain.search.messages import SearchRequest
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.views.summary import Listed, PhotoSummary
-from photo_pipeline.errors import InvalidRequestError, SearchUnavailableError
+from photo_pipeline.errors import InvalidQueryError, SearchUnavailableError
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.validation import OneOf, read_query
 from photo_pipeline.storage.photos import ScopedPhotos, Selection
@@ -138,7 +138,7 @@ async def _search(
 
 async def _list_best_matches(request: web.Request, query: ListQuery) -> web.Response:
     if "order" in query.model_fields_set:
-        raise InvalidRequestError("invalid query: order: with about, the best matches come first")
+        raise InvalidQueryError("order: with about, the best matches come first")
     services = request.app[SERVICES]
     matches = BestMatches(services, selection_of(query, services), SearchRequest(about=query.about))
     items, cursor = await matches.page(query.cursor, query.limit, request.app[PUBLIC_URL])

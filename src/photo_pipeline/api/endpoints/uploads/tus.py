@@ -248,7 +248,7 @@ async def set_tus_headers(request: web.Request, response: web.StreamResponse) ->
 
 def _require_version(request: web.Request) -> None:
     if request.headers.get("Tus-Resumable") != VERSION:
-        raise errors.PreconditionFailedError(f"send Tus-Resumable: {VERSION}, as tus clients do")
+        raise errors.TusVersionError(f"send Tus-Resumable: {VERSION}, as tus clients do")
 
 
 def _holder(request: web.Request) -> str:

@@ -34,7 +34,7 @@ from photo_pipeline.domain.search.messages import (
 from photo_pipeline.domain.search.vectors import is_searchable
 from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.domain.views.summary import PhotoSummary, summary
-from photo_pipeline.errors import InvalidRequestError, SearchUnavailableError
+from photo_pipeline.errors import InvalidQueryError, SearchUnavailableError
 from photo_pipeline.storage.photos import Selection
 from photo_pipeline.text.user_input import clean
 from photo_pipeline.urls.public_url import PublicUrl
@@ -196,5 +196,5 @@ def _cursor(match: Match) -> str:
 
 def _parse_cursor(cursor: str) -> Hit:
     if (found := _CURSOR.fullmatch(cursor)) is None:
-        raise InvalidRequestError(f"invalid query: cursor: must be {EXPECTED_CURSOR}")
+        raise InvalidQueryError(f"cursor: must be {EXPECTED_CURSOR}")
     return int(found[1]) / 10**SCORE_DIGITS, found[2]

@@ -9,7 +9,7 @@ from pydantic import BeforeValidator, Field
 from photo_pipeline.api.http.paging import CURSOR, EXPECTED_CURSOR, PageQuery
 from photo_pipeline.domain.search import taken_order
 from photo_pipeline.domain.search.taken_order import TakenKey
-from photo_pipeline.errors import InvalidRequestError
+from photo_pipeline.errors import InvalidQueryError
 from photo_pipeline.storage.estimates import EXACT_UP_TO
 from photo_pipeline.text.user_input import clean
 
@@ -45,7 +45,5 @@ class OrderedPageQuery(PageQuery):
             return None, None
         is_taken_cursor = "_" in self.cursor  # <taken_at>_<id>
         if by_taken != is_taken_cursor or not re.fullmatch(taken_order.CURSOR, self.cursor):
-            raise InvalidRequestError(
-                f"invalid query: cursor: must be {EXPECTED_CURSOR} in this order"
-            )
+            raise InvalidQueryError(f"cursor: must be {EXPECTED_CURSOR} in this order")
         return (None, TakenKey.parse(self.cursor)) if by_taken else (self.cursor, None)

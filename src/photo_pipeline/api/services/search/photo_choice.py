@@ -11,7 +11,7 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.search.index_keys import folder_key
 from photo_pipeline.domain.search.words import find_ambiguous_word
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
-from photo_pipeline.errors import InvalidRequestError
+from photo_pipeline.errors import InvalidQueryError, InvalidRequestError
 from photo_pipeline.http.validation import parse_query
 from photo_pipeline.storage.photos import ScopedPhotos, Selection
 from photo_pipeline.text.user_input import clean, find_word
@@ -91,8 +91,10 @@ def _selection(terms: Terms, services: Services, *, deleting: bool = False) -> S
     try:
         query = parse_query(_parameters(terms), PhotoTerms, exact=True)
         selection = selection_of(query, services)
+    except InvalidQueryError as error:
+        raise _invalid(error.reason) from None
     except InvalidRequestError as error:
-        raise _invalid(error.message.removeprefix("invalid query: ")) from None
+        raise _invalid(error.message) from None
     # Refuse terms that filter nothing, because they would select all photos.
     if "outdated" in query.model_fields_set and not query.outdated:
         raise _invalid("outdated: must be true or left out")

@@ -20,7 +20,7 @@ from photo_pipeline.domain.search.words import count_words, split_exclusions, sp
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.domain.uploads.batch import parse_batch
 from photo_pipeline.domain.uploads.file_names import plain_folder
-from photo_pipeline.errors import InvalidRequestError
+from photo_pipeline.errors import InvalidQueryError
 from photo_pipeline.http import validation
 from photo_pipeline.imaging.metadata.items import one_line
 from photo_pipeline.storage.owner_views.photos import narrowed
@@ -273,9 +273,9 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
     try:
         stages = tuple(parse_word(stage, services.plans.pipeline) for stage in query.stage)
     except ValueError as error:
-        raise InvalidRequestError(f"invalid query: stage: {error}") from None
+        raise InvalidQueryError(f"stage: {error}") from None
     if query.match == ALL and not (query.label or query.color):  # this would select all photos
-        raise InvalidRequestError("invalid query: match: needs a label or a color")
+        raise InvalidQueryError("match: needs a label or a color")
     match_any = query.match == ANY
     tags = tuple(map(label_names().meant_by, query.label))  # a group of alternatives per label
     versions = {preset.name: preset.version for preset in services.plans.presets}
