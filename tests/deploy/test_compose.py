@@ -13,7 +13,7 @@ import yaml
 
 from photo_pipeline.api.access.api_keys.keys import digest_of, parse_keys
 from photo_pipeline.api.access.caller import Scope
-from photo_pipeline.api.server.app import CUT_S
+from photo_pipeline.api.server.app import ABORT_TIMEOUT_S
 from photo_pipeline.domain.pipeline import PIPELINE, SUBSCRIBERS
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.roles import ROLES
@@ -117,7 +117,7 @@ def test_a_role_writes_where_a_volume_is_mounted(name: str) -> None:
 @pytest.mark.parametrize("name", ROLE_SERVICES)
 def test_a_role_has_time_to_finish(name: str) -> None:
     grace_s = int(re.fullmatch(r"(\d+)s", SERVICES[name]["stop_grace_period"])[1])
-    assert grace_s >= _settings(name).process.shutdown_grace_s + 2 * CUT_S + CLOSING_S
+    assert grace_s >= _settings(name).process.shutdown_grace_s + 2 * ABORT_TIMEOUT_S + CLOSING_S
 
 
 @pytest.mark.parametrize("name", PIPELINE)

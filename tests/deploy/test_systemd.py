@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from photo_pipeline.api.server.app import CUT_S
+from photo_pipeline.api.server.app import ABORT_TIMEOUT_S
 from photo_pipeline.roles import expand_roles
 from photo_pipeline.settings import read_settings
 from support.paths import ROOT
@@ -22,7 +22,10 @@ def option(name: str) -> str:
 
 
 def test_a_role_can_finish_its_photos_before_systemd_kills_it() -> None:
-    assert float(option("TimeoutStopSec")) >= read_settings({}).process.shutdown_grace_s + 2 * CUT_S
+    assert (
+        float(option("TimeoutStopSec"))
+        >= read_settings({}).process.shutdown_grace_s + 2 * ABORT_TIMEOUT_S
+    )
     assert option("KillMode") == "mixed"
 
 

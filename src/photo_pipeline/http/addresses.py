@@ -23,9 +23,11 @@ def each_address(host: str) -> list[str]:
 def local_url(host: str, port: int) -> str:
     """Return the URL at which this machine reaches a server on *host* and *port*."""
     addresses = each_address(host)
-    name = f"[{addresses[0]}]" if ":" in addresses[0] else addresses[0]
+    name = addresses[0]
     if any(each in _REACHABLE_AS_LOCALHOST for each in addresses):
         name = "localhost"
+    elif ":" in name:  # IPv6
+        name = f"[{name}]"
     return f"http://{name}:{port}"
 
 
@@ -53,9 +55,10 @@ def check_port(host: str, port: int, setting: str) -> None:
 
 def _check_port(host: str, port: int, setting: str) -> None:
     try:
-        family, kind, protocol, _, address = socket.getaddrinfo(
+        candidates = socket.getaddrinfo(
             host or None, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE
-        )[0]
+        )
+        family, kind, protocol, _, address = candidates[0]
         with socket.socket(family, kind, protocol) as probe:
             # Like a real server, ignore connections that a previous one left in TIME_WAIT.
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)

@@ -15,7 +15,8 @@ async def open_listeners(host: str, port: int, *, shared: bool = False) -> list[
 
     The kernel distributes connections among all *shared* sockets of a port.
     """
-    loop, listeners = asyncio.get_running_loop(), []
+    loop = asyncio.get_running_loop()
+    listeners = []
     with ExitStack() as close_on_error:
         for address in each_address(host):
             # Let a temporary server bind the sockets, because asyncio resolves names and skips
@@ -24,9 +25,10 @@ async def open_listeners(host: str, port: int, *, shared: bool = False) -> list[
                 asyncio.Protocol, address, port, reuse_port=shared, start_serving=False
             ) as server:
                 for bound in server.sockets:
-                    listeners.append(close_on_error.enter_context(bound.dup()))
-                    listeners[-1].listen()
-            port = port or listeners[0].getsockname()[1]  # all addresses get the same free port
+                    listener = close_on_error.enter_context(bound.dup())
+                    listener.listen()
+                    listeners.append(listener)
+            port = port or _port_of(listeners[0])  # all addresses get the same free port
         close_on_error.pop_all()
     return listeners
 
@@ -38,4 +40,9 @@ async def listen(
     listeners = listeners or await open_listeners(host, port)
     for listener in listeners:
         await web.SockSite(runner, listener).start()
-    return int(listeners[0].getsockname()[1])
+    return _port_of(listeners[0])
+
+
+def _port_of(listener: socket.socket) -> int:
+    _, port, *_ = listener.getsockname()
+    return int(port)

@@ -55,7 +55,9 @@ async def observe(request: web.Request, handler: Handler) -> web.StreamResponse:
 def _record(request: web.Request, response: web.StreamResponse, seconds: float) -> None:
     # Label by route pattern, not by path, because each label value creates a time series.
     resource = request.match_info.route.resource
-    route = "unknown" if resource is None else (resource.canonical.rstrip("/") or "/")
+    route = "unknown"
+    if resource is not None:
+        route = resource.canonical.rstrip("/") or "/"
     metrics = request.app[METRICS]
     metrics.http_requests.labels(request.method, route, response.status).inc()
     if not isinstance(response, web.WebSocketResponse):

@@ -52,7 +52,9 @@ def problem_of(request: web.Request, error: Exception) -> web.Response:
     headers: Headers = {}
     match error:
         case errors.PhotoPipelineError():
-            status, code, detail = error.http_status, error.code, _detail(request, error)
+            status = error.http_status
+            code = error.code
+            detail = _detail(request, error)
             if isinstance(error, errors.RetryableError):
                 headers = {hdrs.RETRY_AFTER: str(error.retry_after_s)}
             if isinstance(error, errors.RangeNotSatisfiableError):
@@ -60,18 +62,24 @@ def problem_of(request: web.Request, error: Exception) -> web.Response:
             if isinstance(error, errors.AccessError):
                 headers = {hdrs.WWW_AUTHENTICATE: error.challenge}
         case web.HTTPException():
-            status, code = error.status, error.reason.lower().replace(" ", "_")
+            status = error.status
+            code = error.reason.lower().replace(" ", "_")
             detail = _explain(request, error)
             kept = (hdrs.ALLOW, hdrs.RETRY_AFTER)
             headers = {name: value for name, value in error.headers.items() if name in kept}
         case ConnectionError():
-            status, code = CLIENT_GONE, "client_gone"  # for the log, as in nginx
+            status = CLIENT_GONE  # for the log, as in nginx
+            code = "client_gone"
         case http_exceptions.HttpProcessingError():
             # aiohttp raises it for a malformed part while a handler reads the body.
-            status, code, detail = 400, "invalid_request", error.message
+            status = 400
+            code = "invalid_request"
+            detail = error.message
         case _:
             log.error("http.unforeseen", path=request.path, exc_info=error)
-            status, code, detail = 500, "internal", "See the log of the server."
+            status = 500
+            code = "internal"
+            detail = "See the log of the server."
     title = "Client Closed Request" if status == CLIENT_GONE else http.HTTPStatus(status).phrase
     problem = Problem(
         title=title, status=status, code=code, detail=detail, instance=public_path(request)
@@ -126,7 +134,8 @@ def map_json(
 ) -> web.StreamResponse:
     """Rewrite the body with *change*, if ``json_response`` has built *response* from a model."""
     if isinstance(response, web.Response) and _MODEL in response:
-        response.text = _with_line_end(change(response[_MODEL]).model_dump_json())
+        changed = change(response[_MODEL])
+        response.text = _with_line_end(changed.model_dump_json())
     return response
 
 

@@ -26,9 +26,11 @@ def request_url(text: str, base: URL | None = None) -> URL:
         scheme = parts.scheme or (base.scheme if base else "")
         if parts.netloc or base is None or scheme != base.scheme:  # *text* replaces the base
             base = URL(f"{scheme}://{parts.netloc}")  # checks the port, and applies IDNA
-        path, query = _encode(parts.path), _encode(parts.query)
+        path = _encode(parts.path)
+        query = _encode(parts.query)
         if path and not path.startswith("/"):  # join by hand: join() would decode the base's path
-            path = f"{base.raw_path.rpartition('/')[0]}/{path}"
+            folder, _, _ = base.raw_path.rpartition("/")
+            path = f"{folder}/{path}"
         if scheme in ("http", "https") and base.raw_host:
             return base.join(URL.build(path=path, query_string=query, encoded=True))
     raise ValueError("invalid URL")
@@ -42,4 +44,4 @@ def basic_credentials(url: URL) -> bytes | None:
 
 
 def _encode(text: str) -> str:
-    return _INVALID.sub(lambda found: quote(found[0], errors="surrogateescape"), text)
+    return _INVALID.sub(lambda found: quote(found.group(), errors="surrogateescape"), text)

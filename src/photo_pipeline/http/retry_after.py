@@ -16,4 +16,5 @@ def retry_after_s(value: str | None, now: datetime | None = None) -> float | Non
         return None
     if at.tzinfo is None:
         at = at.replace(tzinfo=UTC)
-    return max(0.0, (at - (now or datetime.now(UTC))).total_seconds())
+    wait = at - (now or datetime.now(UTC))
+    return max(0.0, wait.total_seconds())

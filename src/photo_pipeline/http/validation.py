@@ -51,7 +51,8 @@ def parse_query(
     values: defaultdict[str, list[str]] = defaultdict(list)
     wildcard_values: defaultdict[str, list[str]] = defaultdict(list)  # by KEY
     for raw, value in parameters:
-        if wildcard and (pair := _named_value(wildcard.removesuffix(f".{ANY_NAME}"), raw, value)):
+        pair = _named_value(wildcard, raw, value) if wildcard else None
+        if pair:
             key, key_value = pair
             wildcard_values[key].append(key_value)
             continue
@@ -64,25 +65,33 @@ def parse_query(
         ):
             raise InvalidQueryError(f"{raw}: {unknown_field(model)}")
     scalars = {name for name in values if get_origin(fields[name].annotation) is not tuple}
-    if exact and (repeated := [name for name in scalars if len(values[name]) > 1]):
+    repeated = [name for name in scalars if len(values[name]) > 1]
+    if exact and repeated:
         raise InvalidQueryError(f"{repeated[0]}: must have one value")
+    data: dict[str, object] = {
+        name: each[0] if name in scalars else each for name, each in values.items()
+    }
+    if wildcard and wildcard_values:
+        data[wildcard] = wildcard_values
     try:
-        return model.model_validate(
-            {name: each[0] if name in scalars else each for name, each in values.items()}
-            | ({wildcard: wildcard_values} if wildcard and wildcard_values else {})
-        )
+        return model.model_validate(data)
     except ValidationError as error:
         raise InvalidQueryError(describe_errors(error, model)) from error
 
 
-def _named_value(term: str, raw: str, value: str) -> tuple[str, str] | None:
-    """Return ``("a.b", "7")`` for ``term.a.b=7``, ``term[a][b]=7`` or ``term=a.b=7``, else None."""
+def _named_value(wildcard: str, raw: str, value: str) -> tuple[str, str] | None:
+    """Return key and value if the parameter *raw* belongs to *wildcard*, such as ``term.KEY``.
+
+    ``term.a.b=7``, ``term[a][b]=7`` and ``term=a.b=7`` all give ``("a.b", "7")``.
+    """
+    term = wildcard.removesuffix(f".{ANY_NAME}")
     if raw.startswith(f"{term}."):
         return raw.removeprefix(f"{term}."), value
-    found = re.fullmatch(rf"{term}((?:\[[^][]+\])*)", _INDEX.sub("", raw))  # term, then any [keys]
+    without_index = _INDEX.sub("", raw)
+    found = re.fullmatch(rf"{term}(?P<brackets>(?:\[[^][]+\])*)", without_index)
     if found is None:
         return None
-    if brackets := found[1]:
+    if brackets := found["brackets"]:
         return brackets[1:-1].replace("][", "."), value
     name, has_value, value = value.partition("=")
     if not (name and has_value):
@@ -97,12 +106,16 @@ async def read_body(request: web.Request, model: type[Model], *, limit: int = BO
     """
     with body_errors():
         body = await request.content.read(limit + 1)
-        while len(body) <= limit and (more := await request.content.read(limit)):
+        while len(body) <= limit:
+            more = await request.content.read(limit)
+            if not more:
+                break
             body += more
     if len(body) > limit:
         raise BodyTooLargeError(f"the request body is larger than {limit} bytes")
     try:
-        return model.model_validate_json(user_input.decode_text(body).strip() or "{}")
+        text = user_input.decode_text(body).strip()
+        return model.model_validate_json(text or "{}")
     except ValidationError as error:
         raise InvalidRequestError(
             f"invalid request body: {describe_errors(error, model)}"

@@ -96,21 +96,23 @@ class Archive:
         and BlobUnavailableError if either storage fails.
         """
         photo = await self.photos.get(event.photo_id)
-        while (reason := _reason_to_skip(event, photo)) is None:
+        while True:
+            if reason := _reason_to_skip(event, photo):
+                log.info("archive.skipped", event_id=event.event_id, reason=reason)
+                break
             try:
                 copied = await self._keep_all(event, photo)
             except (MissingBlobError, ArchiveCorruptError):
                 # A deletion or another run may have removed the files meanwhile, or stored them
                 # under other keys. So try again, unless the photo has not changed.
-                before, photo = photo, await self.photos.get(event.photo_id)
+                before = photo
+                photo = await self.photos.get(event.photo_id)
                 if photo == before:
                     raise
             else:
                 log.info("archive.kept", event_id=event.event_id, copied=copied)
                 photo = await self.photos.get(event.photo_id)
                 break
-        if reason is not None:
-            log.info("archive.skipped", event_id=event.event_id, reason=reason)
         await self.erase_if_due(photo)  # it may have been deleted or erased while it was copied
 
     async def erase_if_due(self, photo: Photo) -> None:
@@ -130,7 +132,8 @@ class Archive:
         )
         with _naming(file):
             await self._keep(file)
-        await self.erase_if_due(await self.photos.get(photo.id))
+        current = await self.photos.get(photo.id)
+        await self.erase_if_due(current)
 
     async def fill(self, photo: Photo, events: Sequence[OutcomeEvent]) -> bool:
         """Archive the last of *events*, unless any of them is already archived.
@@ -140,8 +143,9 @@ class Archive:
         for event in events:
             if await self.archive.size(_status_key(event, photo)) is not None:
                 return False
-        await self(events[-1])
-        return await self.archive.size(_status_key(events[-1], photo)) is not None
+        last = events[-1]
+        await self(last)
+        return await self.archive.size(_status_key(last, photo)) is not None
 
     async def _keep_all(self, event: OutcomeEvent, photo: Photo) -> int:
         """Copy the files that the archive does not have; return how many."""
@@ -175,7 +179,8 @@ class Archive:
         return True
 
     async def _has(self, file: File) -> bool:
-        digest, size = hashlib.sha256(), 0
+        digest = hashlib.sha256()
+        size = 0
         try:
             async with aclosing(self.archive.stream(file.key)) as chunks:
                 async for chunk in chunks:

@@ -103,14 +103,17 @@ def missing_setting(settings: Settings) -> str | None:
 async def open_subscriber(tools: Tools) -> AsyncIterator[Handle | Mapping[str, Handle]]:
     """Yield a handler for each URL, or a handler that ignores every event if there is no URL."""
     async with _open_webhooks(tools) as webhooks, _open_purges(tools) as purges:
-        yield {**webhooks, **purges} or _ignore
+        handlers = {**webhooks, **purges}
+        yield handlers or _ignore
 
 
 @asynccontextmanager
 async def _open_purges(tools: Tools) -> AsyncIterator[Mapping[str, Handle]]:
-    settings, store = tools.settings.notify, tools.purges
+    settings = tools.settings.notify
+    store = tools.purges
     if not settings.purge_urls:  # nothing can be purged, so stop counting purges as pending
-        async with run_in_background(retire_purges(store)) if store else nullcontext():
+        retiring = run_in_background(retire_purges(store)) if store else nullcontext()
+        async with retiring:
             yield {}
         return
     log.info("purges.on", caches=[place(url) for url in settings.purge_urls])

@@ -51,7 +51,8 @@ class Purge:
 
         Raises the errors of ``Send``.
         """
-        response = await self.send.request(self.url, *self._request(photo_ids))
+        body, headers = self._request(photo_ids)
+        response = await self.send.request(self.url, body, headers)
         log.info("cache.purged", photos=len(photo_ids), cache=place(self.url))
         return min(response.purge_batch or self.default_batch, MAX_TAGS)
 
@@ -70,7 +71,9 @@ class Purge:
         if not outdates_pictures(event):
             return
         age_s = max(0, (utc_now() - event.at).total_seconds())  # the event's clock may be ahead
-        delays_s = (0, REPEAT_AFTER_S - age_s) if age_s < REPEAT_AFTER_S else (0,)
+        delays_s = [0.0]
+        if age_s < REPEAT_AFTER_S:
+            delays_s.append(REPEAT_AFTER_S - age_s)
         for delay_s in delays_s:
             await asyncio.sleep(delay_s)
             async with self.receiver.calling():

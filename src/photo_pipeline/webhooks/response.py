@@ -14,7 +14,8 @@ SUCCESS: Final = range(200, 300)  # RFC 9110, 15.3
 REDIRECTION: Final = range(300, 400)  # RFC 9110, 15.4
 QUOTED_BYTES: Final = 200  # from an error response: enough to recognize the cause
 
-_STATUS_LINE: Final = re.compile(rb"HTTP/\d(?:\.\d)? +(\d{3})(?!\d)[^\n]*\n")
+_STATUS_LINE: Final = re.compile(rb"HTTP/\d(?:\.\d)? +(?P<status>\d{3})(?!\d)[^\n]*\n")
+_CHUNK_HEADER: Final = re.compile(rb"(?P<size>[0-9a-fA-F]{1,8})[^\r\n]*\r\n")
 _END_OF_HEADERS: Final = re.compile(rb"\r?\n\r?\n")
 _LAST_CHUNK: Final = b"0\r\n\r\n"
 
@@ -41,9 +42,10 @@ def read_response(received: bytes, *, ended: bool) -> ReceiverResponse | None:
             if b"\n" in received or ended:
                 raise ValueError("the response is not HTTP" if received else "no response")
             return None
-        status = int(found[1])
+        status = int(found["status"])
         head, *rest = _END_OF_HEADERS.split(received, maxsplit=1)
-        has_all_headers, body = bool(rest), b"".join(rest)
+        has_all_headers = bool(rest)
+        body = b"".join(rest)
         if status >= HTTPStatus.OK:
             break
         # Skip an interim response, such as 103 Early Hints: the final response follows it.
@@ -54,8 +56,9 @@ def read_response(received: bytes, *, ended: bool) -> ReceiverResponse | None:
         return ReceiverResponse(status, purge_batch=_purge_batch(head))
     if not ended and not (has_all_headers and _has_enough(status, head, body)):
         return None
-    if b"chunked" in (_header(head, b"Transfer-Encoding") or b"").lower():
-        body = _joined(body)
+    transfer_encoding = _header(head, b"Transfer-Encoding") or b""
+    if b"chunked" in transfer_encoding.lower():
+        body = _join_chunks(body)
     retry_after = _header(head, b"Retry-After")
     return ReceiverResponse(
         status=status,
@@ -78,19 +81,19 @@ def _has_enough(status: int, head: bytes, body: bytes) -> bool:
 
 
 def _header(head: bytes, name: bytes) -> bytes | None:
-    found = re.search(
-        rb"^" + name + rb"[ \t]*:[ \t]*([^\r\n]*)", head, re.IGNORECASE | re.MULTILINE
-    )
-    return found and found[1].rstrip()
+    pattern = rb"^" + name + rb"[ \t]*:[ \t]*(?P<value>[^\r\n]*)"
+    found = re.search(pattern, head, re.IGNORECASE | re.MULTILINE)
+    return found["value"].rstrip() if found else None
 
 
-def _joined(body: bytes) -> bytes:
+def _join_chunks(body: bytes) -> bytes:
     """Join the chunks of *body* (RFC 9112, 7.1), as far as they are valid."""
     text = b""
-    while found := re.match(rb"([0-9a-fA-F]{1,8})[^\r\n]*\r\n", body):
-        size = int(found[1], 16)
-        text += body[found.end() : found.end() + size]
-        body = body[found.end() + size + len(b"\r\n") :]
+    while header := _CHUNK_HEADER.match(body):
+        start = header.end()
+        end = start + int(header["size"], 16)
+        text += body[start:end]
+        body = body[end + len(b"\r\n") :]
     return text
 
 

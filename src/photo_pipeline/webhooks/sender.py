@@ -118,9 +118,8 @@ class HttpSender:
         except TimeoutError:
             raise errors.WebhookTimeoutError(f"{place(url)}: no response in time") from None
         except (OSError, ValueError) as error:
-            raise errors.WebhookFailedError(
-                f"{place(url)}: {str(error) or type(error).__name__}"
-            ) from None
+            reason = str(error) or type(error).__name__
+            raise errors.WebhookFailedError(f"{place(url)}: {reason}") from None
         if response.status in SUCCESS:
             return response
         message = f"{place(url)} returned {response.status}"
@@ -148,7 +147,8 @@ class HttpSender:
             call.close()
 
     async def _connect(self, target: URL, call: HttpCall) -> None:
-        host, port = target.raw_host or "", target.port or 0
+        host = target.raw_host or ""
+        port = target.port or 0
         bare_host = host.rstrip(".")
         addresses = [bare_host] if is_ip_address(bare_host) else await self._look_up(host, port)
         infos = [_address_info(address, port) for address in addresses]
@@ -192,11 +192,13 @@ def _address_info(address: str, port: int) -> AddrInfoType:
 
 def _checked_socket(allowed: Sequence[Network], info: AddrInfoType) -> socket.socket:
     family, kind, protocol, _, address = info
-    _check(str(address[0]), allowed)
+    ip, *_ = address
+    _check(str(ip), allowed)
     return socket.socket(family, kind, protocol)
 
 
 def place(url: str) -> str:
     """Return scheme, host and port of *url*, because the rest may contain secrets."""
     parts = urlsplit(url)
-    return f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}"
+    _, _, host_and_port = parts.netloc.rpartition("@")
+    return f"{parts.scheme}://{host_and_port}"

@@ -8,7 +8,7 @@ import pytest
 
 from photo_pipeline import __version__
 from photo_pipeline.api.endpoints.photos.status import MAX_POLL_S
-from photo_pipeline.api.server.app import CUT_S
+from photo_pipeline.api.server.app import ABORT_TIMEOUT_S
 from photo_pipeline.api.streaming.one_photo import HEARTBEAT_S
 from photo_pipeline.broker.consumer import CANCEL_TIMEOUT_S
 from photo_pipeline.cli.commands import app, check
@@ -133,7 +133,7 @@ def test_a_pod_has_time_to_drain(folder: str, tmp_path: Path) -> None:
         needed_s = CANCEL_TIMEOUT_S + grace_s + MARGIN_S
         if name == "api":
             needed_s = workload.main["lifecycle"]["preStop"]["sleep"]["seconds"]
-            needed_s += grace_s + 2 * CUT_S + MARGIN_S
+            needed_s += grace_s + 2 * ABORT_TIMEOUT_S + MARGIN_S
         assert workload.pod["terminationGracePeriodSeconds"] >= needed_s
 
 

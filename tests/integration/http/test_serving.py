@@ -8,7 +8,7 @@ import pytest
 from aiohttp import ClientSession, web
 
 from photo_pipeline.api.server import connections
-from photo_pipeline.api.server.app import CUT_S, serving
+from photo_pipeline.api.server.app import ABORT_TIMEOUT_S, serving
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.background import BackgroundTasks
 from support.api import partial_app
@@ -36,7 +36,7 @@ async def test_requests_are_aborted_after_the_grace_period(grace_s: float) -> No
             await taken.wait()
             app[SERVICES].background.spawn("left to be done", left_to_be_done())
             stopped = loop.time()
-        assert loop.time() - stopped < grace_s + 2 * CUT_S + 5  # not for ever
+        assert loop.time() - stopped < grace_s + 2 * ABORT_TIMEOUT_S + 5  # not for ever
         (error,) = await asyncio.gather(asking, return_exceptions=True)
     assert isinstance(error, Exception)
 

@@ -10,7 +10,7 @@ from typing import Any, cast
 import pytest
 
 from photo_pipeline.api.services import Services
-from photo_pipeline.api.services.search.photo_choice import choose_photos, choose_some
+from photo_pipeline.api.services.search.photo_choice import choose_ids, choose_photos
 from photo_pipeline.domain.photo import RESIZE, Photo
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset, make_presets
@@ -172,7 +172,7 @@ async def test_useless_exclusion_is_refused(library: Library, terms: Any) -> Non
     with pytest.raises(InvalidRequestError, match="photos: q: "):
         await library.to_delete(terms)
     with pytest.raises(InvalidRequestError, match="photos: q: "):
-        await choose_some(terms, library.services)
+        await choose_ids(terms, library.services)
 
 
 @pytest.mark.parametrize(
@@ -193,7 +193,7 @@ async def test_dash_in_a_name_finds_the_photo_but_deletes_only_if_unambiguous(
 ) -> None:
     named = await library.add("Party -1.jpg", caption="Pond -frozen at -5°C")
     await library.add("Party -2.jpg", caption="Pond in summer")
-    assert await choose_some({"q": words}, library.services) == [named.id]
+    assert await choose_ids({"q": words}, library.services) == [named.id]
     if is_ambiguous:
         with pytest.raises(InvalidRequestError, match=r"photos: q: .* is ambiguous"):
             await library.to_delete({"q": words})
@@ -211,7 +211,7 @@ async def test_job_selects_its_photos_before_indexes_exist(database: Database) -
 
 async def test_other_spelling_finds_a_folder_but_deletes_nothing(library: Library) -> None:
     photo = await library.add("a.jpg", folder="Été/scans")
-    assert await choose_some({"folder": "ete"}, library.services) == [photo.id]
+    assert await choose_ids({"folder": "ete"}, library.services) == [photo.id]
     with pytest.raises(InvalidRequestError, match=r"no photo is in 'ete'; did you mean 'Été'\?"):
         await library.to_delete({"folder": "ete"})
 

@@ -18,7 +18,7 @@ from zipfile import ZipFile
 import pytest
 
 from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile, original_file
-from photo_pipeline.api.endpoints.pictures.zipping.contents import KEPT_BYTES, Zip
+from photo_pipeline.api.endpoints.pictures.zipping.contents import MAX_IN_MEMORY_BYTES, Zip
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import (
     BlobUnavailableError,
@@ -66,7 +66,7 @@ async def test_a_written_blob_can_be_read(blobs: Blobs) -> None:
 
 
 async def test_zip_stays_whole_if_large_files_are_deleted_meanwhile(blobs: Blobs) -> None:
-    data, store = b"0123456789" * KEPT_BYTES, FakePhotos()
+    data, store = b"0123456789" * MAX_IN_MEMORY_BYTES, FakePhotos()
     photos = [make_photo(filename=name, bytes=len(data)) for name in ("begun.jpg", "next.jpg")]
     for photo in photos:
         await store.insert(photo)

@@ -11,7 +11,7 @@ from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.contract.openapi.document import openapi_document
 from photo_pipeline.api.endpoints import all_endpoints
-from photo_pipeline.api.http.origins import EXPOSED, METHODS
+from photo_pipeline.api.http.origins import EXPOSED_HEADERS, METHODS
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.urls.public_url import PublicUrl
 from support.api import PHOTO, Client, api_over
@@ -185,5 +185,5 @@ def test_pages_can_use_every_documented_header_and_method() -> None:
     responses = [each for *_, operation in _calls() for each in operation["responses"].values()]
     documented = {name.lower() for response in responses for name in response.get("headers", ())}
     # A cookie is for the browser alone.
-    assert documented - {"set-cookie"} <= {name.lower() for name in (*EXPOSED, *READABLE)}
+    assert documented - {"set-cookie"} <= {name.lower() for name in (*EXPOSED_HEADERS, *READABLE)}
     assert {method for method, *_ in _calls()} <= set(METHODS.split(", "))

@@ -34,8 +34,7 @@ async def begin_session(
             await sessions.end(sent_digest)
     await sessions.begin(digest, key.hex())
     secure = _is_encrypted(request)
-    # Over HTTPS, set COOKIE too: during a rolling upgrade, release 0.1.0 reads only that name.
-    for name in (SECURE_COOKIE, COOKIE) if secure else (COOKIE,):
+    for name in _cookie_names(secure=secure):
         response.set_cookie(
             name,
             token,
@@ -53,7 +52,7 @@ async def end_session(
     for token in _tokens(request):
         await sessions.end(digest_of(token).hex())
     secure = _is_encrypted(request)
-    for name in (SECURE_COOKIE, COOKIE) if secure else (COOKIE,):
+    for name in _cookie_names(secure=secure):
         response.del_cookie(name, httponly=True, samesite="Strict", secure=secure)
 
 
@@ -63,6 +62,11 @@ async def key_of_session(request: web.Request, sessions: MongoSessions) -> bytes
         if digest := await sessions.key_of(digest_of(token).hex()):
             return bytes.fromhex(digest)
     return None
+
+
+def _cookie_names(*, secure: bool) -> tuple[str, ...]:
+    # Over HTTPS, use COOKIE too: during a rolling upgrade, release 0.1.0 reads only that name.
+    return (SECURE_COOKIE, COOKIE) if secure else (COOKIE,)
 
 
 def _tokens(request: web.Request) -> list[str]:

@@ -99,7 +99,8 @@ async def _identify(request: web.Request) -> Caller:
     if not access.enabled:
         return await _caller_of_session(request) or ANYBODY
     sent = sent_key(request.headers)
-    if sent and (key := access.keyring.find(digest_of(sent))):
+    key = access.keyring.find(digest_of(sent)) if sent else None
+    if key:
         return key.caller
     # Ask the proxy before refusing an unknown key: some proxies forward their own bearer token.
     if person := access.proxies.person(request):
@@ -129,8 +130,10 @@ async def _find_caller(request: web.Request, digest: bytes) -> Caller | None:
     if key := access.keyring.find(digest):
         return key.caller
     token = await request.app[TOKENS].find(digest.hex())
+    if token is None:
+        return None
     keyring = access.keyring if access.enabled else None
-    return token_caller(token, keyring) if token else None
+    return token_caller(token, keyring)
 
 
 def sent_token(request: web.Request) -> str | None:
@@ -139,8 +142,10 @@ def sent_token(request: web.Request) -> str | None:
     The query is for WebSockets, EventSource and links on other sites, which cannot set headers.
     """
     in_query = request.query.get(TOKEN, "") if request.method == hdrs.METH_GET else ""
-    sent = (sent_key(request.headers), in_query)
-    return next((each for each in sent if each.startswith(TOKEN_PREFIX)), None)
+    for sent in (sent_key(request.headers), in_query):
+        if sent.startswith(TOKEN_PREFIX):
+            return sent
+    return None
 
 
 async def has_key_to_read(request: web.Request, owner: str | None) -> bool:
@@ -159,7 +164,8 @@ async def wait_until_refused(request: web.Request) -> bool:
     A caller whose key or session has ended may not reconnect. A user behind a proxy must reconnect
     regularly, because only the proxy knows whether the user is still signed in.
     """
-    needed, owner = rule_of(request).scopes, current_owner()
+    needed = rule_of(request).scopes
+    owner = current_owner()
     loop = asyncio.get_running_loop()
     ends_at = loop.time() + MAX_PROXY_STREAM_S
     while True:
@@ -185,7 +191,8 @@ async def authorize(request: web.Request, handler: Handler) -> web.StreamRespons
 async def authorize_by(rule: Rule, request: web.Request, handler: Handler) -> web.StreamResponse:
     """Call *handler* if the caller has a scope that *rule* needs."""
     request[_RECEIVED_AT] = utc_now()
-    needed, signature_error = rule.scopes, None
+    needed = rule.scopes
+    signature_error = None
     if rule.by_signature and SIGNATURE in request.query:
         try:
             seconds_left(request)  # only to verify the signature
@@ -201,8 +208,9 @@ async def authorize_by(rule: Rule, request: web.Request, handler: Handler) -> we
         raise MissingScopeError("this endpoint is not made for owners: it needs a key, not a token")
     lacks_scope = bool(needed) and not caller.scopes & needed
     # The token of an upload URL makes up for a missing scope, and overrides an owner's token.
-    if (lacks_scope or caller.owner) and (user := await upload_url_user(request)):
-        caller = replace(UNKNOWN if caller.owner else caller, end_user=user)
+    url_user = await upload_url_user(request) if lacks_scope or caller.owner else None
+    if url_user:
+        caller = replace(UNKNOWN if caller.owner else caller, end_user=url_user)
     elif lacks_scope:
         raise signature_error or _refusal(caller, needed)
     if rule.second_scope and rule.second_scope not in caller.scopes:
@@ -219,7 +227,8 @@ async def call_for(user: EndUser, request: web.Request, handler: Handler) -> web
     """Call *handler* for *user*, and reduce its response or its error to what *user* may see."""
     request[ERROR_DETAIL] = lambda error: visible_message(error, user)
     with acting_for(user):
-        return map_json(await handler(request), shown)
+        response = await handler(request)
+        return map_json(response, shown)
 
 
 def _refusal(caller: Caller, needed: frozenset[Scope]) -> AccessError:

@@ -69,7 +69,8 @@ class KeylessAccess:
 
 def keyless_access(settings: Settings, defaults: Defaults) -> KeylessAccess:
     allowed = settings.access.open_to_everybody
-    host, names = settings.http.http_host, own_host_names(settings.http, local=allowed)
+    host = settings.http.http_host
+    names = own_host_names(settings.http, local=allowed)
     return KeylessAccess(host=host, names=names, allowed=allowed, defaults=defaults)
 
 

@@ -49,5 +49,6 @@ async def open_access(
     if settings.api_keys:
         with reading_setting("PHOTO_API_KEYS"):
             keyring.keys = parse_keys(settings.api_keys)
-    async with nullcontext() if access.enabled else serving_without_keys(keyless):
+    keyless_check = nullcontext() if access.enabled else serving_without_keys(keyless)
+    async with keyless_check:
         yield access

@@ -62,8 +62,10 @@ def _only_value(request: web.Request, header: str) -> str:
 def parse_group_scopes(text: str) -> dict[str, frozenset[Scope]]:
     """Parse ``GROUP=SCOPE[,SCOPE]`` entries, separated by ";" or newlines, or raise ValueError."""
     groups: dict[str, frozenset[Scope]] = {}
-    for entry in filter(None, map(str.strip, _ENTRY_END.split(text))):
-        group, separator, scopes = entry.rpartition("=")  # a group name may contain "="
+    for entry in _ENTRY_END.split(text):
+        if not entry.strip():
+            continue
+        group, separator, scopes = entry.strip().rpartition("=")  # a group name may contain "="
         if not (separator and group.strip()):
             raise ValueError("must have the form GROUP=SCOPE[,SCOPE]; GROUP=SCOPE[,SCOPE]")
         groups[group.strip()] = parse_scopes(scopes)

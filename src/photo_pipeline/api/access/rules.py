@@ -50,5 +50,9 @@ def rule_of(request: web.Request) -> Rule:
 def call_of(request: web.Request) -> str:
     """Return the endpoint's key in RULES, or "" if there is no such endpoint."""
     resource = request.match_info.route.resource
-    call = "" if resource is None else f"{request.method} {resource.canonical}".rstrip("/")
-    return call if call in request.app[RULES] else call.replace(hdrs.METH_HEAD, hdrs.METH_GET, 1)
+    if resource is None:
+        return ""
+    call = f"{request.method} {resource.canonical}".rstrip("/")
+    if call in request.app[RULES]:
+        return call
+    return call.replace(hdrs.METH_HEAD, hdrs.METH_GET, 1)  # HEAD has the rule of GET

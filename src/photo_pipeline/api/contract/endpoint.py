@@ -55,11 +55,13 @@ class Endpoint:
 
     @property
     def method(self) -> str:
-        return self.call.split()[0]
+        method, _ = self.call.split()
+        return method
 
     @property
     def path(self) -> str:
-        return self.call.split()[1]
+        _, path = self.call.split()
+        return path
 
     @property
     def operation_id(self) -> str:
@@ -69,4 +71,5 @@ class Endpoint:
 
     @property
     def summary(self) -> str:
-        return (self.handler.__doc__ or "").partition("\n")[0].rstrip(".")
+        first_line, _, _ = (self.handler.__doc__ or "").partition("\n")
+        return first_line.rstrip(".")

@@ -77,7 +77,14 @@ API_DOCS: Final[dict[Endpoint, EndpointDoc]] = {}
 @cache
 def all_endpoints() -> tuple[Endpoint, ...]:
     """Return the endpoints of all MODULES; merge the API_DOCS entry into each that has a tag."""
-    modules = (import_module(f"{__name__}.{name}") for name in MODULES)
-    found = (value for module in modules for value in vars(module).values())
-    endpoints = (value for value in found if isinstance(value, Endpoint))
-    return tuple(replace(each, **vars(API_DOCS[each])) if each.tag else each for each in endpoints)
+    endpoints: list[Endpoint] = []
+    for name in MODULES:
+        module = import_module(f"{__name__}.{name}")
+        endpoints += [value for value in vars(module).values() if isinstance(value, Endpoint)]
+    return tuple(map(_with_documentation, endpoints))
+
+
+def _with_documentation(endpoint: Endpoint) -> Endpoint:
+    if not endpoint.tag:
+        return endpoint
+    return replace(endpoint, **vars(API_DOCS[endpoint]))

@@ -161,14 +161,18 @@ async def list_known(request: web.Request) -> web.Response:
 async def add_known(request: web.Request) -> web.Response:
     """Add pictures to the blocklist."""
     body = await read_body(request, KnownBody, limit=ADD_BODY_BYTES)
-    blocklist, by, at = request.app[SERVICES].stores.blocklist, caller_of(request).name, utc_now()
+    blocklist = request.app[SERVICES].stores.blocklist
+    by = caller_of(request).name
+    at = utc_now()
     if await blocklist.count() + len(body.pictures) > MAX_BLOCKED:
         raise errors.KnownPicturesFullError(f"the blocklist is limited to {MAX_BLOCKED:,} entries")
-    entry_of = partial(listed_picture, label=body.label, by=by, at=at)
-    entries = (
-        entry_of(each.sha256, each.hash, fingerprint=each.fingerprint) for each in body.pictures
-    )
-    unique = await _keep_fingerprints(list(entries), blocklist)
+    entries = [
+        listed_picture(
+            each.sha256, each.hash, fingerprint=each.fingerprint, label=body.label, by=by, at=at
+        )
+        for each in body.pictures
+    ]
+    unique = await _keep_fingerprints(entries, blocklist)
     added = await blocklist.put(unique)
     log.info("known.added", label=body.label, pictures=added, by=by)
     return json_response(KnownAdded(added=added, changed=len(unique) - added))

@@ -48,7 +48,8 @@ _TYPES: Final = {".js": "text/javascript", ".css": "text/css", ".png": "image/pn
 async def get_docs(request: web.Request) -> web.StreamResponse:
     """Return Swagger UI; its URLs are relative, so that they work behind any proxy."""
     root = "../" if request.path.endswith("/") else ""
-    response = file_response(request, await asyncio.to_thread(_page, root), "text/html", REVALIDATE)
+    page = await asyncio.to_thread(_page, root)
+    response = file_response(request, page, "text/html", REVALIDATE)
     response.headers["Content-Security-Policy"] = CSP
     return response
 
@@ -66,7 +67,8 @@ async def get_docs_asset(request: web.Request) -> web.StreamResponse:
 
 @Endpoint("GET /openapi.json", PUBLIC)
 async def get_openapi(request: web.Request) -> web.StreamResponse:
-    public_url, with_keys = request.app[PUBLIC_URL], request.app[ACCESS].enabled
+    public_url = request.app[PUBLIC_URL]
+    with_keys = request.app[ACCESS].enabled
     document = await asyncio.to_thread(
         openapi_document, all_endpoints(), public_url, with_keys=with_keys
     )
@@ -75,7 +77,8 @@ async def get_openapi(request: web.Request) -> web.StreamResponse:
 
 @Endpoint("GET /asyncapi.json", PUBLIC)
 async def get_asyncapi(request: web.Request) -> web.StreamResponse:
-    services, public_url = request.app[SERVICES], request.app[PUBLIC_URL]
+    services = request.app[SERVICES]
+    public_url = request.app[PUBLIC_URL]
     topology = replace(services.topology, stages=services.plans.pipeline)  # in pipeline order
     document = await asyncio.to_thread(
         asyncapi_document, all_endpoints(), services.names, topology, public_url

@@ -97,7 +97,8 @@ class JobPage(BaseModel):
 async def create_job(request: web.Request) -> web.Response:
     """Create a job."""
     body = await read_body(request, JobBody, limit=SELECTION_BYTES)
-    services, now = request.app[SERVICES], utc_now()
+    services = request.app[SERVICES]
+    now = utc_now()
     if body.action == JobAction.ARCHIVE and not await services.has_archive():
         raise _invalid("no process runs the role archive with PHOTO_ARCHIVE_URL", "action")
     deleting = body.action == JobAction.DELETE
@@ -175,10 +176,12 @@ async def get_job(request: web.Request) -> web.Response:
 async def change_job(request: web.Request) -> web.Response:
     """Pause, resume or stop a job."""
     body = await read_body(request, JobStateBody)
-    jobs, saved = request.app[SERVICES].stores.jobs, None
+    jobs = request.app[SERVICES].stores.jobs
+    saved = None
     while saved is None:  # save returns None if the job has changed since it was read
         job = await jobs.get(_job_id(request))
-        saved = await jobs.save(job.change_state(JobState(body.state), utc_now()))
+        changed = job.change_state(JobState(body.state), utc_now())
+        saved = await jobs.save(changed)
     log.info("job.changed", job=saved.id, state=saved.state, by=caller_of(request).name)
     return json_response(JobDocument.of(saved))
 

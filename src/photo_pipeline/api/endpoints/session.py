@@ -56,7 +56,8 @@ class CallerDocument(BaseModel):
 @Endpoint("GET /session", PUBLIC, SESSION)
 async def get_session(request: web.Request) -> web.Response:
     """Show the caller."""
-    return _response(request, await identify(request))
+    caller = await identify(request)
+    return _response(request, caller)
 
 
 @Endpoint("POST /session", PUBLIC, SESSION)
@@ -67,8 +68,10 @@ async def begin_session(request: web.Request) -> web.Response:
     sent = (body.key or "").strip() or sent_key(request.headers)
     is_token = sent.startswith(TOKEN_PREFIX)
     if not access.enabled and not is_token:  # without access control, only tokens get a session
-        return _response(request, await identify(request))
-    response = _response(request, await authenticate(request, sent))
+        caller = await identify(request)
+        return _response(request, caller)
+    caller = await authenticate(request, sent)
+    response = _response(request, caller)
     await browser_sessions.begin_session(request, response, access.sessions, digest_of(sent))
     if is_token:  # end the token's oldest sessions if it has too many
         await access.sessions.trim(digest_of(sent).hex())
@@ -91,7 +94,8 @@ def _response(request: web.Request, caller: Caller) -> web.Response:
         document.trash_s = request.app[SERVICES].settings.store.trash_s
     if user := caller.end_user:
         document.fixed = sorted(user.fixed.keys() - {"owner", "preset"})
-    return json_response(visible(document, user) if user else document)
+        document = visible(document, user)
+    return json_response(document)
 
 
 def _cookie(description: str, value: str, *, required: bool) -> Json:

@@ -73,7 +73,8 @@ class TokenDocument(BaseModel):
 async def create_token(request: web.Request) -> web.Response:
     """Create a token for an owner."""
     body = await read_body(request, TokenBody, limit=TOKEN_BODY_BYTES)
-    services, caller = request.app[SERVICES], caller_of(request)
+    services = request.app[SERVICES]
+    caller = caller_of(request)
     scopes = tuple(scope for scope in TOKEN_SCOPES if scope in body.scopes)
     if lacking := [scope for scope in scopes if not may_grant(caller, scope)]:
         raise errors.MissingScopeError(f"the caller lacks the scope {lacking[0]} itself")

@@ -52,7 +52,8 @@ async def get_page(request: web.Request) -> web.Response:
     elif not request.path.endswith("/"):  # relative URLs would lack the prefix
         response = web.Response(status=302, headers={hdrs.LOCATION: f"{prefix}/"})
     else:
-        response = file_response(request, await asyncio.to_thread(_index), "text/html", REVALIDATE)
+        index = await asyncio.to_thread(_index)
+        response = file_response(request, index, "text/html", REVALIDATE)
         response.headers["Content-Security-Policy"] = content_policy(request.app[SERVICES])
     response.headers[hdrs.VARY] = f"{hdrs.ACCEPT}, {hdrs.ACCEPT_ENCODING}"
     return response
@@ -61,9 +62,8 @@ async def get_page(request: web.Request) -> web.Response:
 def content_policy(services: Services) -> str:
     """Return the Content-Security-Policy of the web UI; pictures may redirect to the storage."""
     links = services.picture_links
-    return page_policy(
-        styles="'self'", pictures=f"{_IMG_SRC} {links.origin}" if links else _IMG_SRC
-    )
+    pictures = f"{_IMG_SRC} {links.origin}" if links else _IMG_SRC
+    return page_policy(styles="'self'", pictures=pictures)
 
 
 @Endpoint("GET /page/{version}/{file:.+}", PUBLIC)

@@ -36,9 +36,11 @@ class HostNames:
 
 
 def own_host_names(settings: HttpSettings, *, local: bool) -> HostNames:
-    urls = (settings.public_url.text, *settings.allowed_origins)
-    names = {_name_in(url.partition("://")[2]) for url in urls}
-    return HostNames(frozenset({*names, *map(str.lower, split_list(settings.http_host))}), local)
+    names = {name.lower() for name in split_list(settings.http_host)}
+    for url in (settings.public_url.text, *settings.allowed_origins):
+        _, _, without_scheme = url.partition("://")
+        names.add(_name_in(without_scheme))
+    return HostNames(frozenset(names), local)
 
 
 def _name_in(host: str) -> str:

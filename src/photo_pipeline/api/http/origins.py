@@ -19,20 +19,40 @@ from photo_pipeline.http.middleware import REQUEST_ID
 
 log = structlog.get_logger()
 
-EXPOSED: Final = (
-    *(hdrs.ACCEPT_RANGES, hdrs.ALLOW, hdrs.CONTENT_DISPOSITION, hdrs.CONTENT_RANGE, hdrs.ETAG),
-    *("Idempotency-Replayed", hdrs.LINK, hdrs.LOCATION, hdrs.RETRY_AFTER, hdrs.WWW_AUTHENTICATE),
-    *("tdm-policy", "tdm-reservation", hdrs.VARY, REQUEST_ID, "Ignored-Parameters"),
-    *("Reserved-Rendition", *TAG_HEADERS),
-    *("Tus-Resumable", "Tus-Version", "Tus-Extension", "Tus-Max-Size", "Photo-Id"),
-    *("Upload-Offset", "Upload-Length", "Upload-Expires", "Upload-Metadata"),
+EXPOSED_HEADERS: Final = (
+    hdrs.ACCEPT_RANGES,
+    hdrs.ALLOW,
+    hdrs.CONTENT_DISPOSITION,
+    hdrs.CONTENT_RANGE,
+    hdrs.ETAG,
+    "Idempotency-Replayed",
+    hdrs.LINK,
+    hdrs.LOCATION,
+    hdrs.RETRY_AFTER,
+    hdrs.WWW_AUTHENTICATE,
+    "tdm-policy",
+    "tdm-reservation",
+    hdrs.VARY,
+    REQUEST_ID,
+    "Ignored-Parameters",
+    "Reserved-Rendition",
+    *TAG_HEADERS,
+    "Tus-Resumable",
+    "Tus-Version",
+    "Tus-Extension",
+    "Tus-Max-Size",
+    "Photo-Id",
+    "Upload-Offset",
+    "Upload-Length",
+    "Upload-Expires",
+    "Upload-Metadata",
 )
 """Headers of the API that a page may read, besides those that every page may read."""
 
 METHODS: Final = "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS"
 PREFLIGHT_MAX_AGE_S: Final = 7200  # the longest that Chromium caches a preflight
 
-READING: Final = frozenset({hdrs.METH_GET, hdrs.METH_HEAD, hdrs.METH_OPTIONS})
+SAFE_METHODS: Final = frozenset({hdrs.METH_GET, hdrs.METH_HEAD, hdrs.METH_OPTIONS})
 _DEFAULT_PORTS: Final = {"http": ":80", "https": ":443"}
 _FETCH_SITE: Final = "Sec-Fetch-Site"
 _ANY_ORIGIN: Final = web.RequestKey("any_origin", bool)
@@ -64,7 +84,7 @@ class CrossOriginRules:
         if is_preflight and origin in self.allowed:
             return _preflight_response(request)
         is_websocket = request.headers.get(hdrs.UPGRADE, "").lower() == "websocket"
-        only_reads = request.method in READING and not (is_preflight or is_websocket)
+        only_reads = request.method in SAFE_METHODS and not (is_preflight or is_websocket)
         if origin is None or only_reads or origin in self.allowed or self._is_own(request, origin):
             return await handler(request)
         # Log it too, because a browser does not show why a WebSocket was refused.
@@ -89,7 +109,7 @@ class CrossOriginRules:
             headers[hdrs.ACCESS_CONTROL_ALLOW_CREDENTIALS] = "true"
         else:
             return
-        headers[hdrs.ACCESS_CONTROL_EXPOSE_HEADERS] = ", ".join(EXPOSED)
+        headers[hdrs.ACCESS_CONTROL_EXPOSE_HEADERS] = ", ".join(EXPOSED_HEADERS)
 
     def _is_own(self, request: web.Request, origin: str) -> bool:
         """Return whether the page comes from the API's own origin.

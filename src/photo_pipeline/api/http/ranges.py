@@ -32,10 +32,10 @@ class ByteRange:
 
 def not_modified(request: web.Request, etag: str) -> bool:
     """Return whether the client's copy is current; raise PreconditionFailedError for If-Match."""
-    if request.if_match is not None and not any(
-        tag.value in (etag, ETAG_ANY) and not tag.is_weak for tag in request.if_match
-    ):
-        raise PreconditionFailedError("the file does not match If-Match")
+    if request.if_match is not None:
+        strong_tags = {tag.value for tag in request.if_match if not tag.is_weak}
+        if strong_tags.isdisjoint((etag, ETAG_ANY)):
+            raise PreconditionFailedError("the file does not match If-Match")
     # Weak comparison (RFC 9110, 13.1.2), because a proxy that compresses makes an ETag weak.
     return any(tag.value in (etag, ETAG_ANY) for tag in request.if_none_match or ())
 
@@ -55,7 +55,8 @@ def requested_part(request: web.Request, etag: str, size: int) -> ByteRange:
         start = int(first)
         stop = min(int(last) + 1, size) if last else size
     elif last:  # "bytes=-500" means the last 500 bytes
-        start, stop = max(size - int(last), 0), size
+        start = max(size - int(last), 0)
+        stop = size
     else:
         return whole_file
     if start >= size:

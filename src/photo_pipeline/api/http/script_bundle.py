@@ -39,25 +39,31 @@ def minify_style(text: str) -> str:
 
 def minify_script(text: str) -> str:
     """Remove comments and indentation from JavaScript; literals stay as they are."""
-    kept, at = [], 0
+    kept = []
+    at = 0
     open_braces: list[bool] = []  # a stack: True for the "${" of a placeholder, False for "{"
     while token := _SCRIPT_TOKEN.search(text, at):
-        start, at = at, token.end()
-        closes_placeholder = token[0] == "}" and open_braces.pop()
-        if token[0] == "{":
+        start = at
+        at = token.end()
+        lexeme = token.group()
+        closes_placeholder = False
+        if lexeme == "{":
             open_braces.append(False)
-        elif token[0] == "`" or closes_placeholder:
+        elif lexeme == "}":
+            closes_placeholder = open_braces.pop()
+        if lexeme == "`" or closes_placeholder:
             # The text of a template literal begins or resumes here. Keep it unchanged.
-            if not (template := _TEMPLATE_TEXT.match(text, at)):
+            template = _TEMPLATE_TEXT.match(text, at)
+            if template is None:
                 raise ValueError(f"unterminated template literal: {text[at : at + 40]!r}")
             at = template.end()
-            if template[0].endswith("{"):
+            if template.group().endswith("{"):
                 open_braces.append(True)
         is_dropped = token["redundant"] or token["comment"]
         end = token.start() if is_dropped else at
         kept.append(text[start:end])
         if token["comment"]:  # a comment separates tokens, and its line break may end a statement
-            kept.append("\n" if "\n" in token[0] else " ")
+            kept.append("\n" if "\n" in lexeme else " ")
     return "".join(kept) + text[at:]
 
 
@@ -81,14 +87,16 @@ def join_modules(entry: str, modules: Mapping[str, str]) -> str:
         for wanted, relative in _IMPORT.findall(modules[path]):
             source = posixpath.normpath(posixpath.join(posixpath.dirname(path), relative))
             add(source, (*importers, path))
-            if missing := set(re.findall(r"(\w+)(?: as \w+)?", wanted)) - set(exports[source]):
+            imported_names = re.findall(r"(\w+)(?: as \w+)?", wanted)
+            if missing := set(imported_names) - set(exports[source]):
                 raise ValueError(f"{path}: {source} does not export {', '.join(sorted(missing))}")
             imports += f"const {{{wanted.replace(' as ', ': ')}}} = {names[source]};\n"
         body = _IMPORT.sub("", modules[path])
-        names[path], exports[path] = f"$module{len(names)}", _EXPORT.findall(body)
+        names[path] = f"$module{len(names)}"
+        exports[path] = _EXPORT.findall(body)
         body = _EXPORT.sub("", body)
         if unsupported := _UNSUPPORTED.search(body):
-            raise ValueError(f"{path}: unsupported syntax: {unsupported[0]!r}")
+            raise ValueError(f"{path}: unsupported syntax: {unsupported.group()!r}")
         parts.append(
             f"// {path}\nconst {names[path]} = (() => {{\n{imports}{body}"
             f"return {{ {', '.join(exports[path])} }};\n}})();\n"

@@ -34,7 +34,7 @@ from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 log = structlog.get_logger()
 
-CUT_S: Final = 1.0  # must not be 0, which aiohttp treats as unlimited
+ABORT_TIMEOUT_S: Final = 1.0  # must not be 0, which aiohttp treats as unlimited
 """How long aiohttp waits for the remaining requests, both before and after it cancels them."""
 
 MAX_URL_BYTES: Final = 64 * 1024
@@ -109,8 +109,9 @@ async def serving(
     *grace_s* seconds altogether.
     """
     background = app[SERVICES].background
-    requests, connections = RequestTracker(), Connections()
-    app.middlewares[:0] = [connections.follow, requests.track]
+    requests = RequestTracker()
+    connections = Connections()
+    app.middlewares[:0] = [connections.track, requests.track]
     runner = ApiRunner(
         app,
         access_log=None,
@@ -136,7 +137,7 @@ async def serving(
                 await runner.cleanup()
                 await background.drain(grace_s)
         if runner.server is not None:  # the time is up: abort the remaining requests
-            await runner.server.shutdown(CUT_S)
+            await runner.server.shutdown(ABORT_TIMEOUT_S)
         await background.drain(0)  # cancels the remaining tasks
 
 

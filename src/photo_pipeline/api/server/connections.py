@@ -26,7 +26,7 @@ class Connections:
         self._draining: set[asyncio.Timeout] = set()
 
     @web.middleware
-    async def follow(self, request: web.Request, handler: Handler) -> web.StreamResponse:
+    async def track(self, request: web.Request, handler: Handler) -> web.StreamResponse:
         """Mark the connection as used, and drain the body after the response.
 
         Many clients send the whole body before they read. If the API closed the connection
@@ -45,14 +45,18 @@ class Connections:
         return response
 
     async def _drain(self, request: web.Request, response: web.StreamResponse) -> None:
-        left, limit = DRAIN_BYTES, asyncio.timeout(DRAIN_S)
+        limit = asyncio.timeout(DRAIN_S)
         self._draining.add(limit)
         try:
             async with limit:
                 await response.prepare(request)
                 await response.write_eof()
-                while left > 0 and (data := await request.content.readany()):
-                    left -= len(data)
+                drained_bytes = 0
+                while drained_bytes < DRAIN_BYTES:
+                    data = await request.content.readany()
+                    if not data:
+                        break
+                    drained_bytes += len(data)
         except (TimeoutError, OSError, web.RequestPayloadError):
             pass  # aiohttp closes the connection, because its request is incomplete
         finally:

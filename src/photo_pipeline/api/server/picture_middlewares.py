@@ -9,7 +9,7 @@ from aiohttp.typedefs import Handler
 from photo_pipeline.api.access.control import authorize_by, sent_token
 from photo_pipeline.api.endpoints.pictures import fetching
 from photo_pipeline.api.endpoints.pictures.fetching import get_rendition
-from photo_pipeline.api.endpoints.pictures.finding import will_have
+from photo_pipeline.api.endpoints.pictures.finding import will_have_rendition
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.pictures.served_photos import NEEDS_PRIMARY
 from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
@@ -48,9 +48,12 @@ async def prefer_renditions(request: web.Request, handler: Handler) -> web.Strea
     Newer endpoints have the paths of renditions named ``similar`` or ``upload``. This must run
     before ``authorize``, because renditions need no key.
     """
-    found = _PATH.fullmatch(public_path(request).removeprefix(request.app[PUBLIC_URL].path))
+    path = public_path(request).removeprefix(request.app[PUBLIC_URL].path)
+    found = _PATH.fullmatch(path)
     is_read = request.method in (hdrs.METH_GET, hdrs.METH_HEAD)
-    if not (found and is_read and await _has_rendition(request, found["id"], found["rendition"])):
+    if found is None or not is_read:
+        return await handler(request)
+    if not await _has_rendition(request, found["id"], found["rendition"]):
         return await handler(request)
     request.match_info.update(found.groupdict())
     return await authorize_by(get_rendition.access, request, get_rendition.handler)
@@ -61,6 +64,6 @@ async def _has_rendition(request: web.Request, photo_id: str, name: str) -> bool
         photo, stale = await request.app[SERVICES].served.get(photo_id)
         if photo.rendition(name) is not None:
             return True
-        return not stale and await will_have(request, photo_id, name)
+        return not stale and await will_have_rendition(request, photo_id, name)
     except UnknownPhotoError:
         return False

@@ -34,7 +34,8 @@ def _pattern(path: str, paths: Sequence[str]) -> str:
     split_paths = (other.rpartition("/") for other in paths)
     siblings = [last for parent, _, last in split_paths if parent == folder and "{" not in last]
     if siblings and name.startswith("{"):
-        variable, excluded = name.strip("{}"), "|".join(map(re.escape, siblings))
+        variable = name.strip("{}")
+        excluded = "|".join(map(re.escape, siblings))
         # For example, /dead/{id:(?!(?:replay)(?:/|$))[^/]+} matches any segment but "replay".
         return f"{folder}/{{{variable}:(?!(?:{excluded})(?:/|$))[^/]+}}"
     # An owner's id may contain braces, which aiohttp's default pattern does not match.

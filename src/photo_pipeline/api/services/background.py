@@ -54,7 +54,8 @@ class BackgroundTasks:
             tasks=self._interrupted,
             repeated_by="reconcile",
         )
-        self._warned_at, self._interrupted = now, 0
+        self._warned_at = now
+        self._interrupted = 0
 
     async def drain(self, grace_s: float) -> None:
         """Wait for all tasks for up to *grace_s* seconds, then cancel the rest."""

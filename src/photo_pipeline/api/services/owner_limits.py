@@ -43,17 +43,22 @@ class DailyRun:
 
     async def check(self) -> None:
         """Raise DailyLimitError if the owner has used up today's runs."""
-        counts, limit = self.services.stores.upload_counts, await self.limit()
+        counts = self.services.stores.upload_counts
+        limit = await self.limit()
         if limit is not None and await counts.today(self._counter) >= limit:
             raise _used_up(limit)
 
     async def count(self) -> None:
         """Count the run, or raise DailyLimitError. Further calls do nothing."""
-        if not self._counted and (limit := await self.limit()) is not None:
-            counts = self.services.stores.upload_counts
-            if limit == 0 or not await counts.add(self._counter, limit):
-                raise _used_up(limit)
-            self._counted = True
+        if self._counted:
+            return
+        limit = await self.limit()
+        if limit is None:
+            return
+        counts = self.services.stores.upload_counts
+        if limit == 0 or not await counts.add(self._counter, limit):
+            raise _used_up(limit)
+        self._counted = True
 
     @property
     def _counter(self) -> str:
@@ -77,7 +82,8 @@ async def update_within_limits(
 
     Raises EditLimitError and DailyLimitError, besides the errors of ``update_photo``.
     """
-    run, starts_run = DailyRun(services, current_owner()), False
+    run = DailyRun(services, current_owner())
+    starts_run = False
 
     async def decide_and_count(photo: Photo) -> Sequence[Change]:
         nonlocal starts_run
@@ -100,7 +106,8 @@ async def update_within_limits(
         user_runs = photo.user_runs + (1 if starts_run else 0)
         counts = {"user_changes": photo.user_changes + 1, "user_runs": user_runs}
         expects = {**first.expects, "revision": photo.revision}
-        return [replace(first, sets={**first.sets, **counts}, expects=expects), *others]
+        with_counts = replace(first, sets={**first.sets, **counts}, expects=expects)
+        return [with_counts, *others]
 
     async with run:
         result = await update_photo(services.stores.photos, photo_id, decide_and_count)

@@ -49,7 +49,8 @@ async def picture_change(wanted: PictureEdits, photo: Photo, services: Services)
 
     Raises NotFinishedError or DetectionUnavailableError.
     """
-    given, at = wanted.model_fields_set, decision_time(photo)
+    given = wanted.model_fields_set
+    at = decision_time(photo)
     wanted_edit = wanted.edit.or_none() if wanted.edit else None  # an empty edit counts as None
     edit = wanted_edit if "edit" in given else photo.edit
     point = wanted.focal_point if "focal_point" in given else moved_focal_point(photo, edit)
@@ -71,7 +72,8 @@ async def picture_change(wanted: PictureEdits, photo: Photo, services: Services)
 def preset_for_new_picture(services: Services, photo: Photo) -> Preset:
     """Return the preset for an edit or a replacement, or raise DetectionUnavailableError."""
     preset = current_preset(services.plans.presets, photo)
-    preset = preset_for_owner(photo.preset, preset) if current_owner() else preset
+    if current_owner():
+        preset = preset_for_owner(photo.preset, preset)
     return services.plans.usable(preset)
 
 

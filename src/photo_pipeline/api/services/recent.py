@@ -47,12 +47,14 @@ class RecentResponses:
             started = self._clock()
             if started >= entry.valid_until:
                 try:
-                    entry.value, entry.error = await find(), None
+                    entry.value = await find()
+                    entry.error = None
                 except RetryableError as error:
                     entry.error = error
                 ended = self._clock()
                 factor = 1 if entry.error else TTL_FACTOR
-                entry.valid_until = ended + max(MIN_TTL_S, factor * (ended - started))
+                ttl_s = max(MIN_TTL_S, factor * (ended - started))
+                entry.valid_until = ended + ttl_s
             if entry.error:
                 raise entry.error.with_traceback(None)
             value: T = entry.value

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
@@ -29,8 +30,13 @@ SNAPSHOT_PHOTOS: Final = 50
 _MAX_BATCH: Final = 50  # changes turned into frames in one step; more would delay other tasks
 _FLAG: Final = TypeAdapter(bool)
 
-FirstFrame = tuple[dict[str, int], Frame]
-"""The revision of each photo in a snapshot, and the frame of that snapshot."""
+
+@dataclass(frozen=True, slots=True)
+class FirstFrame:
+    """The frame of a snapshot, and the revision of each photo in it."""
+
+    frame: Frame
+    revisions: dict[str, int]
 
 
 def read_since(text: str | None) -> datetime | None:
@@ -88,8 +94,9 @@ async def stream_all_photos(
 
     sent: dict[str, int] = {}  # by photo id, the revision that the snapshot or replay has sent
     if since is None:
-        sent, first = await (snapshot() if snapshot else read_snapshot(photos, public_url))
-        yield first
+        first = await snapshot() if snapshot else await read_snapshot(photos, public_url)
+        sent = first.revisions
+        yield first.frame
     else:
         async for photo in photos.changed_since(since - RESUME_OVERLAP):
             replayed = status_events(photo, sent.get(photo.id, 0))
@@ -121,9 +128,10 @@ async def _waiting_changes(inbox: Inbox) -> tuple[list[StatusEvent], bool]:
 
 
 async def read_snapshot(photos: ScopedPhotos, public_url: PublicUrl) -> FirstFrame:
-    """Read the newest photos; return their revisions by id, and the snapshot frame."""
+    """Read the newest photos, and return their snapshot."""
     at = utc_now()
     newest = await photos.page(Selection(statuses=NOT_DELETED), SNAPSHOT_PHOTOS)
     snapshot = SnapshotOfAll(at=at, photos=[summary(photo, public_url) for photo in newest])
     revisions = {photo.id: photo.revision for photo in newest}
-    return revisions, Frame(revision=0, text=shown(snapshot).model_dump_json())
+    frame = Frame(revision=0, text=shown(snapshot).model_dump_json())
+    return FirstFrame(frame, revisions)

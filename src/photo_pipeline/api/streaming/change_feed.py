@@ -32,7 +32,7 @@ OVERLAP: Final = timedelta(seconds=10)
 becomes visible only some time after its timestamp."""
 
 _MAX_HINTS: Final = 10_000  # further hints are dropped; a sweep then finds their changes
-_INBOX: Final = 1000  # changes waiting for one client: about a minute of a busy service
+_INBOX_SIZE: Final = 1000  # changes waiting for one client: about a minute of a busy service
 _MAX_CACHED: Final = 100_000  # photos whose delivered revision is remembered
 
 Inbox = asyncio.Queue[StatusEvent | None]
@@ -59,7 +59,7 @@ class ChangeFeed:
         if not self._inboxes:  # without clients nothing was delivered, so start afresh
             self._delivered.clear()
             self._complete_until = utc_now()
-        inbox: Inbox = asyncio.Queue(_INBOX + 1)  # one more for the final None
+        inbox: Inbox = asyncio.Queue(_INBOX_SIZE + 1)  # one more for the final None
         self._inboxes[inbox] = current_owner()
         try:
             yield inbox
@@ -105,8 +105,9 @@ class ChangeFeed:
     async def _merge(self, hint: StatusEvent) -> None:
         if not self._inboxes:
             return
-        # The last delivered revision is None if unknown, but 0 for a new photo (revision 1).
-        delivered = self._delivered.get(hint.photo_id, 0 if hint.revision == 1 else None)
+        delivered = self._delivered.get(hint.photo_id)  # None if unknown
+        if delivered is None and hint.revision == 1:  # a new photo has no earlier change
+            delivered = 0
         if delivered is not None and hint.revision <= delivered:
             return
         if delivered is not None and hint.revision == delivered + 1:
@@ -134,7 +135,8 @@ class ChangeFeed:
         except ValidationError as error:  # skip it, so that the other photos continue
             log.error("hub.unreadable", photo_id=photo_id, error=str(error))
             return
-        self._deliver(status_events(photo, self._delivered_revision(photo, hinted_revision)))
+        delivered = self._delivered_revision(photo, hinted_revision)
+        self._deliver(status_events(photo, delivered))
         self._remember(photo_id, photo.revision)
 
     def _delivered_revision(self, photo: Photo, hinted_revision: int | None) -> int:
@@ -157,9 +159,10 @@ class ChangeFeed:
         for change in changes:
             self._remember(change.photo_id, change.revision)
             allowed = (None, change.owner)  # clients without a token, and the photo's owner
-            for inbox in [each for each, owner in self._inboxes.items() if owner in allowed]:
+            inboxes = [inbox for inbox, owner in self._inboxes.items() if owner in allowed]
+            for inbox in inboxes:
                 inbox.put_nowait(change)
-                if inbox.qsize() == _INBOX:  # the client is too slow: end its stream
+                if inbox.qsize() == _INBOX_SIZE:  # the client is too slow: end its stream
                     del self._inboxes[inbox]
                     inbox.put_nowait(None)
 

@@ -59,7 +59,8 @@ async def stream_photo(
         yield snapshot_frame(photo, public_url)
         since = photo.revision
     seen = since  # the last revision that the client has
-    changes, ended = status_events(photo, since), photo.status in TERMINAL
+    changes = status_events(photo, since)
+    ended = photo.status in TERMINAL
     while True:
         for change in changes:
             yield change_frame(change)
@@ -75,7 +76,8 @@ async def stream_photo(
             ended = bool(changes) and hint.ends_photo and hint.type not in WITHOUT_STATUS
         else:
             photo = await photos.get(photo_id)
-            changes, ended = status_events(photo, seen), photo.status in TERMINAL
+            changes = status_events(photo, seen)
+            ended = photo.status in TERMINAL
 
 
 async def next_hint(inbox: Hints, timeout_s: float) -> StatusEvent | None:

@@ -3,6 +3,7 @@
 import asyncio
 from collections import OrderedDict
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from typing import Final
 
 from photo_pipeline.api.access.end_users.owner_scope import shown
@@ -14,7 +15,7 @@ from photo_pipeline.domain.views.summary import summary
 from photo_pipeline.storage.photos import ScopedPhotos
 from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
-SHOWN: Final = (
+SUMMARY_EVENTS: Final = (
     OUTCOMES
     | WITHOUT_STATUS
     | {EventType.PHOTO_QUEUED, EventType.STAGE_DONE, EventType.PHOTO_RESTORED}
@@ -24,6 +25,12 @@ SHOWN: Final = (
 _MAX_CACHED: Final = 1000  # summaries of about 4 kB each
 
 
+@dataclass(frozen=True, slots=True)
+class _CachedSummary:
+    revision: int
+    json: str
+
+
 class RecentSummaries:
     """Reads each changed photo once for all clients of this process."""
 
@@ -31,29 +38,31 @@ class RecentSummaries:
         self._photos = photos
         self._public_url = public_url
         # Not cachetools: it evicts on insertion, and could drop a summary that _read still needs.
-        self._summaries: OrderedDict[str, tuple[int, str]] = OrderedDict()  # revision and JSON
+        self._summaries: OrderedDict[str, _CachedSummary] = OrderedDict()
         self._expiry = 0  # when the signed URLs in the summaries expire
         self._lock = asyncio.Lock()
 
     async def frames(self, changes: Sequence[StatusEvent], *loaded: Photo) -> list[Frame]:
-        """Return a frame for each of *changes*; the last SHOWN change of each photo gets a summary.
+        """Return a frame for each of *changes*; a photo's last of SUMMARY_EVENTS gets a summary.
 
         Pass photos that are already *loaded* to save a query. Raises StoreUnavailableError.
         """
-        last = {change.photo_id: change for change in changes if change.type in SHOWN}
+        last = {change.photo_id: change for change in changes if change.type in SUMMARY_EVENTS}
         revisions = {photo_id: change.revision for photo_id, change in last.items()}
         summaries = await self._read(revisions, loaded)
-        return [
-            _with_photo(change, summaries[change.photo_id])
-            if change is last.get(change.photo_id) and change.photo_id in summaries
-            else change_frame(change)
-            for change in changes
-        ]
+        frames = []
+        for change in changes:
+            if change is last.get(change.photo_id) and change.photo_id in summaries:
+                frames.append(_with_photo(change, summaries[change.photo_id]))
+            else:
+                frames.append(change_frame(change))
+        return frames
 
     async def _read(self, revisions: Mapping[str, int], loaded: Sequence[Photo]) -> dict[str, str]:
         """Return the summaries of photos that have these *revisions* or later ones."""
         async with self._lock:  # one client queries MongoDB; the others then hit the cache
-            if self._expiry != (expiry := self._public_url.signer.expiry()):
+            expiry = self._public_url.signer.expiry()
+            if expiry != self._expiry:
                 self._summaries.clear()
                 self._expiry = expiry
             self._remember(loaded)
@@ -63,7 +72,7 @@ class RecentSummaries:
             if missing:
                 self._remember(await self._photos.get_all(missing))
             found = {
-                id_: self._summaries[id_][1]
+                id_: self._summaries[id_].json
                 for id_, min_revision in revisions.items()
                 if self._revision(id_) >= min_revision  # skips unreadable documents
             }
@@ -72,13 +81,14 @@ class RecentSummaries:
             return found
 
     def _revision(self, photo_id: str) -> int:
-        return self._summaries.get(photo_id, (0, ""))[0]  # 0 if no summary is cached
+        cached = self._summaries.get(photo_id)
+        return cached.revision if cached else 0
 
     def _remember(self, photos: Sequence[Photo]) -> None:
         for photo in photos:
             if photo.revision > self._revision(photo.id):
                 text = shown(summary(photo, self._public_url)).model_dump_json()
-                self._summaries[photo.id] = (photo.revision, text)
+                self._summaries[photo.id] = _CachedSummary(photo.revision, text)
                 self._summaries.move_to_end(photo.id)
 
 

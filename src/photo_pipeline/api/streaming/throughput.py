@@ -26,7 +26,8 @@ class StageThroughput:
 
     def per_second(self, stage: str) -> float:
         self._drop_old(stage)
-        window_s = min(WINDOW_S, max(self._clock() - self._started, 1.0))
+        uptime_s = max(self._clock() - self._started, 1.0)
+        window_s = min(WINDOW_S, uptime_s)
         return round(len(self._finish_times[stage]) / window_s, 3)
 
     def _drop_old(self, stage: str) -> None:

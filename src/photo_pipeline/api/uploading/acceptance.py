@@ -33,6 +33,7 @@ from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.api.uploading.fixed_fields import apply_fixed_fields
 from photo_pipeline.api.uploading.form import FileLimits, Form, read_form
 from photo_pipeline.api.uploading.idempotency import REPLAYED, fingerprint_of, idempotency_key
+from photo_pipeline.api.uploading.incoming import Body
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.owners import owner_hash, usage_changes
 from photo_pipeline.domain.photo import Photo, new_photo_id
@@ -107,7 +108,8 @@ async def accept(
     with counting_refusals(request):
         received = await receive(request, form, sender, url)
     ignored = [IgnoredField(field=name, reason=reason) for name, reason in form.ignored.items()]
-    response = respond(_announce(request, received), ignored)
+    photo = _announce(request, received)
+    response = respond(photo, ignored)
     if isinstance(received, AlreadyAccepted):
         response.headers[REPLAYED] = "true"
     return response
@@ -123,8 +125,11 @@ async def accept_assembled(request: web.Request, photo_id: str, form: Form, uplo
     async with DailyRun(services, sender.owner) as run:
         await run.count()
         run.started = await _store(request, photo, upload, sender, repeatable=True)
-    received = photo if run.started else await _created_before(services, photo, repeatable=True)
-    _announce(request, received)
+    if run.started:
+        _announce(request, photo)
+    else:
+        earlier = await _created_before(services, photo, repeatable=True)
+        _announce(request, earlier)
 
 
 @contextmanager
@@ -137,12 +142,13 @@ def counting_refusals(request: web.Request) -> Iterator[None]:
         raise
 
 
-def _announce(request: web.Request, photo: Photo | AlreadyAccepted) -> Photo:
+def _announce(request: web.Request, received: Photo | AlreadyAccepted) -> Photo:
     """Count and log an accepted upload, and start the first run of a new photo."""
-    if isinstance(photo, AlreadyAccepted):
+    if isinstance(received, AlreadyAccepted):
         request.app[METRICS].uploads.labels("replayed").inc()
-        log.info("photo.replayed", photo_id=photo.photo.id)
-        return photo.photo
+        log.info("photo.replayed", photo_id=received.photo.id)
+        return received.photo
+    photo = received
     request.app[METRICS].uploads.labels("accepted").inc()
     log.info("photo.accepted", photo_id=photo.id, bytes=photo.bytes, format=photo.format)
     start_processing(request.app[SERVICES], photo)
@@ -157,28 +163,19 @@ async def receive(
     Raises UploadAddressUsedError if another upload has used *url*.
     """
     services = request.app[SERVICES]
-    settings, stores = services.settings, services.stores
-    max_bytes = settings.http.max_upload_bytes
-    max_bytes = min(max_bytes, url.max_bytes) if url else max_bytes
+    stores = services.stores
     key = _scoped_key(request, sender, url)  # the idempotency key
     run = DailyRun(services, url.owner if url else sender.owner)  # for the owner's daily limit
     if not key:  # with a key, this may be a retry of an accepted upload, which no limit may refuse
         await check_limits(sender, run, run.owner, size=1)  # the real size is not known yet
-    async with (
-        run,
-        request.app[UPLOAD_LIMITER].admit(
-            request.content,
-            request.content_length,
-            sender=sender.client,
-            upload_url=None if url is None else url.photo_id,
-        ) as body,
-        services.blobs.upload() as upload,
-    ):
-        limits = FileLimits(max_bytes, services.refused_formats)
-        await read_form(request, body, form, upload, limits)
-        if url and (form.preset or form.metadata):
-            message = "the upload URL decides preset and metadata: omit them"
-            raise errors.InvalidRequestError(message)
+    admission = request.app[UPLOAD_LIMITER].admit(
+        request.content,
+        request.content_length,
+        sender=sender.slot_holder,
+        upload_url=None if url is None else url.photo_id,
+    )
+    async with run, admission as body, services.blobs.upload() as upload:
+        await _read_upload(request, body, form, upload, url)
         fingerprint = ""
         if key:  # look for the photo before validation, because presets and limits may change
             apply_fixed_fields(form, current_end_user())  # ignored values may differ in a retry
@@ -194,17 +191,33 @@ async def receive(
                 await check_limits(sender, run, form.owner, file.written.size)
                 photo_id = await stores.idempotency.claim(key, fingerprint, photo_id, sender.name)
             photo = await _new_photo(request, photo_id, file, sender)
-            photo = photo if url is None else _as_direct_upload(photo)
+            if url:
+                photo = _as_direct_upload(photo)
             await run.count()
             if await _store(request, photo, upload, sender, repeatable=bool(key or url)):
                 run.started = True
                 return photo
         except (errors.QuotaExceededError, errors.DailyLimitError):
             # A concurrent attempt of this same upload may have filled the quota.
-            if key and (accepted := await _find_accepted(services, key, fingerprint, sender)):
+            accepted = await _find_accepted(services, key, fingerprint, sender) if key else None
+            if accepted:
                 return AlreadyAccepted(accepted)
             raise
     return await _created_before(services, photo, repeatable=bool(key))  # its id already existed
+
+
+async def _read_upload(
+    request: web.Request, body: Body, form: Form, upload: Upload, url: StoredUploadUrl | None
+) -> None:
+    """Read *body* into *form* and *upload*, under the limits of the service and of *url*."""
+    services = request.app[SERVICES]
+    max_bytes = services.settings.http.max_upload_bytes
+    if url:
+        max_bytes = min(max_bytes, url.max_bytes)
+    limits = FileLimits(max_bytes, services.refused_formats)
+    await read_form(request, body, form, upload, limits)
+    if url and (form.preset or form.metadata):
+        raise errors.InvalidRequestError("the upload URL decides preset and metadata: omit them")
 
 
 async def check_limits(sender: Sender, run: DailyRun, owner: str | None, size: int) -> None:
@@ -218,9 +231,11 @@ async def check_limits(sender: Sender, run: DailyRun, owner: str | None, size: i
 def _scoped_key(request: web.Request, sender: Sender, url: StoredUploadUrl | None) -> str | None:
     """Return the idempotency key; it is scoped to the upload URL or the token's owner, if any."""
     key = idempotency_key(request.headers)
-    owner_scope = owner_hash(sender.owner) if sender.owner else None
-    scope = url.photo_id if url else owner_scope
-    return f"{scope}/{key}" if key and scope else key
+    if key and url:
+        return f"{url.photo_id}/{key}"
+    if key and sender.owner:
+        return f"{owner_hash(sender.owner)}/{key}"
+    return key
 
 
 def _as_direct_upload(photo: Photo) -> Photo:
@@ -240,6 +255,7 @@ async def _new_photo(
     form = file.form
     written = file.written
     probed = file.probed
+    trace_headers = {name: ",".join(request.headers.getall(name, ())) for name in TRACE_HEADERS}
     return new_photo(
         id=photo_id,
         filename=form.filename,
@@ -263,9 +279,7 @@ async def _new_photo(
         preset=file.preset,
         blocklist_label=await services.stores.blocklist.label_of(Likeness(written.sha256)),
         pipeline=services.plans.stages_of(file.preset),
-        trace=trace_of(
-            {name: ",".join(request.headers.getall(name, ())) for name in TRACE_HEADERS}
-        ),
+        trace=trace_of(trace_headers),
     )
 
 
@@ -274,7 +288,8 @@ async def _store(
 ) -> bool:
     """Commit the file and insert *photo*. Return False if its id exists; it then uses no quota."""
     services = request.app[SERVICES]
-    stores, usage = services.stores, usage_changes(photo.bytes, before=None, after=photo.owner)
+    stores = services.stores
+    usage = usage_changes(photo.bytes, before=None, after=photo.owner)
     if await _owner_erased(request, photo):  # reserving quota would recreate the erased owner
         raise errors.OwnerErasedError
     await sender.count(stores.upload_counts)

@@ -43,7 +43,8 @@ class UploadLimiter:
         self._blobs = blobs
         self._slots: set[_Slot] = set()
         self._free_bytes = 0
-        self._checked_at = self._warned_at = float("-inf")
+        self._checked_at = float("-inf")
+        self._warned_at = float("-inf")
 
     @asynccontextmanager
     async def admit(
@@ -73,7 +74,7 @@ class UploadLimiter:
     async def _wait_for_earlier(self, upload_url: str) -> None:
         """Wait until no upload to *upload_url* is in progress, or raise UploadInProgressError."""
         deadline = asyncio.get_running_loop().time() + LOST_AFTER_S
-        while earlier := next((s for s in self._slots if s.upload_url == upload_url), None):
+        while earlier := self._slot_of(upload_url):
             try:
                 async with asyncio.timeout_at(deadline):
                     await earlier.ended.wait()
@@ -82,20 +83,23 @@ class UploadLimiter:
                     raise UploadInProgressError from None
                 self._end(earlier, UploadInProgressError("a later upload has replaced this one"))
 
+    def _slot_of(self, upload_url: str) -> _Slot | None:
+        return next((slot for slot in self._slots if slot.upload_url == upload_url), None)
+
     def _make_room(self, sender: str) -> None:
         """Take a slot from a sender that has more than half of them, or raise OverloadedError.
 
         One sender may thus use all slots, but gets only half of them under contention.
         """
         fair_share = (self._http.max_uploads + 1) // 2
-        busiest, held = Counter(slot.sender for slot in self._slots).most_common(1)[0]
+        slots_by_sender = Counter(slot.sender for slot in self._slots)
+        busiest, held = slots_by_sender.most_common(1)[0]
         if held <= fair_share or busiest == sender:
             raise OverloadedError(f"too many concurrent uploads (limit {self._http.max_uploads})")
         slots_of_busiest = (slot for slot in self._slots if slot.sender == busiest)
-        self._end(
-            min(slots_of_busiest, key=lambda slot: slot.body.received),  # wastes the fewest bytes
-            OverloadedError(f"other callers need an upload slot; each gets at most {fair_share}"),
-        )
+        evicted = min(slots_of_busiest, key=lambda slot: slot.body.received)  # wastes fewest bytes
+        message = f"other callers need an upload slot; each gets at most {fair_share}"
+        self._end(evicted, OverloadedError(message))
 
     def _end(self, slot: _Slot, error: OverloadedError | UploadInProgressError) -> None:
         slot.body.refuse(error)
@@ -106,7 +110,8 @@ class UploadLimiter:
         now = asyncio.get_running_loop().time()
         needed = self._http.storage_reserve_bytes + upload_bytes
         if now >= self._checked_at + CHECK_SPACE_INTERVAL_S or self._free_bytes < needed:
-            self._free_bytes, self._checked_at = await self._blobs.free_bytes(), now
+            self._free_bytes = await self._blobs.free_bytes()
+            self._checked_at = now
         if self._free_bytes < needed:
             error = StorageReserveError(self._free_bytes, needed)
             if now >= self._warned_at + WARN_INTERVAL_S:

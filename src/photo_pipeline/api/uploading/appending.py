@@ -48,7 +48,7 @@ class Appender:
         self._missing_bytes = upload.length - upload.offset
         self._last_byte = b""
 
-    async def settle(self) -> PhotoStatus | None:
+    async def finish_if_accepted(self) -> PhotoStatus | None:
         """Return the status of the upload's photo. If there is a photo, finish the upload."""
         # Search all photos: the upload is the caller's own, but its photo may have a new owner.
         runs = await self._services.all_stores.photos.runs([self.upload.id])
@@ -68,17 +68,18 @@ class Appender:
         limiter = self._request.app[UPLOAD_LIMITER]
         size = self._request.content_length or 0
         self._raise_if_too_long(size)
-        async with limiter.admit(self._request.content, size, sender=sender.client) as body:
+        async with limiter.admit(self._request.content, size, sender=sender.slot_holder) as body:
             await self._change(writer=uuid4().hex, active_at=utc_now())
             try:
                 while chunk := await self._read(body):
                     await self._store_part(chunk, body)
                 if self._last_byte:
                     await self._accept(sender)
-                    await self.settle()
+                    await self.finish_if_accepted()
             except (errors.PermanentError, errors.DailyLimitError) as error:
-                if not await self.settle():  # else a concurrent request has made the photo
-                    await self._give_up(error)
+                status = await self.finish_if_accepted()
+                if status is None:  # else a concurrent request has made the photo
+                    await self._restart_or_discard(error)
                     raise
             finally:
                 with suppress(errors.RetryableError):
@@ -91,7 +92,7 @@ class Appender:
         expires_at = utc_now() + records.UPLOAD_LIFETIME
         await self._change(**records.CLEARED, parts={}, finished=True, expires_at=expires_at)
 
-    async def _give_up(self, error: errors.PhotoPipelineError) -> None:
+    async def _restart_or_discard(self, error: errors.PhotoPipelineError) -> None:
         """Start again if a part is lost, and discard an upload that can never be accepted."""
         if isinstance(error, errors.MissingBlobError):  # backups omit the parts
             keys = list(self.upload.parts)

@@ -40,7 +40,8 @@ _BOOLEANS: Final = {
 
 def parse_focal_point(value: str) -> tuple[float, float] | None:
     """Parse ``x,y``, fractions of width and height from the upper left corner; None if empty."""
-    if (point := parse_point(value)) is None and split_list(value):
+    point = parse_point(value)
+    if point is None and split_list(value):
         raise InvalidRequestError(
             "focal_point must be two numbers from 0 to 1 with decimal points, such as 0.5,0.4"
         )
@@ -68,8 +69,8 @@ def parse_text(name: str, value: str) -> str:
     if name == KEYWORDS:
         separator = ";" if ";" in value else "[,\n]"  # semicolons allow commas within a keyword
         return join_keywords(re.split(separator, value))
-    if name == TAKEN_AT and (raw := clean(value)):
-        if taken_at := capture_time.parse_capture_time(raw):
+    if name == TAKEN_AT and clean(value):
+        if taken_at := capture_time.parse_capture_time(clean(value)):
             return taken_at
         raise InvalidRequestError(f"{TAKEN_AT} {capture_time.EXPECTED}")
     return one_line(value)
@@ -109,7 +110,8 @@ def parse_switch(name: str, value: str) -> bool:
 
 def parse_metadata(value: str) -> dict[str, Any]:
     """Parse a JSON object (RFC 8259) that MongoDB can store unchanged; "" is an empty object."""
-    if not (value := clean(value)):
+    value = clean(value)
+    if not value:
         return {}
     try:
         metadata = json.loads(value)

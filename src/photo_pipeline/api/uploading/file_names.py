@@ -82,5 +82,6 @@ def plain_name(filename: str) -> str:
     """
     for escaped, character in (("%22", '"'), ("%0A", " "), ("%0D", " ")):
         filename = filename.replace(escaped, character)
-    name = printable(filename.replace("\\", "/").rsplit("/", 1)[-1]).strip()
+    _, _, last_segment = filename.replace("\\", "/").rpartition("/")
+    name = printable(last_segment).strip()
     return name[:MAX_NAME_LENGTH] if name.strip(".") else "photo"  # not "", "." or ".."

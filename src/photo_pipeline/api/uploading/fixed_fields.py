@@ -23,7 +23,7 @@ _INTERNAL: Final = ("texts", "folder_of_file", "received", "used", "ignored")  #
 _FORM_FIELDS: Final = sorted(each.name for each in fields(Form) if each.name not in _INTERNAL)
 
 
-def _checked(metadata: dict[str, Any]) -> dict[str, Any]:
+def _checked_metadata(metadata: dict[str, Any]) -> dict[str, Any]:
     try:
         check_metadata(metadata)
     except InvalidRequestError as error:
@@ -34,7 +34,7 @@ def _checked(metadata: dict[str, Any]) -> dict[str, Any]:
     return metadata
 
 
-FixedMetadata = Annotated[dict[str, Any], AfterValidator(_checked)]
+FixedMetadata = Annotated[dict[str, Any], AfterValidator(_checked_metadata)]
 FixedBatch = Annotated[str, AfterValidator(lambda text: parse_batch(text) or "")]
 FixedText = Annotated[
     Annotated[str, Field(max_length=MAX_FIELD), AfterValidator(one_line)] | None,
@@ -50,16 +50,25 @@ def apply_fixed_fields(form: Form, user: EndUser | None) -> None:
     if user is None:
         return
     defaults = Form()
-    if form.preset and (preset := user.fixed.get("preset")):
+    preset = user.fixed.get("preset")
+    if form.preset and preset:
         # Another spelling of the fixed preset's name must not count as a different value below.
         form.preset = find_word(form.preset, [preset]) or form.preset
-    for name in (name for name in _FORM_FIELDS if not user.may_write(name)):
+    for name in _FORM_FIELDS:
+        if user.may_write(name):
+            continue
         default = getattr(defaults, name)
         fixed = user.fixed.get(name) or default
         if getattr(form, name) not in (fixed, default):  # another value was sent
             form.ignore(name, user.why_ignored(name))
         setattr(form, name, fixed)
-    for name in (name for name in SENT if not user.may_write(name)):  # title, caption and so on
+    _apply_fixed_texts(form, user)
+
+
+def _apply_fixed_texts(form: Form, user: EndUser) -> None:
+    for name in SENT:  # title, caption and so on
+        if user.may_write(name):
+            continue
         fixed = user.fixed.get(name)
         if form.texts.pop(name, fixed) != fixed:  # another value was sent
             form.ignore(name, user.why_ignored(name))

@@ -28,7 +28,7 @@ MAX_SHOWN_NAME: Final = 100  # characters of an ignored field's name that the re
 
 _FILE_FIELDS: Final = ("file", "filepond", "files[]")
 """Names of the part with the photo: ours, and the defaults of FilePond and jQuery File Upload."""
-STRICT: Final = ("preset", "focal_point", "metadata", "alt_text")
+STRICT_FIELDS: Final = ("preset", "focal_point", "metadata", "alt_text")
 """These fields reject invalid values, repeated values and misspelled names. New fields must be
 lenient: earlier releases ignored unknown fields, so a client may already use the new name."""
 _LENIENT: Final = ("owner", "folder", "batch", "background", SIDECAR, *SENT)
@@ -37,7 +37,7 @@ _PATH_FIELDS: Final = ("relativePath", "resumableRelativePath", "flowRelativePat
 """The path of the file, as Uppy, Resumable.js and Flow.js send it."""
 _TUS_NAMES: Final = ("filename", "name")
 """The keys of ``Upload-Metadata`` that may have the name of the file, by precedence."""
-_KNOWN: Final = frozenset({*STRICT, *_LENIENT, *_PATH_FIELDS})
+_KNOWN: Final = frozenset({*STRICT_FIELDS, *_LENIENT, *_PATH_FIELDS})
 _UNSET: Final = ("undefined", "null")
 """JavaScript turns a missing value into these texts, as Uppy does with each unset field."""
 _CHUNK_COUNTS: Final = frozenset(
@@ -167,7 +167,7 @@ async def _read_field(part: Part, form: Form) -> None:
         form.folder_of_file = folder_of(value) or form.folder_of_file
     elif value in _UNSET and part.name != "owner":  # any text can be the id of a user
         form.ignore(part.name, f"the text {value!r} counts as not sent")
-    elif part.name in STRICT:
+    elif part.name in STRICT_FIELDS:
         _set_strict(form, part.name, value)
     else:
         _set_lenient(form, part.name, value)
@@ -180,7 +180,7 @@ def _ignore_unknown(form: Form, name: str) -> None:
 
 async def _skip_field(part: Part) -> bool:
     """Skip an unknown field and return whether it had a value. Raise for a likely mistake."""
-    if similar := find_similar(part.name, STRICT, cutoff=MIN_SIMILARITY):
+    if similar := find_similar(part.name, STRICT_FIELDS, cutoff=MIN_SIMILARITY):
         raise errors.InvalidRequestError(f"unknown field {part.name!r}; did you mean {similar!r}?")
     value = bytearray()
     async for chunk in part.chunks:
@@ -244,7 +244,7 @@ async def _read_text(part: Part) -> str:
     try:
         return value.decode()
     except UnicodeDecodeError:
-        if part.name in STRICT:
+        if part.name in STRICT_FIELDS:
             raise errors.InvalidRequestError(f"field {part.name!r} is not UTF-8") from None
         return value.decode("cp1252", "replace")  # legacy web forms send this encoding
 

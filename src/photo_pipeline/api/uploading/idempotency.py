@@ -21,7 +21,7 @@ MAX_KEY_LENGTH: Final = 255  # characters: enough for any identifier, too few to
 
 _ADDED_LATER: Final = ("title", "taken_at")
 """Earlier releases did not hash these fields. Leaving them out keeps stored fingerprints valid."""
-_QUOTED: Final = re.compile(r'"((?:[ !#-\[\]-~]|\\["\\])*)"')  # a quoted string (RFC 8941, 3.3.3)
+_QUOTED: Final = re.compile(r'"(?P<text>(?:[ !#-\[\]-~]|\\["\\])*)"')  # RFC 8941, 3.3.3
 _BARE: Final = re.compile(r"[!#-~][ -~]*")  # printable ASCII, not starting with space or quote
 
 
@@ -38,7 +38,7 @@ def idempotency_key(headers: CIMultiDictProxy[str]) -> str | None:
         raise InvalidRequestError(f"send one {KEY}")
     value = values[0].strip(" \t")
     if quoted := _QUOTED.fullmatch(value):
-        key = re.sub(r"\\(.)", r"\1", quoted[1])  # remove the escapes
+        key = re.sub(r"\\(.)", r"\1", quoted["text"])  # remove the escapes
     else:
         key = value if _BARE.fullmatch(value) else ""
     if not 1 <= len(key) <= MAX_KEY_LENGTH:

@@ -67,7 +67,8 @@ class IncomingBody:
             ) from None
         finally:
             self._budget_s -= self.silent_s
-            self._waiting_since = self._timeout = None
+            self._waiting_since = None
+            self._timeout = None
         return self._count(data)
 
     def _count(self, data: bytes) -> bytes:

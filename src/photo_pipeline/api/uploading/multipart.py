@@ -58,7 +58,8 @@ class MultipartReader:
             await self._receive()
         if self._buffer.startswith(b"--"):  # these two characters follow the last boundary
             return None
-        head = _FOLD.sub(b" ", await self._read_until(2 * _CRLF))
+        folded_head = await self._read_until(2 * _CRLF)
+        head = _FOLD.sub(b" ", folded_head)
         padding, *lines = head.split(_CRLF)  # padding is the rest of the boundary's line
         if padding.strip():
             raise InvalidRequestError("malformed multipart body: wrong boundary")
@@ -85,7 +86,8 @@ class MultipartReader:
         delimiter = self._delimiter
         while (size := self._buffer.find(delimiter)) < 0:
             # The buffer may end with the start of a delimiter. Keep those bytes until more arrive.
-            size = self._buffer.rfind(b"\r", -(len(delimiter) - 1))
+            longest_start = len(delimiter) - 1
+            size = self._buffer.rfind(b"\r", -longest_start)
             if size < 0 or not delimiter.startswith(self._buffer[size:]):
                 size = len(self._buffer)
             if size:
@@ -95,7 +97,8 @@ class MultipartReader:
             yield chunk
 
     def _take(self, size: int, skip: int = 0) -> bytes:
-        data, self._buffer = self._buffer[:size], self._buffer[size + skip :]
+        data = self._buffer[:size]
+        self._buffer = self._buffer[size + skip :]
         return data
 
     async def _receive(self) -> None:

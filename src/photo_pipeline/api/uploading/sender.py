@@ -30,7 +30,9 @@ class Sender:
     @classmethod
     def of_caller(cls, caller: Caller) -> Self:
         name = caller.name or ""
-        return cls(f"{_PERSON}{name}" if caller.person else name, caller.limits, caller.owner)
+        if caller.person:
+            name = f"{_PERSON}{name}"
+        return cls(name, caller.limits, caller.owner)
 
     @classmethod
     def of_upload_url(cls, url: StoredUploadUrl) -> Self:
@@ -43,14 +45,18 @@ class Sender:
         return self.name.removeprefix(_PERSON) or None
 
     @property
-    def client(self) -> str:
+    def slot_holder(self) -> str:
+        """The name under which the sender gets its share of the upload slots."""
         return f"{self.name}\n{self.owner}" if self.owner else self.name
 
     def check_replacement(self, plans: Plans, preset: Preset) -> None:
         """Refuse a photo with another preset; for a token, only if that would avoid a gate."""
-        fixed = self.limits.preset and plans.presets.named(self.limits.preset)
-        if fixed and (not self.owner or (preset.gate is Gate.OFF and fixed.gate is not Gate.OFF)):
-            self.preset(plans, preset.name)
+        if not self.limits.preset:
+            return
+        fixed = plans.presets.named(self.limits.preset)
+        avoids_gate = preset.gate is Gate.OFF and fixed.gate is not Gate.OFF
+        if avoids_gate or not self.owner:
+            self.preset(plans, preset.name)  # raises unless it is the fixed preset
 
     def preset(self, plans: Plans, name: str | None) -> Preset:
         """Return the preset *name*, by default the one that the sender may use.

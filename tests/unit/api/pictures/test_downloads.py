@@ -47,11 +47,11 @@ async def _download(client: Client, photos: object, **more: str) -> dict[str, by
     return found
 
 
-@pytest.mark.parametrize("kept", [0, contents.KEPT_BYTES])
+@pytest.mark.parametrize("kept", [0, contents.MAX_IN_MEMORY_BYTES])
 async def test_zip_keeps_names_and_lists_missing_photos(
     world: World, client: Client, monkeypatch: pytest.MonkeyPatch, kept: int
 ) -> None:
-    monkeypatch.setattr(contents, "KEPT_BYTES", kept)
+    monkeypatch.setattr(contents, "MAX_IN_MEMORY_BYTES", kept)
     same = [await _finished(world, filename="Hafen.jpeg", folder="Island") for _ in range(2)]
     held = await _finished(world, filename="held.jpg")
     moderation = Moderation(gate=Gate.HOLD, verdict=Verdict.REJECTED)
@@ -151,7 +151,7 @@ def _after_first_header(monkeypatch: pytest.MonkeyPatch, change: Callable[[], An
     monkeypatch.setattr(contents.Zip, "stream", paused)
 
 
-@pytest.mark.parametrize("kept", [0, contents.KEPT_BYTES], ids=["large", "small"])
+@pytest.mark.parametrize("kept", [0, contents.MAX_IN_MEMORY_BYTES], ids=["large", "small"])
 async def test_access_is_checked_per_file_and_a_started_file_completes(
     world: World, client: Client, monkeypatch: pytest.MonkeyPatch, kept: int
 ) -> None:
@@ -168,7 +168,7 @@ async def test_access_is_checked_per_file_and_a_started_file_completes(
         preset = withheld.preset.model_copy(update={"withheld": ("original",)})
         await world.photos.become(withheld.model_copy(update={"preset": preset}))
 
-    monkeypatch.setattr(contents, "KEPT_BYTES", kept)
+    monkeypatch.setattr(contents, "MAX_IN_MEMORY_BYTES", kept)
     _after_first_header(monkeypatch, change)
     body = {"photos": {"ids": [photo.id for photo in photos]}}
     async with client.post("/photos/download", json=body) as sent:
@@ -186,7 +186,7 @@ async def test_stalled_reader_is_disconnected(
     async def endless(_: contents.Zip) -> AsyncGenerator[bytes]:
         try:
             while True:
-                yield bytes(contents.KEPT_BYTES)
+                yield bytes(contents.MAX_IN_MEMORY_BYTES)
         finally:
             ended.set()
 

@@ -199,7 +199,7 @@ async def test_sweep_precedes_hints_after_a_failure(
 async def test_a_slow_client_is_cut_off_and_others_get_everything(
     photos: WatchedPhotos, feed: ChangeFeed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(change_feed, "_INBOX", 3)
+    monkeypatch.setattr(change_feed, "_INBOX_SIZE", 3)
     with feed.subscribe() as earlier, feed.subscribe() as slow, feed.subscribe() as later:
         story = await PhotoLifecycle.begin(photos)
         (hint,) = await _events(photos, story)
@@ -224,7 +224,7 @@ async def _events(photos: FakePhotos, story: PhotoLifecycle) -> list[StatusEvent
 async def test_a_burst_of_hints_does_not_cut_off_a_client_that_reads(
     photos: WatchedPhotos, feed: ChangeFeed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(change_feed, "_INBOX", 10)
+    monkeypatch.setattr(change_feed, "_INBOX_SIZE", 10)
     stories = [await PhotoLifecycle.begin(photos) for _ in range(20)]
     read: list[StatusEvent | None] = []
     with feed.subscribe() as inbox:

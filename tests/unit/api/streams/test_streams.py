@@ -315,7 +315,7 @@ async def test_streams_drop_a_client_that_reads_nothing(
 async def test_websocket_closes_with_1013_when_the_client_is_too_slow(
     client: Client, photos: FailingPhotos, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(change_feed, "_INBOX", 3)
+    monkeypatch.setattr(change_feed, "_INBOX_SIZE", 3)
     photo = await PhotoLifecycle.begin(photos)
     feed: ChangeFeed = _app(client)[SERVICES].change_feed
     async with client.ws_connect("/ws") as socket_:

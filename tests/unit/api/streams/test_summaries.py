@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from photo_pipeline.api.streaming.all_photos import stream_all_photos
-from photo_pipeline.api.streaming.summaries import SHOWN, RecentSummaries
+from photo_pipeline.api.streaming.summaries import SUMMARY_EVENTS, RecentSummaries
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.views.summary import summary
 from support.fakes.photos import FakePhotos
@@ -50,7 +50,7 @@ async def test_each_change_that_a_list_shows_has_the_photo_of_that_moment(
         frame = json.loads(sent.text)
         shown = frame.pop("photo", None)
         assert frame == json.loads(change.encode())
-        assert shown == (await _shown(photos, photo.id) if change.type in SHOWN else None)
+        assert shown == (await _shown(photos, photo.id) if change.type in SUMMARY_EVENTS else None)
 
 
 async def test_of_changes_that_come_at_once_the_last_has_the_photo(photos: CountedPhotos) -> None:

@@ -72,14 +72,16 @@ def parse_keys(text: str) -> tuple[ApiKey, ...]:
     keys: dict[bytes, ApiKey] = {}
     for number, entry in enumerate(_ENTRY_END.split(text), 1):
         without_comment = _COMMENT.sub("", entry)
-        if fields := _SPACED_EQUALS.sub("=", without_comment).split():  # "a = 1" is one field
-            try:
-                key = _parse_entry(fields)
-            except ValueError as error:
-                raise ValueError(f"line {number}: {error}") from None
-            if key.digest in keys and keys[key.digest] != key:
-                raise ValueError(f"line {number}: this key has another line already")
-            keys[key.digest] = key
+        fields = _SPACED_EQUALS.sub("=", without_comment).split()  # "a = 1" is one field
+        if not fields:
+            continue
+        try:
+            key = _parse_entry(fields)
+        except ValueError as error:
+            raise ValueError(f"line {number}: {error}") from None
+        if key.digest in keys and keys[key.digest] != key:
+            raise ValueError(f"line {number}: this key has another line already")
+        keys[key.digest] = key
     if not keys:  # a half-written file must not open the API to everybody
         raise ValueError("has no key")
     return tuple(keys.values())

@@ -60,12 +60,14 @@ class OwnerSlots:
             raise OverloadedError(f"too many {limit.name} of one user (limit {limit.running})")
         self._requests[key] += 1
         try:
-            async with self._running.setdefault(key, asyncio.Semaphore(limit.running)):
+            semaphore = self._running.setdefault(key, asyncio.Semaphore(limit.running))
+            async with semaphore:
                 yield
         finally:
             self._requests[key] -= 1
             if not self._requests[key]:
-                del self._requests[key], self._running[key]
+                del self._requests[key]
+                del self._running[key]
 
 
 OWNER_SLOTS: Final = web.AppKey("owner_slots", OwnerSlots)
@@ -75,7 +77,10 @@ OWNER_SLOTS: Final = web.AppKey("owner_slots", OwnerSlots)
 async def limit_end_users(request: web.Request, handler: Handler) -> web.StreamResponse:
     """Apply LIMITS to each owner and to each upload URL. This must run after ``authorize``."""
     user = current_end_user()
-    if user is None or (limit := LIMITS.get(call_of(request))) is None:
+    if user is None:
+        return await handler(request)
+    limit = LIMITS.get(call_of(request))
+    if limit is None:
         return await handler(request)
     user_id = user.owner or request.match_info["id"]  # an upload URL has the id of its photo
     async with request.app[OWNER_SLOTS].hold(limit, user_id):

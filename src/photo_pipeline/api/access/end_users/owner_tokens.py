@@ -29,8 +29,17 @@ def token_caller(token: StoredToken, keyring: Keyring | None) -> Caller | None:
     scopes = frozenset(map(Scope, token.scopes))
     if keyring is not None and not token.by_person:  # a person signs in at a proxy and has no key
         issuers = (key.caller for key in keyring.named(token.issuer))
-        if not any(all(may_grant(issuer, scope) for scope in scopes) for issuer in issuers):
+        if not any(_may_grant_all(issuer, scopes) for issuer in issuers):
             return None
-    limits = KeyLimits(token.preset, token.max_per_day)
-    user = EndUser.of_token(token)
-    return Caller(token.issuer, scopes, token.by_person, limits, user, token.key_id)
+    return Caller(
+        name=token.issuer,
+        scopes=scopes,
+        person=token.by_person,
+        limits=KeyLimits(token.preset, token.max_per_day),
+        end_user=EndUser.of_token(token),
+        key_id=token.key_id,
+    )
+
+
+def _may_grant_all(caller: Caller, scopes: frozenset[Scope]) -> bool:
+    return all(may_grant(caller, scope) for scope in scopes)

@@ -14,9 +14,25 @@ from photo_pipeline.storage.mongo.access.credentials import StoredToken, StoredU
 
 WRITABLE: Final = frozenset(
     {
-        *("filename", "folder", "background", "sidecar", "edit", "focal_point"),
-        *("alt_text", "title", "headline", "caption", "keywords", "taken_at"),
-        *("preset", "batch", "metadata", "creator", "credit", "copyright", "usage_terms"),
+        "filename",
+        "folder",
+        "background",
+        "sidecar",
+        "edit",
+        "focal_point",
+        "alt_text",
+        "title",
+        "headline",
+        "caption",
+        "keywords",
+        "taken_at",
+        "preset",
+        "batch",
+        "metadata",
+        "creator",
+        "credit",
+        "copyright",
+        "usage_terms",
     }
 )
 """The fields of uploads and edits that end users may set, unless they are in ``fixed``."""
@@ -49,7 +65,8 @@ class EndUser:
         return name in WRITABLE and name not in self.fixed
 
     def why_ignored(self, name: str) -> str:
-        return f"the {'token' if self.owner else 'upload URL'} decides the {name}"
+        credential = "token" if self.owner else "upload URL"
+        return f"the {credential} decides the {name}"
 
 
 def writable_part(body: Body, user: EndUser | None) -> tuple[Body, dict[str, str]]:

@@ -110,10 +110,13 @@ def _exchange(names: Names, topology: Topology, exchange: Exchange) -> Channel:
     keys = [binding.key for binding in all_bindings if binding.exchange == exchange.name]
     declared = {"name": exchange.name, "type": exchange.kind, "durable": True, "autoDelete": False}
     routed_keys = keys or [""]  # an exchange without bindings still carries messages
+    messages: list[MessageSpec] = []
+    for key in routed_keys:
+        messages += _routed_messages(names, exchange.name, key)
     return _channel(
         exchange_id(names, exchange.name),
         BROKER,
-        (message for key in routed_keys for message in _routed_messages(names, exchange.name, key)),
+        messages,
         title=f"{exchange.kind.capitalize()} exchange {exchange.name}",
         **_address(names, exchange, keys),
         bindings=amqp({"is": "routingKey", "exchange": declared}),
@@ -137,10 +140,14 @@ def _address(names: Names, exchange: Exchange, keys: list[str]) -> Json:
 
 
 def _queue(names: Names, queue: Queue) -> Channel:
+    messages: list[MessageSpec] = []
+    for binding in queue.bindings:
+        messages += _routed_messages(names, binding.exchange, binding.key)
+    bindings = [{"exchange": each.exchange, "routingKey": each.key} for each in queue.bindings]
     return _channel(
         queue_id(names, queue.name),
         BROKER,
-        (message for b in queue.bindings for message in _routed_messages(names, b.exchange, b.key)),
+        messages,
         title=f"Queue {queue.name}",
         address=queue.name,
         bindings=amqp(
@@ -148,9 +155,7 @@ def _queue(names: Names, queue: Queue) -> Channel:
                 "is": "queue",
                 "queue": {"name": queue.name, **_DURABLE},
                 "x-arguments": dict(queue.arguments),
-                "x-bindings": [
-                    {"exchange": b.exchange, "routingKey": b.key} for b in queue.bindings
-                ],
+                "x-bindings": bindings,
             }
         ),
     )

@@ -102,8 +102,8 @@ def asyncapi_document(
 
 def _api_server(public_url: PublicUrl) -> Json:
     if public_url.text:
-        scheme, host, path, *_ = urlsplit(public_url.websocket(""))
-        return {"host": host, "protocol": scheme, "pathname": path or "/"}
+        url = urlsplit(public_url.websocket(""))
+        return {"host": url.netloc, "protocol": url.scheme, "pathname": url.path or "/"}
     return {
         "host": "{api}",
         "protocol": "ws",
@@ -123,30 +123,32 @@ class _Draft7(GenerateJsonSchema):
 
 def _operations(names: Names, topology: Topology, streams: list[Channel]) -> Json:
     """Describe which role sends and receives which messages."""
-    found = [*_of_api(names, topology, streams), *_of_reconcile(names, topology)]
-    found += _of_search(names)
+    found = [*_api_operations(names, topology, streams), *_reconcile_operations(names, topology)]
+    found += _search_operations(names)
     for stage in topology.stages:
-        found += _of_stage(names, topology, stage)
+        found += _stage_operations(names, topology, stage)
     for name in topology.subscribers:
-        found += _of_subscriber(names, topology, name)
+        found += _subscriber_operations(names, topology, name)
     return dict(found)
 
 
-def _of_reconcile(names: Names, topology: Topology) -> Iterator[_Operation]:
+def _reconcile_operations(names: Names, topology: Topology) -> Iterator[_Operation]:
     outcomes = [DEAD_OUTCOME] if topology.subscribers else []
     yield _send(names, _RECONCILE, names.work, WORK)
     yield _send(names, _RECONCILE, names.outcomes, OUTCOME)
     yield _receive(_RECONCILE, queue_id(names, names.dead_files), DEAD_WORK, *outcomes, MALFORMED)
 
 
-def _of_search(names: Names) -> Iterator[_Operation]:
+def _search_operations(names: Names) -> Iterator[_Operation]:
     yield _receive(_SEARCH, queue_id(names, names.search), SEARCH_REQUEST)
     yield _operation(_SEARCH, "send", SEARCH_REPLY_QUEUE, (SEARCH_REPLY,), bindings={})
     for client in (_API_ROLE, DETECT):
         yield _receive(client, SEARCH_REPLY_QUEUE, SEARCH_REPLY, ack=False)
 
 
-def _of_api(names: Names, topology: Topology, streams: list[Channel]) -> Iterator[_Operation]:
+def _api_operations(
+    names: Names, topology: Topology, streams: list[Channel]
+) -> Iterator[_Operation]:
     repeated = [REPEATED_OUTCOME] if topology.subscribers else []
     yield _send(names, _API_ROLE, names.work, WORK, DRY_RUN, SIZE, SEARCH_REQUEST, *repeated)
     yield _send(names, _API_ROLE, names.outcomes, OUTCOME)
@@ -158,7 +160,7 @@ def _of_api(names: Names, topology: Topology, streams: list[Channel]) -> Iterato
         yield _operation(_API_ROLE, "send", stream.id, stream.messages, bindings={})
 
 
-def _of_stage(names: Names, topology: Topology, stage: str) -> Iterator[_Operation]:
+def _stage_operations(names: Names, topology: Topology, stage: str) -> Iterator[_Operation]:
     yield _receive(stage, queue_id(names, names.stage_queue(stage)), WORK, DRY_RUN)
     yield _operation(stage, "send", REPLY_QUEUE, (DRY_RUN_REPLY,), bindings={})
     if stage == RESIZE:
@@ -169,19 +171,19 @@ def _of_stage(names: Names, topology: Topology, stage: str) -> Iterator[_Operati
         yield _send(names, stage, names.work, *sent)
     yield _send(names, stage, names.outcomes, OUTCOME)
     yield _send(names, stage, names.status, STATUS)
-    for delay in _delays(names, topology):
+    for delay in _delay_exchanges(names, topology):
         yield _send(names, stage, delay, WORK)
     yield _send(names, stage, names.dead, DEAD_WORK, MALFORMED)
 
 
-def _of_subscriber(names: Names, topology: Topology, name: str) -> Iterator[_Operation]:
+def _subscriber_operations(names: Names, topology: Topology, name: str) -> Iterator[_Operation]:
     yield _receive(name, queue_id(names, names.subscriber_queue(name)), OUTCOME, REPEATED_OUTCOME)
-    for delay in _delays(names, topology):
+    for delay in _delay_exchanges(names, topology):
         yield _send(names, name, delay, REPEATED_OUTCOME)
     yield _send(names, name, names.dead, DEAD_OUTCOME, MALFORMED)
 
 
-def _delays(names: Names, topology: Topology) -> list[str]:
+def _delay_exchanges(names: Names, topology: Topology) -> list[str]:
     """Return the exchanges that delay retries."""
     immediate = (names.work, names.dead, names.outcomes, names.status)
     return [each.name for each in topology.exchanges if each.name not in immediate]

@@ -23,8 +23,10 @@ class ClientSchema(GenerateJsonSchema):
 
     def generate_inner(self, schema: Any) -> JsonSchemaValue:
         """Give Pydantic's bounds their JSON Schema names; add the default to the description."""
-        described = {_BOUNDS.get(k, k): v for k, v in super().generate_inner(schema).items()}
-        if schema["type"] == "model-field" and (default := described.get(DEFAULT)):
+        generated = super().generate_inner(schema)
+        described = {_BOUNDS.get(name, name): value for name, value in generated.items()}
+        default = described.get(DEFAULT)
+        if schema["type"] == "model-field" and default:
             shown = default if isinstance(default, str) else json.dumps(default)
             text = f"{described.get('description', '')} Default: `{shown}`."
             described["description"] = text.lstrip()

@@ -12,11 +12,12 @@ from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import KEY_HEADER
 from photo_pipeline.api.access.end_users.owner_slots import LIMITS
 from photo_pipeline.api.access.end_users.upload_tokens import TOKEN
+from photo_pipeline.api.access.rules import Rule
 from photo_pipeline.api.contract.endpoint import SWITCHING_PROTOCOLS, Endpoint, Response
 from photo_pipeline.api.contract.openapi.json_schema import DEFAULT, QuerySchema
 from photo_pipeline.api.contract.parts import EXAMPLES, ID, JSON, PHOTO_ID, TEXT, header, in_query
 from photo_pipeline.api.contract.schemas import Json
-from photo_pipeline.api.http.origins import READING
+from photo_pipeline.api.http.origins import SAFE_METHODS
 from photo_pipeline.http.middleware import REQUEST_ID
 from photo_pipeline.http.problems import PROBLEM_JSON, Problem
 from photo_pipeline.http.validation import ANY_NAME
@@ -96,41 +97,45 @@ SECURITY_SCHEMES: Final[Json] = {
 
 def operation(endpoint: Endpoint, *, with_keys: bool) -> Json:
     parameters = [*endpoint.parameters, *_query_parameters(endpoint.query)]
+    responses: Json = {}
+    for status, response in endpoint.responses.items():
+        example = EXAMPLES.get(f"{endpoint.operation_id} {status}")
+        responses[str(status)] = _response(response, example)
+    responses |= _problems(endpoint, with_keys=with_keys)
     described: Json = {
         "tags": [endpoint.tag],
         "summary": endpoint.summary,
         "description": endpoint.text,
         "operationId": endpoint.operation_id,
-        "responses": {
-            **{
-                str(status): _response(response, EXAMPLES.get(f"{endpoint.operation_id} {status}"))
-                for status, response in endpoint.responses.items()
-            },
-            **_problems(endpoint, with_keys=with_keys),
-        },
+        "responses": responses,
     }
     if parameters:
         described["parameters"] = parameters
     if endpoint.body is not None:
         described["requestBody"] = endpoint.body
     if with_keys and endpoint.access.scopes:
-        scopes = [scope for scope in Scope if scope in endpoint.access.scopes]
-        needed = " or ".join(f"`{scope}`" for scope in scopes)
-        besides = []
-        if second_scope := endpoint.access.second_scope:
-            needed += f", and also `{second_scope}`"
-            besides.append(second_scope)
-        described["description"] += f"\n\nScope: {needed}."
-        described["security"] = [{_KEY: [scope, *besides]} for scope in scopes]  # one is enough
-        if endpoint.access.for_owners:
-            described["description"] += " An owner's token is accepted, for that owner's photos."
-        if endpoint.access.by_signature:
-            described["description"] += " A signed URL needs no scope."
-            described["security"].append({})  # in OpenAPI, {} means "no credentials"
-        if endpoint.access.by_token:
-            described["description"] += f" {_FOR_UPLOADERS}"
-            described["security"].append({_UPLOAD: []})
+        _add_security(described, endpoint.access)
     return described
+
+
+def _add_security(described: Json, access: Rule) -> None:
+    """Add the credentials that *access* accepts to the operation *described*."""
+    scopes = [scope for scope in Scope if scope in access.scopes]
+    needed = " or ".join(f"`{scope}`" for scope in scopes)
+    besides = []
+    if access.second_scope:
+        needed += f", and also `{access.second_scope}`"
+        besides.append(access.second_scope)
+    described["description"] += f"\n\nScope: {needed}."
+    described["security"] = [{_KEY: [scope, *besides]} for scope in scopes]  # one is enough
+    if access.for_owners:
+        described["description"] += " An owner's token is accepted, for that owner's photos."
+    if access.by_signature:
+        described["description"] += " A signed URL needs no scope."
+        described["security"].append({})  # in OpenAPI, {} means "no credentials"
+    if access.by_token:
+        described["description"] += f" {_FOR_UPLOADERS}"
+        described["security"].append({_UPLOAD: []})
 
 
 def _response(response: Response, example: Json | None = None) -> Json:
@@ -162,7 +167,7 @@ def _problems(endpoint: Endpoint, *, with_keys: bool) -> Json:
         errors.OverloadedError: endpoint.call in LIMITS,
         errors.ForeignHostError: checks_key and not with_keys,
         # Pages of other origins may not change anything, nor open a WebSocket.
-        errors.ForeignOriginError: endpoint.method not in READING or is_websocket,
+        errors.ForeignOriginError: endpoint.method not in SAFE_METHODS or is_websocket,
     }
     implied = [error for error, applies in conditions.items() if applies]
     raised = dict.fromkeys([*implied, *endpoint.errors])
@@ -205,7 +210,9 @@ def _query_parameters(query: type[BaseModel] | None) -> Iterator[Json]:
             schema.pop(DEFAULT, None)
             schema = {"anyOf": [schema["items"], schema], **examples}
         parameter = in_query(name, field["description"], schema)
-        yield parameter | ({"required": True} if name in described.get("required", ()) else {})
+        if name in described.get("required", ()):
+            parameter["required"] = True
+        yield parameter
 
 
 def _pairs_parameter(name: str, description: str) -> Json:

@@ -121,17 +121,19 @@ def letter_document(case: case_file.CaseFile, photo: Photo | None) -> DeadLetter
     """Return the list item for *case*, the stored record of a dead letter."""
     from_photo = {"uploaded_by", "folder", "batch", "metadata"}  # so they are erased with the photo
     from_case = set(DeadLetter.model_fields) - {"filename", "error", *from_photo}
+    photo_fields = {name: getattr(photo, name) for name in from_photo} if photo else {}
     return DeadLetter(
         **case.model_dump(include=from_case),
-        **({name: getattr(photo, name) for name in from_photo} if photo else {}),
+        **photo_fields,
         filename=case.photo.filename if case.photo else None,
         error=_error(case),
     )
 
 
 def group_document(group: CaseGroup) -> DeadLetterGroup:
+    photos = group.uploaders  # the number of photos by uploader
     # The uploaders with the most photos come first. Ties are sorted by name, with None last.
-    ranked = sorted(group.uploaders.items(), key=lambda each: (-each[1], each[0] is None, each[0]))
+    ranked = sorted(photos, key=lambda name: (-photos[name], name is None, name))
     return DeadLetterGroup(
         fingerprint=group.fingerprint,
         count=group.count,
@@ -141,7 +143,7 @@ def group_document(group: CaseGroup) -> DeadLetterGroup:
         first_died_at=group.first_died_at,
         last_died_at=group.last_died_at,
         example=group.latest.id,
-        uploaders=[Uploader(name=name, photos=count) for name, count in ranked[:MAX_UPLOADERS]],
+        uploaders=[Uploader(name=name, photos=photos[name]) for name in ranked[:MAX_UPLOADERS]],
     )
 
 

@@ -64,8 +64,9 @@ async def list_dead_letters(request: web.Request) -> web.Response:
     )
     services = request.app[SERVICES]
     store = services.stores.dead_letters
+    read = partial(store.page, selection)
     shown, cursor = await paging.read_page(
-        partial(store.page, selection), query.limit, lambda c: paging.time_cursor(c.filed_at, c.id)
+        read, query.limit, lambda case: paging.time_cursor(case.filed_at, case.id)
     )
     # Read the groups after the page, so that their counts include every item of the page.
     groups = await store.groups(selection) if selection.before is None else []

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Mapping
-from dataclasses import asdict
+from dataclasses import asdict, dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -53,11 +53,12 @@ class Counts(BaseModel):
 @Endpoint("GET /counts", for_owners(_MAY_SEE_A_COUNT), OPERATION)
 async def get_counts(request: web.Request) -> web.Response:
     """Count photos and dead letters."""
-    services, scopes = request.app[SERVICES], caller_of(request).scopes
-    photos, review, dead_letters = await services.recent.get("counts", lambda: _count(services))
-    photos = photos if Scope.READ in scopes else {}
-    review = review if Scope.REVIEW in scopes else None
-    dead_letters = dead_letters if Scope.OPERATE in scopes else None
+    services = request.app[SERVICES]
+    scopes = caller_of(request).scopes
+    counted = await services.recent.get("counts", lambda: _count(services))
+    photos = counted.photos if Scope.READ in scopes else {}
+    review = counted.review if Scope.REVIEW in scopes else None
+    dead_letters = counted.dead_letters if Scope.OPERATE in scopes else None
     visible = Counts(
         photos=PhotoCounts.model_validate(photos) if photos else None,
         review=review,
@@ -67,13 +68,22 @@ async def get_counts(request: web.Request) -> web.Response:
     return json_response(visible)
 
 
-async def _count(services: Services) -> tuple[Mapping[PhotoStatus, int], int | None, int | None]:
+@dataclass(frozen=True, slots=True)
+class _AllCounts:
+    photos: Mapping[PhotoStatus, int]
+    review: int | None = None
+    dead_letters: int | None = None
+
+
+async def _count(services: Services) -> _AllCounts:
     if current_owner():  # owners see neither the review list nor dead letters
-        return await services.stores.photos.counts.by_status(), None, None
+        photos = await services.stores.photos.counts.by_status()
+        return _AllCounts(photos)
     counts = services.all_stores.photos.counts
-    return await asyncio.gather(
+    photos, review, dead_letters = await asyncio.gather(
         counts.by_status(), counts.under_review(), services.stores.dead_letters.count_open()
     )
+    return _AllCounts(photos, review, dead_letters)
 
 
 class Hour(BaseModel):

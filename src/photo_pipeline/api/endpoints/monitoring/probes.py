@@ -29,7 +29,8 @@ async def get_readiness(request: web.Request) -> web.StreamResponse:
 
     The response is the same as on the probe port, but only the scope ``operate`` sees reasons.
     """
-    return await readiness(request.app[HEALTH], with_reasons=await _may_operate(request))
+    with_reasons = await _may_operate(request)
+    return await readiness(request.app[HEALTH], with_reasons=with_reasons)
 
 
 @Endpoint("GET /metrics", OPERATE, PROBES)  # the probe port serves them without a key
@@ -40,9 +41,10 @@ async def get_metrics(request: web.Request) -> web.StreamResponse:
 
 async def _may_operate(request: web.Request) -> bool:
     try:
-        return Scope.OPERATE in (await identify(request)).scopes
+        caller = await identify(request)
     except (errors.AccessError, errors.ForeignHostError, errors.StoreUnavailableError):
         return False
+    return Scope.OPERATE in caller.scopes
 
 
 def _health_schema(*statuses: str, **more: Json) -> dict[str, Json]:

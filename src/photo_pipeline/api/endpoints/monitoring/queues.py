@@ -75,8 +75,10 @@ class Queues(BaseModel):
 async def get_queues(request: web.Request) -> web.Response:
     """Show the queues."""
     services = request.app[SERVICES]
-    names, photos = services.names, services.all_stores.photos
-    pipeline, subscribers = services.plans.pipeline, services.topology.subscribers
+    names = services.names
+    photos = services.all_stores.photos
+    pipeline = services.plans.pipeline
+    subscribers = services.topology.subscribers
     stage_queues = {name: names.stage_queue(name) for name in pipeline}
     subscriber_queues = {name: names.subscriber_queue(name) for name in subscribers}
     dead_queues = {name: names.dead_queue(name) for name in pipeline}
@@ -141,19 +143,26 @@ class StagePause(BaseModel):
 async def pause_stage(request: web.Request) -> web.Response:
     """Pause or resume a stage."""
     body = await read_body(request, Pause)
-    services, raw = request.app[SERVICES], request.match_info["stage"]
+    services = request.app[SERVICES]
+    raw = request.match_info["stage"]
     try:
         stage = parse_word(raw, services.plans.pipeline)
     except ValueError as error:
         raise errors.UnknownStageError(f"unknown stage {raw!r}: {error}") from None
     pauses = services.stage_pauses
-    await (pauses.pause(stage) if body.paused else pauses.resume(stage))
+    if body.paused:
+        await pauses.pause(stage)
+    else:
+        await pauses.resume(stage)
     log.info("stage.switched", stage=stage, paused=body.paused)
     return json_response(StagePause(stage=stage, paused=body.paused))
 
 
 def _seconds_since(time: datetime | None) -> float | None:
-    return None if time is None else max((utc_now() - time).total_seconds(), 0)
+    if time is None:
+        return None
+    age = utc_now() - time
+    return max(age.total_seconds(), 0)
 
 
 API_DOCS[get_queues] = EndpointDoc(

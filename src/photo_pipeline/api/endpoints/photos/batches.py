@@ -61,7 +61,8 @@ class BatchPage(BaseModel):
 @Endpoint("GET /batches", for_owners(READ), PHOTOS)
 async def list_batches(request: web.Request) -> web.Response:
     """List batches."""
-    query, services = read_query(request, BatchQuery), request.app[SERVICES]
+    query = read_query(request, BatchQuery)
+    services = request.app[SERVICES]
     key = ("batches", query.id, query.owner, query.cursor, query.limit)
     page = await services.recent.get(key, lambda: _page(services, query))
     return page_response(request, "/batches", page, page.next_cursor)
@@ -69,13 +70,19 @@ async def list_batches(request: web.Request) -> web.Response:
 
 async def _page(services: Services, query: BatchQuery) -> BatchPage:
     stores = services.stores
-    owned = OwnerPhotos(stores.photos, query.owner) if query.owner else None
-    read = partial(owned.batches if owned else stores.batches.page, query.cursor, only=query.id)
+    photos = stores.photos
+    if query.owner:
+        photos = OwnerPhotos(photos, query.owner)
+        read = partial(photos.batches, query.cursor, only=query.id)
+    else:
+        read = partial(stores.batches.page, query.cursor, only=query.id)
     shown, cursor = await read_page(read, query.limit, lambda batch: batch.sort_key)
     ids = [batch.id for batch in shown]
-    counts = await (owned or stores.photos).counts.of_batches(ids)
-    # ``owned.batches`` omits the senders (``by``), so read them from the stored batches.
-    records = await stores.batches.page(None, len(ids), only=ids) if owned and ids else shown
+    counts = await photos.counts.of_batches(ids)
+    records = shown
+    if query.owner and ids:
+        # ``OwnerPhotos.batches`` omits the senders (``by``), so read them from the stored batches.
+        records = await stores.batches.page(None, len(ids), only=ids)
     senders = {batch.id: batch.by for batch in records}
     items = [
         BatchDocument(

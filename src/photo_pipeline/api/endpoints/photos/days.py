@@ -99,7 +99,8 @@ class DayPage(BaseModel):
 @Endpoint("GET /days", for_owners(READ), PHOTOS)
 async def list_days(request: web.Request) -> web.Response:
     """Count the photos of each day."""
-    query, services = read_query(request, DayQuery), request.app[SERVICES]
+    query = read_query(request, DayQuery)
+    services = request.app[SERVICES]
     photos = services.stores.photos
     query.position(by_taken=query.by == TAKEN)  # refuses a cursor of the other order
     if query.by == TAKEN:
@@ -107,14 +108,17 @@ async def list_days(request: web.Request) -> web.Response:
         step = partial(_count_taken_days, photos, by_taken)
     else:
         selection = selection_of(query, services) if query.has_terms else None
-        step = partial(_count_requested if query.day else _count_days, photos, selection)
-    page = await services.recent.get(("days", request.query_string), partial(_fill, query, step))
+        count = _count_requested if query.day else _count_days
+        step = partial(count, photos, selection)
+    cache_key = ("days", request.query_string)
+    page = await services.recent.get(cache_key, partial(_fill_page, query, step))
     return page_response(request, "/days", page, page.next_cursor)
 
 
-async def _fill(query: DayQuery, step: Callable[[DayQuery], Awaitable[DayPage]]) -> DayPage:
+async def _fill_page(query: DayQuery, step: Callable[[DayQuery], Awaitable[DayPage]]) -> DayPage:
     """Call *step* repeatedly and join its results, until the page is complete or time is up."""
-    deadline, page = query.deadline(), await step(query)
+    deadline = query.deadline()
+    page = await step(query)
     while page.incomplete and monotonic() < deadline:
         # If the page is already full, the limit is 0: the step only looks for a following day.
         rest = {"cursor": page.next_cursor, "limit": query.limit - len(page.items)}
@@ -127,10 +131,14 @@ async def _count_days(
     photos: ScopedPhotos, selection: Selection | None, query: DayQuery
 ) -> DayPage:
     """Take one step: count the days of upload, from the cursor back to the horizon."""
-    zone, before = ZoneInfo(query.zone), query.cursor
+    zone = ZoneInfo(query.zone)
+    before = query.cursor
     days: list[Day] = []
-    until = await photos.horizon(replace(selection, before=before)) if selection else None
-    up_to_horizon = replace(selection, until=until) if selection else None
+    until = None
+    up_to_horizon = None
+    if selection:
+        until = await photos.horizon(replace(selection, before=before))
+        up_to_horizon = replace(selection, until=until)
     # Jump from one day with photos to the next. An index serves both the jump and the count.
     while newest := await _newest_key(photos, up_to_horizon, before):
         if _is_full(days, query.limit):
@@ -138,9 +146,11 @@ async def _count_days(
         day = created_at(newest).astimezone(zone).date()
         days.append(await _count_day(photos, selection, day, zone))
         before = _first_id_of_day(day, zone)
+    if not isinstance(until, str):  # there is no horizon, so all days are counted
+        return DayPage(items=days, next_cursor=None, incomplete=False)
     # The next step begins at the horizon or after the last counted day, whichever is older.
-    cursor = min(until, before or until) if isinstance(until, str) else None
-    return DayPage(items=days, next_cursor=cursor, incomplete=cursor is not None)
+    next_start = min(until, before or until)
+    return DayPage(items=days, next_cursor=next_start, incomplete=True)
 
 
 def _is_full(days: Sequence[Day], limit: int) -> bool:
@@ -152,7 +162,8 @@ def _is_full(days: Sequence[Day], limit: int) -> bool:
 async def _count_requested(
     photos: ScopedPhotos, selection: Selection | None, query: DayQuery
 ) -> DayPage:
-    days, zone = sorted(set(query.day), reverse=True), ZoneInfo(query.zone)
+    days = sorted(set(query.day), reverse=True)
+    zone = ZoneInfo(query.zone)
     counted = await asyncio.gather(*(_count_day(photos, selection, day, zone) for day in days))
     return DayPage(items=[day for day in counted if day.photos != 0], next_cursor=None)
 
@@ -161,30 +172,36 @@ async def _count_taken_days(photos: ScopedPhotos, selection: Selection, query: D
     """Take one step, as ``_count_requested`` and ``_count_days`` do, but by the date taken."""
     if query.day:
         wanted = sorted(set(query.day), reverse=True)
-        counted = await asyncio.gather(*(_count_taken(photos, selection, day) for day in wanted))
+        counted = await asyncio.gather(
+            *(_count_taken_day(photos, selection, day) for day in wanted)
+        )
         return DayPage(items=[day for day in counted if day.photos != 0], next_cursor=None)
     days: list[Day] = []
     _, after = query.position(by_taken=True)
     until = await photos.horizon(replace(selection, after_taken=after))
     while latest := await photos.page(replace(selection, after_taken=after, until=until), 1):
-        if latest[0].taken_at is None:  # photos without a date come last
+        taken_at = latest[0].taken_at
+        if taken_at is None:  # photos without a date come last
             count = await photos.counts.selected(replace(selection, undated=True))
             undated = Undated(photos=count, cursor=TakenKey("").cursor)
             return DayPage(items=days, next_cursor=None, undated=undated)
-        day = local_time(latest[0].taken_at).date()
+        day = local_time(taken_at).date()
         if _is_full(days, query.limit):
             start = TakenKey.before_day(day).cursor
             return DayPage(items=days, next_cursor=start, incomplete=len(days) < query.limit)
-        days.append(await _count_taken(photos, selection, day))
+        days.append(await _count_taken_day(photos, selection, day))
         after = TakenKey.before_day(day - _DAY)
+    if not isinstance(until, TakenKey):  # there is no horizon, so all days are counted
+        return DayPage(items=days, next_cursor=None, incomplete=False)
     # The next step begins at the horizon or after the last counted day, whichever is older.
-    cursor = min(until, after or until).cursor if isinstance(until, TakenKey) else None
-    return DayPage(items=days, next_cursor=cursor, incomplete=cursor is not None)
+    next_start = min(until, after or until)
+    return DayPage(items=days, next_cursor=next_start.cursor, incomplete=True)
 
 
-async def _count_taken(photos: ScopedPhotos, selection: Selection, day: date) -> Day:
+async def _count_taken_day(photos: ScopedPhotos, selection: Selection, day: date) -> Day:
     text = day.isoformat()
-    first, last = selection.taken_from or "", selection.taken_to or ""
+    first = selection.taken_from or ""
+    last = selection.taken_to or ""
     # *first* and *last* are date prefixes, such as "2024" or "2024-06"; "" means no limit.
     if first <= text and (text <= last or text.startswith(last)):
         one_day = replace(selection, taken_from=text, taken_to=text)
@@ -210,12 +227,14 @@ async def _newest_key(
 async def _count_day(
     photos: ScopedPhotos, selection: Selection | None, day: date, zone: ZoneInfo
 ) -> Day:
-    begin, end = _first_id_of_day(day, zone), _first_id_of_day(day + _DAY, zone)
+    begin = _first_id_of_day(day, zone)
+    end = _first_id_of_day(day + _DAY, zone)
     if selection is None:
         found = await photos.counts.between(begin, end)
     else:
         # Count only the part of the day that is within the period of the search.
-        first, last = max(begin, selection.begin or begin), min(end, selection.end or end)
+        first = max(begin, selection.begin or begin)
+        last = min(end, selection.end or end)
         found = await photos.counts.selected(replace(selection, begin=first, end=last))
     return Day(day=day, photos=found, cursor=end)
 

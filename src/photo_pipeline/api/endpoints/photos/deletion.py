@@ -54,7 +54,8 @@ class Deleted(BaseModel):
 async def delete_photo(request: web.Request) -> web.Response:
     """Delete a photo."""
     services = request.app[SERVICES]
-    photos, dead_letters = services.stores.photos, services.stores.dead_letters
+    photos = services.stores.photos
+    dead_letters = services.stores.dead_letters
     erase, ignored = _wants_erasure(request)
     actor = caller_of(request).actor
     by_owner = actor.by_owner

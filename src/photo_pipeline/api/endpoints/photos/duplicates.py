@@ -58,12 +58,16 @@ class Duplicates(BaseModel):
 @Endpoint("GET /photos/{id}/duplicates", for_owners(Rule(READ.scopes | REVIEW.scopes)), PHOTOS)
 async def list_duplicates(request: web.Request) -> web.Response:
     """List duplicates of a photo."""
-    photos, public_url = request.app[SERVICES].stores.photos, request.app[PUBLIC_URL]
-    photo = (await photos.get(request.match_info["id"])).existing()
+    photos = request.app[SERVICES].stores.photos
+    public_url = request.app[PUBLIC_URL]
+    stored = await photos.get(request.match_info["id"])
+    photo = stored.existing()
     exact = await photos.exact_duplicates(photo, MAX_DUPLICATES)
-    near, others = None, []
+    near = None
+    others = []
     # ``photo.found`` has the results of detection, including the perceptual hash.
-    if photo.found is not None and (own_hash := photo.found.hash) is not None:
+    own_hash = photo.found.hash if photo.found else None
+    if own_hash is not None:
         others = await photos.near_duplicates(photo, MAX_DUPLICATES)
         near = [
             NearDuplicate(**_summary(other, public_url), distance=hamming(_hash(other), own_hash))
@@ -88,7 +92,9 @@ async def _count_exact(photo: Photo, photos: ScopedPhotos, *, listed: int) -> in
 
 
 def _hash(photo: Photo) -> str:
-    return (photo.found.hash if photo.found else None) or "0"  # a near duplicate always has a hash
+    if photo.found and photo.found.hash:
+        return photo.found.hash
+    return "0"  # a near duplicate always has a hash
 
 
 def _summary(photo: Photo, public_url: PublicUrl) -> dict[str, object]:

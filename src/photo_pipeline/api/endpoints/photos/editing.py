@@ -104,7 +104,8 @@ class Edits(picture_edits.PictureEdits, frozen=True, extra="forbid"):
             raise errors.FieldTooLargeError(f"keywords exceed the limits of {limits}")
         metadata = self.metadata or {}
         fields.check_metadata(metadata)
-        if len(json.dumps(metadata, ensure_ascii=False).encode()) > fields.FIELD_BYTES:
+        metadata_json = json.dumps(metadata, ensure_ascii=False)
+        if len(metadata_json.encode()) > fields.FIELD_BYTES:
             raise errors.FieldTooLargeError(f"metadata is longer than {fields.FIELD_BYTES} bytes")
         texts = {name: fields.parse_text(name, getattr(self, name) or "") for name in _TEXTS}
         values = {
@@ -140,7 +141,8 @@ async def edit_photo(request: web.Request) -> web.Response:
     body, _ = writable_part(body, current_end_user())
     merging = request.content_type == MERGE_PATCH
     values = {} if merging else body.values()  # for a merge patch, decide() computes them
-    services, by = request.app[SERVICES], caller_of(request).name
+    services = request.app[SERVICES]
+    by = caller_of(request).name
     run: Change | None = None  # the change that starts another run, if the edits need one
 
     async def decide(photo: Photo) -> list[Change]:

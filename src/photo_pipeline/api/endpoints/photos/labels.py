@@ -70,20 +70,23 @@ class Labels(BaseModel):
 @Endpoint("GET /labels", for_owners(READ), PHOTOS)
 async def list_labels(request: web.Request) -> web.Response:
     """List labels in use."""
-    query, services = read_query(request, LabelQuery), request.app[SERVICES]
+    query = read_query(request, LabelQuery)
+    services = request.app[SERVICES]
     selection = selection_of(query, services) if query.has_terms else None
-    language = query.language.lower().replace("_", "-").partition("-")[0]  # es_MX becomes es
+    language_tag = query.language.lower().replace("_", "-")
+    language, _, _ = language_tag.partition("-")  # es_MX becomes es
     found = await services.recent.get(
         ("labels", request.query_string), lambda: _find(services, query.prefix, language, selection)
     )
+    most_frequent_first = sorted(found, key=lambda name: (-found[name], name))
     labels = [
         Label(
             name=name,
             text=label_names().name(language, name),
-            photos=photos,
-            estimated=any_estimated([photos]),
+            photos=found[name],
+            estimated=any_estimated([found[name]]),
         )
-        for name, photos in sorted(found.items(), key=lambda each: (-each[1], each[0]))
+        for name in most_frequent_first
     ]
     result = Labels(labels=labels[: query.limit])
     return json_response(result, headers={hdrs.CACHE_CONTROL: "no-cache"})

@@ -64,7 +64,8 @@ async def reprocess_photo(request: web.Request) -> web.Response:
         )
         return [change]
 
-    photo = (await update_photo(services.stores.photos, request.match_info["id"], decide)).photo
+    result = await update_photo(services.stores.photos, request.match_info["id"], decide)
+    photo = result.photo
     log.info("photo.requeued", photo_id=photo.id, run=photo.run, preset=photo.preset.name)
     start_processing(services, photo)
     return accepted_response(request, photo)

@@ -67,7 +67,9 @@ async def get_status(request: web.Request) -> web.Response:
 
 def _etag(photo: Photo, signer: Signer) -> str:
     """Return the revision, and what changes without one: such as the expiry of URLs."""
-    etag = f"{photo.revision}-{signer.expiry()}" if photo.preset.signs else str(photo.revision)
+    etag = str(photo.revision)
+    if photo.preset.signs:
+        etag += f"-{signer.expiry()}"
     if photo.replacement and photo.replacement.status is ReplacementStatus.REFUSED:
         etag += f"-{photo.replacement.at.timestamp():.3f}"
     if current_end_user() is None:  # end users must learn neither

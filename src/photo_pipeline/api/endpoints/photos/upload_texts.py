@@ -60,12 +60,14 @@ class UploadTexts(BaseModel, frozen=True, extra="forbid"):
             # Always end a keyword list with ";": without any ";", parse_text splits at commas.
             text = f"{';'.join(value)};" if isinstance(value, list) else value
             try:
-                texts[name] = (
-                    (parse_alt_text(text) or "") if name == ALT_TEXT else parse_text(name, text)
-                )
+                if name == ALT_TEXT:
+                    texts[name] = parse_alt_text(text) or ""
+                else:
+                    texts[name] = parse_text(name, text)
             except (errors.InvalidRequestError, errors.FieldTooLargeError) as error:
                 ignored[name] = error.message
-        return texts, sidecar if SIDECAR in self.model_fields_set else None, ignored
+        sent_sidecar = sidecar if SIDECAR in self.model_fields_set else None
+        return texts, sent_sidecar, ignored
 
 
 class UploadTextsQuery(BaseModel, extra="forbid"):
@@ -93,14 +95,16 @@ async def correct_upload(request: web.Request) -> web.Response:
     """Correct the texts of an upload."""
     dry_run = read_query(request, UploadTextsQuery).dry_run
     user = current_end_user()
-    body, refused = writable_part(await read_body(request, UploadTexts, limit=BODY_BYTES), user)
+    sent = await read_body(request, UploadTexts, limit=BODY_BYTES)
+    body, refused = writable_part(sent, user)
     texts, sidecar, ignored = body.parse()
     ignored |= refused
     if user and sidecar:
         ignored |= {
             f"{SIDECAR}.{name}": user.why_ignored(name) for name in sidecar if name in user.fixed
         }
-    services, by = request.app[SERVICES], caller_of(request).name
+    services = request.app[SERVICES]
+    by = caller_of(request).name
     before = after = TextLayers()
 
     async def decide(photo: Photo) -> list[Change]:
@@ -112,7 +116,8 @@ async def correct_upload(request: web.Request) -> web.Response:
         return [texts_replaced(photo, after, by=by, at=utc_now())]
 
     result = await update_within_limits(services, request.match_info["id"], decide)
-    photo, changed = result.photo, _differences(before, after)
+    photo = result.photo
+    changed = _differences(before, after)
     if result.applied:
         log.info("photo.edited", photo_id=photo.id, fields=changed)
         publishing = services.publisher.status(latest_event(photo), trace=photo.trace)

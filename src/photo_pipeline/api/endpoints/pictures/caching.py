@@ -65,7 +65,9 @@ def rendition_cache(
         return PRIVATE_CACHE
     if requested not in (None, current):  # the URL has an outdated version
         return OUTDATED_CACHE if policy.shared else PRIVATE_CACHE
-    return gated_cache(min(max_age_s, int(settings.gated_max_age_s))) if moderated else policy
+    if moderated:
+        return gated_cache(min(max_age_s, int(settings.gated_max_age_s)))
+    return policy
 
 
 def substitute_cache(policy: CachePolicy) -> CachePolicy:

@@ -28,7 +28,7 @@ from photo_pipeline.api.endpoints.pictures.sizing import next_step
 from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile
 from photo_pipeline.api.endpoints.pictures.zipping.contents import Zip
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.api.services.search.photo_choice import MAX_IDS, SELECTION_BYTES, choose_some
+from photo_pipeline.api.services.search.photo_choice import MAX_IDS, SELECTION_BYTES, choose_ids
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.http.path_prefix import PUBLIC_URL
@@ -70,7 +70,8 @@ class DownloadDocument(BaseModel):
 async def download_photos(request: web.Request) -> web.StreamResponse:
     """Download many photos as a ZIP file."""
     body = await read_body(request, DownloadBody, limit=SELECTION_BYTES)
-    return await _send(request, await _checked_zip(request, body))
+    chosen = await _checked_zip(request, body)
+    return await _send(request, chosen)
 
 
 @Endpoint("POST /downloads", for_owners(READ), PHOTOS)
@@ -79,7 +80,8 @@ async def prepare_download(request: web.Request) -> web.Response:
     body = await read_body(request, DownloadBody, limit=SELECTION_BYTES)
     chosen = await _checked_zip(request, body)
     token, _ = make_token()
-    photos, expires_at = tuple(chosen.photo_ids), utc_now() + LIFETIME
+    photos = tuple(chosen.photo_ids)
+    expires_at = utc_now() + LIFETIME
     download = Download(id=token, photos=photos, picture=body.picture, expires_at=expires_at)
     await request.app[SERVICES].stores.downloads.add(download)
     url = request.app[PUBLIC_URL].http(f"/downloads/{token}")
@@ -99,7 +101,7 @@ async def fetch_download(request: web.Request) -> web.StreamResponse:
 
 async def _checked_zip(request: web.Request, body: DownloadBody) -> Zip:
     """Return the requested ZIP. If no photo has the picture, raise the first photo's error."""
-    photo_ids = await choose_some(body.photos, request.app[SERVICES])
+    photo_ids = await choose_ids(body.photos, request.app[SERVICES])
     if not photo_ids:
         raise errors.UnknownPhotoError("no photo matches")
     chosen = _zip(request, photo_ids, body.picture)
@@ -108,7 +110,8 @@ async def _checked_zip(request: web.Request, body: DownloadBody) -> Zip:
 
 
 def _zip(request: web.Request, photo_ids: Sequence[str], picture: str) -> Zip:
-    services, find = request.app[SERVICES], partial(_find, request, picture)
+    services = request.app[SERVICES]
+    find = partial(_find, request, picture)
     return Zip(photos=services.stores.photos, blobs=services.blobs, photo_ids=photo_ids, find=find)
 
 

@@ -79,43 +79,62 @@ async def get_reviewed_picture(request: web.Request) -> web.StreamResponse:
 
 async def _respond(request: web.Request, find: Find) -> web.StreamResponse:
     make_purgeable(request)
-    services, photo_id = request.app[SERVICES], request.match_info["id"]
+    services = request.app[SERVICES]
+    photo_id = request.match_info["id"]
     served = await services.served.get(photo_id)
-    file = await _file(request, find, served, Lookup.ASSUME)
+    file = await _find_file(request, find, served, Lookup.ASSUME)
     try:
         response = await _send(request, file)
-    except errors.MissingBlobError:
-        current = None
-        with suppress(errors.OverloadedError):  # an on-demand size may not exist yet
-            lookup = Lookup.SUBSTITUTE if served.stale else Lookup.WAIT
-            current = await _file(request, find, served, lookup)
-        # Meanwhile a run may have replaced the file, or a request may have taken the photo down.
-        if (await services.served.get(photo_id)).photo.revision > served.photo.revision:
-            return await _respond(request, find)
-        current = current or await _file(request, find, served, Lookup.SUBSTITUTE)
-        if current == file:  # nothing has changed, so another attempt would fail too
-            if served.stale:
-                raise errors.StoreUnavailableError(NEEDS_PRIMARY) from None
-            await services.blobs.size(file.key)  # raises if the API uses the wrong storage
-            log.error("blob.missing", key=file.key)
-            raise
-        try:
-            return await _send(request, current)
-        except errors.MissingBlobError:
-            if not is_size(current.key):
-                raise
-        return await _respond(request, find)  # a worker has removed the size to make room
+    except errors.MissingBlobError as error:
+        return await _respond_again(request, find, served, file, error)
     if is_size(file.key):  # record the use, so that the on-demand size is not deleted as unused
         services.sizes_in_use.note(file.key, services.stores.size_uses, services.background)
     return response
 
 
+async def _respond_again(
+    request: web.Request,
+    find: Find,
+    served: Served,
+    missing: StoredFile,
+    error: errors.MissingBlobError,
+) -> web.StreamResponse:
+    """Send the file that takes the place of *missing*, or raise *error* if there is none."""
+    services = request.app[SERVICES]
+    current = None
+    with suppress(errors.OverloadedError):  # an on-demand size may not exist yet
+        lookup = Lookup.SUBSTITUTE if served.stale else Lookup.WAIT
+        current = await _find_file(request, find, served, lookup)
+    # Meanwhile a run may have replaced the file, or a request may have taken the photo down.
+    latest = await services.served.get(request.match_info["id"])
+    if latest.photo.revision > served.photo.revision:
+        return await _respond(request, find)
+    if current is None:
+        current = await _find_file(request, find, served, Lookup.SUBSTITUTE)
+    if current == missing:  # nothing has changed, so another attempt would fail too
+        if served.stale:
+            raise errors.StoreUnavailableError(NEEDS_PRIMARY) from None
+        await services.blobs.size(missing.key)  # raises if the API uses the wrong storage
+        log.error("blob.missing", key=missing.key)
+        raise error
+    try:
+        return await _send(request, current)
+    except errors.MissingBlobError:
+        if not is_size(current.key):
+            raise
+    return await _respond(request, find)  # a worker has removed the size to make room
+
+
 async def _send(request: web.Request, file: StoredFile) -> web.StreamResponse:
     cache = purgeable_policy(request, file.cache)
-    return await send_file(request, file if cache is file.cache else replace(file, cache=cache))
+    if cache is not file.cache:
+        file = replace(file, cache=cache)
+    return await send_file(request, file)
 
 
-async def _file(request: web.Request, find: Find, served: Served, lookup: Lookup) -> StoredFile:
+async def _find_file(
+    request: web.Request, find: Find, served: Served, lookup: Lookup
+) -> StoredFile:
     """Return the file. If the photo is stale, return only a file that shared caches may keep."""
     if not served.stale:
         return await find(request, served, lookup)
@@ -144,7 +163,8 @@ async def _find_reviewed(request: web.Request, served: Served, _: Lookup) -> Sto
     photo = served.photo
     name = request.match_info["rendition"]
     if photo.trash and photo.preserve_until:
-        photo = undeleted(await request.app[SERVICES].stores.photos.get(photo.id))
+        preserved = await request.app[SERVICES].stores.photos.get(photo.id)
+        photo = undeleted(preserved)
     if not (photo.existing().moderation or photo.report_count or photo.preserve_until):
         raise errors.NotModeratedError(f"preset {photo.preset.name!r} of the photo has no gate")
     if name == ORIGINAL:
@@ -160,7 +180,7 @@ async def _check_credentials(request: web.Request, served: Served) -> BySignatur
 
     Raises InvalidSignatureError or SignatureExpiredError.
     """
-    # Fail early: for a stale photo, _file refuses any response that shared caches may not keep.
+    # Fail early: for a stale photo, _find_file refuses a response that shared caches may not keep.
     if served.stale and not request.app[SERVICES].settings.http.cache_signed_urls:
         raise errors.StoreUnavailableError(NEEDS_PRIMARY)
     try:

@@ -81,7 +81,8 @@ async def find_picture(wanted: PictureRequest, photo: Photo) -> StoredFile:
 
 
 async def _find_original(wanted: PictureRequest, photo: Photo) -> StoredFile:
-    match access := photo.access(ORIGINAL):
+    access = photo.access(ORIGINAL)
+    match access:
         case Access.PUBLIC | Access.SIGNED:
             pass  # the endpoint has checked that the client may read the photo
         case Access.RESERVED:  # needs credentials even if access control is off
@@ -133,7 +134,8 @@ async def _find_size(wanted: PictureRequest, photo: Photo, grant: Grant) -> Stor
     if picture is None:
         return None
     # A crop moves with the focal point, so the version of its source does not identify it.
-    cache = _cache_policy(request, photo, grant, None if picture.is_public_crop else picture.source)
+    versioned_by = None if picture.is_public_crop else picture.source
+    cache = _cache_policy(request, photo, grant, versioned_by)
     if photo.status not in TERMINAL:  # a later stage may watermark or blur its source
         cache = substitute_cache(cache)
     file = await sizing.find_sized(request, picture, cache, wanted.lookup, accepted)
@@ -149,16 +151,18 @@ async def _missing_rendition(
     if photo.preset.on_demand:
         sizing.check_spelling(wanted.name)
         is_size = Size.parse(wanted.name) is not None
-    unfinished = photo.status not in TERMINAL
-    # will_have needs the primary of MongoDB. For a stale photo, assume the rendition may come.
-    if unfinished and (is_size or wanted.stale or await will_have(wanted.request, photo.id, name)):
-        return errors.NotReadyError(f"rendition {name!r} is not ready yet")
+    if photo.status not in TERMINAL:
+        # For a stale photo, assume that the rendition may come: the lookup needs the primary.
+        may_come = is_size or wanted.stale
+        if may_come or await will_have_rendition(wanted.request, photo.id, name):
+            return errors.NotReadyError(f"rendition {name!r} is not ready yet")
     return errors.UnknownRenditionError(f"photo {photo.id} has no rendition {name!r}")
 
 
 async def _authorize(wanted: PictureRequest, photo: Photo, name: str, stage: str | None) -> Grant:
     """Return how the request for the picture *name* is authorized, or raise the refusal."""
-    match access := photo.access(name, stage):
+    access = photo.access(name, stage)
+    match access:
         case Access.PUBLIC:
             return Public()
         case Access.SIGNED | Access.RESERVED:
@@ -178,16 +182,17 @@ async def _is_pending_rendition(wanted: PictureRequest, photo: Photo, size: Size
         return False
     if size.step and not size.ratio and sizing.next_step(wanted.name) == wanted.name:
         return False  # a standard width is served at once
-    return wanted.stale or await will_have(wanted.request, photo.id, wanted.name)
+    return wanted.stale or await will_have_rendition(wanted.request, photo.id, wanted.name)
 
 
-async def will_have(request: web.Request, photo_id: str, name: str) -> bool:
+async def will_have_rendition(request: web.Request, photo_id: str, name: str) -> bool:
     """Return whether the photo's preset makes the rendition *name*.
 
     This reads the whole status document, because listing renditions validates all stage parameters.
     """
     services = request.app[SERVICES]
-    return name in services.plans.renditions(await services.stores.photos.get(photo_id))
+    photo = await services.stores.photos.get(photo_id)
+    return name in services.plans.renditions(photo)
 
 
 def _larger_reserved(picture: SizedPicture, size: Size) -> str | None:
@@ -206,7 +211,10 @@ def _larger_reserved(picture: SizedPicture, size: Size) -> str | None:
     if is_large_enough(picture.source) or not larger:
         return None
     larger.sort(key=lambda rendition: rendition.width)
-    return next(filter(is_large_enough, larger), larger[-1]).name
+    for rendition in larger:
+        if is_large_enough(rendition):
+            return rendition.name
+    return larger[-1].name
 
 
 def _cache_policy(
@@ -221,8 +229,8 @@ def _cache_policy(
             current = requested
         elif requested in (legacy, *map(version, photo.renditions)):
             requested = None  # such a version says nothing about this picture
-    settings, moderated = request.app[SERVICES].settings.http, photo.moderated
-    return rendition_cache(requested, current, grant, settings, moderated=moderated)
+    settings = request.app[SERVICES].settings.http
+    return rendition_cache(requested, current, grant, settings, moderated=photo.moderated)
 
 
 def _refusal(photo: Photo, name: str, access: Access) -> errors.PhotoPipelineError:

@@ -11,7 +11,7 @@ from photo_pipeline.http.cache_policy import CachePolicy, tag_response
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.urls.signed_urls import SIGNATURE
 
-_CANONICAL_PATH: Final = re.compile(r"/[a-z]+/([\w-]+)/[\w-][\w.-]*", re.ASCII)
+_CANONICAL_PATH: Final = re.compile(r"/[a-z]+/(?P<id>[\w-]+)/[\w-][\w.-]*", re.ASCII)
 """A canonical path such as ``/photos/ID/NAME``. Ids and names never need percent-encoding."""
 _DIGIT: Final = re.compile(r"\d")
 
@@ -21,16 +21,23 @@ def make_purgeable(request: web.Request) -> None:
 
     A size can be written in the digits of any script, but a purge by URL names only ASCII digits.
     """
-    sent = path = unquote(_last_segments(request).removesuffix("/"))
+    sent = unquote(_last_segments(request).removesuffix("/"))
+    path = sent
     # Leave a signed URL unchanged, because its signature covers the digits as they were sent.
     if not path.isascii() and SIGNATURE not in request.query:
-        path = _DIGIT.sub(lambda digit: str(int(digit[0])), path)  # int() reads any Unicode digit
-    if found := _CANONICAL_PATH.match(path):
-        tag_response(request, found[1])  # the group is the id
-        if path != sent and found[0] == path:  # replacing the digits has made the path canonical
-            query = request.rel_url.raw_query_string
-            url = request.app[PUBLIC_URL].path + path
-            raise web.HTTPPermanentRedirect(f"{url}?{query}" if query else url)
+        path = _DIGIT.sub(_ascii_digit, path)
+    found = _CANONICAL_PATH.match(path)
+    if found is None:
+        return
+    tag_response(request, found["id"])
+    if path != sent and found.group() == path:  # replacing the digits has made the path canonical
+        query = request.rel_url.raw_query_string
+        url = request.app[PUBLIC_URL].path + path
+        raise web.HTTPPermanentRedirect(f"{url}?{query}" if query else url)
+
+
+def _ascii_digit(digit: re.Match[str]) -> str:
+    return str(int(digit.group()))  # int() reads any Unicode digit
 
 
 def purgeable_policy(request: web.Request, policy: CachePolicy) -> CachePolicy:
@@ -47,5 +54,5 @@ def purgeable_policy(request: web.Request, policy: CachePolicy) -> CachePolicy:
 def _last_segments(request: web.Request) -> str:
     """Return the last three segments of the raw path. A proxy may have left a prefix in front."""
     sent = request.rel_url.raw_path
-    prefix = sent.removesuffix("/").rsplit("/", 3)[0]
+    prefix, *_ = sent.removesuffix("/").rsplit("/", 3)
     return sent.removeprefix(prefix)

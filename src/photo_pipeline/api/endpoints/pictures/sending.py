@@ -19,8 +19,24 @@ _FETCH_MODE: Final = "Sec-Fetch-Mode"
 RESERVED_RENDITION: Final = "Reserved-Rendition"
 IGNORED_PARAMETERS: Final = "Ignored-Parameters"
 _TRANSFORMATIONS: Final = (
-    *("w", "h", "width", "height", "size", "resize", "dpr", "fit", "crop", "rotate", "flip"),
-    *("q", "quality", "fm", "format", "auto", "blur", "watermark"),
+    "w",
+    "h",
+    "width",
+    "height",
+    "size",
+    "resize",
+    "dpr",
+    "fit",
+    "crop",
+    "rotate",
+    "flip",
+    "q",
+    "quality",
+    "fm",
+    "format",
+    "auto",
+    "blur",
+    "watermark",
 )
 """Query parameters with which image CDNs transform a picture. Here they have no effect. Refusing
 them would break pages that show such URLs."""
@@ -36,7 +52,8 @@ async def send_file(request: web.Request, file: StoredFile) -> web.StreamRespons
     if not_modified(request, file.sha256):
         headers = {hdrs.ETAG: f'"{file.sha256}"', **file.vary}
         return with_policy(web.Response(status=304, headers=headers), file.cache)
-    links, is_head = services.picture_links, request.method == hdrs.METH_HEAD
+    links = services.picture_links
+    is_head = request.method == hdrs.METH_HEAD
     is_only_assumed = file.size == UNKNOWN_SIZE  # an on-demand size that may not exist yet
     # Check the file now: HEAD and redirects do not read it, and a range needs its size.
     if is_head or (is_only_assumed and (links or hdrs.RANGE in request.headers)):
@@ -46,8 +63,9 @@ async def send_file(request: web.Request, file: StoredFile) -> web.StreamRespons
     notices = {
         **tdm_headers(file.data_mining, services.settings.http.tdm_policy_url),
         **_ignored_parameters(request),
-        **({RESERVED_RENDITION: file.reserved_rendition} if file.reserved_rendition else {}),
     }
+    if file.reserved_rendition:
+        notices[RESERVED_RENDITION] = file.reserved_rendition
     if links is not None and not is_head:
         redirect = _redirect(request, file, links)
         redirect.headers.update(notices)
@@ -91,7 +109,8 @@ def _redirect(request: web.Request, file: StoredFile, links: PictureLinks) -> we
 async def _send(
     request: web.Request, file: StoredFile, part: ByteRange, headers: dict[str, str]
 ) -> web.StreamResponse:
-    status, stop = (206, part.stop) if part.partial else (200, None)
+    status = 206 if part.partial else 200
+    stop = part.stop if part.partial else None
     async with aclosing(request.app[SERVICES].blobs.fetch(file.key, part.start, stop)) as chunks:
         # Read before sending the status line, so that a missing file still gives a 404.
         first, size = await anext(chunks)

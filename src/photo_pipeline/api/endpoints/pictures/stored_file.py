@@ -116,7 +116,8 @@ def manifest_file(
 
 def _download_name(filename: str, rendition: Rendition) -> str:
     """Return ``harbour-1280.jpg`` for the rendition ``1280`` of ``harbour.png``."""
-    return f"{_stem(filename)}-{rendition.key.rsplit('/', 1)[-1]}"
+    _, _, stored_name = rendition.key.rpartition("/")
+    return f"{_stem(filename)}-{stored_name}"
 
 
 def _stem(filename: str) -> str:

@@ -42,10 +42,12 @@ MAX_MESSAGE_BYTES: Final = 4096  # the API ignores messages, but some client lib
 @refuse_near_fd_limit
 async def stream_status(request: web.Request) -> web.WebSocketResponse:
     """Follow a photo."""
-    services, photo_id = request.app[SERVICES], request.match_info["id"]
+    services = request.app[SERVICES]
+    photo_id = request.match_info["id"]
     since = read_revision(request.query.get("since"), "since")
     # Check before the WebSocket handshake, so that an unknown photo gives a plain 404.
-    check_since(await services.stores.photos.get(photo_id), since)
+    photo = await services.stores.photos.get(photo_id)
+    check_since(photo, since)
     with services.hint_router.subscribe(photo_id) as inbox:
         frames = stream_photo(
             services.stores.photos, inbox, photo_id, since, public_url=request.app[PUBLIC_URL]
@@ -57,7 +59,8 @@ async def stream_status(request: web.Request) -> web.WebSocketResponse:
 @refuse_near_fd_limit
 async def stream_all(request: web.Request) -> web.WebSocketResponse:
     """Follow all photos."""
-    services, public_url = request.app[SERVICES], request.app[PUBLIC_URL]
+    services = request.app[SERVICES]
+    public_url = request.app[PUBLIC_URL]
     since = all_photos.read_since(request.query.get("since"))
     with_photos = all_photos.read_flag(request.query.get("photos"), "photos")
     summaries = services.summaries if with_photos else None

@@ -21,17 +21,21 @@ from photo_pipeline.api.uploading.acceptance import (
     preset_for_replacement,
 )
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
-from photo_pipeline.api.uploading.form import STRICT, FileLimits, Form, read_form
+from photo_pipeline.api.uploading.form import STRICT_FIELDS, FileLimits, Form, read_form
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Candidate, Photo
 from photo_pipeline.domain.runs import replacing, reprocessing
 from photo_pipeline.storage.blobs import replacement_key
 
-_ABOUT_THE_FILE: Final = (
-    errors.BodyTooLargeError, errors.UnsupportedFormatError, errors.EmptyFileError,
-    errors.UnreadableImageError, errors.TooManyPixelsError, errors.QuotaExceededError,
-)  # fmt: skip
+_FILE_REFUSALS: Final = (
+    errors.BodyTooLargeError,
+    errors.UnsupportedFormatError,
+    errors.EmptyFileError,
+    errors.UnreadableImageError,
+    errors.TooManyPixelsError,
+    errors.QuotaExceededError,
+)
 
 
 @Endpoint("PUT /photos/{id}/original", for_owners(REPLACE), PHOTOS)
@@ -48,11 +52,12 @@ async def replace_original(request: web.Request) -> web.Response:
     try:
         candidate = await _receive(request, photo, form, sender)
         photo = await _start_run(request, photo.id, candidate, sender)
-    except _ABOUT_THE_FILE as error:
+    except _FILE_REFUSALS as error:
         await services.all_stores.photos.note_refusal(photo, replacing.refusal(error))
         raise
     runs.start_processing(services, photo)
-    unused = sorted({*form.used, *form.ignored, *(name for name in STRICT if getattr(form, name))})
+    strict_fields = [name for name in STRICT_FIELDS if getattr(form, name)]
+    unused = sorted({*form.used, *form.ignored, *strict_fields})
     ignored = [runs.IgnoredField(field=name, reason="only the file is replaced") for name in unused]
     return runs.accepted_response(request, replacing.with_candidate(photo), ignored)
 
@@ -62,7 +67,7 @@ async def _receive(request: web.Request, photo: Photo, form: Form, sender: Sende
     services = request.app[SERVICES]
     limiter = request.app[UPLOAD_LIMITER]
     limits = FileLimits(services.settings.http.max_upload_bytes, services.refused_formats)
-    admission = limiter.admit(request.content, request.content_length, sender=sender.client)
+    admission = limiter.admit(request.content, request.content_length, sender=sender.slot_holder)
     async with admission as body, services.blobs.upload() as upload:
         await read_form(request, body, form, upload, limits)
         without_fields = Form(filename=form.filename)
@@ -99,14 +104,15 @@ async def _start_run(request: web.Request, id_: str, file: Candidate, sender: Se
 
     try:
         await sender.check_daily_limit(services.stores.upload_counts)
-        photo = (await update_within_limits(services, id_, decide)).photo
+        result = await update_within_limits(services, id_, decide)
     except errors.PhotoPipelineError as error:
-        if not (isinstance(error, errors.StoreUnavailableError) and error.in_doubt):
+        may_be_applied = isinstance(error, errors.StoreUnavailableError) and error.in_doubt
+        if not may_be_applied:
             await services.blobs.delete(file.original)
         raise
     with suppress(errors.RetryableError):  # the file is accepted by now
         await sender.count(services.stores.upload_counts)
-    return photo
+    return result.photo
 
 
 API_DOCS[replace_original] = EndpointDoc(
@@ -118,7 +124,12 @@ API_DOCS[replace_original] = EndpointDoc(
     body=form_body("file"),
     responses={202: Response("Accepted.", runs.Accepted, STATUS_LOCATION)},
     errors=(
-        *(*REFUSALS, errors.PhotoDeletedError, errors.NotFinishedError, errors.EditLimitError),
-        *(errors.PreconditionFailedError, errors.PresetNotAllowedError, errors.PreservedError),
+        *REFUSALS,
+        errors.PhotoDeletedError,
+        errors.NotFinishedError,
+        errors.EditLimitError,
+        errors.PreconditionFailedError,
+        errors.PresetNotAllowedError,
+        errors.PreservedError,
     ),
 )

@@ -148,7 +148,10 @@ async def _hold_quota(request: web.Request, upload: ResumableUpload) -> None:
 
 def _ignored_names(form: Form) -> str:
     """List the ignored fields for a header. Clients choose the names, so they are escaped."""
-    names = {quote(name.partition(".")[0] or name, safe="") for name in form.ignored}
+    names = set()
+    for name in form.ignored:
+        outer_name, _, _ = name.partition(".")  # "sidecar" of "sidecar.title"
+        names.add(quote(outer_name or name, safe=""))
     listed = ", ".join(sorted(names))
     if len(listed) > MAX_IGNORED_LENGTH:
         listed, _, _ = listed[:MAX_IGNORED_LENGTH].rpartition(", ")
@@ -158,8 +161,9 @@ def _ignored_names(form: Form) -> str:
 @Endpoint("HEAD /tus/{id}", for_owners(UPLOAD), PHOTOS)
 async def get_upload_offset(request: web.Request) -> web.Response:
     """Read the offset of a resumable upload."""
-    appender = Appender(request, await _wait_for_writer(request))
-    status = await appender.settle()
+    upload = await _wait_for_writer(request)
+    appender = Appender(request, upload)
+    status = await appender.finish_if_accepted()
     upload = appender.upload
     if status is PhotoStatus.DELETED:  # let the client send the same file anew
         gone = problem_of(request, errors.PhotoDeletedError())
@@ -200,7 +204,8 @@ async def continue_upload(request: web.Request) -> web.Response:
     """Continue a resumable upload."""
     try:
         with counting_refusals(request):
-            appender = Appender(request, await _find(request))
+            upload = await _find(request)
+            appender = Appender(request, upload)
             offset = _read_number(request, "Upload-Offset")
             await _append(request, appender, offset)
     except (errors.WrongOffsetError, errors.StalledChunkError) as error:
@@ -212,8 +217,9 @@ async def _problem_with_offset(request: web.Request, error: Exception) -> web.Re
     """Report *error* with the offset at which to continue, for clients that retry without HEAD."""
     response = problem_of(request, error)
     with suppress(errors.UnknownUploadAddressError):  # the upload has ended, so it has no offset
-        appender = Appender(request, await _find(request))  # another request may have changed it
-        await appender.settle()
+        upload = await _find(request)  # another request may have changed it
+        appender = Appender(request, upload)
+        await appender.finish_if_accepted()
         response.headers.update(_progress_headers(appender.upload))
     return response
 
@@ -270,7 +276,7 @@ async def _find(request: web.Request, *, of_anybody: bool = False) -> ResumableU
 async def _append(request: web.Request, appender: Appender, offset: int) -> None:
     if request.content_type != CONTENT_TYPE:
         raise errors.WrongContentTypeError(f"the Content-Type must be {CONTENT_TYPE}")
-    await appender.settle()
+    await appender.finish_if_accepted()
     if offset != appender.upload.offset:
         raise errors.WrongOffsetError(f"the upload is at the offset {appender.upload.offset}")
     if not appender.upload.finished:
@@ -301,8 +307,11 @@ _METADATA: Final = in_header("Upload-Metadata", "Values are base64.", "name YS5q
 _UPLOAD: Final = (in_path("id", "The upload's id, from its `Location`.", PHOTO_ID), _TUS)
 # Client generators refuse the type of the bodies, so only the texts describe them.
 _REFUSALS: Final = (
-    *(errors.InvalidRequestError, errors.BodyTooLargeError, errors.PresetNotAllowedError),
-    *(errors.WrongOffsetError, errors.StalledChunkError),
+    errors.InvalidRequestError,
+    errors.BodyTooLargeError,
+    errors.PresetNotAllowedError,
+    errors.WrongOffsetError,
+    errors.StalledChunkError,
     *(each for each in REFUSALS if each is not errors.StalledUploadError),
 )
 _PROGRESS: Final = {

@@ -117,7 +117,8 @@ class AcceptedFromPage(BaseModel):
 async def create_upload_address(request: web.Request) -> web.Response:
     """Create an upload URL."""
     body = await read_body(request, UploadAddressBody, limit=CREATE_BODY_BYTES)
-    services, public_url = request.app[SERVICES], request.app[PUBLIC_URL]
+    services = request.app[SERVICES]
+    public_url = request.app[PUBLIC_URL]
     largest = services.settings.http.max_upload_bytes
     if (body.max_bytes or 0) > largest:
         raise errors.InvalidRequestError(
@@ -168,7 +169,8 @@ async def upload_to_address(request: web.Request) -> web.StreamResponse:
             raise errors.UploadAddressUsedError
     elif url.expires_at <= utc_now():
         raise errors.UploadAddressExpiredError(f"the upload URL expired at {url.expires_at:%FT%TZ}")
-    respond, sender = partial(_accepted, request), Sender.of_upload_url(url)
+    respond = partial(_accepted, request)
+    sender = Sender.of_upload_url(url)
     handler = partial(accept, respond=respond, sender=sender, url=url)
     return await call_for(EndUser.of_upload_url(url), request, handler)
 

@@ -46,4 +46,6 @@ class OrderedPageQuery(PageQuery):
         is_taken_cursor = "_" in self.cursor  # <taken_at>_<id>
         if by_taken != is_taken_cursor or not re.fullmatch(taken_order.CURSOR, self.cursor):
             raise InvalidQueryError(f"cursor: must be {EXPECTED_CURSOR} in this order")
-        return (None, TakenKey.parse(self.cursor)) if by_taken else (self.cursor, None)
+        if by_taken:
+            return None, TakenKey.parse(self.cursor)
+        return self.cursor, None

@@ -23,8 +23,17 @@ _IDS: Final = "ids"
 _IDS_PER_QUERY: Final = 1000
 _CONCURRENT_FOLDERS: Final = 8
 _TRASH_TERMS: Final = (
-    *("deleted_from", "deleted_to", "owner", "batch", "preset", "from", "to", "sha256", "id"),
-    *("status", "restorable"),
+    "deleted_from",
+    "deleted_to",
+    "owner",
+    "batch",
+    "preset",
+    "from",
+    "to",
+    "sha256",
+    "id",
+    "status",
+    "restorable",
 )
 
 Terms = Mapping[str, Any]
@@ -38,9 +47,9 @@ def choose_photos(
         selection = _selection(photos, services, deleting=deleting)
         # A sign in the background, or a misread word, must not get a photo deleted.
         selection = replace(selection, picture_text=not deleting)
-        return photos, _found(selection, services.stores.photos, deleting=deleting)
+        return photos, _matching_ids(selection, services.stores.photos, deleting=deleting)
     unique = _chosen_ids(photos)
-    return {_IDS: unique[:SHOWN_IDS]}, _existing(unique, services.stores.photos)
+    return {_IDS: unique[:SHOWN_IDS]}, _existing_ids(unique, services.stores.photos)
 
 
 def choose_trashed(photos: Terms, services: Services) -> tuple[Terms, AsyncIterator[Sequence[str]]]:
@@ -59,15 +68,15 @@ def choose_trashed(photos: Terms, services: Services) -> tuple[Terms, AsyncItera
     return shown, services.stores.photos.ids(trashed)
 
 
-async def choose_some(photos: Terms, services: Services) -> list[str]:
+async def choose_ids(photos: Terms, services: Services) -> list[str]:
     """Return at most MAX_IDS ids: those in *photos*, or those that its terms find.
 
     Raises InvalidRequestError if the terms find more.
     """
     if _IDS in photos:
         return _chosen_ids(photos)
-    found = list[str]()
-    async for chunk in _found(_selection(photos, services), services.stores.photos):
+    found: list[str] = []
+    async for chunk in _matching_ids(_selection(photos, services), services.stores.photos):
         found += chunk
         if len(found) > MAX_IDS:
             raise _invalid(f"more than {MAX_IDS} photos match; add a term, such as from or folder")
@@ -105,16 +114,17 @@ def _selection(terms: Terms, services: Services, *, deleting: bool = False) -> S
     words, excluded = query.words()
     if not all(excluded):  # ignoring -★ would select the photos that the user wants to keep
         raise _invalid("q: a word that starts with - must have a letter or a digit")
-    if deleting and (word := find_ambiguous_word("\n".join(query.q))):
+    ambiguous = find_ambiguous_word("\n".join(query.q)) if deleting else None
+    if ambiguous:
         remedy = 'remove the dash to find the word, or write -"word" to exclude it'
-        raise _invalid(f"q: {word!r} is ambiguous in a deletion; {remedy}")
+        raise _invalid(f"q: {ambiguous!r} is ambiguous in a deletion; {remedy}")
     if query.model_fields_set - {"match"} == {"q"} and not words:
         raise _invalid("q: only excludes; add a word or another term, such as folder")
     existing = tuple(each for each in selection.statuses if each is not PhotoStatus.DELETED)
     return replace(selection, statuses=existing, folders=query.folder)
 
 
-async def _found(
+async def _matching_ids(
     selection: Selection, photos: ScopedPhotos, *, deleting: bool = False
 ) -> AsyncIterator[Sequence[str]]:
     """Yield the ids of *selection*.
@@ -150,14 +160,17 @@ async def _other_spellings(
 async def _other_spelling(folder: str, photos: ScopedPhotos) -> str | None:
     """Return how a similar folder is spelt, if *folder* itself has no photos."""
     similar = Selection(statuses=NOT_DELETED, keys=((folder_key(folder),),))
-    for photo in await photos.page(similar, 1):
-        depth = folder.count("/") + 1  # the photo may be in a subfolder
-        other = "/".join((photo.folder or "").split("/")[:depth])
-        # Compare the keys again, because the keys stored with the photo may be outdated.
-        if other != folder and folder_key(other) == folder_key(folder):
-            exact_matches = await photos.page(replace(similar, folders=(folder,)), 1)
-            return None if exact_matches else other
-    return None
+    found = await photos.page(similar, 1)
+    if not found:
+        return None
+    segments = (found[0].folder or "").split("/")
+    depth = folder.count("/") + 1  # the photo may be in a subfolder
+    other = "/".join(segments[:depth])
+    # Compare the keys again, because the keys stored with the photo may be outdated.
+    if other == folder or folder_key(other) != folder_key(folder):
+        return None
+    exact_matches = await photos.page(replace(similar, folders=(folder,)), 1)
+    return None if exact_matches else other
 
 
 def _parameters(terms: Terms) -> Iterator[tuple[str, str]]:
@@ -181,10 +194,13 @@ def _parameters(terms: Terms) -> Iterator[tuple[str, str]]:
                 raise InvalidRequestError(f"{name}: must be text or a number")
 
 
-async def _existing(photo_ids: Sequence[str], photos: ScopedPhotos) -> AsyncIterator[Sequence[str]]:
+async def _existing_ids(
+    photo_ids: Sequence[str], photos: ScopedPhotos
+) -> AsyncIterator[Sequence[str]]:
     for start in range(0, len(photo_ids), _IDS_PER_QUERY):
         chunk = photo_ids[start : start + _IDS_PER_QUERY]
-        statuses = {id_: status for id_, (_, status) in (await photos.runs(chunk)).items()}
+        runs = await photos.runs(chunk)
+        statuses = {id_: status for id_, (_, status) in runs.items()}
         yield [id_ for id_ in chunk if statuses.get(id_) not in (None, PhotoStatus.DELETED)]
 
 

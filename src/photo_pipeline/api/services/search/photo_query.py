@@ -1,6 +1,7 @@
 """Parse the search terms of a query, and turn them into a ``Selection`` of photos."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from datetime import datetime
 from itertools import chain
 from typing import Annotated, Final, TypeVar
 
@@ -92,12 +93,22 @@ def _parse_creator(text: str) -> str:
 _Period = Annotated[str | None, BeforeValidator(lambda text: parse_period(clean(text)))]
 
 
+def _begin_of(text: str) -> datetime:
+    begin, _ = parse_times(text)
+    return begin
+
+
+def _end_of(text: str) -> datetime:
+    _, end = parse_times(text)
+    return end
+
+
 def _first_sort_key(text: str) -> str:
-    return first_id(parse_times(text)[0])
+    return first_id(_begin_of(text))
 
 
 def _end_sort_key(text: str) -> str:
-    return first_id(parse_times(text)[1])
+    return first_id(_end_of(text))
 
 
 def _check_time(text: str) -> str:
@@ -253,7 +264,9 @@ class PhotoTerms(BaseModel, extra="forbid"):
         given = tuple(map(PhotoStatus, self.status))
         if not (self.deleted_from or self.deleted_to or self.restorable):
             return given or NOT_DELETED
-        return (PhotoStatus.DELETED,) if not given or PhotoStatus.DELETED in given else ()
+        if given and PhotoStatus.DELETED not in given:
+            return ()
+        return (PhotoStatus.DELETED,)
 
     def words(self) -> tuple[tuple[str, ...], list[tuple[str, ...]]]:
         """Return the words that ``q`` asks for, and the words of each of its exclusions."""
@@ -284,16 +297,19 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
     current_versions = {name: versions[name] for name in named_or_all if name in versions}
     words, excluded = query.words()
     labels = {word: label_names().labels_of(word) for word in chain(words, *excluded)}
-    # A photo needs any one value of ``tag`` and ``colour``, but all of ``tags`` and ``colours``.
+    any_tag = tuple(chain(*tags)) if match_any else ()
+    any_colour = query.color if match_any else ()
+    all_tags = () if match_any else tags
+    all_colours = () if match_any else query.color
     selection = Selection(
         statuses=query.statuses(),
         owners=query.owner or None,
         stage=stages or None,
-        tag=(tuple(chain(*tags)) or None) if match_any else None,
+        tag=any_tag or None,
         faces=query.faces or None,
-        colour=(query.color or None) if match_any else None,
-        tags=() if match_any else tags,
-        colours=() if match_any else query.color,
+        colour=any_colour or None,
+        tags=all_tags,
+        colours=all_colours,
         ai=bool(query.source),
         without_alt_text=bool(query.alt_text),
         sha256=tuple(map(str.lower, query.sha256)) or None,
@@ -309,13 +325,15 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
         end=query.to,
         taken_from=query.taken_from,
         taken_to=query.taken_to,
-        deleted_from=parse_times(query.deleted_from)[0] if query.deleted_from else None,
-        deleted_before=parse_times(query.deleted_to)[1] if query.deleted_to else None,
+        deleted_from=_begin_of(query.deleted_from) if query.deleted_from else None,
+        deleted_before=_end_of(query.deleted_to) if query.deleted_to else None,
         restorable_after=utc_now() if query.restorable else None,
         deleted_by_owner=query.restorable and current_owner() is not None,
     )
     # The store restricts to the owner too, but vector search needs the restriction before ranking.
-    return narrowed(selection, (owner,)) if (owner := current_owner()) else selection
+    if owner := current_owner():
+        return narrowed(selection, (owner,))
+    return selection
 
 
 def _keys(query: PhotoTerms, presets: Sequence[str]) -> Iterator[tuple[str, ...]]:

@@ -36,7 +36,7 @@ log = structlog.get_logger()
 
 MAX_READ_AHEAD: Final = 4
 """This many files are read while another one is sent, to hide the latency of the storage."""
-KEPT_BYTES: Final = 1024 * 1024
+MAX_IN_MEMORY_BYTES: Final = 1024 * 1024
 """Files up to this size are read ahead into memory, which covers most pictures for websites. A
 larger file is opened only at its turn, because opening it from S3 makes a temporary copy. Each
 download thus holds at most 5 MiB and one open file, so many slow clients can be served at once."""
@@ -66,7 +66,7 @@ class _Prefetched:
     photo_id: str
     photo: Photo | None  # as it was when the file was prefetched
     file: StoredFile | None = None
-    read: _OpenFile | None = None
+    opened: _OpenFile | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +104,9 @@ class Zip:
 
         Raises a RetryableError if a server becomes unavailable.
         """
-        writer, names, missing = ZipWriter(), FileNames(), list[_Missing]()
+        writer = ZipWriter()
+        names = FileNames()
+        missing: list[_Missing] = []
         stand_ins: list[str] = []  # for sizes that were not ready
         async with aclosing(self._members()) as found:
             async for each in found:
@@ -115,13 +117,13 @@ class Zip:
                     name = names.add(_name(each), each.photo.folder)
                     if each.file.is_stand_in:
                         stand_ins.append(name)
-                    at, size = _time(each.photo), each.file.size
-                    yield writer.begin(name, at, size=size, crc=each.crc)
+                    yield writer.begin(name, _time(each.photo), size=each.file.size, crc=each.crc)
                     while chunk := await _next_chunk(each.content):
                         yield chunk
         if missing or stand_ins:
             text = _remarks(missing, stand_ins, len(self.photo_ids))
-            yield writer.begin(names.add(_REMARKS_FILE), utc_now(), size=len(text), crc=crc32(text))
+            name = names.add(_REMARKS_FILE)
+            yield writer.begin(name, utc_now(), size=len(text), crc=crc32(text))
             yield text
         yield writer.end()
 
@@ -139,11 +141,15 @@ class Zip:
             async for photo_id, photo in self._documents():
                 reading.append(asyncio.create_task(self._read_ahead(photo_id, photo)))
                 if len(reading) > MAX_READ_AHEAD:
-                    yield await self._recheck(await reading.popleft())
+                    yield await self._take_oldest(reading)
             while reading:
-                yield await self._recheck(await reading.popleft())
+                yield await self._take_oldest(reading)
         finally:
             await cancel_all(*reading)
+
+    async def _take_oldest(self, reading: deque[asyncio.Task[_Prefetched]]) -> _OpenFile | _Missing:
+        ahead = await reading.popleft()
+        return await self._recheck(ahead)
 
     async def _read_ahead(self, photo_id: str, photo: Photo | None) -> _Prefetched:
         """Find the file, and read it if it is small. ``_recheck`` reports any error later."""
@@ -151,8 +157,8 @@ class Zip:
         with suppress(errors.PhotoPipelineError):
             existing = _existing(photo_id, photo)
             ahead.file = await self.find(existing)
-            if ahead.file.size <= KEPT_BYTES:
-                ahead.read = await self._read(existing, ahead.file)
+            if ahead.file.size <= MAX_IN_MEMORY_BYTES:
+                ahead.opened = await self._read(existing, ahead.file)
         return ahead
 
     async def _recheck(self, ahead: _Prefetched) -> _OpenFile | _Missing:
@@ -165,7 +171,7 @@ class Zip:
             photo = await self.photos.get(ahead.photo_id)
             if photo != ahead.photo or ahead.file is None:
                 return await self._find_and_read(photo)
-            return ahead.read or await self._find_and_read(photo, ahead.file)
+            return ahead.opened or await self._find_and_read(photo, ahead.file)
         except _FATAL_ERRORS:
             raise
         except errors.PhotoPipelineError as error:
@@ -175,10 +181,12 @@ class Zip:
 
     async def _find_and_read(self, photo: Photo, found: StoredFile | None = None) -> _OpenFile:
         try:
-            return await self._read(photo, found or await self.find(photo))
+            file = found or await self.find(photo)
+            return await self._read(photo, file)
         except errors.MissingBlobError:  # a new run may have replaced the file
             photo = await self.photos.get(photo.id)
-            return await self._read(photo, await self.find(photo))
+            file = await self.find(photo)
+            return await self._read(photo, file)
 
     async def _read(self, photo: Photo, file: StoredFile) -> _OpenFile:
         with ExitStack() as on_error:
@@ -194,10 +202,11 @@ class Zip:
 
     async def _open(self, file: StoredFile) -> BinaryIO:
         """Open a large file, or read a small file into memory. Retry if the storage fails."""
-        buffer, failures = BytesIO(), 0
+        buffer = BytesIO()
+        failures = 0
         while True:
             try:
-                if file.size > KEPT_BYTES:
+                if file.size > MAX_IN_MEMORY_BYTES:
                     return await self.blobs.open(file.key)
                 start = buffer.tell()  # a retry resumes after the bytes already read
                 async with aclosing(self.blobs.stream(file.key, start, file.size)) as chunks:
@@ -231,13 +240,14 @@ def _time(photo: Photo) -> datetime:
     return datetime.fromisoformat(photo.taken_at) if photo.taken_at else photo.created_at
 
 
-def _name(read: _OpenFile) -> str:
+def _name(opened: _OpenFile) -> str:
     """Return the name of the upload, with the extension of the picture."""
-    extension = PurePath(read.file.name).suffix
-    name = read.photo.filename
+    extension = PurePath(opened.file.name).suffix
+    name = opened.photo.filename
     if name.lower().endswith(extension.lower()):
         return name
-    return f"{without_extension(name).rstrip('. ') or 'photo'}{extension}"
+    stem = without_extension(name).rstrip(". ") or "photo"
+    return stem + extension
 
 
 def _remarks(missing: Sequence[_Missing], stand_ins: Sequence[str], total: int) -> bytes:

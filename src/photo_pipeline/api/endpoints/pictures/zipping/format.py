@@ -5,6 +5,7 @@ used only where a number needs it, because some programs do not support it. ``zi
 zipstream-ng write the sizes last; stream-zip writes them first, but brings 20 MB of pycryptodome.
 """
 
+from dataclasses import dataclass
 from datetime import UTC, datetime
 from struct import pack
 from typing import Final
@@ -24,6 +25,15 @@ _FIRST_DOS_TIME: Final = datetime.fromisoformat("1980-01-01T00:00:00")
 _LAST_DOS_TIME: Final = datetime.fromisoformat("2107-12-31T23:59:58")
 
 
+@dataclass(frozen=True, slots=True)
+class _ZipEntry:
+    name: bytes
+    at: datetime
+    size: int
+    crc: int
+    offset: int  # where its local header begins
+
+
 class ZipWriter:
     """The state of a ZIP file: its length and its central directory."""
 
@@ -34,42 +44,100 @@ class ZipWriter:
 
     def begin(self, name: str, at: datetime, *, size: int, crc: int) -> bytes:
         """Return the local header for the *size* bytes of a file, which must follow."""
-        encoded, start = name.encode(), self._length
-        # ZIP stores each size twice: compressed and uncompressed. ZIP64 sizes go into *extra*.
-        large_sizes = [size, size] if size >= _MAX_UINT32 else []
-        size_32 = min(size, _MAX_UINT32)
-        shared = (_UTF_8, _STORED, *_dos_time(at), crc, size_32, size_32, len(encoded))
-        extra = _large_numbers(large_sizes) + _utc_time(at)
-        version = _ZIP64 if large_sizes else _BASIC_VERSION
-        header = pack("<4s5H3L2H", b"PK\3\4", version, *shared, len(extra)) + encoded + extra
+        entry = _ZipEntry(name.encode(), at, size, crc, offset=self._length)
+        header = _local_header(entry)
         self._length += len(header) + size
-
-        # Add the file to the central directory (4.3.12), which repeats the *shared* fields.
-        large = [*large_sizes, start] if start >= _MAX_UINT32 else large_sizes
-        extra = _large_numbers(large) + _utc_time(at)
-        version = _ZIP64 if large else _BASIC_VERSION
-        # The zeros are the length of the comment, the disk number and the internal attributes.
-        numbers = (len(extra), 0, 0, 0, _READABLE_FILE, min(start, _MAX_UINT32))
-        self._directory += pack(
-            "<4s6H3L5H2L", b"PK\1\2", _ON_UNIX | version, version, *shared, *numbers
-        )
-        self._directory += encoded + extra
+        self._directory += _directory_header(entry)
         self._files += 1
         return header
 
     def end(self) -> bytes:
         """Return the central directory, which ends the ZIP file."""
-        files, size, start = self._files, len(self._directory), self._length
-        end = b""
-        if files >= _MAX_UINT16 or max(size, start) >= _MAX_UINT32:
-            versions = (_ON_UNIX | _ZIP64, _ZIP64)
-            # The ZIP64 end record (4.3.14): 44 is its remaining length, the zeros are disk numbers.
-            end = pack("<4sQ2H2L4Q", b"PK\6\6", 44, *versions, 0, 0, files, files, size, start)
-            end += pack("<4sLQL", b"PK\6\7", 0, start + size, 1)  # its locator: disk 0 of 1 disk
-        files = min(files, _MAX_UINT16)
-        size, start = min(size, _MAX_UINT32), min(start, _MAX_UINT32)
-        end += pack("<4s4H2LH", b"PK\5\6", 0, 0, files, files, size, start, 0)  # the end record
-        return bytes(self._directory) + end
+        size = len(self._directory)
+        offset = self._length
+        zip64_end = b""
+        if self._files >= _MAX_UINT16 or max(size, offset) >= _MAX_UINT32:
+            zip64_end = _zip64_end_record(self._files, size, offset)
+        return bytes(self._directory) + zip64_end + _end_record(self._files, size, offset)
+
+
+def _local_header(entry: _ZipEntry) -> bytes:
+    """Return the header that precedes the bytes of a file (4.3.7)."""
+    large = _large_sizes(entry)
+    extra = _large_numbers(large) + _utc_time(entry.at)
+    version = _ZIP64 if large else _BASIC_VERSION
+    fields = pack("<4s5H3L2H", b"PK\3\4", version, *_shared_fields(entry), len(extra))
+    return fields + entry.name + extra
+
+
+def _directory_header(entry: _ZipEntry) -> bytes:
+    """Return the header of a file in the central directory (4.3.12)."""
+    large = _large_sizes(entry)
+    if entry.offset >= _MAX_UINT32:
+        large.append(entry.offset)
+    extra = _large_numbers(large) + _utc_time(entry.at)
+    version = _ZIP64 if large else _BASIC_VERSION
+    fields = pack(
+        "<4s6H3L5H2L",
+        b"PK\1\2",
+        _ON_UNIX | version,  # made by
+        version,  # needed to extract
+        *_shared_fields(entry),
+        len(extra),
+        0,  # the length of the comment
+        0,  # the disk number
+        0,  # internal attributes
+        _READABLE_FILE,
+        min(entry.offset, _MAX_UINT32),
+    )
+    return fields + entry.name + extra
+
+
+def _shared_fields(entry: _ZipEntry) -> tuple[int, ...]:
+    """Return the fields that both headers of a file have."""
+    time, date = _dos_time(entry.at)
+    size = min(entry.size, _MAX_UINT32)
+    # ZIP stores each size twice: compressed and uncompressed.
+    return _UTF_8, _STORED, time, date, entry.crc, size, size, len(entry.name)
+
+
+def _large_sizes(entry: _ZipEntry) -> list[int]:
+    """Return both sizes of a file if they need the extra field of ZIP64."""
+    return [entry.size, entry.size] if entry.size >= _MAX_UINT32 else []
+
+
+def _zip64_end_record(files: int, size: int, offset: int) -> bytes:
+    """Return the ZIP64 end record (4.3.14) and its locator, for a directory at *offset*."""
+    record = pack(
+        "<4sQ2H2L4Q",
+        b"PK\6\6",
+        44,  # the remaining length of this record
+        _ON_UNIX | _ZIP64,  # made by
+        _ZIP64,  # needed to extract
+        0,  # the number of this disk
+        0,  # the disk with the directory
+        files,  # on this disk
+        files,  # in total
+        size,
+        offset,
+    )
+    locator = pack("<4sLQL", b"PK\6\7", 0, offset + size, 1)  # on disk 0 of 1 disk
+    return record + locator
+
+
+def _end_record(files: int, size: int, offset: int) -> bytes:
+    """Return the end record (4.3.16) for a directory of *size* bytes at *offset*."""
+    return pack(
+        "<4s4H2LH",
+        b"PK\5\6",
+        0,  # the number of this disk
+        0,  # the disk with the directory
+        min(files, _MAX_UINT16),  # on this disk
+        min(files, _MAX_UINT16),  # in total
+        min(size, _MAX_UINT32),
+        min(offset, _MAX_UINT32),
+        0,  # the length of the comment
+    )
 
 
 def _extra_field(header_id: int, data: bytes) -> bytes:
@@ -78,7 +146,9 @@ def _extra_field(header_id: int, data: bytes) -> bytes:
 
 def _large_numbers(numbers: list[int]) -> bytes:
     """Return the extra field with the numbers that do not fit into 32 bits."""
-    return _extra_field(_ZIP64_EXTRA, pack(f"<{len(numbers)}Q", *numbers)) if numbers else b""
+    if not numbers:
+        return b""
+    return _extra_field(_ZIP64_EXTRA, pack(f"<{len(numbers)}Q", *numbers))
 
 
 def _utc_time(at: datetime) -> bytes:
@@ -96,6 +166,8 @@ def _utc_time(at: datetime) -> bytes:
 
 def _dos_time(at: datetime) -> tuple[int, int]:
     """Pack *at* into the two 16-bit fields of MS-DOS: time (in steps of 2 s) and date."""
-    at = min(max(at.replace(tzinfo=None), _FIRST_DOS_TIME), _LAST_DOS_TIME)
+    local = at.replace(tzinfo=None)
+    at = min(max(local, _FIRST_DOS_TIME), _LAST_DOS_TIME)
     time = at.hour << 11 | at.minute << 5 | at.second // 2
-    return time, (at.year - 1980) << 9 | at.month << 5 | at.day
+    date = (at.year - 1980) << 9 | at.month << 5 | at.day
+    return time, date

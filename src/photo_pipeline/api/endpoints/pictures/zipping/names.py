@@ -34,7 +34,8 @@ class FileNames:
             parts.pop(0)  # drop the outermost folder
         parent = ""
         for part in parts:
-            if (key := _key(parent + part)) not in self._folders:
+            key = _key(parent + part)
+            if key not in self._folders:
                 self._folders[key] = f"{self._unique(parent, part)}/"
             parent = self._folders[key]
         # Shorten the name until the whole path fits, even with a number appended.
@@ -46,11 +47,13 @@ class FileNames:
 
     def _unique(self, parent: str, name: str) -> str:
         """Reserve and return the path of *name* in *parent*, with a number if it is taken."""
-        path, parsed = parent + name, PurePosixPath(name)
+        path = parent + name
+        parsed = PurePosixPath(name)
         wanted = _key(path)
         while _key(path) in self._used_keys:
             self._repeats[wanted] += 1
-            path = f"{parent}{parsed.stem} ({self._repeats[wanted] + 1}){parsed.suffix}"
+            number = self._repeats[wanted] + 1
+            path = f"{parent}{parsed.stem} ({number}){parsed.suffix}"
         self._used_keys.add(_key(path))
         return path
 
@@ -70,9 +73,10 @@ def _sanitize(name: str, limit: int = _MAX_NAME_LENGTH) -> str:
     if _DEVICE.match(name):
         name = f"_{name}"
     stem, dot, extension = name.rpartition(".")
-    if not stem or len(extension.encode()) > limit // 2:  # there is no extension worth keeping
+    extension_bytes = len(extension.encode())
+    if not stem or extension_bytes > limit // 2:  # there is no extension worth keeping
         return _cut(name, limit) or "_"
-    return f"{_cut(stem, limit - len(extension.encode()))}{dot}{extension}"
+    return _cut(stem, limit - extension_bytes) + dot + extension
 
 
 def _cut(text: str, length: int) -> str:
