@@ -17,7 +17,8 @@ from photo_pipeline.running.garbage import freeze_existing_objects
 
 
 async def _serve(assignment: Assignment) -> None:
-    loop, stop = asyncio.get_running_loop(), asyncio.Event()
+    loop = asyncio.get_running_loop()
+    stop = asyncio.Event()
 
     def on_input() -> None:
         with suppress(ConnectionError):  # the parent was killed

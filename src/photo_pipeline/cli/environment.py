@@ -40,7 +40,9 @@ def service(url: str | None) -> ServiceOptions:
 
     # Read only these variables and their _FILE forms: an invalid server setting must not matter.
     names = ("PHOTO_URL", "PHOTO_HTTP_HOST", "PHOTO_HTTP_PORT", "PHOTO_API_KEY")
-    wanted = {k: v for k, v in os.environ.items() if k.removesuffix("_FILE") in names}
+    wanted = {
+        name: value for name, value in os.environ.items() if name.removesuffix("_FILE") in names
+    }
     settings = read_settings(wanted)
     http = settings.http
     return {

@@ -129,7 +129,8 @@ class Client:
                 allow_redirects=False,  # most redirects would turn the POST into a GET
             ) as response:
                 accepted = await read_object(response, HTTPStatus.ACCEPTED)
-        if not isinstance(photo_id := accepted.get("id"), str):
+        photo_id = accepted.get("id")
+        if not isinstance(photo_id, str):
             raise UnexpectedAnswerError("the response to the upload has no photo id")
         ignored = tuple((each["field"], each["reason"]) for each in accepted.get("ignored", ()))
         repeated = REPLAYED in response.headers
@@ -190,7 +191,8 @@ class Client:
     async def save(self, rendition: RenditionDocument, target: str | os.PathLike[str]) -> None:
         """Download *rendition* to *target* if its SHA-256 matches; may also raise OSError."""
         partial = Path(target).with_name(f".{Path(target).name}.part")
-        url, hasher = self._http.reachable(rendition.url), hashlib.sha256()
+        url = self._http.reachable(rendition.url)
+        hasher = hashlib.sha256()
         try:
             async with self._http.request("GET", url, limit_s=None) as response:
                 await require(response, HTTPStatus.OK)
@@ -337,9 +339,11 @@ class Client:
     async def wait_for_job(self, job_id: Id, *, timeout_s: float | None = 300) -> Job:
         """Return a job once it is done or stopped, or raise TimeoutError."""
         async with asyncio.timeout(timeout_s):
-            while (job := await self.job(job_id)).finished_at is None:  # noqa: ASYNC110
+            while True:
+                job = await self.job(job_id)
+                if job.finished_at is not None:
+                    return job
                 await asyncio.sleep(POLL_INTERVAL_S)
-            return job
 
     async def ping(self) -> None:
         """Check that the service responds, with whatever status."""
@@ -372,7 +376,8 @@ class Client:
             page = parse(Page[object], await self.call("GET", path, query=query))
             for item in page.items:
                 yield item
-            if (cursor := page.next_cursor) is None:
+            cursor = page.next_cursor
+            if cursor is None:
                 return
 
 

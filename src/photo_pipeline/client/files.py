@@ -61,7 +61,8 @@ async def file_part(file: File, name: str | None) -> AsyncIterator[tuple[FilePar
     path = getattr(file, "filename", None) or getattr(file, "name", None)
     if isinstance(file, str | os.PathLike):
         # Do not open the file in a thread: a cancelled call would leave the file open.
-        path, stream = file, open_file(Path(file))
+        path = file
+        stream = open_file(Path(file))
     elif isinstance(file, bytes | bytearray | memoryview):
         stream = io.BytesIO(bytes(file))
     elif not hasattr(stream, "read") or inspect.iscoroutinefunction(stream.read):
@@ -71,7 +72,8 @@ async def file_part(file: File, name: str | None) -> AsyncIterator[tuple[FilePar
     if name is None:
         name = Path(path).name if isinstance(path, str | os.PathLike) else "photo"
     with stream if isinstance(file, str | os.PathLike) else nullcontext():
-        yield await asyncio.to_thread(FilePart, stream), _NOT_IN_HEADERS.sub("\ufffd", name)
+        part = await asyncio.to_thread(FilePart, stream)
+        yield part, _NOT_IN_HEADERS.sub("\ufffd", name)
 
 
 def open_file(path: Path) -> io.BufferedReader:

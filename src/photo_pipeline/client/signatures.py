@@ -57,7 +57,8 @@ def sign_url(url: str, secret: str, *, lifetime_s: float = 3600) -> str:
 
     *url* may be a path, and may already be signed. *secret* is the value of PHOTO_SIGNING_SECRETS.
     """
-    parsed, secrets = URL(url), split_list(secret)
+    parsed = URL(url)
+    secrets = split_list(secret)
     picture = _PICTURE.search(parsed.path)
     if picture is None:
         raise ValueError(f"{url} is not the URL of a picture, such as /photos/{{id}}/640")

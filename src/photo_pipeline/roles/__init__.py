@@ -70,7 +70,8 @@ def expand_roles(wanted: str, subscribers: Collection[str] | None = None) -> tup
     Groups include only the chosen *subscribers*. Raises SettingsError if a role is unknown, or is a
     subscriber that was not chosen.
     """
-    stages, all_subscribers = extensions.stage_names(), extensions.subscriber_names()
+    stages = extensions.stage_names()
+    all_subscribers = extensions.subscriber_names()
     every = ("api", *stages, *all_subscribers, "reconcile", search_role_name())
     groups = dict(zip(GROUPS, (stages, all_subscribers, every), strict=True))
     known = {role: (role,) for role in every} | groups  # the roles that each name stands for
@@ -113,7 +114,9 @@ async def run_roles(
     roles = tuple(roles)
     log.info("process.starting", roles=",".join(roles), version=__version__)
     stages = [role for role in roles if role in extensions.stage_names()]
-    parts = [[role] for role in roles if role not in stages] + ([stages] if stages else [])
+    parts = [[role] for role in roles if role not in stages]
+    if stages:
+        parts.append(stages)
     urls: list[ApiUrl] = []
 
     async def run(part: Sequence[str], resources: Resources) -> None:

@@ -38,9 +38,12 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
     limit_pixels(settings.work.max_pixels)
     redirects = settings.http.picture_delivery == "redirect"
     links = open_picture_links(settings.store.storage_url) if redirects else None
-    url, names, topology = settings.broker.amqp_url, resources.names, resources.topology
+    url = settings.broker.amqp_url
+    names = resources.names
+    topology = resources.topology
     name = f"api@{resources.worker}"
-    throughput, subscriber_uses = StageThroughput(), MongoSubscriberUses(resources.database)
+    throughput = StageThroughput()
+    subscriber_uses = MongoSubscriberUses(resources.database)
     records = MongoPictureRecords(resources.database)
     served = ServedPhotos(records)
     async with AsyncExitStack() as stack:
@@ -79,7 +82,8 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
             metrics=resources.metrics,
             picture_links=links,
         )
-        http, grace_s = settings.http, settings.process.shutdown_grace_s
+        http = settings.http
+        grace_s = settings.process.shutdown_grace_s
         access = await stack.enter_async_context(
             open_access(
                 settings.access,

@@ -77,7 +77,8 @@ async def sharing_port(
     inherited: SharedPort | None,
 ) -> AsyncIterator[str]:
     """Serve the *inherited* port, or open a port and start the children; yield the URL."""
-    host, port_number = resources.settings.http.http_host, resources.settings.http.http_port
+    host = resources.settings.http.http_host
+    port_number = resources.settings.http.http_port
     async with (
         nullcontext(inherited) if inherited else _running_children(resources.settings) as port,
         sharing_metrics(resources.metrics, port.mailboxes, port.index),
@@ -95,11 +96,12 @@ async def _running_children(settings: Settings) -> AsyncIterator[SharedPort]:
 
     Raises OSError if the port is in use, or if a child does not start.
     """
-    http, stop = settings.http, asyncio.Event()
+    http = settings.http
+    stop = asyncio.Event()
     with ExitStack() as sockets:
         # Bind exclusively first: a shared socket would silently join another instance on the port.
         exclusive = await open_listeners(http.http_host, http.http_port)
-        port = exclusive[0].getsockname()[1]
+        _, port, *_ = exclusive[0].getsockname()
         for each in exclusive:
             each.close()
         listeners = await open_listeners(http.http_host, port, shared=True)
@@ -107,7 +109,8 @@ async def _running_children(settings: Settings) -> AsyncIterator[SharedPort]:
         mailboxes = [new_mailbox() for _ in range(http.api_processes)]
         for each in chain(listeners, *mailboxes):
             sockets.enter_context(each)
-        first_starts, supervisors = [], []
+        first_starts = []
+        supervisors = []
         for index in range(1, http.api_processes):
             assignment = Assignment(
                 settings=replace(settings, http=child_http),

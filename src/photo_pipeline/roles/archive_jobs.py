@@ -43,7 +43,10 @@ def archive_photos(
         async with slots:
             await usable()
             photo = await find_photo(photos, active.id)
-            if photo is None or not (events := _latest_outcomes(photo, public_url)):
+            if photo is None:
+                return SKIPPED
+            events = _latest_outcomes(photo, public_url)
+            if not events:
                 return SKIPPED  # a photo in progress is archived when it is finished
             try:
                 return DONE if await archive.fill(photo, events) else SKIPPED
@@ -55,8 +58,10 @@ def archive_photos(
 
 def _latest_outcomes(photo: Photo, public_url: PublicUrl) -> list[OutcomeEvent]:
     """Return the events to archive: the outcome of the latest run, and the verdicts after it."""
+    if photo.status not in (PhotoStatus.DONE, PhotoStatus.FAILED):
+        return []
     # A deletion counts as a run, and a photo that was restored since has the outcome before that.
-    runs = range(photo.run, 0, -1) if photo.status in (PhotoStatus.DONE, PhotoStatus.FAILED) else ()
+    runs = range(photo.run, 0, -1)
     outcomes = (outcome_of_run(photo, run, public_url) for run in runs)
     outcome = next(filter(None, outcomes), None)
     if outcome is None:
@@ -68,7 +73,8 @@ def _latest_outcomes(photo: Photo, public_url: PublicUrl) -> list[OutcomeEvent]:
 
 async def follow_retention(archive: Archive, usable: Usable, _: asyncio.Event) -> int:
     """Copy the former originals that wait for the archive, and follow the emptied trash."""
-    photos, copied = archive.photos, 0
+    photos = archive.photos
+    copied = 0
     async for photo_id in photos.retention.with_former_originals(awaits_archive=True):
         await usable()
         for photo in await photos.get_all([photo_id]):

@@ -41,7 +41,9 @@ log = structlog.get_logger()
 async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterator[None]:
     """Consume the queues of the stages *names*, which share their child processes."""
     keep_freed_memory()
-    publisher, worker, work = resources.publisher, resources.worker, resources.settings.work
+    publisher = resources.publisher
+    worker = resources.worker
+    work = resources.settings.work
     stages = {name: load(name) for name in names}
     recorder = Recorder(photos=resources.stores.photos, publisher=publisher)
     delays_s = resources.settings.broker.retry_delays_s
@@ -59,7 +61,8 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
     # The stage `resize` also makes on-demand crops, which may need a watermark.
     in_sandbox = [*names, WATERMARK] if RESIZE in names and WATERMARK not in names else names
     async with sandbox(in_sandbox, work) as executor, AsyncExitStack() as stack:
-        if DETECT in stages and (fingerprint := classifier_fingerprint()):  # caches it, too
+        fingerprint = classifier_fingerprint() if DETECT in stages else None  # caches it, too
+        if fingerprint:
             log.info("model.chosen", model=work.unsafe_model, fingerprint=fingerprint)
         runner = StageRunner(
             owners=resources.stores.owners,
@@ -88,7 +91,8 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
             )
             await stack.enter_async_context(consuming_stage)
         if RESIZE in stages:
-            stores, queue = resources.stores, resources.names.sizes
+            stores = resources.stores
+            queue = resources.names.sizes
             sizes = Sizes(
                 stores.photos, resources.blobs, executor, stores.size_uses, stores.owners, worker
             )

@@ -61,7 +61,9 @@ def any_preset_reads_text(settings: Settings) -> bool:
 
 def read_presets_file(path: Path | None) -> PresetsFile:
     """Read the operator's file, if there is one, without validating its presets."""
-    text, tables, errors = "", dict[str, Any](), list[str]()
+    text = ""
+    tables: dict[str, Any] = {}
+    errors: list[str] = []
     if path is not None:
         try:
             text = read_text(path)
@@ -78,7 +80,8 @@ def read_presets_file(path: Path | None) -> PresetsFile:
 
 def make_plans(file: PresetsFile, settings: Settings) -> Plans:
     """Return the shipped presets and those of *file*; raise SettingsError if one is invalid."""
-    stages, errors = load_all(), list(file.errors)
+    stages = load_all()
+    errors = list(file.errors)
     # A preset of the file replaces a shipped preset of the same name.
     tables = {**tomllib.loads(_SHIPPED.read_text(encoding="utf-8")), **file.tables}
     try:
@@ -124,17 +127,21 @@ def _with_files(table: Any, folder: Path, prefix: str, errors: list[str]) -> Any
     that cannot be read; *prefix* is the path of *table* in the presets file.
     """
     if isinstance(table, list):
-        return [_with_files(v, folder, f"{prefix}{n}.", errors) for n, v in enumerate(table)]
+        return [
+            _with_files(item, folder, f"{prefix}{index}.", errors)
+            for index, item in enumerate(table)
+        ]
     if not isinstance(table, Mapping):
         return table
     result: dict[str, Any] = {}
     for key, value in table.items():
         location = f"{prefix}{key}"
+        file_key = _FILE_KEY.fullmatch(key)
         try:
             if _FONT_FILES.fullmatch(location):
                 names = value if isinstance(value, list) else [value]
                 result["fonts"] = [_base64(folder / str(name)) for name in names]
-            elif (file_key := _FILE_KEY.fullmatch(key)) and isinstance(value, str):
+            elif file_key and isinstance(value, str):
                 result[file_key["name"]] = _base64(folder / value)
             else:
                 result[key] = _with_files(value, folder, f"{location}.", errors)

@@ -52,14 +52,16 @@ class _Reloader:
         One check could see a half-written file that is valid TOML, but lacks a gate or a watermark.
         """
         file = await asyncio.to_thread(read_presets_file, self.settings.process.presets_file)
-        is_settled, is_new = file.digest == self.seen, file.digest != self.handled
+        is_settled = file.digest == self.seen
+        is_new = file.digest != self.handled
         self.seen = file.digest
         should_load = signalled or (is_settled and is_new)
         if not should_load:
             return
         self.handled = file.digest
         try:
-            self.plans.presets = (await asyncio.to_thread(self._load, file)).presets
+            loaded = await asyncio.to_thread(self._load, file)
+            self.plans.presets = loaded.presets
         except Exception as error:  # noqa: BLE001  # a package's validators may raise anything
             log.error("presets.invalid", error=str(error))
         else:

@@ -55,9 +55,11 @@ PURGE_METRICS_INTERVAL_S: Final = 10.0
 @asynccontextmanager
 async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
     """Run the periodic tasks, and record a case file for every dead letter."""
-    photos, dead_letters = resources.stores.photos, resources.stores.dead_letters
+    photos = resources.stores.photos
+    dead_letters = resources.stores.dead_letters
     queue = resources.names.dead_files
-    url, name = resources.settings.broker.amqp_url, f"reconcile@{resources.worker}"
+    url = resources.settings.broker.amqp_url
+    name = f"reconcile@{resources.worker}"
     dead_queues = DeadLetterQueues(url, resources.names)
     recorder = DeadLetterRecorder(
         dead_letters=dead_letters,
@@ -103,9 +105,13 @@ def _paused_until_recovery(task: PeriodicTask, resources: Resources) -> Periodic
 def _periodic_tasks(
     resources: Resources, link: Link, dead_queues: DeadLetterQueues
 ) -> tuple[PeriodicTask, ...]:
-    settings, stores, blobs = resources.settings, resources.stores, resources.blobs
-    publisher, metrics = resources.publisher, resources.metrics
-    photos, dead_letters = stores.photos, stores.dead_letters
+    settings = resources.settings
+    stores = resources.stores
+    blobs = resources.blobs
+    publisher = resources.publisher
+    metrics = resources.metrics
+    photos = stores.photos
+    dead_letters = stores.dead_letters
     lost_search = lost_messages.LostMessageSearch(
         queues={name: resources.names.stage_queue(name) for name in resources.topology.stages},
         retry_s=max(settings.broker.retry_delays_s),
@@ -153,9 +159,11 @@ def _periodic_tasks(
     )
 
     async def measure_purges(_: asyncio.Event) -> int:
-        backlog, now = await stores.purges.backlog(), utc_now()
+        backlog = await stores.purges.backlog()
+        now = utc_now()
         metrics.purges_owed.set(backlog.owed)
-        metrics.purge_wait.set((now - (backlog.oldest or now)).total_seconds())
+        longest_wait = now - (backlog.oldest or now)
+        metrics.purge_wait.set(longest_wait.total_seconds())
         return 0  # a task returns how many photos it has repaired
 
     async def drop_lists(_: asyncio.Event) -> int:

@@ -134,7 +134,8 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
     delays_s = (settings.broker.retry_delays_s, *map(settings.retry_delays_s, subscribers))
     topology = build_topology(names, retry_delays_s=chain(*delays_s), subscribers=subscribers)
     public_url = replace(settings.http.public_url, signer=settings.access.signer)
-    health, metrics = Health(), Metrics()
+    health = Health()
+    metrics = Metrics()
     async with AsyncExitStack() as stack:
         await stack.enter_async_context(run_in_background(metrics.watch_loop()))
         database = await stack.enter_async_context(open_database(settings.store.mongo_url))

@@ -96,10 +96,12 @@ def _lacking(models: Iterable[HubModel]) -> list[HubModel]:
 def _needs_download(name: str, stage: Stage[Any]) -> bool:
     """Return whether a download would complete *stage*; log what no download provides."""
     reasons = dict(stage.missing())
-    if name == DETECT and (reason := missing().get(UNSAFE)):
-        reasons[UNSAFE] = reason
-    if name == DETECT and model_settings().ocr_model and (ocr_problem := ocr_model_problem()):
-        reasons[TEXT] = f"PHOTO_OCR_MODEL: {ocr_problem}"
+    if name == DETECT:
+        if reason := missing().get(UNSAFE):
+            reasons[UNSAFE] = reason
+        ocr_problem = ocr_model_problem() if model_settings().ocr_model else None
+        if ocr_problem:
+            reasons[TEXT] = f"PHOTO_OCR_MODEL: {ocr_problem}"
     curable = {detector for detector, problem in problems(reasons).items() if problem in CURABLE}
     if lasting := {detector: why for detector, why in reasons.items() if detector not in curable}:
         log.warning("stage.incomplete", stage=name, missing=lasting)

@@ -36,7 +36,8 @@ log = structlog.get_logger()
 
 @asynccontextmanager
 async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None]:
-    settings, subscriber = resources.settings, load(name)
+    settings = resources.settings
+    subscriber = load(name)
     storages = [resources.blobs] if subscriber.reads_files else []
 
     @asynccontextmanager

@@ -36,7 +36,8 @@ class HandleWithoutSetting:
         """Handle *event*; raise MissingSettingError to leave it to the other process."""
         now = utc_now()
         if self._asked_at is None or now - self._asked_at > POLL_INTERVAL:
-            self._last, self._asked_at = await self.uses.last(self.subscriber), now
+            self._last = await self.uses.last(self.subscriber)
+            self._asked_at = now
         # Count from our own start too: after a full restart, the other process may start later.
         if self._last and now - max(self._last.at, self._started_at) < REMEMBERED:
             raise MissingSettingError(f"{self.setting} is not set here, but on {self._last.host}")

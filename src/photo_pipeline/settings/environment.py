@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator, Mapping
 from functools import partial
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 from pydantic import ValidationError
 from pydantic_core import ErrorDetails
@@ -40,6 +40,15 @@ _FIELDS: Final = {
 }
 
 
+class _SetVariable(NamedTuple):
+    """A variable that is set. With ``is_file``, its ``value`` is the path of a file."""
+
+    name: str
+    field: str
+    value: str
+    is_file: bool
+
+
 def read_settings(environment: Environment | None = None) -> Settings:
     """Read and validate all settings from *environment*, by default that of the process.
 
@@ -65,8 +74,8 @@ def read_settings(environment: Environment | None = None) -> Settings:
 def setting_sources(environment: Environment) -> dict[str, str]:
     """Return where each setting that is not a default came from, by the name of its field."""
     return {
-        name: f"file {value}" if is_file else "environment"
-        for _, name, value, is_file in _variables(environment)
+        each.field: f"file {each.value}" if each.is_file else "environment"
+        for each in _variables(environment)
     }
 
 
@@ -98,20 +107,21 @@ def _read_file(path: str) -> str:
 def _with_reloadable_urls(section: Section, environment: Environment) -> Section:
     """Wrap each URL that came from a file in UrlInFile, so that its password can rotate."""
     fields = _URLS_WITH_PASSWORDS.intersection(type(section).model_fields)
-    urls = {
-        name: UrlInFile(getattr(section, name), partial(_read_again, type(section), name, path))
-        for _, name, path, is_file in _variables(environment)
-        if is_file and name in fields
-    }
+    urls = {}
+    for each in _variables(environment):
+        if each.is_file and each.field in fields:
+            read = partial(_read_again, type(section), each.field, each.value)
+            urls[each.field] = UrlInFile(getattr(section, each.field), read)
     return section.model_copy(update=urls)
 
 
 def _read_again(section: type[Section], name: str, path: str) -> str:
-    return str(getattr(section.model_validate({name: _read_file(path)}), name))
+    validated = section.model_validate({name: _read_file(path)})
+    return str(getattr(validated, name))
 
 
-def _variables(environment: Environment) -> Iterator[tuple[str, str, str, bool]]:
-    """Yield variable, field name, value, and whether the value is the path of a ``_FILE``."""
+def _variables(environment: Environment) -> Iterator[_SetVariable]:
+    """Yield the variables of *environment* that look like settings."""
     for variable, raw in environment.items():
         value = clean(raw)
         is_set = variable.startswith(PREFIX) and (value or variable == _MAY_BE_EMPTY)
@@ -120,7 +130,8 @@ def _variables(environment: Environment) -> Iterator[tuple[str, str, str, bool]]
             stem = name.removesuffix(FILE_SUFFIX.lower())
             # Some settings, such as presets_file, have the suffix in their own name.
             is_file = stem != name and name not in _FIELDS
-            yield variable, stem if is_file else name, value, is_file
+            field = stem if is_file else name
+            yield _SetVariable(variable, field, value, is_file)
 
 
 def _messages(error: ValidationError) -> Iterator[str]:

@@ -35,8 +35,10 @@ class S3Url:
     def parse(cls, text: str) -> Self:
         """Parse an ``s3://`` URL, or an ``https://`` URL of AWS; raise ValueError."""
         parts = urlsplit(text)
-        if parts.scheme == "https" and (found := _AMAZON.fullmatch(parts.netloc)):
-            bucket, path = found["bucket"], parts.path
+        found = _AMAZON.fullmatch(parts.netloc)
+        if parts.scheme == "https" and found:
+            bucket = found["bucket"]
+            path = parts.path
             if bucket is None:
                 bucket, _, path = path.lstrip("/").partition("/")
             return cls(bucket=_bucket(bucket), folder=_folder(path), region=found["region"])
@@ -63,9 +65,11 @@ class S3Url:
         Return the candidates: first with the key percent-decoded, then with the literal key if that
         differs, because other tools do not encode keys.
         """
-        location, *query = _QUERY.split(text.partition("://")[2], maxsplit=1)
+        _, _, after_scheme = text.partition("://")
+        location, *query = _QUERY.split(after_scheme, maxsplit=1)
         bucket, _, path = location.partition("/")
-        url, key = cls.parse(f"s3://{bucket}?{''.join(query)}"), path.strip("/")
+        url = cls.parse(f"s3://{bucket}?{''.join(query)}")
+        key = path.strip("/")
         return [replace(url, folder=each) for each in dict.fromkeys((unquote(key), key))]
 
     def __str__(self) -> str:

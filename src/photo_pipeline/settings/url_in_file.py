@@ -16,7 +16,8 @@ class UrlInFile(str):
     def __new__(cls, url: str, read: Callable[[], str]) -> Self:
         """*read* returns the current URL, or raises OSError or ValueError if it is invalid."""
         instance = super().__new__(cls, url)
-        instance._latest, instance._read = url, read
+        instance._latest = url
+        instance._read = read
         return instance
 
     def __reduce__(self) -> tuple[type[Self], tuple[str, Callable[[], str]]]:

@@ -52,7 +52,8 @@ class Launcher:
     """Starts one service at a time, with its files below *folder*."""
 
     def __init__(self, folder: Path, loop: asyncio.AbstractEventLoop) -> None:
-        self._folder, self._loop = folder, loop
+        self._folder = folder
+        self._loop = loop
         self._stack = AsyncExitStack()
         self._servers: EmbeddedServers | None = None
         self._started = 0
@@ -97,7 +98,9 @@ class Launcher:
             signing_secret=settings["PHOTO_SIGNING_SECRETS"],
             _loop=self._loop,
         )
-        scopes = {_MAIN_KEY: tuple(Scope), **{k: parse_scopes(v) for k, v in options.keys.items()}}
+        other_scopes = {key_name: parse_scopes(text) for key_name, text in options.keys.items()}
+        scopes = {_MAIN_KEY: tuple(Scope), **other_scopes}
+        key_lines = (key_line(each, scopes[each], self._keys[each]) for each in scopes)
         recorder = await stack.enter_async_context(_recording(service))
         test_settings = {
             "PHOTO_AMQP_URL": servers.amqp_url,
@@ -105,7 +108,7 @@ class Launcher:
             "PHOTO_MONGO_URL": str(URL(servers.mongo_url).with_path(name, keep_query=True)),
             "PHOTO_STORAGE_URL": (folder / "photos").as_uri(),
             "PHOTO_PUBLIC_URL": service.url,
-            "PHOTO_API_KEYS": ";".join(key_line(k, v, self._keys[k]) for k, v in scopes.items()),
+            "PHOTO_API_KEYS": ";".join(key_lines),
             "PHOTO_PRESETS_FILE": str(_presets_file(options.presets, folder)),
             "PHOTO_WEBHOOK_URLS": " ".join((recorder, *options.webhook_urls)),
         }
@@ -204,6 +207,7 @@ async def _recording(service: Service) -> AsyncIterator[str]:
     await runner.setup()
     try:
         await web.TCPSite(runner, LOOPBACK, 0).start()
-        yield f"http://{LOOPBACK}:{runner.addresses[0][1]}/"
+        _, port = runner.addresses[0]
+        yield f"http://{LOOPBACK}:{port}/"
     finally:
         await runner.cleanup()

@@ -19,10 +19,13 @@ async def download_models(settings: Settings, *, ocr: bool) -> int:
     await download.download_classifier()
     download.copy_packaged_models()
     missing = download.all_missing()
-    if problem := next(filter(None, map(verification_problem, ocr_models)), None):
-        missing["text"] = f"{problem}; try again, or {OCR_REMEDY}"
-    replaced: dict[str, str] = {}
-    if not missing_runtime() and (failure := default_model_failure()):
+    for model in ocr_models:
+        if problem := verification_problem(model):
+            missing["text"] = f"{problem}; try again, or {OCR_REMEDY}"
+            break
+    replaced: dict[str, str] = {}  # detectors that use a fallback
+    failure = None if missing_runtime() else default_model_failure()
+    if failure:
         reasons = missing if open_nsfw_problem() else replaced
         reasons[UNSAFE.name] = f"{failure}; try again, or {NSFW_REMEDY}"
     for detector, reason in (missing | replaced).items():

@@ -48,7 +48,8 @@ async def check_presets(settings: Settings) -> Finding:
         except DetectionUnavailableError as error:
             return _incomplete(error.message, [detector for _, detector in plans.judges(preset)])
         for source in renditions_to_blur(preset.stages):
-            if preset.withholds(copy := blurred_name(source), DETECT):
+            copy = blurred_name(source)
+            if preset.withholds(copy, DETECT):
                 return warning(
                     f"preset {preset.name!r} withholds {copy}, because it withholds {source}",
                     "list watermarked renditions in blur_faces",
@@ -69,7 +70,8 @@ async def check_labels(settings: WorkSettings) -> Finding:
 
 async def check_stages(stages: Sequence[str], settings: WorkSettings) -> Finding:
     """Start a child process with *stages* and its models, as a worker does."""
-    if DETECT in stages and (repository := repository_to_download()):
+    repository = repository_to_download() if DETECT in stages else None
+    if repository:
         return warning(f"{repository} is neither a downloaded model nor a folder", DOWNLOAD_REMEDY)
     try:
         async with sandbox(stages, settings.model_copy(update={"concurrency": 1})) as pool:
@@ -158,4 +160,9 @@ async def check_search(settings: Settings) -> Finding:
 
 
 def _text_model_problem() -> ModelProblem | None:
-    return text_model_problem() or next(filter(None, map(verification_problem, TEXT_MODELS)), None)
+    if problem := text_model_problem():
+        return problem
+    for model in TEXT_MODELS:
+        if problem := verification_problem(model):
+            return problem
+    return None

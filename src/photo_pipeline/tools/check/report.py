@@ -40,7 +40,8 @@ class CheckReport:
         console.print_message(console.standard_error(), f"waiting for {subject}: {finding.text}")
 
     def finding(self, subject: str, finding: Finding) -> None:
-        self._failed += finding.verdict is Severity.FAILED
+        if finding.verdict is Severity.FAILED:
+            self._failed += 1
         self._document["checks"][subject] = asdict(finding)
         if self._as_json:
             return

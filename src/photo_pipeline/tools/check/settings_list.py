@@ -47,7 +47,8 @@ def _describe(name: str, value: Any) -> str:
     if isinstance(value, SecretStr) or (value and name == _KEY_HASHES):
         return HIDDEN
     if name in _CALLED_URLS and value:
-        return f"{value.partition(':')[0]}://{hosts_of(value)}/{HIDDEN}"
+        scheme, _, _ = value.partition(":")
+        return f"{scheme}://{hosts_of(value)}/{HIDDEN}"
     if isinstance(value, float):
         return f"{value:g}"
     if name.endswith("_bytes"):
@@ -76,4 +77,7 @@ def _hide_parameter(found: re.Match[str]) -> str:
 
 def hosts_of(url: str) -> str:
     """Return the hosts and ports of *url*; unlike a URL parser, accept several hosts."""
-    return url.partition("://")[2].partition("/")[0].rpartition("@")[2]
+    _, _, after_scheme = url.partition("://")
+    authority, _, _ = after_scheme.partition("/")
+    _, _, hosts = authority.rpartition("@")
+    return hosts

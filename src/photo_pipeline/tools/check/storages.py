@@ -29,7 +29,8 @@ UNLIMITED: Final = 10**18  # free bytes above this mean no limit, as on S3
 
 
 async def check_storage(settings: Settings) -> Finding:
-    url, reserve_bytes = settings.store.storage_url, settings.http.storage_reserve_bytes
+    url = settings.store.storage_url
+    reserve_bytes = settings.http.storage_reserve_bytes
     finding, free_bytes = await _examine(
         url, PHOTOS, "PHOTO_STORAGE_URL", settings.store, erases=True
     )
@@ -45,7 +46,8 @@ async def check_redirects(settings: StoreSettings) -> Finding:
 
 
 async def check_archive(settings: Settings) -> Finding:
-    url, erases = settings.archive.archive_url or "", settings.archive.archive_erase
+    url = settings.archive.archive_url or ""
+    erases = settings.archive.archive_erase
     finding, _ = await _examine(url, ARCHIVE, "PHOTO_ARCHIVE_URL", settings.store, erases=erases)
     if finding.verdict is Severity.OK and await _lacks_old_photos(open_blobs(url), settings.store):
         return warning(
@@ -74,13 +76,16 @@ async def _examine(
 
     Set *erases* if the service deletes photos from this storage.
     """
-    compared, blobs = True, open_blobs(url)
+    compared = True
+    blobs = open_blobs(url)
     try:
         try:
             async with open_database(store.mongo_url) as database:
                 identity = storage_identity(url, purpose, database)
                 problem = await identity.find_problem(may_claim=False)
-                if problem := problem or await identity.find_restore():
+                if not problem:
+                    problem = await identity.find_restore()
+                if problem:
                     return failed(problem.reason, problem.remedy), 0
         except StoreUnavailableError:
             compared = False
@@ -95,10 +100,11 @@ async def _examine(
     if not compared:  # no role uses a storage before it is known to belong to the database
         return failed(f"{text}; not compared with the database", "fix MongoDB first"), free_bytes
     if why_versions_remain:
-        return warning(
+        finding = warning(
             f"{text}; it keeps versions of deleted photos ({why_versions_remain})",
             "grant the permissions or add the lifecycle rule from docs/operations/storage.md",
-        ), free_bytes
+        )
+        return finding, free_bytes
     return ok(text), free_bytes
 
 

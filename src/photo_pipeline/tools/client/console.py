@@ -63,7 +63,8 @@ def fits(console: Console, table: Table, *, wrapped: bool = False) -> bool:
 
 def stacked_table(console: Console, lines: Sequence[Line]) -> Table:
     """Return a table whose first line is the header; a narrow terminal stacks each cell group."""
-    edges, gap = (box.SIMPLE_HEAD, 1) if console.is_terminal else (None, 2)
+    edges = box.SIMPLE_HEAD if console.is_terminal else None
+    gap = 1 if console.is_terminal else 2
     table = Table(box=edges, padding=(0, gap, 0, 0), pad_edge=False)
     header, *rows = lines
     for number, title in enumerate(chain.from_iterable(header)):

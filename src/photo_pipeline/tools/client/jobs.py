@@ -56,7 +56,8 @@ def run_job(
     body |= {name: value for name, value in fields.items() if value is not None}
     if ask and not sys.stdin.isatty():
         raise SettingsError("--yes is required: cannot ask for confirmation without a terminal")
-    out, err = standard_output(), standard_error()
+    out = standard_output()
+    err = standard_error()
     if presets := parse_terms(terms).get("preset"):
         asyncio.run(_warn_of_unknown_presets(url, headers, presets, err))
     if ask:  # a paused job counts its photos, but changes none
@@ -130,7 +131,9 @@ async def _start(url: str, headers: Headers, body: Json) -> Json:
         async with open_service(url, headers) as service:
             return await service.call("POST", "jobs", body=body)
     except RefusedError as error:
-        if term_error := error.message.partition(_TERMS_ERROR_PREFIX)[2]:
+        # The API names an invalid field only in the text of the problem.
+        _, _, term_error = error.message.partition(_TERMS_ERROR_PREFIX)
+        if term_error:
             # The text begins with the term's name, which "--" turns into the option's name.
             raise SettingsError(f"--{term_error}") from None
         if error.problem_code in _USAGE_ERRORS:

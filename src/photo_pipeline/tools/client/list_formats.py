@@ -22,7 +22,8 @@ MAX_TITLE_LINES: Final = 20  # lines that may precede the header of a table
 
 _COLUMNS: Final = (*LOCATIONS, "filename", *FIELDS)
 _SEPARATORS: Final = (";", "\t", ",", "|")  # spreadsheets of many countries write semicolons
-_SEPARATOR_LINE: Final = re.compile(r'"?sep=(.)"?[;,\s]*', re.IGNORECASE)  # as Excel writes it
+_SEPARATOR_LINE: Final = re.compile(r'"?sep=(?P<separator>.)"?[;,\s]*', re.IGNORECASE)
+"""The line with which Excel declares the separator."""
 _EXTENSIONS: Final = "|".join(suffix for each in FORMATS.values() for suffix in each.suffixes)
 _PHOTO: Final = re.compile(rf"^\W*(?:https?|s3)://|\.(?:{_EXTENSIONS})\b", re.IGNORECASE)
 _COMMENT_PREFIXES: Final = ("// ", "```")  # ignored at the beginning of a list
@@ -40,6 +41,13 @@ class Entry(NamedTuple):
     value: str | Mapping[str, Any] | ValueError
 
 
+class _Header(NamedTuple):
+    """The header of a table: which of the first lines it is, and its separator."""
+
+    line_index: int
+    separator: str
+
+
 def read_entries(file: Iterator[str]) -> Iterator[Entry]:
     """Yield the entries in the lines of *file*; raise ValueError if the whole list is unusable."""
     lines = chain([next(file, "").removeprefix(_BOM)], file)
@@ -50,17 +58,22 @@ def read_entries(file: Iterator[str]) -> Iterator[Entry]:
         if line.strip() and not is_comment:
             head = [(number, line), *islice(numbered, MAX_TITLE_LINES)]
             break
-    first_line = head[0][1].strip() if head else ""
+    head_lines = [line for _, line in head]
+    first_line = head_lines[0].strip() if head_lines else ""
     text = (line for _, line in chain(head, numbered))
     if "\0" in first_line:
         yield from _numbered_entries(filter(None, _split_at_nul(text)))
-    elif first_line.startswith("[") or first_line == "{":  # one JSON document, not JSON Lines
+        return
+    if first_line.startswith("[") or first_line == "{":  # one JSON document, not JSON Lines
         values = _parse_json("".join(text))
         yield from _numbered_entries(values if isinstance(values, list) else [values])
-    elif not first_line.startswith("{") and (header := _find_header([line for _, line in head])):
-        index, separator = header
-        header_number, _ = head[index]
-        yield from _table_entries(islice(text, index, None), separator, header_number)
+        return
+    is_json_lines = first_line.startswith("{")
+    header = None if is_json_lines else _find_header(head_lines)
+    if header is not None:
+        header_number, _ = head[header.line_index]
+        table_lines = islice(text, header.line_index, None)
+        yield from _table_entries(table_lines, header.separator, header_number)
     else:
         for number, line in chain(head, numbered):
             if clean(line):
@@ -120,7 +133,8 @@ def _column(name: str, value: object = None) -> str:
     """Return the canonical name of a column, or raise ValueError; *value* is for the message."""
     if column := find_word(name, _COLUMNS):
         return column
-    if not (name := clean(name)):
+    name = clean(name)
+    if not name:
         raise ValueError(f"{value!r} is in a column without a name")
     if name.lower().startswith(METADATA):
         return METADATA + name[len(METADATA) :]
@@ -138,16 +152,17 @@ def _split_at_nul(lines: Iterable[str]) -> Iterator[str]:
     yield rest
 
 
-def _find_header(lines: Sequence[str]) -> tuple[int, str] | None:
-    """Return the index of the header among *lines* and its separator; None for a plain list.
+def _find_header(lines: Sequence[str]) -> _Header | None:
+    """Return the header among *lines*, or None for a plain list.
 
     Lines above the header are ignored as a title. So the search ends at a line that names a photo,
     which would otherwise be lost.
     """
-    declared_separator, has_header_without_location = "", False
+    declared_separator = ""
+    has_header_without_location = False
     for index, line in enumerate(lines):
         if match := _SEPARATOR_LINE.fullmatch(line):
-            declared_separator = match[1]
+            declared_separator = match["separator"]
             continue
         separator = declared_separator or max(_SEPARATORS, key=line.count)
         names = next(csv.reader([repair_encoding(line)], delimiter=separator), [])
@@ -155,10 +170,11 @@ def _find_header(lines: Sequence[str]) -> tuple[int, str] | None:
         mentions_photo = _PHOTO.search(line)
         has_location_column = not known.isdisjoint(LOCATIONS)
         if has_location_column and (index == 0 or not mentions_photo):
-            return index, separator
+            return _Header(index, separator)
         if mentions_photo:
             break
-        has_header_without_location |= bool(known) and len(names) > 1
+        if known and len(names) > 1:
+            has_header_without_location = True
     if declared_separator or has_header_without_location:
         raise ValueError(NEEDS_HEADER)
     return None

@@ -23,8 +23,8 @@ def free_ports(count: int, first: int = 0) -> Sequence[int]:
     collision, ``start_on_free_ports`` tries again. Raises OSError when too few ports are free.
     """
     candidates = range(first, first + PORTS_PER_SERVER) if first else DEFAULT_RANGE
-    drawn = secrets.SystemRandom().sample(candidates, k=len(candidates))
-    free = list(islice(filter(is_free, drawn), count))
+    shuffled = secrets.SystemRandom().sample(candidates, k=len(candidates))
+    free = list(islice(filter(is_free, shuffled), count))
     if len(free) < count:
         raise OSError(f"fewer than {count} free ports between {candidates[0]} and {candidates[-1]}")
     return free

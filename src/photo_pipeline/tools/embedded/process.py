@@ -85,7 +85,9 @@ class Server:
         """Wait while the server logs or computes; return its problem, or None once it is ready."""
         launch = self.launch
         # Add up intervals instead of reading a clock, which also runs while we are suspended.
-        waited_s = progress_at_s = last_cpu_s = 0.0
+        waited_s = 0.0
+        progress_at_s = 0.0
+        last_cpu_s = 0.0
         last_size = log_size(launch)
         while waited_s < MAX_START_S:
             with suppress(TimeoutError):
@@ -94,9 +96,12 @@ class Server:
                 status = process.returncode
                 return None if status is None else exit_problem(launch, status)
             waited_s += PROGRESS_INTERVAL_S
-            size, cpu_s = log_size(launch), cpu_time_s(self._leader) if self._leader else 0.0
+            size = log_size(launch)
+            cpu_s = cpu_time_s(self._leader) if self._leader else 0.0
             if size != last_size or cpu_s - last_cpu_s >= MIN_PROGRESS_CPU_S:
-                progress_at_s, last_size, last_cpu_s = waited_s, size, cpu_s
+                progress_at_s = waited_s
+                last_size = size
+                last_cpu_s = cpu_s
             elif waited_s - progress_at_s >= MAX_STALLED_S:
                 return f"did not start: no progress for {MAX_STALLED_S:g} s"
             print(f"{launch.name} is still starting after {waited_s:g} s", file=sys.stderr)  # noqa: T201

@@ -89,7 +89,8 @@ def _update_queue_folders(database: Path) -> None:
     path there, which is wrong once somebody has moved the data folder.
     """
     for file in database.glob("*/quorum/*/*/config"):
-        data_dir = PLAIN_DATABASE / file.parents[1].relative_to(database)
+        node_folder = file.parent.parent
+        data_dir = PLAIN_DATABASE / node_folder.relative_to(database)
         settings = file.read_bytes()
         updated = QUEUE_FOLDER.sub(rb'\g<1>"%s"' % bytes(data_dir), settings)
         if updated != settings:

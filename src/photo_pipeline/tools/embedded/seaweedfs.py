@@ -53,7 +53,8 @@ def plan(binary: Path, folder: Path, ports: Sequence[int]) -> Launch:
     key, secret = CREDENTIALS.values()
     identity = {"credentials": [{"accessKey": key, "secretKey": secret}], "actions": ["Admin"]}
     configuration.write_text(json.dumps({"identities": [{"name": key, **identity}]}))
-    http_ports, grpc_ports = ports[: len(_PARTS)], ports[len(_PARTS) :]
+    http_ports = ports[: len(_PARTS)]
+    grpc_ports = ports[len(_PARTS) :]
     options = {
         "ip": LOOPBACK,
         "ip.bind": LOOPBACK,

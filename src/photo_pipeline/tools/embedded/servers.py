@@ -77,7 +77,8 @@ async def _start(binaries: Binaries, folder: Path, first_port: int) -> tuple[Rab
 
 
 async def find_binaries() -> Binaries:
-    rabbitmq, mongod = find_rabbitmq(), await find_mongod()
+    rabbitmq = find_rabbitmq()
+    mongod = await find_mongod()
     if rabbitmq is not None and mongod is not None:
         return Binaries(rabbitmq, mongod)
     missing = []

@@ -42,10 +42,12 @@ async def create_documents(
     takedowns: TakedownRecovery, settings: Settings, *, preset: str
 ) -> tuple[int, int]:
     """Create all missing documents with *preset*; return the numbers created and failed."""
-    photos, blobs = takedowns.stores.photos, takedowns.blobs
+    photos = takedowns.stores.photos
+    blobs = takedowns.blobs
     plans = takedowns.plans()
     chosen = plans.presets.named(preset)
-    created = failed = 0
+    created = 0
+    failed = 0
     async for photo_id, key in unknown_photos(photos, blobs):
         try:
             photo = await _photo_of(photo_id, key, blobs, chosen, plans, settings)
@@ -53,7 +55,8 @@ async def create_documents(
             print(f"{key}: {error.message}", file=sys.stderr)  # noqa: T201
             failed += 1
         else:
-            created += await photos.insert(photo)
+            if await photos.insert(photo):
+                created += 1
             # Schedule a purge: cached pictures may predate an edit, or use a less strict preset.
             await takedowns.stores.purges.owe(photo_id, utc_now())
             await takedowns.repeat(await takedowns.missing.of_photo(photo_id))
@@ -63,9 +66,10 @@ async def create_documents(
 async def _photo_of(
     photo_id: str, key: str, blobs: Blobs, preset: Preset, plans: Plans, settings: Settings
 ) -> Photo:
+    original = await read_original(key, blobs, settings.work.max_pixels)
     photo = new_photo(
         id=photo_id,
-        **vars(await read_original(key, blobs, settings.work.max_pixels)),
+        **vars(original),
         preset=preset,
         pipeline=plans.stages_of(preset),
         trace=trace_of({}),

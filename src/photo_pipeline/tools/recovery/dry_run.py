@@ -15,7 +15,8 @@ MAX_PAUSE: Final = timedelta(minutes=1)  # deletions that are closer together sh
 
 async def describe_recovery(missing: MissingTakedowns) -> list[str]:
     """Return the lines of the report."""
-    photos, blobs = missing.stores.photos, missing.blobs
+    photos = missing.stores.photos
+    blobs = missing.blobs
     records = await missing.of_owners() + await missing.of_photos()
     kinds = Counter(record.kind for record in records)
     counts = {f"takedowns to reapply, {kind}": kinds[kind] for kind in TakedownKind}

@@ -51,7 +51,9 @@ async def replace_files(photos: Photos, blobs: Blobs, archive: Blobs | None) -> 
         missing_renditions = missing - {photo.original}
         if photo.status is PhotoStatus.DONE and missing_renditions:
             change = await _run_again(photo, blobs)
-            replaced.runs += (await photos.apply(photo.id, photo.run, change)).applied
+            result = await photos.apply(photo.id, photo.run, change)
+            if result.applied:
+                replaced.runs += 1
     return replaced
 
 
@@ -63,13 +65,17 @@ async def replace_vectors(photos: Photos) -> int:
             change = rerun(
                 photo, preset=photo.preset, pipeline=photo.pipeline, from_stage=DETECT, at=utc_now()
             )
-            runs += (await photos.apply(photo.id, photo.run, change)).applied
+            result = await photos.apply(photo.id, photo.run, change)
+            if result.applied:
+                runs += 1
     return runs
 
 
 async def _run_again(photo: Photo, blobs: Blobs) -> Change:
     """Return the change that starts a run; if the storage has a newer edit, apply that edit too."""
-    preset, pipeline, at = photo.preset, photo.pipeline, utc_now()
+    preset = photo.preset
+    pipeline = photo.pipeline
+    at = utc_now()
     stored = await read_edit(photo.id, blobs)
     if stored is None or (photo.last_edit and stored.at <= photo.last_edit.at):
         return rerun(photo, preset=preset, pipeline=pipeline, from_stage=None, at=at)
@@ -120,7 +126,8 @@ async def read_original(key: str, blobs: Blobs, max_pixels: int) -> OriginalFile
         digest = await asyncio.to_thread(hashlib.file_digest, file, "sha256")  # type: ignore[arg-type]
         facts = {"bytes": file.tell(), "sha256": digest.hexdigest()}
         probed = await asyncio.to_thread(probe, file, max_pixels)
-    return OriginalFile(original=key, filename=key.rpartition("/")[2], **facts, **asdict(probed))
+    _, _, filename = key.rpartition("/")
+    return OriginalFile(original=key, filename=filename, **facts, **asdict(probed))
 
 
 async def deleted_with_files(photos: Photos, blobs: Blobs) -> AsyncIterator[Photo]:

@@ -60,7 +60,8 @@ async def recover(
         undoing = await undoing_records(missing, skip_deletions) if skip_deletions else []
         if dry_run:
             assumed = {record.subject: record for record in undoing}
-            print("\n".join(await describe_recovery(replace(missing, assumed=assumed))))  # noqa: T201
+            lines = await describe_recovery(replace(missing, assumed=assumed))
+            print("\n".join(lines))  # noqa: T201
             return 0
         await record_takedowns(undoing, blobs)  # so that no later recovery repeats these deletions
         if skip_deletions:
@@ -97,7 +98,9 @@ async def _repair(
     *,
     skipped: int,
 ) -> int:
-    photos, blobs, archive = takedowns.stores.photos, takedowns.blobs, takedowns.archive
+    photos = takedowns.stores.photos
+    blobs = takedowns.blobs
+    archive = takedowns.archive
     await takedowns.sources.note_recovery()  # before any change has an event
     # Repeat takedowns first, so that later steps recreate nothing that was taken down.
     owners_erased = await takedowns.repeat_owner_erasures()
@@ -117,7 +120,9 @@ async def _repair(
     without_vector = await replace_vectors(photos)
     # Recount usage: a dump reads collections one by one, so its counts may be inconsistent.
     await OwnerUsage(database).invalidate()
-    created = failed = unknown = 0
+    created = 0
+    failed = 0
+    unknown = 0
     await wait_for_new_files(photos, blobs)
     if preset is not None:
         created, failed = await create_documents(takedowns, settings, preset=preset)

@@ -51,7 +51,8 @@ async def undoing_records(missing: MissingTakedowns, period: Period) -> list[Tak
     begin, end = period
     undoing = []
     for shard in SHARDS:
-        for photo_id, records in (await list_takedowns(shard, missing.blobs)).items():
+        records_by_photo = await list_takedowns(shard, missing.blobs)
+        for photo_id, records in records_by_photo.items():
             deletion = standing_deletion(records)
             is_erased = latest(records, TakedownKind.ERASED, TakedownKind.ERASED_BY_OWNER)
             is_skipped = deletion and begin <= deletion.at < end and not is_erased

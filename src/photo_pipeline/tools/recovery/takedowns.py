@@ -97,7 +97,8 @@ class TakedownRecovery:
 
     async def _disown(self, owner: str) -> None:
         """Remove an erased *owner* from the photos that were transferred before the erasure."""
-        photos, decide = self.stores.photos, partial(self._without_owner, owner)
+        photos = self.stores.photos
+        decide = partial(self._without_owner, owner)
         # A photo that the backup has in the trash may have been restored, and then transferred.
         deleted = Selection(statuses=(PhotoStatus.DELETED,), owners=(owner,))
         async for photo_ids in photos.ids(deleted):
@@ -135,9 +136,8 @@ class TakedownRecovery:
             for history in records.values():
                 # Schedule a cache purge even if no verdict was missing: the backup may have an
                 # equal but older verdict, and so lack the purge for the latest one.
-                if verdict := takedowns.latest(
-                    history, TakedownKind.REJECTED, TakedownKind.UNDECIDED
-                ):
+                verdict = takedowns.latest(history, TakedownKind.REJECTED, TakedownKind.UNDECIDED)
+                if verdict:
                     await self.stores.purges.owe(verdict.subject, verdict.at)
         return repeated
 
@@ -212,7 +212,8 @@ class TakedownRecovery:
         await self.stores.blocklist.put([entry])
 
     async def _restrict(self, record: Takedown) -> None:
-        stores, details = self.stores, record.details
+        stores = self.stores
+        details = record.details
         planned = self._planned(details.preset, details.preset_version)
 
         async def decide(photo: Photo) -> list[Change]:
@@ -266,7 +267,8 @@ class TakedownRecovery:
     async def _replacement(self, photo: Photo, record: Takedown) -> OriginalFile:
         """Return the new original. If it is lost, the old picture must still not come back."""
         subfolder = record.details.subfolder
-        folder = f"{photo_prefixes(photo.id)[0]}/{subfolder}"
+        originals, _ = photo_prefixes(photo.id)
+        folder = f"{originals}/{subfolder}"
         if self.archive and not await self.blobs.keys_under(folder):
             for source in await self.archive.keys_under(archived_originals(photo, subfolder)):
                 target = f"{folder}/{PurePosixPath(source).name}"
@@ -276,12 +278,13 @@ class TakedownRecovery:
 
     async def _files_in_between(self, photo: Photo, last: Takedown) -> list[OriginalFile]:
         """Return the stored files of the replacements since the backup, except the *last*."""
+        originals, _ = photo_prefixes(photo.id)
         files = []
         for record in await self.missing.history(photo.id):
             is_earlier = record.kind is TakedownKind.REPLACED and record.at < last.at
             if is_earlier and takedowns.lacks_change(photo, record):
-                subfolder = (await with_details(record, self.blobs)).details.subfolder
-                if file := await self._read_file(f"{photo_prefixes(photo.id)[0]}/{subfolder}"):
+                detailed = await with_details(record, self.blobs)
+                if file := await self._read_file(f"{originals}/{detailed.details.subfolder}"):
                     files.append(file)
         return files
 

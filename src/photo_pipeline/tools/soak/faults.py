@@ -81,8 +81,8 @@ async def _suspend(pid: int, seconds: float) -> None:
 
 
 async def _wait_for_recovery(received: ReceivedEvents) -> None:
-    enough = len(received.events) + RECOVERED_PHOTOS
+    recovered_count = len(received.events) + RECOVERED_PHOTOS
     with suppress(TimeoutError):
         async with asyncio.timeout(RECOVERY_S):
-            while len(received.events) < enough:  # noqa: ASYNC110  # no event to wait for
+            while len(received.events) < recovered_count:  # noqa: ASYNC110  # no event to wait for
                 await asyncio.sleep(POLL_S)

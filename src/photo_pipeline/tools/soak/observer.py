@@ -28,22 +28,32 @@ async def wait_until_finished(pipeline: RunningPipeline, load: Load, patience_s:
 
     Return False after *patience_s* seconds without a new outcome, and after MAX_DURATION_S.
     """
-    loop, received = asyncio.get_running_loop(), pipeline.received
+    loop = asyncio.get_running_loop()
+    received = pipeline.received
     end = loop.time() + MAX_DURATION_S
-    patience_end, seen = loop.time() + patience_s, received.outcomes
+    patience_end = loop.time() + patience_s
+    seen = received.outcomes
     while loop.time() < min(patience_end, end):
         with suppress(RetryableError):
-            if (
-                load.accepted.keys() <= received.events.keys()
-                and not await pipeline.jobs.to_do()
-                and not await pipeline.photos.page(Selection(statuses=UNFINISHED), 1)
-                and not any((await _messages(pipeline)).values())
-            ):
+            if await _is_finished(pipeline, load):
                 return True
         if received.outcomes != seen:
-            patience_end, seen = loop.time() + patience_s, received.outcomes
+            patience_end = loop.time() + patience_s
+            seen = received.outcomes
         await asyncio.sleep(POLL_S)
     return False
+
+
+async def _is_finished(pipeline: RunningPipeline, load: Load) -> bool:
+    all_have_outcomes = load.accepted.keys() <= pipeline.received.events.keys()
+    if not all_have_outcomes:
+        return False
+    if await pipeline.jobs.to_do():
+        return False
+    if await pipeline.photos.page(Selection(statuses=UNFINISHED), 1):
+        return False
+    messages = await _messages(pipeline)
+    return not any(messages.values())
 
 
 async def stop_in_order(pipeline: RunningPipeline, load: Load, patience_s: float) -> None:
@@ -73,7 +83,8 @@ async def read_evidence(pipeline: RunningPipeline, load: Load, planned: int) -> 
     """
     for _ in range(READ_TRIES):  # wait until the test's own outcome queue is empty
         with suppress(RetryableError):
-            if not (await _messages(pipeline))[NAME]:
+            messages = await _messages(pipeline)
+            if not messages[NAME]:
                 break
         await asyncio.sleep(POLL_S)
     photos = {photo.id: photo async for page in all_photos(pipeline.photos) for photo in page}

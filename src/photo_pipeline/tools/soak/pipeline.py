@@ -125,7 +125,8 @@ async def running_pipeline(
         }
         settings = read_settings(environment)
         blobs = open_blobs(settings.store.storage_url)
-        received, topology = ReceivedEvents(), soak_topology(settings.broker)
+        received = ReceivedEvents()
+        topology = soak_topology(settings.broker)
         # The queue is durable, so events published while the connection is down arrive later.
         counting = consuming(
             settings.broker.amqp_url,
@@ -136,7 +137,8 @@ async def running_pipeline(
             limits=LIMITS,
             writable=lambda _: asyncio.sleep(0),  # a no-op check: this consumer publishes nothing
         )
-        link = (await stack.enter_async_context(counting)).link
+        consumer = await stack.enter_async_context(counting)
+        link = consumer.link
         database = await stack.enter_async_context(open_database(settings.store.mongo_url))
         await link.channel(START_TIMEOUT_S)  # all queues are declared now
         settled = asyncio.create_task(asyncio.sleep(SETTLING_S))

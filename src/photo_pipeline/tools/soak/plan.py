@@ -135,7 +135,8 @@ def _worker_faults(
     rng: random.Random, duration_s: float, workers: Sequence[str]
 ) -> Iterator[Fault]:
     for at_s in _times(rng, duration_s, WORKER_FAULT_INTERVAL_S):
-        target, action = rng.choice(workers), rng.choice(_WORKER_ACTIONS)
+        target = rng.choice(workers)
+        action = rng.choice(_WORKER_ACTIONS)
         for_s = _choose(rng, _WORKER_STALLS_S, duration_s - at_s)
         yield Fault(at_s, target, action, for_s if action is FaultKind.STALL else 0.0)
 
@@ -153,8 +154,10 @@ def _times(rng: random.Random, duration_s: float, interval_s: float) -> Iterator
     count = max(1, int(duration_s / interval_s))
     slot_s = duration_s / count
     for number in range(count):
-        yield round((number + rng.uniform(0, MAX_SLOT_OFFSET)) * slot_s, 1)
+        offset = rng.uniform(0, MAX_SLOT_OFFSET)
+        yield round((number + offset) * slot_s, 1)
 
 
 def _choose(rng: random.Random, durations_s: Sequence[float], max_s: float) -> float:
-    return rng.choice([each for each in durations_s if each <= max_s] or [durations_s[0]])
+    fitting_s = [each for each in durations_s if each <= max_s]
+    return rng.choice(fitting_s or [durations_s[0]])

@@ -88,7 +88,8 @@ async def _test(
     reprocess: bool,
 ) -> tuple[SoakResult, dict[str, Any]]:
     """Start the pipeline and run *plan*; return the result and the JSON report."""
-    load, err = Load(), standard_error()
+    load = Load()
+    err = standard_error()
     phase_starts = [time.monotonic()]  # the start of each of PHASES, then the end of the last
     print_message(err, "starting the servers and the pipeline")
     async with (

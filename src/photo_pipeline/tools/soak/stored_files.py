@@ -39,7 +39,8 @@ async def scan(blobs: Blobs, photos: Mapping[str, Photo], uploads: Mapping[str, 
     """
     found = {photo.id: await _damages(blobs, photo, uploads) for photo in photos.values()}
     referenced = {key for photo in photos.values() for key in recorded_files(photo)}
-    unreferenced, interrupted = [], []
+    unreferenced = []
+    interrupted = []
     later = utc_now() + timedelta(days=1)  # a cutoff that includes every file
     for shard in SHARDS:
         async for photo_id, keys in blobs.aged(shard, before=later):

@@ -70,9 +70,10 @@ class SoakResult:
     @property
     def proven(self) -> bool:
         """Whether the test has passed."""
-        return self.accepted == self.photos == self.terminal and not (
-            self.lost or self.stuck or self.duplicate_outcomes or any(self._other_differences())
-        )
+        all_ended = self.accepted == self.photos == self.terminal
+        if not all_ended or self.lost or self.stuck or self.duplicate_outcomes:
+            return False
+        return not any(self._other_differences())
 
     @property
     def line(self) -> str:
@@ -118,15 +119,17 @@ class SoakResult:
 
 
 def judge(evidence: Evidence) -> SoakResult:
-    photos, accepted, events = evidence.photos, evidence.accepted, evidence.events
+    photos = evidence.photos
+    accepted = evidence.accepted
+    events = evidence.events
     ended = {id_: photo for id_, photo in photos.items() if photo.status in ENDED}
-    ids = sorted({*accepted, *photos})
+    losses = {id_: list(_losses(id_, evidence)) for id_ in sorted({*accepted, *photos})}
     return SoakResult(
         photos=evidence.planned,
         accepted=len(accepted),
         accepted_without_answer=len(photos.keys() - accepted.keys()),
         terminal=len(ended.keys() & accepted.keys()),
-        lost={id_: losses for id_ in ids if (losses := list(_losses(id_, evidence)))},
+        lost={id_: reasons for id_, reasons in losses.items() if reasons},
         stuck=[_stuck(photo, evidence) for id_, photo in photos.items() if id_ not in ended],
         duplicate_outcomes={
             id_: sorted(found)

@@ -65,21 +65,22 @@ class UploadedPhotos:
         same_folder = is_same_name if is_explicit_folder else _overlap
         matches = []
         for photo in photos:
-            if (
+            is_candidate = (
                 any(is_same_name(photo["filename"], stored_name(name)) for name in names)
                 and find_word(identity["preset"], [photo["preset"]])
                 and same_folder(photo.get("folder"), folder)
-                and self._is_available(photo["id"], source.name)  # first: _match may send a request
-                and (match := await _match(service, photo, source, identity))
-            ):
+                and self._is_available(photo["id"], source.name)
+            )
+            if not is_candidate:  # checked first, because _match may send a request
+                continue
+            if match := await _match(service, photo, source, identity):
                 matches.append(match)
                 if match.is_from_folder and match.is_complete:
                     break
         for match in sorted(matches, key=lambda each: each.rank, reverse=True):
-            is_usable = any(match.rank)
-            if is_usable and self.assign(match.id, source.name):
+            if match.is_usable and self.assign(match.id, source.name):
                 return match.id
-        if unusable := next((match for match in matches if not any(match.rank)), None):
+        if unusable := next((match for match in matches if not match.is_usable), None):
             notify(
                 f"{source.shown}: becomes a new photo, because {unusable.id} has different "
                 "metadata; with --journal, corrected metadata updates the photo"
@@ -91,9 +92,12 @@ class UploadedPhotos:
     ) -> Sequence[Mapping[str, Any]]:
         if not self._can_search:
             return ()
-        query = {"sha256": sha256, "limit": _PAGE_SIZE, **({"owner": owner} if owner else {})}
+        query = {"sha256": sha256, "limit": _PAGE_SIZE}
+        if owner:
+            query["owner"] = owner
         try:
-            return [*(await service.call("GET", "photos", query=query)).get("items", ())]
+            page = await service.call("GET", "photos", query=query)
+            return list(page.get("items", ()))
         except BusyError:
             raise
         except (RefusedError, UnexpectedAnswerError):  # earlier releases lack this filter
@@ -105,7 +109,7 @@ class _Match(NamedTuple):
     """A photo that may belong to a source.
 
     ``is_complete``: the photo has all metadata of the source. ``is_compatible``: no shared value
-    differs. ``is_from_folder``: both have the same folder. A match is usable if any flag is set.
+    differs. ``is_from_folder``: both have the same folder.
     """
 
     id: str
@@ -116,6 +120,10 @@ class _Match(NamedTuple):
     @property
     def rank(self) -> tuple[bool, ...]:
         return self.is_complete, self.is_from_folder, self.is_compatible
+
+    @property
+    def is_usable(self) -> bool:
+        return self.is_complete or self.is_from_folder or self.is_compatible
 
 
 def stored_name(name: str) -> str:

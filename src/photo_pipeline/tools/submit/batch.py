@@ -64,7 +64,8 @@ async def submit_all(
     respond at all. When *stop* is set, files without a result are INTERRUPTED.
     """
     results = [SubmitResult(file=file) for file in files]
-    form = {**({"preset": preset} if preset else {}), **(fields or {})}
+    form = {"preset": preset} if preset else {}
+    form.update(fields or {})
     await submit_each(
         (NamedSidecars().add_to(Source(file)) for file in files),
         Order(form, save=save_in, series=uuid4().hex if again else ""),
@@ -132,7 +133,8 @@ class _Started:
             source = await asyncio.to_thread(next, self.sources, None)
             if source is None:
                 return None
-            index, self.count = self.count, self.count + 1
+            index = self.count
+            self.count += 1
         self.results[index] = SubmitResult(file=source.shown)
         return index, source
 

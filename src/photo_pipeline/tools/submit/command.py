@@ -72,7 +72,8 @@ async def submit(
     Return the exit status: 0 if every photo is done, 1 if any is not, 2 if there is nothing to
     upload, 128 + signal if interrupted.
     """
-    out, err = standard_output(), standard_error()
+    out = standard_output()
+    err = standard_error()
     service_url = shown_url(url)
     with ExitStack() as stack:
         input_list = stack.enter_context(standard_input()) if listed else None
@@ -91,8 +92,9 @@ async def submit(
         known = UploadedPhotos()
         save_folder = open_save_folder(save, photos, photos.base) if save else nullcontext()
         opened_journal = open_journal(journal, known, service_url) if journal else nullcontext()
+        background_field = {"background": "true"} if background else {}
         order = Order(
-            {**(fields or {}), **({"background": "true"} if background else {})},
+            {**(fields or {}), **background_field},
             save=stack.enter_context(save_folder),
             journal=stack.enter_context(opened_journal),
             known=known,
@@ -208,7 +210,9 @@ def form_fields(
 
 
 def _check_alt_text(fields: Mapping[str, str], photos: PhotoFiles) -> None:
-    if "alt_text" in fields and (count := _count(photos)) > 1:
+    if "alt_text" not in fields:
+        return
+    if (count := _count(photos)) > 1:
         raise SettingsError(f"--alt-text: describes one photo, but there are {count}")
 
 

@@ -120,7 +120,8 @@ class _EarlierImports:
         photo_id = self.order.journal and self.order.journal.photo_id(source)
         if photo_id:
             try:
-                if (await self.service.status(photo_id)).status is PhotoStatus.DELETED:
+                photo = await self.service.status(photo_id)
+                if photo.status is PhotoStatus.DELETED:
                     return Action.UNCHANGED, "deleted since its import"
             except RefusedError as error:
                 if error.problem_code == UnknownPhotoError.code:
@@ -129,12 +130,15 @@ class _EarlierImports:
                     raise
         elif not isinstance(source.location, Path):
             return Action.NEW, "not downloaded, so not compared"
-        elif not (photo_id := await self._find(source, source.location)):
-            return Action.NEW, ""
+        else:
+            photo_id = await self._find(source, source.location)
+            if not photo_id:
+                return Action.NEW, ""
         changes = await update(
             self.service, source, photo_id, self.order.journal, _notify, dry_run=True
         )
-        return Action.UPDATED if changes.changed else Action.UNCHANGED, ""
+        action = Action.UPDATED if changes.changed else Action.UNCHANGED
+        return action, ""
 
     async def _find(self, source: Source, file: Path) -> str | None:
         identity = self.order.identity(source, self.order.form(source))
@@ -166,7 +170,9 @@ async def _predict(source: Source, earlier: _EarlierImports | None) -> tuple[Act
     try:
         if isinstance(source.location, Path):
             open_file(source.location).close()
-        return await earlier.compare(source) if earlier else (Action.NEW, "")
+        if earlier is None:
+            return Action.NEW, ""
+        return await earlier.compare(source)
     except OSError as error:
         return Action.FAILED, error.strerror or str(error)
     except RefusedError as error:

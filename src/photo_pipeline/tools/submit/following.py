@@ -23,7 +23,9 @@ async def follow(service: Client, photo_id: str, report: Report) -> StatusDocume
     UnexpectedAnswerError if retrying cannot help.
     """
     now = asyncio.get_running_loop().time
-    progress, failures, wait_s = Progress(), 0, MIN_WAIT_S
+    progress = Progress()
+    failures = 0
+    wait_s = MIN_WAIT_S
     while True:
         began = now()
         try:
@@ -37,7 +39,8 @@ async def follow(service: Client, photo_id: str, report: Report) -> StatusDocume
             continue
         has_changed = document.revision > progress.revision
         wait_s = MIN_WAIT_S if has_changed else min(2 * wait_s, MAX_WAIT_S)
-        progress, failures = progress_of(document), 0
+        progress = progress_of(document)
+        failures = 0
         report(progress)
         if document.status in TERMINAL:
             return document

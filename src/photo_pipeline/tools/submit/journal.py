@@ -49,24 +49,30 @@ class Journal:
 
     def other_service(self, source: Source) -> str | None:
         """Return the URL to which *source* was uploaded, unless that is the current service."""
-        service = (self.records.get(source.name) or {}).get("service", self.service)
+        record = self.records.get(source.name) or {}
+        service = record.get("service", self.service)
         return None if service == self.service else str(service)
 
     def add_photo(self, source: Source, uploaded: Uploaded, sha256: str, state: Record) -> None:
         """Record the photo of *source*; *state* is from ``file_state``. Raises JournalError."""
         state = state if isinstance(source.location, Path) else {}  # a URL's file is temporary
         photo: dict[str, Any] = {"id": uploaded.id, "sha256": sha256, "service": self.service}
-        if not uploaded.repeated and (metadata := own_metadata(source)):
+        metadata = {} if uploaded.repeated else own_metadata(source)
+        if metadata:
             photo["metadata"] = metadata
         self._add({SOURCE: source.name, **photo, **state})
 
     def metadata(self, source: Source) -> Mapping[str, Any]:
         """Return the metadata that input lists have given to the photo of *source*."""
-        return dict((self.records.get(source.name) or {}).get("metadata", {}))
+        record = self.records.get(source.name) or {}
+        return dict(record.get("metadata", {}))
 
     def add_metadata(self, source: Source) -> None:
         """Record the metadata of *source*, to recognize later edits. Raises JournalError."""
-        if (own := own_metadata(source)) and (record := self.records.get(source.name)):
+        own = own_metadata(source)
+        if not own:
+            return
+        if record := self.records.get(source.name):
             self._add({**record, "metadata": {**self.metadata(source), **own}})
 
     def add_failure(self, source: Source, error: PhotoError) -> None:

@@ -45,7 +45,8 @@ class Records:
 
         Remove the last line if it is incomplete, as after a full disk or a power failure.
         """
-        offset, line = 0, b"\n"
+        offset = 0
+        line = b"\n"
         with os.fdopen(os.dup(self._file), "rb") as lines:
             lines.seek(0)
             for line in lines:
@@ -68,7 +69,8 @@ class Records:
             return None
         line = b""
         while b"\n" not in line:
-            if not (more := os.pread(self._file, _READ_BYTES, offset + len(line))):
+            more = os.pread(self._file, _READ_BYTES, offset + len(line))
+            if not more:
                 break
             line += more
         line, newline, _ = line.partition(b"\n")

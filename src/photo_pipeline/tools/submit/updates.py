@@ -114,7 +114,8 @@ def _merged_metadata(
     """
     imported: Mapping[str, Any] = journal.metadata(source) if journal else {}
     never_edited = all(entry.type is not EventType.PHOTO_EDITED for entry in photo.timeline)
-    merged, kept = dict(photo.metadata), []
+    merged = dict(photo.metadata)
+    kept = []
     for name, value in own_metadata(source).items():
         is_equal_or_imported = merged.get(name) in (value, imported.get(name))
         if never_edited or is_equal_or_imported:

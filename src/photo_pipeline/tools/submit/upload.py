@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from hashlib import sha256 as sha256_of
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Final, NamedTuple, TypeVar
 from uuid import uuid4
 
 from photo_pipeline.client import (
@@ -79,7 +79,8 @@ class Order:
         """Return the form fields for *source*; its own fields override the common fields."""
         fields = {**self.fields, **source.fields}
         if "metadata" in self.fields and "metadata" in source.fields:
-            common, own = map(json.loads, (self.fields["metadata"], source.fields["metadata"]))
+            common = json.loads(self.fields["metadata"])
+            own = json.loads(source.fields["metadata"])
             fields["metadata"] = json.dumps({**common, **own})
         return fields
 
@@ -88,7 +89,8 @@ class Order:
         inherited = self.fields.keys() - source.fields.keys()
         fields = {name: form[name] for name in form if name in IDENTIFYING or name in inherited}
         if "metadata" in self.fields:
-            metadata, own = json.loads(self.fields["metadata"] or "{}"), own_metadata(source)
+            metadata = json.loads(self.fields["metadata"] or "{}")
+            own = own_metadata(source)
             fields["metadata"] = json.dumps({k: v for k, v in metadata.items() if k not in own})
         return {"preset": self.preset, **fields}
 
@@ -118,7 +120,8 @@ async def upload(
     Raises JournalError if the journal cannot be written.
     """
     if source.problem:
-        return _failed(source.shown, Ending.UNREADABLE, "invalid_entry", source.problem, report)
+        failure = _Failure(Ending.UNREADABLE, "invalid_entry", source.problem)
+        return _failed(source.shown, failure, report)
     try:
         if order.journal and not order.series and not deleted_id:
             photo_id = await asyncio.to_thread(order.journal.photo_id, source)
@@ -129,28 +132,37 @@ async def upload(
     except JournalError:
         raise
     except Exception as error:  # noqa: BLE001  # any other error concerns this file alone
-        failed = _failed(source.shown, *_explain(error), report)
+        failed = _failed(source.shown, _explain(error), report)
         is_outage = isinstance(error, (BusyError, UnreachableError))
     if order.journal and failed.error and not is_outage:
         order.journal.add_failure(source, failed.error)
     return failed
 
 
-def _explain(error: Exception) -> tuple[Ending, str, str]:
-    """Return the status, error code and message for an upload that raised *error*."""
+class _Failure(NamedTuple):
+    """How an upload has failed."""
+
+    status: Ending
+    code: str
+    message: str
+
+
+def _explain(error: Exception) -> _Failure:
+    """Return the failure of an upload that raised *error*."""
     match error:
         case RefusedError():
-            return Ending.REFUSED, error.problem_code, error.message
+            return _Failure(Ending.REFUSED, error.problem_code, error.message)
         case UnexpectedAnswerError():
-            return Ending.REFUSED, error.code, error.message
+            return _Failure(Ending.REFUSED, error.code, error.message)
         case UnreachableError():
-            return Ending.UNREACHABLE, error.code, error.message
+            return _Failure(Ending.UNREACHABLE, error.code, error.message)
         case FetchError():
-            return Ending.UNREADABLE, error.code, error.message
+            return _Failure(Ending.UNREADABLE, error.code, error.message)
         case OSError():
-            return Ending.UNREADABLE, "unreadable_file", error.strerror or str(error)
+            return _Failure(Ending.UNREADABLE, "unreadable_file", error.strerror or str(error))
         case _:
-            return Ending.UNREADABLE, "unexpected_error", f"{type(error).__name__}: {error}"
+            message = f"{type(error).__name__}: {error}"
+            return _Failure(Ending.UNREADABLE, "unexpected_error", message)
 
 
 async def _upload_file(
@@ -174,7 +186,8 @@ async def _upload_file(
 
     while True:
         key = upload_key(source, sha256, fields, order, deleted_id)
-        if order.save and (photo_id := order.save.photo_id(source, key)):
+        photo_id = order.save.photo_id(source, key) if order.save else None
+        if photo_id:
             return Uploaded(photo_id, key, repeated=True)
         uploaded, seconds = await _with_retries(find_or_send, report, order.max_tries)
         if order.known.assign(uploaded.id, source.name):
@@ -191,8 +204,10 @@ async def _upload_file(
 
 def _unkeyed_fields(source: Source, order: Order) -> dict[str, str]:
     """Return the form fields that are not part of the idempotency key."""
-    sidecar = json.dumps(dict(source.sidecar), ensure_ascii=False)
-    return {"batch": order.batch, **({"sidecar": sidecar} if source.sidecar else {})}
+    fields = {"batch": order.batch}
+    if source.sidecar:
+        fields["sidecar"] = json.dumps(dict(source.sidecar), ensure_ascii=False)
+    return fields
 
 
 def _notify(report: Report, notice: str) -> None:
@@ -218,7 +233,8 @@ async def refresh(
         elif result.renditions_outdated:  # do not reprocess: it would compete with new uploads
             notify(_OLD_RENDITIONS_NOTICE)
     except _SERVICE_ERRORS as error:
-        return replace(_failed(source.shown, *_explain(error), report), photo_id=uploaded.id)
+        failed = _failed(source.shown, _explain(error), report)
+        return replace(failed, photo_id=uploaded.id)
     return result
 
 
@@ -234,9 +250,13 @@ async def _with_retries(
         try:
             result = await attempt()
         except BusyError as error:
-            problem, code, wait_s = error, error.problem_code, error.retry_after_s
+            problem = error
+            code = error.problem_code
+            wait_s = error.retry_after_s
         except UnreachableError as error:
-            problem, code, wait_s = error, error.code, None
+            problem = error
+            code = error.code
+            wait_s = None
         else:
             report(Progress(phase=Phase.ACCEPTED))
             return result, time.monotonic() - began
@@ -266,7 +286,8 @@ async def confirm(
     try:
         document, _ = await _with_retries(status, report, order.max_tries)
     except RefusedError as error:
-        code, message = error.problem_code, error.message
+        code = error.problem_code
+        message = error.message
         if code == MissingScopeError.code:
             other = order.journal and order.journal.other_service(source)
             if not other:
@@ -274,7 +295,8 @@ async def confirm(
                 return result(status=Ending.KNOWN)
             message = f"was imported into {other}; use another journal, or a key with scope read"
     except (UnexpectedAnswerError, UnreachableError) as error:
-        code, message = error.code, error.message
+        code = error.code
+        message = error.message
     else:
         return result(
             status=Ending.DELETED if document.status is PhotoStatus.DELETED else Ending.KNOWN
@@ -286,7 +308,8 @@ async def await_outcome(
     service: Client, source: Source, uploaded: Uploaded, order: Order, report: Report
 ) -> SubmitResult:
     """Follow the photo and return its outcome, or why that is unknown."""
-    file, began = source.shown, time.monotonic()
+    file = source.shown
+    began = time.monotonic()
     try:
         document = await follow(service, uploaded.id, report)
         if uploaded.repeated and (
@@ -294,8 +317,8 @@ async def await_outcome(
         ):
             document = await _process_again(service, document, report) or document
     except _SERVICE_ERRORS as error:
-        _, code, message = _explain(error)
-        return replace(_failed(file, Ending.UNKNOWN, code, message, report), photo_id=uploaded.id)
+        failure = _explain(error)._replace(status=Ending.UNKNOWN)
+        return replace(_failed(file, failure, report), photo_id=uploaded.id)
     waited_s = time.monotonic() - began
     return final_result(file, document, upload_s=uploaded.seconds, waited_s=waited_s)
 
@@ -343,7 +366,8 @@ async def save(
     try:
         await folder.save(service, source, uploaded.key, result.document)
     except OSError as error:
-        code, message = "unwritable_file", error.strerror or str(error)
+        code = "unwritable_file"
+        message = error.strerror or str(error)
     except _SERVICE_ERRORS as error:
         _, code, message = _explain(error)
     else:
@@ -356,12 +380,11 @@ async def save(
 def unreachable(
     file: Path | str, error: UnreachableError, report: Report | None = None
 ) -> SubmitResult:
-    return _failed(file, Ending.UNREACHABLE, error.code, error.message, report)
+    return _failed(file, _Failure(Ending.UNREACHABLE, error.code, error.message), report)
 
 
-def _failed(
-    file: Path | str, status: Ending, code: str, message: str, report: Report | None
-) -> SubmitResult:
+def _failed(file: Path | str, failure: _Failure, report: Report | None) -> SubmitResult:
     if report is not None:
-        report(Progress(phase=status, code=code))
-    return SubmitResult(file=file, status=status, error=PhotoError(code=code, message=message))
+        report(Progress(phase=failure.status, code=failure.code))
+    error = PhotoError(code=failure.code, message=failure.message)
+    return SubmitResult(file=file, status=failure.status, error=error)

@@ -38,19 +38,22 @@ class PhotoCheck:
         files: dict[str, bytes] = {}
         stored = photo.bytes, photo.sha256
         violations = await self._read(photo, ORIGINAL, photo.original, stored, files)
-        older = renditions = 0
+        older = 0
+        renditions = 0
         for name in photo.pipeline:
             written = photo.stages[name].renditions
             for rendition in written:
                 stored = rendition.bytes, rendition.sha256
                 violations += await self._read(photo, rendition.name, rendition.key, stored, files)
-                signed, data = rendition.credentials, files.get(rendition.name)
+                signed = rendition.credentials
+                data = files.get(rendition.name)
                 if signed and data is not None:
                     violations += await self._check_manifest(photo, rendition, signed, data)
             renditions += len(written)
             if name in self.stages and written:
                 same_version = await self._check(photo, name, files, violations)
-                older += 0 if same_version else len(written)
+                if not same_version:
+                    older += len(written)
         return Checked(renditions, older, violations)
 
     async def _read(
@@ -58,9 +61,10 @@ class PhotoCheck:
     ) -> list[Violation]:
         """Read a picture into *files*, and compare its size and SHA-256."""
         try:
-            data = files[name] = await self.blobs.read(key)
+            data = await self.blobs.read(key)
         except MissingBlobError as error:
             return [Violation(photo.id, name, error.code, error.message)]
+        files[name] = data
         actual = len(data), hashlib.sha256(data).hexdigest()
         return [
             Violation(photo.id, name, what, f"found {found}, expected {expected}")
@@ -76,7 +80,8 @@ class PhotoCheck:
             manifest = find_manifests(data).store
         else:
             files: dict[str, bytes] = {}
-            name, recorded = f"{rendition.name}.{EXTENSION}", (signed.bytes, signed.sha256)
+            name = f"{rendition.name}.{EXTENSION}"
+            recorded = (signed.bytes, signed.sha256)
             if violations := await self._read(photo, name, signed.key, recorded, files):
                 return violations
             manifest = files[name]
@@ -92,7 +97,8 @@ class PhotoCheck:
         self, photo: Photo, name: str, files: Mapping[str, bytes], violations: list[Violation]
     ) -> bool:
         """Check one stage's renditions; return whether its current version wrote them."""
-        stage, renditions = self.stages[name], photo.stages[name].renditions
+        stage = self.stages[name]
+        renditions = photo.stages[name].renditions
         outputs = {r.name: files[r.name] for r in renditions if r.name in files}
         try:
             parameters, same_version = await self._parameters(photo, name)
@@ -160,10 +166,14 @@ def _violations(
 
 async def check_sizes(blobs: Blobs, photo: Photo) -> Checked:
     """Return a violation for each file that is missing or has another size, without reading it."""
-    files, violations = recorded_files(photo), []
-    for key, size in (await incomplete_files(photo, blobs)).items():
-        missing = "missing_blob", f"{key} is missing"
-        wrong_size = "bytes", f"found {size}, expected {files[key].bytes}"
-        problem = missing if size is None else wrong_size
-        violations.append(Violation(photo.id, files[key].picture, *problem))
+    files = recorded_files(photo)
+    violations = []
+    found_sizes = await incomplete_files(photo, blobs)
+    for key, size in found_sizes.items():
+        picture = files[key].picture
+        if size is None:
+            violations.append(Violation(photo.id, picture, "missing_blob", f"{key} is missing"))
+        else:
+            difference = f"found {size}, expected {files[key].bytes}"
+            violations.append(Violation(photo.id, picture, "bytes", difference))
     return Checked(renditions=sum(1 for _ in photo.renditions), older=0, violations=violations)

@@ -58,7 +58,8 @@ async def verify(
         photos = stores.photos
         check: Check
         if quick:
-            check, jobs = partial(check_sizes, blobs), QUICK_CONCURRENCY
+            check = partial(check_sizes, blobs)
+            jobs = QUICK_CONCURRENCY
         else:
             checking = _photo_check(blobs, stores.owners, settings.work, jobs)
             check = await stack.enter_async_context(checking)
@@ -117,11 +118,13 @@ async def _check_takedowns(missing: MissingTakedowns, photo_id: str | None) -> l
 async def _photo_check(
     blobs: Blobs, owners: MongoOwners, settings: WorkSettings, jobs: int
 ) -> AsyncIterator[PhotoCheck]:
-    stages = {name: stage for name in stage_names() if (stage := load(name)).check is not None}
+    all_stages = {name: load(name) for name in stage_names()}
+    stages = {name: stage for name, stage in all_stages.items() if stage.check is not None}
     # Tags and NSFW scores are not checked, so the child processes need neither model.
     # Open-NSFW loads fastest, and may be absent.
-    kept = settings.model_dump(exclude={"unsafe_labels"}) | {"unsafe_model": OPEN_NSFW}
-    work = WorkSettings.model_construct(**kept | {"concurrency": jobs, "understanding": "off"})
+    values = settings.model_dump(exclude={"unsafe_labels"})
+    values.update(unsafe_model=OPEN_NSFW, concurrency=jobs, understanding="off")
+    work = WorkSettings.model_construct(**values)
     async with sandbox(tuple(stages), work) as executor:
         use_model_settings(settings)  # recipes include the hash of the NSFW model
         yield PhotoCheck(blobs=blobs, stages=stages, sandbox=executor, owners=owners)
@@ -171,7 +174,8 @@ async def _check_one(
 def _progress(report: VerificationReport) -> Progress:
     """Return a progress display on standard error, so that the result can be piped."""
     columns = SpinnerColumn(), TextColumn("{task.fields[report].summary}"), TimeElapsedColumn()
-    console, hidden = Console(stderr=True), not sys.stderr.isatty()
+    console = Console(stderr=True)
+    hidden = not sys.stderr.isatty()
     progress = Progress(*columns, console=console, transient=True, disable=hidden)
     progress.add_task("", total=None, report=report)
     return progress

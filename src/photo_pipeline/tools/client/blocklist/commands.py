@@ -52,7 +52,8 @@ async def add_known(
     pictures = await _read_hashes(files)
     has_fingerprints = any("fingerprint" in each for each in pictures)
     chunk_size = MAX_FINGERPRINTS_PER_REQUEST if has_fingerprints else MAX_PICTURES_PER_REQUEST
-    waiting, counts = iter(pictures), {"added": 0, "changed": 0}
+    waiting = iter(pictures)
+    counts = {"added": 0, "changed": 0}
     async with open_service(url, headers) as service:
         while chunk := list(islice(waiting, chunk_size)):
             response = await _add(service, label, chunk)
@@ -118,13 +119,16 @@ async def _read_hashes(files: Sequence[Path]) -> list[Hashes]:
 async def remove_known(ids: Sequence[str], url: str, headers: Headers, *, label: str | None) -> int:
     if bool(ids) == bool(label):  # both or neither
         raise SettingsError("select pictures by id, or a whole list with --label")
-    out, status = standard_output(), 0
+    out = standard_output()
+    status = 0
     async with open_service(url, headers) as service:
         if label:
-            removed, more = 0, True
+            removed = 0
+            more = True
             while more:
                 response = await service.call("DELETE", "known", query={"label": label})
-                removed, more = removed + response["removed"], response["more"]
+                removed += response["removed"]
+                more = response["more"]
             print_message(out, f"{removed:,} removed")
             return 0 if removed else FAILED
         for picture_id in ids:

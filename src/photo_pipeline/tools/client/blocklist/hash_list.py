@@ -16,7 +16,7 @@ MAX_LISTED: Final = 5  # invalid lines to report; the rest are only counted
 
 _DELIMITERS: Final = re.compile(r"[\s,;|=:*\"'`\\()\[\]{}<>]+")
 """Characters that separate or surround values in tables, JSON and the output of ``sha256sum``."""
-_HASH: Final = re.compile(r"(?:0x)?([0-9a-f]{64}|[0-9a-f]{16})")
+_HASH: Final = re.compile(r"(?:0x)?(?P<digits>[0-9a-f]{64}|[0-9a-f]{16})")
 _HASH_LIKE: Final = re.compile(r"(?=.*[0-9])[0-9a-z]{12,}")
 """Above the first hash, a word like this is a malformed hash; other words are column names."""
 _COMMENT_PREFIXES: Final = ("#", "//", ";")
@@ -45,7 +45,7 @@ def read_hash_list(path: Path) -> list[Hashes]:
         words = [word for word in _DELIMITERS.split(line.lower()) if word]
         if not words or line.lstrip().startswith(_COMMENT_PREFIXES):
             continue
-        hashes = [match[1] for word in words if (match := _HASH.fullmatch(word))]
+        hashes = [match["digits"] for match in map(_HASH.fullmatch, words) if match]
         position = f"{path.name}, line {number}"
         may_be_heading = heading_problems is not None and len(heading_problems) <= MAX_TITLE_LINES
         if hashes:
@@ -71,7 +71,8 @@ def _lines(path: Path) -> Iterator[tuple[int, str]]:
         is_utf_16 = binary.read(2) in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
     encoding = "utf-16" if is_utf_16 else "utf-8-sig"
     with path.open(encoding=encoding, errors="replace") as file:
-        for number, line in enumerate(iter(lambda: file.readline(MAX_LINE_LENGTH), ""), 1):
+        lines = iter(lambda: file.readline(MAX_LINE_LENGTH), "")
+        for number, line in enumerate(lines, 1):
             if len(line) == MAX_LINE_LENGTH or "\0" in line:
                 raise SettingsError(f"{path.name} is neither a picture nor a list of hashes")
             yield number, line
@@ -99,8 +100,8 @@ def _problem(words: list[str], line: str, *, may_be_heading: bool) -> str | None
             return None
         return f"{unusable} is not supported; use sha256 or dct_hash"
     for word in words:
-        if (other := _OTHER_HASHES.get(len(word))) and re.fullmatch("[0-9a-f]+", word):
-            return f"{other} is not supported; use SHA-256 or dct_hash"
+        if len(word) in _OTHER_HASHES and re.fullmatch("[0-9a-f]+", word):
+            return f"{_OTHER_HASHES[len(word)]} is not supported; use SHA-256 or dct_hash"
     text = line.strip()
     shown = text if len(text) <= 80 else f"{text[:79]}…"  # noqa: PLR2004  # a line of a terminal
     return f"{shown!r} has neither a SHA-256 (64 hexadecimal digits) nor a 64-bit hash (16)"

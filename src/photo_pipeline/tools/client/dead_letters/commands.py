@@ -53,7 +53,9 @@ async def replay_dead(
         if ids:
             return await _call_each(service, ids, "replayed", "POST", "replay", as_json=as_json)
         body = {"fingerprint": fingerprint} if fingerprint else {}
-        return await (_dry_run if dry_run else _replay_group)(service, body, as_json=as_json)
+        if dry_run:
+            return await _dry_run(service, body, as_json=as_json)
+        return await _replay_group(service, body, as_json=as_json)
 
 
 async def _dry_run(service: Client, body: Json, *, as_json: bool) -> int:
@@ -99,7 +101,8 @@ async def _call_each(
 ) -> int:
     """Send one request per dead letter to bring it into *state*; report failures and continue."""
     letters: list[Json] = []
-    err, status = standard_error(), 0
+    err = standard_error()
+    status = 0
     for letter_id in ids:
         try:
             letters.append(await service.call(method, "dead", letter_id, *path))

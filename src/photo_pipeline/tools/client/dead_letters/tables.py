@@ -23,8 +23,12 @@ def print_list(console: Console, page: Json) -> None:
     if page["groups"]:
         rows = [
             [
-                *(group["fingerprint"], str(group["count"]), group["stage"], _error(group)),
-                *(_time(group["first_died_at"]), _time(group["last_died_at"])),
+                group["fingerprint"],
+                str(group["count"]),
+                group["stage"],
+                _error(group),
+                _time(group["first_died_at"]),
+                _time(group["last_died_at"]),
             ]
             for group in page["groups"]
         ]
@@ -34,8 +38,12 @@ def print_list(console: Console, page: Json) -> None:
             print_message(console, "")
     rows = [
         [
-            *(each["id"], each["state"], each["stage"], each["fingerprint"]),
-            *(each["filename"] or each["photo_id"] or "-", _time(each["died_at"])),
+            each["id"],
+            each["state"],
+            each["stage"],
+            each["fingerprint"],
+            each["filename"] or each["photo_id"] or "-",
+            _time(each["died_at"]),
         ]
         for each in page["items"]
     ]
@@ -64,7 +72,9 @@ def print_dry_run(console: Console, dry_run: Json, fingerprint: str | None) -> N
 
 
 def _labelled_values(letter: Json) -> Iterator[tuple[str, str]]:
-    error, message, photo = letter["error"], letter["message"], letter["photo"]
+    error = letter["error"]
+    message = letter["message"]
+    photo = letter["photo"]
     yield "id", letter["id"]
     yield "state", letter["state"]
     yield "stage", letter["stage"]

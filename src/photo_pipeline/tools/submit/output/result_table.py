@@ -50,7 +50,8 @@ def print_table(console: Console, tally: Tally, base: Path | None = None) -> Non
             [_right_aligned("Renditions"), _right_aligned("Size")],
         ]
         lines = [_cells(names[index], result, stages) for index, result in rows]
-        if any(tags := [_tags(document) for document in documents]):
+        tags = [_tags(document) for document in documents]
+        if any(tags):
             # A narrow terminal stacks the cells of a group, so put the tags below the file name.
             # In other output they come last, where scripts expect new columns.
             tag_group = 0 if console.is_terminal else -1
@@ -99,8 +100,9 @@ def _stage_cell(stage: StageDocument | None) -> Text:
 
 
 def _errors(tally: Tally, names: Mapping[int, str]) -> Iterator[Text]:
-    by_first_file = sorted(tally.errors.items(), key=lambda item: min(item[1].first))
-    for (status, error), group in by_first_file:
+    by_first_file = sorted(tally.errors, key=lambda kind: min(tally.errors[kind].first))
+    for status, error in by_first_file:
+        group = tally.errors[status, error]
         stage = f" (in {error.stage})" if error.stage else ""
         yield Text.assemble(
             (status.value, _STYLES.get(status, _BAD_STYLE)),

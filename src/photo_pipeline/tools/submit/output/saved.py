@@ -109,7 +109,8 @@ def _plain_stem(source: Source, base: Path) -> str:
     URL, use only host and path, because user and query may be secrets.
     """
     if isinstance(source.location, str):
-        host_and_path = source.name.partition("://")[2].partition("?")[0]
+        _, _, after_scheme = source.name.partition("://")
+        host_and_path, _, _ = after_scheme.partition("?")
         return _UNSAFE.sub("_", host_and_path).strip("._")
     path = Path(source.name)
     root = base if path.is_relative_to(base) else path.anchor
@@ -164,5 +165,6 @@ def _find_missing(
 
 def _make_parents(file: Path) -> None:
     """Create the folders above *file*; ``mkdir(parents=True)`` could hit the recursion limit."""
-    for folder in reversed([*takewhile(lambda parent: not parent.is_dir(), file.parents)]):
+    missing = list(takewhile(lambda parent: not parent.is_dir(), file.parents))
+    for folder in reversed(missing):
         folder.mkdir(exist_ok=True)

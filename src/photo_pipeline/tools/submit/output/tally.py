@@ -72,7 +72,9 @@ class Tally:
         failed = self.statuses.total() - succeeded - interrupted
         counts = [f"{self.changes[change]} {change}" for change in PhotoChange]
         counts += [f"{skipped} skipped", f"{failed} failed"]
-        return ", ".join([*counts, f"{interrupted} interrupted"] if interrupted else counts)
+        if interrupted:
+            counts.append(f"{interrupted} interrupted")
+        return ", ".join(counts)
 
     @property
     def exit_status(self) -> int:

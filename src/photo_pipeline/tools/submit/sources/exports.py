@@ -32,9 +32,12 @@ _EDITED: Final = (
     *("redigert", "muokattu", "upraveno", "szerkesztett", "измененный", "編集済み", "已修改"),
 )
 """What Takeout appends to the name of an edited copy, which shares the JSON of its original."""
-_NUMBERED: Final = re.compile(r"(.+)\(([1-9][0-9]{0,4})\)")
+_NUMBERED: Final = re.compile(r"(?P<base>.+)\((?P<number>[1-9][0-9]{0,4})\)")
 _REPLACED: Final = re.compile(r"""[%&'"*/:;<>?\\|]""")  # Takeout's file names have _ instead
-_FLICKR_IDS: Final = (re.compile(r"(?:.*_)?(\d{5,})_o"), re.compile(r"(\d+)_[0-9a-f]{10}_o"))
+_FLICKR_IDS: Final = (
+    re.compile(r"(?:.*_)?(?P<id>\d{5,})_o"),
+    re.compile(r"(?P<id>\d+)_[0-9a-f]{10}_o"),
+)
 _HTML_TAG: Final = re.compile(r"</?(?:a|b|i|u|s|p|br|em|strong|img|blockquote)\b[^<>]*>")
 
 
@@ -68,22 +71,26 @@ def takeout_stems(stem: str, suffix: str) -> Iterator[str]:
 
 
 def split_number(stem: str) -> tuple[str, int]:
-    numbered = _NUMBERED.fullmatch(stem)
-    return (numbered[1], int(numbered[2])) if numbered else (stem, 0)
+    """Split ``IMG(2)`` into ``IMG`` and 2; a stem without a number has the number 0."""
+    if numbered := _NUMBERED.fullmatch(stem):
+        return numbered["base"], int(numbered["number"])
+    return stem, 0
 
 
 def _cut(text: str, length: int = MAX_TAKEOUT_STEM) -> str:
     """Cut *text* as Takeout does, which counts an emoji as two characters."""
-    return text.encode("utf-16-le", "surrogatepass")[: 2 * length].decode("utf-16-le", "ignore")
+    utf_16 = text.encode("utf-16-le", "surrogatepass")
+    return utf_16[: 2 * length].decode("utf-16-le", "ignore")
 
 
 def is_other_photo(title: str, name: str, folder: Folder) -> bool:
     """Return whether the *title* in a JSON file means another photo of *folder* than *name*."""
     stem, suffix = split_name(_REPLACED.sub("_", fold_name(title)))
-    lengths = 2 * len(stem), MAX_TAKEOUT_NAME - len(suffix), MAX_TAKEOUT_STEM + 1
+    uncut_length = 2 * len(stem)  # each character may count twice
+    lengths = (uncut_length, MAX_TAKEOUT_NAME - len(suffix), MAX_TAKEOUT_STEM + 1)
     names = [_cut(stem, length) + suffix for length in lengths]  # as Takeout may save the photo
     name = _REPLACED.sub("_", fold_name(name))
-    own_stem = split_name(name)[0]
+    own_stem, _ = split_name(name)
     differs_after_cut = _cut(stem) == _cut(own_stem) and not stem.startswith(own_stem)
     return name not in names and (differs_after_cut or any(map(folder.find, names)))
 
@@ -109,14 +116,23 @@ def read_takeout(data: bytes) -> ExportEntry | None:
         TAKEN_AT: taken_at,
         "people": _joined(photo.get("people"), "name"),
     }
-    skipped = TRASH if photo.get("trashed") else HIDDEN if photo.get("inLockedFolder") else None
+    skipped = _skip_reason(
+        is_deleted=bool(photo.get("trashed")), is_hidden=bool(photo.get("inLockedFolder"))
+    )
     return ExportEntry(fields, skipped, _text(photo.get("title")))
+
+
+def _skip_reason(*, is_deleted: bool, is_hidden: bool) -> str | None:
+    if is_deleted:
+        return TRASH
+    return HIDDEN if is_hidden else None
 
 
 def flickr_names(name: str) -> list[str]:
     """Return the names of Flickr's JSON for a photo named TITLE_ID_o or ID_SECRET_o, or both."""
-    stem = split_name(name)[0]
-    return [f"photo_{found[1]}.json" for each in _FLICKR_IDS if (found := each.fullmatch(stem))]
+    stem, _ = split_name(name)
+    matches = (pattern.fullmatch(stem) for pattern in _FLICKR_IDS)
+    return [f"photo_{match['id']}.json" for match in matches if match]
 
 
 def read_flickr(data: bytes) -> ExportEntry:
@@ -149,7 +165,8 @@ def read_icloud(data: bytes) -> Iterator[tuple[str, ExportEntry]]:
         text = "\n".join(map(repair_encoding, re.split("\r\n?|\n", text)))
     if (header := _ICLOUD_HEADER.search(text)) is None:
         return
-    lines, separator = io.StringIO(text[header.start() :]), max(",;\t", key=header[0].count)
+    lines = io.StringIO(text[header.start() :])
+    separator = max(",;\t", key=header[0].count)
     rows = csv.reader(lines, delimiter=separator, skipinitialspace=True)
     columns = [find_word(name, _ICLOUD_COLUMNS) for name in next(rows)]
     for cells in rows:
@@ -161,8 +178,9 @@ def read_icloud(data: bytes) -> Iterator[tuple[str, ExportEntry]]:
             created = None
         # This date is only a fallback: the photo's own date has seconds, and is in local time.
         fields = {DIGITIZED_AT: created.isoformat()} if created else {}
-        is_deleted, is_hidden = (row.get(f, "").lower() == "yes" for f in ("deleted", "hidden"))
-        skipped = TRASH if is_deleted else HIDDEN if is_hidden else None
+        is_deleted = row.get("deleted", "").lower() == "yes"
+        is_hidden = row.get("hidden", "").lower() == "yes"
+        skipped = _skip_reason(is_deleted=is_deleted, is_hidden=is_hidden)
         yield fold_name(row.get("imgName", "")), ExportEntry(fields, skipped)
 
 
@@ -179,5 +197,8 @@ def _text(value: object) -> str:
 
 
 def _joined(items: object, key: str) -> str:
-    objects = [each for each in items if isinstance(each, dict)] if isinstance(items, list) else []
-    return SEPARATOR.join(filter(None, (_text(each.get(key)) for each in objects)))
+    """Join the texts under *key* in a list of JSON objects."""
+    if not isinstance(items, list):
+        return ""
+    texts = (_text(each.get(key)) for each in items if isinstance(each, dict))
+    return SEPARATOR.join(text for text in texts if text)

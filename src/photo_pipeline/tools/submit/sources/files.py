@@ -201,7 +201,7 @@ class _Search:
     def _in_bucket(self, urls: Sequence[S3Url]) -> Iterator[Source]:
         """Yield the photos below the first of *urls* that has files; see ``_bucket_folders``."""
         for url in urls:
-            parent_prefix = url.folder.rpartition("/")[0]
+            parent_prefix, _, _ = url.folder.rpartition("/")
             has_files = False
             for folder in walk_bucket(open_source_bucket(url), url, self._skips_folder):
                 has_files = has_files or bool(folder.files)
@@ -231,8 +231,9 @@ class _Search:
         source = Source(folder.location(name), fields, derived_folder=True)
         skip_reason = None
         try:
-            sidecar, skip_reason, _ = sidecars.read(name, xmp=self.texts)
-            source = replace(source, sidecar=sidecar)
+            entry = sidecars.read(name, xmp=self.texts)
+            skip_reason = entry.skipped
+            source = replace(source, sidecar=entry.fields)
         except UnreadableSidecarError as error:
             source = replace(source, problem=str(error))
         if self.include_private and skip_reason == skipping.PRIVATE:
@@ -277,10 +278,14 @@ class _Search:
                 bucket = open_source_bucket(url)
                 found += (
                     BucketFolder(bucket, url, folder.prefix)
-                    for folder in walk_bucket(bucket, url, lambda _, n: bool(folder_kind("", n)))
+                    for folder in walk_bucket(bucket, url, _is_skipped_by_name)
                     if any(map(FLICKR_FILE.fullmatch, folder.files))
                 )
         return found
+
+
+def _is_skipped_by_name(_parent: Folder, name: str) -> bool:
+    return bool(folder_kind("", name))
 
 
 def _bucket_folders(location: str) -> Sequence[S3Url]:

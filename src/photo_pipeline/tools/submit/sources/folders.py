@@ -55,7 +55,9 @@ class BucketFolder(Folder):
 
     def __init__(self, bucket: "Bucket", url: S3Url, prefix: str) -> None:
         super().__init__(Path("/", url.bucket, prefix.lstrip("/")))
-        self.bucket, self.url, self.prefix = bucket, url, prefix
+        self.bucket = bucket
+        self.url = url
+        self.prefix = prefix
 
     def location(self, name: str) -> str:
         return str(replace(self.url, folder=self.prefix + name))
@@ -83,7 +85,8 @@ class BucketFolder(Folder):
 
 def list_folder(path: Path) -> tuple[Folder, set[str]]:
     """Return the folder at *path* and the names of its subfolders, without links to folders."""
-    files, folders = [], set()
+    files = []
+    folders = set()
     with os.scandir(path) as entries:
         for entry in entries:
             if entry.is_dir(follow_symlinks=False):

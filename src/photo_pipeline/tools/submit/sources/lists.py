@@ -56,7 +56,8 @@ def _find_file(folder: Path, text: str) -> Path:
         path = folder
         for part in Path(spelling).parts:
             forms = (part, unicodedata.normalize("NFC", part), unicodedata.normalize("NFD", part))
-            if not (name := next((form for form in forms if _exists(path / form)), None)):
+            name = next((form for form in forms if _exists(path / form)), None)
+            if not name:
                 break
             path /= name
         else:  # every part of the path exists

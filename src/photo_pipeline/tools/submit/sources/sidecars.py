@@ -61,25 +61,29 @@ class Sidecars:
         if export := self._flickr(name) or self._takeout(name):
             self.with_json.add(name)
         export = export or self._icloud.get(fold_name(name))
-        fields, skipped, _ = export or ExportEntry(skipped=self._skipped_original(name))
+        export = export or ExportEntry(skipped=self._skipped_original(name))
         xmp_files = []
         for each in filter(None, map(self._folder.find, _xmp_names(name))):
             self.used.add(each)
             if xmp:
                 with _reading(each):
                     xmp_files.append(self._folder.read(each))
-        fields = {**fields, **(read_sidecars(xmp_files) if xmp_files else {})}
-        return ExportEntry({field: text for field, text in fields.items() if text}, skipped)
+        fields = dict(export.fields)
+        if xmp_files:
+            fields.update(read_sidecars(xmp_files))
+        return ExportEntry({field: text for field, text in fields.items() if text}, export.skipped)
 
     def _takeout(self, name: str) -> ExportEntry | None:
         stem, suffix = split_name(name)
-        base = exports.split_number(stem)[0]
+        base, _ = exports.split_number(stem)
         for original, number in exports.takeout_originals(stem):
             for series in self._series(original, suffix):
                 # Edited copies have their own numbers, which fit only if all photos have a copy.
                 last = max(series) if base.startswith(f"{original}-") else number
                 is_known = number == last or self._folder.find(f"{base}({last}){suffix}")
-                if number in series and is_known and (entry := self._json(series[number])):
+                if number not in series or not is_known:
+                    continue
+                if entry := self._json(series[number]):
                     self.used.add(series[number])
                     return entry
         return None
@@ -89,10 +93,19 @@ class Sidecars:
 
         The copy's suffix may be unknown or cut off, or several photos may have the original's name.
         """
-        stem = _COPY_SUFFIX.sub("", split_name(fold_name(name))[0])
-        suffixes = (each for each in SUFFIXES if self._numbers and self._folder.find(stem + each))
-        files = (f for each in suffixes for s in self._series(stem, each) for f in s.values())
-        return next((e.skipped for e in map(self._json, files) if e and e.skipped), None)
+        if not self._numbers:  # the folder has no JSON file
+            return None
+        own_stem, _ = split_name(fold_name(name))
+        stem = _COPY_SUFFIX.sub("", own_stem)
+        for suffix in SUFFIXES:
+            if not self._folder.find(stem + suffix):
+                continue
+            for series in self._series(stem, suffix):
+                for file in series.values():
+                    entry = self._json(file)
+                    if entry and entry.skipped:
+                        return entry.skipped
+        return None
 
     def _series(self, stem: str, suffix: str) -> list[dict[int, str]]:
         """Return the JSON files of the photos STEM, STEM(1) … by number, for each way to name them.
@@ -100,11 +113,14 @@ class Sidecars:
         Takeout numbers photos and JSON files separately, and the name of a JSON file is shorter.
         So other photos may have some of the numbers, which only their titles show.
         """
-        if (name := stem + suffix) in self._known_series:
+        name = stem + suffix
+        if name in self._known_series:
             return self._known_series[name]
-        found = self._known_series[name] = []
+        found: list[dict[int, str]] = []
+        self._known_series[name] = found
         for start in exports.takeout_stems(stem, suffix):
-            series, others = dict[int, str](), 0
+            series: dict[int, str] = {}
+            others = 0  # how many of the numbers so far belong to other photos
             for number in self._numbers.get(fold_name(start), ()):
                 file = self._folder.find(f"{start}({number}).json" if number else f"{start}.json")
                 if file and not start.startswith(name) and self._is_other(file, name):
@@ -169,14 +185,20 @@ def _reading(name: str) -> Iterator[None]:
 
 def _xmp_names(name: str) -> tuple[str, str]:
     """Return the sidecar name used by darktable and digiKam, then by Lightroom and Apple Photos."""
-    return f"{name}.xmp", f"{split_name(name)[0]}.xmp"
+    stem, _ = split_name(name)
+    return f"{name}.xmp", f"{stem}.xmp"
+
+
+def _sidecars_in(path: Path) -> Sidecars:
+    folder, _ = list_folder(path)
+    return Sidecars(folder)
 
 
 class NamedSidecars:
     """The sidecars of photos that were named or listed, not found in a folder."""
 
     def __init__(self) -> None:
-        self._in_folder = lru_cache(maxsize=16)(lambda path: Sidecars(list_folder(path)[0]))
+        self._in_folder = lru_cache(maxsize=16)(_sidecars_in)
         self._bucket = lru_cache(maxsize=16)(open_source_bucket)
 
     def add_to(self, source: Source) -> Source:
@@ -198,7 +220,7 @@ class NamedSidecars:
         """Read the XMP sidecars of an S3 object by name: listing its folder may take far longer."""
         packets = []
         for url in S3Url.parse_source(location):
-            name = url.folder.rpartition("/")[2]
+            _, _, name = url.folder.rpartition("/")
             bucket = self._bucket(replace(url, folder=""))
             folder = BucketFolder(bucket, url, url.folder.removesuffix(name))
             for each in _xmp_names(name):

@@ -63,7 +63,7 @@ _FOLDER_KINDS: Final = {
 """Folder names that only programs use. A folder named "Trash" may be the user's own."""
 _APPLE_LIBRARIES: Final = (".photoslibrary", ".photolibrary", ".aplibrary")
 _APPLE_ORIGINALS: Final = ("originals", "masters")
-_RESIZED: Final = re.compile(r"(.+)-(?:\d{2,4}x\d{2,4}|scaled|rotated)")
+_RESIZED: Final = re.compile(r"(?P<original>.+)-(?:\d{2,4}x\d{2,4}|scaled|rotated)")
 _PIXEL_RAW: Final = re.compile(r"\.raw-\d\d\..*")
 _RAW_PARTNER_SUFFIXES: Final = (*SUFFIXES - {".dng"}, ".raw-01.cover.jpg", ".raw-01.mp.cover.jpg")
 """The suffixes of the photo that a camera saves beside a DNG. Google Pixel phones save
@@ -91,10 +91,11 @@ def file_kind(name: str) -> str | None:
         return SYSTEM
     if name.lower().endswith(ARCHIVE_SUFFIXES):
         return ARCHIVES
-    suffix = split_name(name)[1]
+    _, suffix = split_name(name)
     if suffix.lower() in SUFFIXES:
         return None
-    return f"{suffix[1:].upper()} files" if suffix[1:] else "files without an extension"
+    extension = suffix.removeprefix(".")
+    return f"{extension.upper()} files" if extension else "files without an extension"
 
 
 def _is_hidden(name: str) -> bool:
@@ -117,7 +118,7 @@ def is_copy(folder: Folder, name: str) -> bool:
     ends_with_size = stem[-1].isdigit()
     variants = ("", "-scaled", "-rotated") if ends_with_size else ("",)
     return any(
-        folder.find(f"{resized[1]}{variant}{extension}") not in (None, name)
+        folder.find(f"{resized['original']}{variant}{extension}") not in (None, name)
         for variant in variants
         for extension in (suffix, ".jpg", ".jpeg", ".png", ".heic")
     )
@@ -166,7 +167,8 @@ class Skipped:
     def __init__(self, base: Path, watch: Callable[[Path | str, str], None] | None = None) -> None:
         self.counts: Counter[str] = Counter()
         self._first: dict[str, list[Path | str]] = {}
-        self._base, self._watch = base, watch
+        self._base = base
+        self._watch = watch
         self.without_json: list[Path | str] = []  # not skipped, though others beside them have JSON
 
     def add(self, kind: str, location: Path | str) -> None:
@@ -188,7 +190,8 @@ class Skipped:
         return printable(f"skipped: {', '.join(parts)}") if parts else ""
 
     def describe_without_json(self) -> str:
-        listed, others = self.without_json[:MAX_WITHOUT_JSON], self.without_json[MAX_WITHOUT_JSON:]
+        listed = self.without_json[:MAX_WITHOUT_JSON]
+        others = self.without_json[MAX_WITHOUT_JSON:]
         names = ", ".join(relative(each, self._base) for each in listed)
         more = f" and {len(others)} more" if others else ""
         return f"no JSON file found for {names}{more}" if listed else ""
