@@ -32,7 +32,7 @@ from photo_pipeline.tools.submit.batch import submit_each
 from photo_pipeline.tools.submit.command import submit
 from photo_pipeline.tools.submit.result import SubmitResult
 from photo_pipeline.tools.submit.sources.files import PhotoFiles
-from photo_pipeline.tools.submit.upload import Order
+from photo_pipeline.tools.submit.upload import SubmitOptions
 from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 PICTURE = bytes(500)  # every rendition
@@ -331,11 +331,11 @@ async def run(paths: Sequence[Path], url: str, *, as_json: bool = False) -> int:
 
 
 async def submit_files(
-    paths: Sequence[Path], url: str, order: Order | None = None, **options: Any
+    paths: Sequence[Path], url: str, order: SubmitOptions | None = None, **options: Any
 ) -> list[SubmitResult]:
     """Submit *paths* as the command does, but return the results instead of printing them."""
     results: dict[int, SubmitResult] = {}
     await submit_each(
-        PhotoFiles(paths), order or Order({}), results.__setitem__, url=url, **options
+        PhotoFiles(paths), order or SubmitOptions({}), results.__setitem__, url=url, **options
     )
     return [results[index] for index in sorted(results)]

@@ -40,7 +40,13 @@ from photo_pipeline.client.responses import (
     UploadUrl,
     parse,
 )
-from photo_pipeline.client.transport import CONNECT_S, RESPONSE_S, Transport, read_object, require
+from photo_pipeline.client.transport import (
+    CONNECT_S,
+    RESPONSE_S,
+    Transport,
+    raise_unless_status,
+    read_object,
+)
 from photo_pipeline.domain.document import RenditionDocument, StatusDocument
 from photo_pipeline.domain.status import TERMINAL
 from photo_pipeline.domain.views.review_item import ReviewItem
@@ -185,17 +191,17 @@ class Client:
 
     async def _read(self, url: URL) -> bytes:
         async with self._http.request("GET", url, limit_s=None) as response:
-            await require(response, HTTPStatus.OK)
+            await raise_unless_status(response, HTTPStatus.OK)
             return await response.read()
 
     async def save(self, rendition: RenditionDocument, target: str | os.PathLike[str]) -> None:
         """Download *rendition* to *target* if its SHA-256 matches; may also raise OSError."""
         partial = Path(target).with_name(f".{Path(target).name}.part")
-        url = self._http.reachable(rendition.url)
+        url = self._http.with_own_host(rendition.url)
         hasher = hashlib.sha256()
         try:
             async with self._http.request("GET", url, limit_s=None) as response:
-                await require(response, HTTPStatus.OK)
+                await raise_unless_status(response, HTTPStatus.OK)
                 with partial.open("wb") as file:
                     async for chunk in response.content.iter_chunked(CHUNK_BYTES):
                         hasher.update(chunk)

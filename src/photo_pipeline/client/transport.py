@@ -49,7 +49,7 @@ class Transport:
         url = URL("/".join((str(self.base).rstrip("/"), *segments)), encoded=True)
         return url.with_query(query if isinstance(query, Mapping) else list(query))
 
-    def reachable(self, url: str) -> URL:
+    def with_own_host(self, url: str) -> URL:
         """Return *url* with the host of this client, because the public host may be unreachable."""
         parsed = URL(url)
         if parsed.absolute:
@@ -94,14 +94,14 @@ def base_url(url: str) -> URL:
     return parsed.with_query(None).with_fragment(None)
 
 
-async def require(response: aiohttp.ClientResponse, *expected: HTTPStatus) -> None:
+async def raise_unless_status(response: aiohttp.ClientResponse, *expected: HTTPStatus) -> None:
     if response.status not in expected:
         raise errors.refusal(response.status, response.headers, await response.read())
 
 
 async def read_object(response: aiohttp.ClientResponse, *expected: HTTPStatus) -> dict[str, Any]:
     """Return the JSON object of an *expected* response, or raise its error."""
-    await require(response, *expected)
+    await raise_unless_status(response, *expected)
     try:
         content = json.loads(await response.read())
     except ValueError as error:

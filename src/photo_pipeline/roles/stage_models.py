@@ -33,7 +33,7 @@ from photo_pipeline.worker.sandbox.executor import Sandbox
 
 log = structlog.get_logger()
 
-CURABLE: Final = {ModelProblem.NOT_DOWNLOADED, ModelProblem.OTHER_HASH}  # by a download
+FIXED_BY_DOWNLOAD: Final = {ModelProblem.NOT_DOWNLOADED, ModelProblem.OTHER_HASH}
 
 
 class StageModels:
@@ -90,7 +90,7 @@ class StageModels:
 
 
 def _lacking(models: Iterable[HubModel]) -> list[HubModel]:
-    return [model for model in models if verification_problem(model) in CURABLE]
+    return [model for model in models if verification_problem(model) in FIXED_BY_DOWNLOAD]
 
 
 def _needs_download(name: str, stage: Stage[Any]) -> bool:
@@ -102,7 +102,11 @@ def _needs_download(name: str, stage: Stage[Any]) -> bool:
         ocr_problem = ocr_model_problem() if model_settings().ocr_model else None
         if ocr_problem:
             reasons[TEXT] = f"PHOTO_OCR_MODEL: {ocr_problem}"
-    curable = {detector for detector, problem in problems(reasons).items() if problem in CURABLE}
-    if lasting := {detector: why for detector, why in reasons.items() if detector not in curable}:
+    downloadable = {
+        detector for detector, problem in problems(reasons).items() if problem in FIXED_BY_DOWNLOAD
+    }
+    if lasting := {
+        detector: why for detector, why in reasons.items() if detector not in downloadable
+    }:
         log.warning("stage.incomplete", stage=name, missing=lasting)
-    return bool(curable)
+    return bool(downloadable)

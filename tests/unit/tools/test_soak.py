@@ -20,7 +20,7 @@ from photo_pipeline.storage.blobs import IDENTITIES
 from photo_pipeline.storage.local.files import FileBlobs
 from photo_pipeline.tools.soak.fleet import replicas
 from photo_pipeline.tools.soak.plan import KINDS, FaultKind, make_plan, parse_kinds
-from photo_pipeline.tools.soak.stored_files import Disk, scan
+from photo_pipeline.tools.soak.stored_files import FileDifferences, scan
 from photo_pipeline.tools.soak.synthetic_photos import synthetic_jpeg
 from photo_pipeline.tools.soak.verdict import Evidence, judge
 from support.pipeline import make_photo
@@ -65,7 +65,7 @@ def _evidence(photo: Photo, **changes: Any) -> Evidence:
         photos={photo.id: photo},
         events={photo.id: {outcome_event(photo).event_id: 1}} if photo.revision > 1 else {},
         malformed=0,
-        disk=Disk(),
+        files=FileDifferences(),
         pending_outbox=frozenset(),
         messages={"resize": 0},
     )
@@ -97,7 +97,10 @@ def test_a_redelivered_event_is_no_duplicate_outcome() -> None:
         ({"planned": 2}, "1 of 2 never accepted"),
         ({"messages": {"resize.dead": 1}}, "1 messages left"),
         ({"malformed": 1}, "1 outcomes that do not parse"),
-        ({"disk": Disk(unreferenced=["renditions/x"])}, "1 files that no document names"),
+        (
+            {"files": FileDifferences(unreferenced=["renditions/x"])},
+            "1 files that no document names",
+        ),
     ],
 )
 def test_every_difference_fails_the_test_and_is_reported(
@@ -110,7 +113,7 @@ def test_every_difference_fails_the_test_and_is_reported(
 
 def test_a_damaged_photo_is_lost() -> None:
     photo = _done()
-    verdict = judge(_evidence(photo, disk=Disk({photo.id: ["damaged"]})))
+    verdict = judge(_evidence(photo, files=FileDifferences({photo.id: ["damaged"]})))
     assert not verdict.proven
     assert dict(verdict.lost) == {photo.id: ["damaged"]}
 

@@ -95,7 +95,7 @@ async def read_evidence(pipeline: RunningPipeline, load: Load, planned: int) -> 
         photos=photos,
         events=pipeline.received.events,
         malformed=pipeline.received.malformed,
-        disk=await scan(pipeline.blobs, photos, load.accepted),
+        files=await scan(pipeline.blobs, photos, load.accepted),
         pending_outbox={photo.id async for photo in pipeline.photos.pending_outbox(later)},
         messages=await _messages(pipeline),
         jobs=await pipeline.jobs.page(None, MAX_JOBS),

@@ -18,7 +18,7 @@ ENDED: Final = frozenset({PhotoStatus.DONE, PhotoStatus.FAILED})
 
 
 @dataclass(frozen=True, slots=True)
-class Disk:
+class FileDifferences:
     """The differences between files and status documents.
 
     ``damaged`` lists per photo what is missing or wrong, ``unreferenced`` the keys of files that no
@@ -32,7 +32,9 @@ class Disk:
     temporary: int = 0
 
 
-async def scan(blobs: Blobs, photos: Mapping[str, Photo], uploads: Mapping[str, str]) -> Disk:
+async def scan(
+    blobs: Blobs, photos: Mapping[str, Photo], uploads: Mapping[str, str]
+) -> FileDifferences:
     """Compare everything in *blobs* with *photos* and the checksums of *uploads*.
 
     Deletes temporary files. May raise BlobUnavailableError.
@@ -54,7 +56,7 @@ async def scan(blobs: Blobs, photos: Mapping[str, Photo], uploads: Mapping[str, 
                     interrupted.append(key)
                 else:
                     unreferenced.append(key)
-    return Disk(
+    return FileDifferences(
         damaged={photo_id: damages for photo_id, damages in found.items() if damages},
         unreferenced=unreferenced,
         interrupted=interrupted,

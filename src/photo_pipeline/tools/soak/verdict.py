@@ -9,7 +9,7 @@ from photo_pipeline.domain.messages import outcome_of_run
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.runs.job import StoredJob
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.tools.soak.stored_files import ENDED, Disk
+from photo_pipeline.tools.soak.stored_files import ENDED, FileDifferences
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -27,7 +27,7 @@ class Evidence:
     photos: Mapping[str, Photo]
     events: Mapping[str, Mapping[str, int]]
     malformed: int
-    disk: Disk
+    files: FileDifferences
     pending_outbox: AbstractSet[str]
     messages: Mapping[str, int]
     jobs: Sequence[StoredJob] = ()
@@ -141,12 +141,12 @@ def judge(evidence: Evidence) -> SoakResult:
             for id_, photo in ended.items()
             if photo.status is PhotoStatus.FAILED
         },
-        unnamed_files=evidence.disk.unreferenced,
+        unnamed_files=evidence.files.unreferenced,
         messages_left={queue: count for queue, count in evidence.messages.items() if count},
         malformed_outcomes=evidence.malformed,
         redelivered_outcomes=sum(sum(found.values()) - len(found) for found in events.values()),
-        originals_of_cut_uploads=len(evidence.disk.interrupted),
-        temporary_files=evidence.disk.temporary,
+        originals_of_cut_uploads=len(evidence.files.interrupted),
+        temporary_files=evidence.files.temporary,
         repeated_runs=sum(photo.run - 1 for photo in photos.values()),
         runs_of_jobs=sum(job.done for job in evidence.jobs),
     )
@@ -157,7 +157,7 @@ def _losses(photo_id: str, evidence: Evidence) -> Iterator[str]:
     if photo is None:
         yield "accepted, but without a status document"
         return
-    yield from evidence.disk.damaged.get(photo_id, ())
+    yield from evidence.files.damaged.get(photo_id, ())
     if photo.status in ENDED:
         for run in range(1, photo.run + 1):
             event = outcome_of_run(photo, run)

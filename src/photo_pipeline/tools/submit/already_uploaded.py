@@ -82,8 +82,8 @@ class UploadedPhotos:
                 return match.id
         if unusable := next((match for match in matches if not match.is_usable), None):
             notify(
-                f"{source.shown}: becomes a new photo, because {unusable.id} has different "
-                "metadata; with --journal, corrected metadata updates the photo"
+                f"{source.display_location}: becomes a new photo, because {unusable.id} has "
+                "different metadata; with --journal, corrected metadata updates the photo"
             )
         return None
 

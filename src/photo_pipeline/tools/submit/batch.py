@@ -20,7 +20,7 @@ from photo_pipeline.tools.submit.sources.fetching import Fetcher, open_fetcher
 from photo_pipeline.tools.submit.sources.sidecars import NamedSidecars
 from photo_pipeline.tools.submit.sources.source import Source
 from photo_pipeline.tools.submit.upload import (
-    Order,
+    SubmitOptions,
     await_outcome,
     confirm,
     refresh,
@@ -68,7 +68,7 @@ async def submit_all(
     form.update(fields or {})
     await submit_each(
         (NamedSidecars().add_to(Source(file)) for file in files),
-        Order(form, save=save_in, series=uuid4().hex if again else ""),
+        SubmitOptions(form, save=save_in, key_salt=uuid4().hex if again else ""),
         results.__setitem__,
         url=url,
         headers=headers,
@@ -81,7 +81,7 @@ async def submit_all(
 
 async def submit_each(
     sources: Iterable[Source],
-    order: Order,
+    options: SubmitOptions,
     emit: Emit,
     *,
     url: str,
@@ -90,21 +90,21 @@ async def submit_each(
     watch: Watch | None = None,
     stop: asyncio.Event | None = None,
 ) -> int:
-    """Submit *sources* with the settings in *order*, and pass each result to *emit* at once.
+    """Submit *sources* with *options*, and pass each result to *emit* at once.
 
     Return the number of sources that were started. When *stop* is set, the photos in progress are
     INTERRUPTED. Raises UnreachableError when the service does not respond at all, and JournalError
     when the journal cannot be written.
     """
-    started = _Started(iter(sources))
+    queue = _SourceQueue(iter(sources))
 
     async def work() -> None:
         async with connected(url, headers) as service, open_fetcher() as fetcher:
             batch = _Batch(
                 service=service,
                 fetcher=fetcher,
-                order=await with_preset(service, order),
-                started=started,
+                options=await with_preset(service, options),
+                queue=queue,
                 emit=emit,
                 watch=watch,
                 uploads=asyncio.Semaphore(max(1, concurrency)),
@@ -113,13 +113,13 @@ async def submit_each(
             await batch.run(max(1, concurrency))
 
     await run_until(stop or asyncio.Event(), work())
-    for index, result in started.results.items():  # only interrupted files are left
+    for index, result in queue.results.items():  # only interrupted files are left
         emit(index, result)
-    return started.count
+    return queue.count
 
 
 @dataclass(slots=True)
-class _Started:
+class _SourceQueue:
     """Hands out the sources, counts them, and keeps provisional ``results`` until they finish."""
 
     sources: Iterator[Source]
@@ -135,7 +135,7 @@ class _Started:
                 return None
             index = self.count
             self.count += 1
-        self.results[index] = SubmitResult(file=source.shown)
+        self.results[index] = SubmitResult(file=source.display_location)
         return index, source
 
 
@@ -143,8 +143,8 @@ class _Started:
 class _Batch:
     service: client.Client
     fetcher: Fetcher
-    order: Order
-    started: _Started
+    options: SubmitOptions
+    queue: _SourceQueue
     emit: Emit
     watch: Watch | None
     uploads: asyncio.Semaphore
@@ -166,12 +166,12 @@ class _Batch:
 
     async def _upload_all(self) -> None:
         """Upload one source after another; the last uploader to finish stops the followers."""
-        while started := await self.started.next():
+        while started := await self.queue.next():
             index, source = started
             uploaded = await self._upload(index, source)
             if isinstance(uploaded, SubmitResult):
                 self._end(index, uploaded)
-            elif self.order.waits:
+            elif self.options.waits:
                 await self.accepted.put((index, source, uploaded))
             else:
                 result = await self._follow(index, source, uploaded)
@@ -189,7 +189,7 @@ class _Batch:
             self._end(index, await self._follow(index, source, uploaded))
 
     def _end(self, index: int, result: SubmitResult) -> None:
-        del self.started.results[index]
+        del self.queue.results[index]
         self.emit(index, result)
 
     def _report(self, index: int, progress: Progress) -> None:
@@ -200,18 +200,18 @@ class _Batch:
         """Return the result of an upload; upload again if its earlier photo no longer exists."""
 
         def report(progress: Progress) -> None:
-            saving = self.order.save is not None and progress.phase is Ending.DONE
+            saving = self.options.save is not None and progress.phase is Ending.DONE
             self._report(index, replace(progress, phase=Phase.SAVING) if saving else progress)
 
-        get_result = await_outcome if self.order.waits else confirm
+        get_result = await_outcome if self.options.waits else confirm
         while True:
             change = PhotoChange.NEW
             if uploaded.repeated:  # an earlier upload created the photo
-                updated = await refresh(self.service, source, uploaded, self.order, report)
+                updated = await refresh(self.service, source, uploaded, self.options, report)
                 if isinstance(updated, SubmitResult):
                     return updated
                 change = PhotoChange.UPDATED if updated.changed else PhotoChange.UNCHANGED
-            result = await get_result(self.service, source, uploaded, self.order, report)
+            result = await get_result(self.service, source, uploaded, self.options, report)
             result = replace(result, change=change)
             # A deleted photo leaves a tombstone, so an unknown photo never existed here or is lost.
             is_lost = result.error is not None and result.error.code == UnknownPhotoError.code
@@ -220,17 +220,17 @@ class _Batch:
                 break
             if is_lost:
                 report(Progress(notice=_LOST_NOTICE))
-            elif self.order.journal is not None:  # with a journal, a deleted photo stays deleted
+            elif self.options.journal is not None:  # with a journal, a deleted photo stays deleted
                 return replace(result, status=Ending.KNOWN, error=None)
             again = await self._upload(index, source, deleted_id=uploaded.id)
             if isinstance(again, SubmitResult):
                 return again
             uploaded = again
-        if self.order.save is None:
+        if self.options.save is None:
             return result
         async with self.downloads:
             on_saved = partial(self._report, index)
-            return await save(self.service, self.order.save, source, uploaded, result, on_saved)
+            return await save(self.service, self.options.save, source, uploaded, result, on_saved)
 
     async def _upload(
         self, index: int, source: Source, deleted_id: str = ""
@@ -238,13 +238,13 @@ class _Batch:
         report = partial(self._report, index)
         async with self.uploads:
             if self.outage is not None:
-                return unreachable(source.shown, self.outage, report)
+                return unreachable(source.display_location, self.outage, report)
             uploaded = await upload(
-                self.service, self.fetcher, source, self.order, report, deleted_id=deleted_id
+                self.service, self.fetcher, source, self.options, report, deleted_id=deleted_id
             )
             if isinstance(uploaded, client.Uploaded):
-                accepted = SubmitResult(file=source.shown, photo_id=uploaded.id)
-                self.started.results[index] = accepted
+                accepted = SubmitResult(file=source.display_location, photo_id=uploaded.id)
+                self.queue.results[index] = accepted
             else:
                 await self._detect_outage(uploaded)
         return uploaded
@@ -258,8 +258,8 @@ class _Batch:
                 self.outage = error
 
 
-async def with_preset(service: client.Client, order: Order) -> Order:
-    """Add the preset's version to *order*, and spell the preset's name as the service does.
+async def with_preset(service: client.Client, options: SubmitOptions) -> SubmitOptions:
+    """Add the preset's version to *options*, and spell the preset's name as the service does.
 
     The form omits the default preset, so that a repeated command finds its photos whether or not it
     names that preset. An unknown preset is left unchanged: the uploads will report the error.
@@ -268,15 +268,15 @@ async def with_preset(service: client.Client, order: Order) -> Order:
         response = await service.call("GET", "presets")
         presets = {each["name"]: each for each in response["presets"]}
     except (client.RefusedError, client.UnexpectedAnswerError, KeyError):
-        return order
-    fields = dict(order.fields)
+        return options
+    fields = dict(options.fields)
     default = next((name for name, preset in presets.items() if preset["default"]), "")
     raw_name = fields.pop("preset", "") or default
     preset = presets.get(find_word(raw_name, presets) or "")
     if preset is None:
-        return order
+        return options
     if not preset["default"]:
         fields["preset"] = preset["name"]
     return replace(
-        order, fields=fields, preset=preset["name"], preset_version=str(preset["version"])
+        options, fields=fields, preset=preset["name"], preset_version=str(preset["version"])
     )

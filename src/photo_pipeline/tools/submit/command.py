@@ -35,7 +35,7 @@ from photo_pipeline.tools.submit.result import Ending, SubmitResult, result_obje
 from photo_pipeline.tools.submit.sources.files import PhotoFiles
 from photo_pipeline.tools.submit.sources.lists import standard_input
 from photo_pipeline.tools.submit.sources.source import Source
-from photo_pipeline.tools.submit.upload import UPLOAD_TRIES, Order, unreachable
+from photo_pipeline.tools.submit.upload import UPLOAD_TRIES, SubmitOptions, unreachable
 
 NOTHING_TO_UPLOAD: Final = 2
 BACKGROUND_TRIES: Final = 150  # about ten minutes, so that an overnight import survives an upgrade
@@ -81,7 +81,7 @@ async def submit(
         json_list = stack.enter_context(closing(JsonList())) if as_json else None
         results = _Results(json_list, photos.base, service_url)
         if not await asyncio.to_thread(_any_exists, photos):
-            missing = [photo.shown for photo in islice(photos, MAX_LISTED)] or paths
+            missing = [photo.display_location for photo in islice(photos, MAX_LISTED)] or paths
             not_found = f"no photos found at {', '.join(map(str, missing))}"
             print_message(err, not_found if missing else "no files or folders given")
             if skipped := photos.skipped.describe():
@@ -89,16 +89,18 @@ async def submit(
             results.print(out)
             return NOTHING_TO_UPLOAD
         _check_alt_text(fields or {}, photos)
-        known = UploadedPhotos()
+        uploaded_photos = UploadedPhotos()
         save_folder = open_save_folder(save, photos, photos.base) if save else nullcontext()
-        opened_journal = open_journal(journal, known, service_url) if journal else nullcontext()
+        opened_journal = (
+            open_journal(journal, uploaded_photos, service_url) if journal else nullcontext()
+        )
         background_field = {"background": "true"} if background else {}
-        order = Order(
+        options = SubmitOptions(
             {**(fields or {}), **background_field},
             save=stack.enter_context(save_folder),
             journal=stack.enter_context(opened_journal),
-            known=known,
-            series=uuid4().hex if again else "",
+            uploaded_photos=uploaded_photos,
+            key_salt=uuid4().hex if again else "",
             waits=not background,
             max_tries=BACKGROUND_TRIES if background else UPLOAD_TRIES,
         )
@@ -109,7 +111,7 @@ async def submit(
             with showing_progress(err, total) if err.is_terminal else nullcontext() as show:
                 started = await submit_each(
                     photos,
-                    order,
+                    options,
                     results.add,
                     url=url,
                     headers=headers,
@@ -121,12 +123,14 @@ async def submit(
             print_message(err, error.message_for(service_url))
             if as_json:
                 for index, source in enumerate(photos):
-                    results.add(index, unreachable(source.shown, error))
+                    results.add(index, unreachable(source.display_location, error))
                 results.print(out)
             return 1
         if stop.reason is not None and photos.are_countable:
             for index, source in islice(enumerate(photos), started, None):  # files not yet started
-                results.add(index, SubmitResult(file=source.shown, status=Ending.INTERRUPTED))
+                results.add(
+                    index, SubmitResult(file=source.display_location, status=Ending.INTERRUPTED)
+                )
         results.print(out)
         results.print_summary(out, photos.skipped.counts.total())
     for notice in filter(None, (photos.skipped.describe(), photos.skipped.describe_without_json())):

@@ -26,7 +26,7 @@ from photo_pipeline.tools.submit.sources.lists import standard_input
 from photo_pipeline.tools.submit.sources.skipping import relative
 from photo_pipeline.tools.submit.sources.source import Source
 from photo_pipeline.tools.submit.updates import update
-from photo_pipeline.tools.submit.upload import Order
+from photo_pipeline.tools.submit.upload import SubmitOptions
 
 
 class Action(StrEnum):
@@ -63,13 +63,13 @@ async def dry_run(
         earlier = None
         if not again:
             try:
-                opening = _open_earlier_imports(url, headers, Order(fields or {}), journal)
+                opening = _open_earlier_imports(url, headers, SubmitOptions(fields or {}), journal)
                 earlier = await stack.enter_async_context(opening)
             except UnreachableError as error:
                 _notify(f"earlier imports are not checked: {error.message}")
         for photo in photos.search(partial(lines.add, Action.SKIPPED)):
             action, reason = await _predict(photo, earlier)
-            lines.add(action, photo.shown, reason, photo.sidecar)
+            lines.add(action, photo.display_location, reason, photo.sidecar)
     lines.end()
     if without_json := photos.skipped.describe_without_json():
         _notify(without_json)
@@ -113,11 +113,11 @@ class _Lines:
 @dataclass(slots=True)
 class _EarlierImports:
     service: Client
-    order: Order
+    options: SubmitOptions
 
     async def compare(self, source: Source) -> tuple[Action, str]:
         """Return the action for *source* and its reason. Raises OSError."""
-        photo_id = self.order.journal and self.order.journal.photo_id(source)
+        photo_id = self.options.journal and self.options.journal.photo_id(source)
         if photo_id:
             try:
                 photo = await self.service.status(photo_id)
@@ -135,20 +135,22 @@ class _EarlierImports:
             if not photo_id:
                 return Action.NEW, ""
         changes = await update(
-            self.service, source, photo_id, self.order.journal, _notify, dry_run=True
+            self.service, source, photo_id, self.options.journal, _notify, dry_run=True
         )
         action = Action.UPDATED if changes.changed else Action.UNCHANGED
         return action, ""
 
     async def _find(self, source: Source, file: Path) -> str | None:
-        identity = self.order.identity(source, self.order.form(source))
+        identity = self.options.identity(source, self.options.form(source))
         names = [source.filename or file.name]
-        return await self.order.known.find(self.service, source, names, checksum(file), identity)
+        return await self.options.uploaded_photos.find(
+            self.service, source, names, checksum(file), identity
+        )
 
 
 @asynccontextmanager
 async def _open_earlier_imports(
-    url: str, headers: Mapping[str, str] | None, order: Order, journal: Path | None
+    url: str, headers: Mapping[str, str] | None, options: SubmitOptions, journal: Path | None
 ) -> AsyncIterator[_EarlierImports]:
     async with open_service(url, headers) as service, AsyncExitStack() as stack:
         if journal:  # open a copy, because opening creates, locks and repairs a journal
@@ -159,9 +161,11 @@ async def _open_earlier_imports(
                 pass
             except OSError as error:
                 raise SettingsError(f"--journal: cannot read {journal}: {error}") from None
-            opened = stack.enter_context(open_journal(copy, order.known, shown_url(url)))
-            order = replace(order, journal=opened)
-        yield _EarlierImports(service, await with_preset(service, order))
+            opened = stack.enter_context(
+                open_journal(copy, options.uploaded_photos, shown_url(url))
+            )
+            options = replace(options, journal=opened)
+        yield _EarlierImports(service, await with_preset(service, options))
 
 
 async def _predict(source: Source, earlier: _EarlierImports | None) -> tuple[Action, str]:

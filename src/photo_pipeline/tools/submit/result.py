@@ -34,7 +34,7 @@ class PhotoChange(StrEnum):
     UNCHANGED = "unchanged"
 
 
-GOOD: Final = frozenset({Ending.DONE, Ending.UPLOADED, Ending.KNOWN})
+SUCCESSFUL: Final = frozenset({Ending.DONE, Ending.UPLOADED, Ending.KNOWN})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -77,7 +77,9 @@ async def _merge_metadata(
     if photo.status is PhotoStatus.DELETED:
         return False
     for name in _unchangeable_differences(source, photo):
-        notify(f"{source.shown}: the photo keeps its {name}, which an import cannot change")
+        notify(
+            f"{source.display_location}: the photo keeps its {name}, which an import cannot change"
+        )
     metadata = _merged_metadata(source, photo, journal, notify)
     if not dry_run:
         if metadata != photo.metadata:
@@ -98,7 +100,7 @@ async def _correct_texts(
     query = {"dry_run": "true"} if dry_run else {}
     response = await service.call("PATCH", "photos", photo_id, "upload", query=query, body=body)
     if kept := response["kept"]:
-        notify(f"{source.shown}: kept edits made in the service: {', '.join(kept)}")
+        notify(f"{source.display_location}: kept edits made in the service: {', '.join(kept)}")
     for each in response.get("ignored", ()):
         notify(f"the service ignored {each['field']!r}: {each['reason']}")
     return Update(bool(response["changed"]), response["renditions_outdated"])
@@ -123,7 +125,9 @@ def _merged_metadata(
         else:
             kept.append(f"metadata.{name}")
     if kept:
-        notify(f"{source.shown}: kept possible edits made in the service: {', '.join(kept)}")
+        notify(
+            f"{source.display_location}: kept possible edits made in the service: {', '.join(kept)}"
+        )
     return merged
 
 

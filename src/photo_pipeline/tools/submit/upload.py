@@ -55,13 +55,14 @@ _T = TypeVar("_T")
 
 
 @dataclass(frozen=True, slots=True)
-class Order:
+class SubmitOptions:
     """The settings that all uploads of a command share.
 
-    ``fields`` are the common form fields, ``save`` is the folder for renditions, and ``known``
-    finds the photos of earlier commands. ``series`` is random with ``--again``: it changes the
-    idempotency keys, so that the uploads create new photos. With ``waits``, the command waits for
-    the outcomes. The service groups the uploads under the id ``batch``.
+    ``fields`` are the common form fields, and ``save`` is the folder for renditions.
+    ``uploaded_photos`` finds the photos of earlier commands. ``key_salt`` is random with
+    ``--again``: it changes the idempotency keys, so that the uploads create new photos. With
+    ``waits``, the command waits for the outcomes. The service groups the uploads under the id
+    ``batch``.
     """
 
     fields: Mapping[str, str]
@@ -69,8 +70,8 @@ class Order:
     preset_version: str = ""
     save: SaveFolder | None = None
     journal: Journal | None = None
-    known: UploadedPhotos = field(default_factory=UploadedPhotos)
-    series: str = ""
+    uploaded_photos: UploadedPhotos = field(default_factory=UploadedPhotos)
+    key_salt: str = ""
     waits: bool = True
     max_tries: int = UPLOAD_TRIES
     batch: str = field(default_factory=lambda: uuid4().hex)
@@ -96,13 +97,17 @@ class Order:
 
 
 def upload_key(
-    source: Source, sha256: str, form: Mapping[str, str], order: Order, deleted_id: str = ""
+    source: Source,
+    sha256: str,
+    form: Mapping[str, str],
+    options: SubmitOptions,
+    deleted_id: str = "",
 ) -> str:
     """Return the idempotency key of an upload: the same for the same source, bytes and form.
 
     *deleted_id* names an earlier photo that is deleted, lost or unusable; it changes the key.
     """
-    parts = source.name, sha256, form, order.preset_version, order.series, deleted_id
+    parts = source.name, sha256, form, options.preset_version, options.key_salt, deleted_id
     return sha256_of(json.dumps(parts, sort_keys=True).encode()).hexdigest()
 
 
@@ -110,7 +115,7 @@ async def upload(
     service: Client,
     fetcher: Fetcher,
     source: Source,
-    order: Order,
+    options: SubmitOptions,
     report: Report,
     *,
     deleted_id: str = "",
@@ -121,21 +126,21 @@ async def upload(
     """
     if source.problem:
         failure = _Failure(Ending.UNREADABLE, "invalid_entry", source.problem)
-        return _failed(source.shown, failure, report)
+        return _failed(source.display_location, failure, report)
     try:
-        if order.journal and not order.series and not deleted_id:
-            photo_id = await asyncio.to_thread(order.journal.photo_id, source)
+        if options.journal and not options.key_salt and not deleted_id:
+            photo_id = await asyncio.to_thread(options.journal.photo_id, source)
             if photo_id is not None:
                 return Uploaded(photo_id, "", repeated=True)
         async with fetcher.fetched(source, report) as file:
-            return await _upload_file(service, source, file, order, report, deleted_id)
+            return await _upload_file(service, source, file, options, report, deleted_id)
     except JournalError:
         raise
     except Exception as error:  # noqa: BLE001  # any other error concerns this file alone
-        failed = _failed(source.shown, _explain(error), report)
+        failed = _failed(source.display_location, _explain(error), report)
         is_outage = isinstance(error, (BusyError, UnreachableError))
-    if order.journal and failed.error and not is_outage:
-        order.journal.add_failure(source, failed.error)
+    if options.journal and failed.error and not is_outage:
+        options.journal.add_failure(source, failed.error)
     return failed
 
 
@@ -166,45 +171,52 @@ def _explain(error: Exception) -> _Failure:
 
 
 async def _upload_file(
-    service: Client, source: Source, file: LocalFile, order: Order, report: Report, deleted_id: str
+    service: Client,
+    source: Source,
+    file: LocalFile,
+    options: SubmitOptions,
+    report: Report,
+    deleted_id: str,
 ) -> Uploaded:
     state = file_state(file.path)  # before the bytes are read, in case they change meanwhile
     sha256 = await asyncio.to_thread(checksum, file.path)
-    fields = order.form(source)
-    identity = order.identity(source, fields)
+    fields = options.form(source)
+    identity = options.identity(source, fields)
     names = file.name, *file.other_names
     notify = partial(_notify, report)
 
     async def find_or_send() -> Uploaded:
-        if not order.series:
-            known = await order.known.find(service, source, names, sha256, identity, notify)
+        if not options.key_salt:
+            known = await options.uploaded_photos.find(
+                service, source, names, sha256, identity, notify
+            )
             if known is not None:
                 return Uploaded(known, key, repeated=True)
         name = printable(file.name)
-        sent = {**_unkeyed_fields(source, order), **fields}
+        sent = {**_unkeyed_fields(source, options), **fields}
         return await service.upload(file.path, name=name, idempotency_key=key, form=sent)
 
     while True:
-        key = upload_key(source, sha256, fields, order, deleted_id)
-        photo_id = order.save.photo_id(source, key) if order.save else None
+        key = upload_key(source, sha256, fields, options, deleted_id)
+        photo_id = options.save.photo_id(source, key) if options.save else None
         if photo_id:
             return Uploaded(photo_id, key, repeated=True)
-        uploaded, seconds = await _with_retries(find_or_send, report, order.max_tries)
-        if order.known.assign(uploaded.id, source.name):
+        uploaded, seconds = await _with_retries(find_or_send, report, options.max_tries)
+        if options.uploaded_photos.assign(uploaded.id, source.name):
             break
         deleted_id = uploaded.id  # another source has that photo, so upload with a new key
     for name, reason in uploaded.ignored:
         notify(f"the service ignored {name!r}: {reason}")
-    if order.journal:
-        order.journal.add_photo(source, uploaded, sha256, state)
-    if order.save:
-        order.save.remember(source, key, uploaded.id)
+    if options.journal:
+        options.journal.add_photo(source, uploaded, sha256, state)
+    if options.save:
+        options.save.remember(source, key, uploaded.id)
     return replace(uploaded, seconds=seconds)
 
 
-def _unkeyed_fields(source: Source, order: Order) -> dict[str, str]:
+def _unkeyed_fields(source: Source, options: SubmitOptions) -> dict[str, str]:
     """Return the form fields that are not part of the idempotency key."""
-    fields = {"batch": order.batch}
+    fields = {"batch": options.batch}
     if source.sidecar:
         fields["sidecar"] = json.dumps(dict(source.sidecar), ensure_ascii=False)
     return fields
@@ -215,17 +227,17 @@ def _notify(report: Report, notice: str) -> None:
 
 
 async def refresh(
-    service: Client, source: Source, uploaded: Uploaded, order: Order, report: Report
+    service: Client, source: Source, uploaded: Uploaded, options: SubmitOptions, report: Report
 ) -> Update | SubmitResult:
     """Update an existing photo from *source*, and reprocess it if renditions have the old texts.
 
     Raises JournalError if the journal cannot be written.
     """
     notify = partial(_notify, report)
-    attempt = partial(update, service, source, uploaded.id, order.journal, notify)
+    attempt = partial(update, service, source, uploaded.id, options.journal, notify)
     try:
-        result, _ = await _with_retries(attempt, report, order.max_tries)
-        if result.renditions_outdated and order.waits:
+        result, _ = await _with_retries(attempt, report, options.max_tries)
+        if result.renditions_outdated and options.waits:
             document = await follow(service, uploaded.id, report)
             is_deleted = document.status is PhotoStatus.DELETED
             if not is_deleted and not await _process_again(service, document, report):
@@ -233,7 +245,7 @@ async def refresh(
         elif result.renditions_outdated:  # do not reprocess: it would compete with new uploads
             notify(_OLD_RENDITIONS_NOTICE)
     except _SERVICE_ERRORS as error:
-        failed = _failed(source.shown, _explain(error), report)
+        failed = _failed(source.display_location, _explain(error), report)
         return replace(failed, photo_id=uploaded.id)
     return result
 
@@ -272,24 +284,24 @@ async def _with_retries(
 
 
 async def confirm(
-    service: Client, source: Source, uploaded: Uploaded, order: Order, report: Report
+    service: Client, source: Source, uploaded: Uploaded, options: SubmitOptions, report: Report
 ) -> SubmitResult:
     """Return the result of an upload without waiting for its outcome.
 
     If an earlier command has created the photo, check that the service still has it: the journal
     may come from another installation, or be newer than a restored backup.
     """
-    result = partial(SubmitResult, file=source.shown, photo_id=uploaded.id)
+    result = partial(SubmitResult, file=source.display_location, photo_id=uploaded.id)
     if not uploaded.repeated:
         return result(status=Ending.UPLOADED)
     status = partial(service.status, uploaded.id)
     try:
-        document, _ = await _with_retries(status, report, order.max_tries)
+        document, _ = await _with_retries(status, report, options.max_tries)
     except RefusedError as error:
         code = error.problem_code
         message = error.message
         if code == MissingScopeError.code:
-            other = order.journal and order.journal.other_service(source)
+            other = options.journal and options.journal.other_service(source)
             if not other:
                 _notify(report, _UNCHECKED_NOTICE)
                 return result(status=Ending.KNOWN)
@@ -305,15 +317,15 @@ async def confirm(
 
 
 async def await_outcome(
-    service: Client, source: Source, uploaded: Uploaded, order: Order, report: Report
+    service: Client, source: Source, uploaded: Uploaded, options: SubmitOptions, report: Report
 ) -> SubmitResult:
     """Follow the photo and return its outcome, or why that is unknown."""
-    file = source.shown
+    file = source.display_location
     began = time.monotonic()
     try:
         document = await follow(service, uploaded.id, report)
         if uploaded.repeated and (
-            _has_retryable_failure(document) or _is_outdated(document, order)
+            _has_retryable_failure(document) or _is_outdated(document, options)
         ):
             document = await _process_again(service, document, report) or document
     except _SERVICE_ERRORS as error:
@@ -342,14 +354,14 @@ def _has_retryable_failure(document: StatusDocument) -> bool:
     )
 
 
-def _is_outdated(document: StatusDocument, order: Order) -> bool:
+def _is_outdated(document: StatusDocument, options: SubmitOptions) -> bool:
     """Return whether the photo was processed with another version of its preset.
 
     With a journal, return False: a resumed import does not reprocess its photos.
     """
-    if order.journal or document.status not in (PhotoStatus.DONE, PhotoStatus.FAILED):
+    if options.journal or document.status not in (PhotoStatus.DONE, PhotoStatus.FAILED):
         return False
-    return document.preset == order.preset and document.preset_version != order.preset_version
+    return document.preset == options.preset and document.preset_version != options.preset_version
 
 
 async def save(

@@ -18,7 +18,7 @@ from photo_pipeline.imaging.metadata.manifests import find_manifests
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.inventory import incomplete_files, recorded_files
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
-from photo_pipeline.tools.verify.report import Checked, Violation
+from photo_pipeline.tools.verify.report import PhotoFindings, Violation
 from photo_pipeline.worker.execution.attribution import subject_for
 from photo_pipeline.worker.execution.recipe import edit_of_input, recipe_hash
 from photo_pipeline.worker.sandbox.executor import Sandbox, Step
@@ -33,7 +33,7 @@ class PhotoCheck:
     sandbox: Sandbox
     owners: MongoOwners | None = None
 
-    async def __call__(self, photo: Photo) -> Checked:
+    async def __call__(self, photo: Photo) -> PhotoFindings:
         """Return all violations of *photo*; raise BlobUnavailableError if the storage is down."""
         files: dict[str, bytes] = {}
         stored = photo.bytes, photo.sha256
@@ -54,7 +54,7 @@ class PhotoCheck:
                 same_version = await self._check(photo, name, files, violations)
                 if not same_version:
                     older += len(written)
-        return Checked(renditions, older, violations)
+        return PhotoFindings(renditions, older, violations)
 
     async def _read(
         self, photo: Photo, name: str, key: str, recorded: tuple[int, str], files: dict[str, bytes]
@@ -164,7 +164,7 @@ def _violations(
         yield from (("fidelity", deviation) for deviation in receipt.deviations)
 
 
-async def check_sizes(blobs: Blobs, photo: Photo) -> Checked:
+async def check_sizes(blobs: Blobs, photo: Photo) -> PhotoFindings:
     """Return a violation for each file that is missing or has another size, without reading it."""
     files = recorded_files(photo)
     violations = []
@@ -176,4 +176,6 @@ async def check_sizes(blobs: Blobs, photo: Photo) -> Checked:
         else:
             difference = f"found {size}, expected {files[key].bytes}"
             violations.append(Violation(photo.id, picture, "bytes", difference))
-    return Checked(renditions=sum(1 for _ in photo.renditions), older=0, violations=violations)
+    return PhotoFindings(
+        renditions=sum(1 for _ in photo.renditions), older=0, violations=violations
+    )

@@ -27,7 +27,7 @@ class Violation:
 
 
 @dataclass(frozen=True, slots=True)
-class Checked:
+class PhotoFindings:
     """The result for one photo. VerificationReport explains ``older``."""
 
     renditions: int
@@ -40,7 +40,7 @@ class VerificationReport:
     """The numbers of checked photos and renditions, and all violations.
 
     ``older`` counts renditions written before their texts changed, or by another version of their
-    stage: only their bytes and metadata can be checked. ``changed`` counts photos that changed
+    stage: only their bytes and metadata can be findings. ``changed`` counts photos that changed
     during their check. ``unknown`` counts originals without a status document.
     """
 

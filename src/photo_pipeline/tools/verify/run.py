@@ -32,7 +32,7 @@ from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
 from photo_pipeline.storage.photos import Photos, find_photo
 from photo_pipeline.tools.verify.photo_check import PhotoCheck, check_sizes
-from photo_pipeline.tools.verify.report import Checked, VerificationReport, Violation
+from photo_pipeline.tools.verify.report import PhotoFindings, VerificationReport, Violation
 from photo_pipeline.worker.sandbox.executor import sandbox
 
 QUICK_CONCURRENCY: Final = 32
@@ -40,7 +40,7 @@ QUICK_CONCURRENCY: Final = 32
 NOTHING_TO_CHECK: Final = 2  # an exit status
 TAKEDOWN: Final = "takedown"
 
-Check = Callable[[Photo], Awaitable[Checked]]
+Check = Callable[[Photo], Awaitable[PhotoFindings]]
 
 
 async def verify(
@@ -159,16 +159,16 @@ async def _check_one(
     if photo.status is not PhotoStatus.DONE:
         report.skipped[photo.status] += 1
         return
-    checked = await check(photo)
-    if checked.violations:
+    findings = await check(photo)
+    if findings.violations:
         current = await find_photo(photos, photo.id)
         if current is None or current.revision != photo.revision:
             report.changed += 1  # reprocessed or deleted, so its old files are gone
             return
     report.photos += 1
-    report.renditions += checked.renditions
-    report.older += checked.older
-    report.violations += checked.violations
+    report.renditions += findings.renditions
+    report.older += findings.older
+    report.violations += findings.violations
 
 
 def _progress(report: VerificationReport) -> Progress:

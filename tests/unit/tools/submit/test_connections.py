@@ -18,7 +18,7 @@ from photo_pipeline.tools.client.connection import shown_url
 from photo_pipeline.tools.submit import following, upload
 from photo_pipeline.tools.submit.progress import Phase, Progress
 from photo_pipeline.tools.submit.result import Ending
-from photo_pipeline.tools.submit.upload import Order
+from photo_pipeline.tools.submit.upload import SubmitOptions
 from support.fake_service import (
     FIRST_ID,
     UNENDED,
@@ -84,7 +84,7 @@ async def test_only_one_file_waits_for_an_unreachable_service(tmp_path: Path) ->
         results = await submit_files(
             files,
             fake.url,
-            Order({}, max_tries=3),
+            SubmitOptions({}, max_tries=3),
             concurrency=1,
             watch=lambda _, p: states.append(p),
         )
@@ -142,7 +142,7 @@ async def test_uploads_fail_if_the_service_stays_busy(
     files = files_in(tmp_path, "a.jpg")
     busy = [problem(503, "overloaded", **{"Retry-After": wait}) for _ in range(9)]
     async with serving(Fake(refusals={"a.jpg": busy})) as fake:
-        results = await submit_files(files, fake.url, Order({}, max_tries=3))
+        results = await submit_files(files, fake.url, SubmitOptions({}, max_tries=3))
     assert results[0].status is Ending.REFUSED
     assert results[0].error == PhotoError(code="overloaded", message="Because of overloaded.")
     assert len(fake.keys) == asked

@@ -8,7 +8,7 @@ import pytest
 from photo_pipeline.tools.submit.command import submit
 from photo_pipeline.tools.submit.progress import Phase, Progress
 from photo_pipeline.tools.submit.result import Ending
-from photo_pipeline.tools.submit.upload import Order
+from photo_pipeline.tools.submit.upload import SubmitOptions
 from support.fake_service import BAD, Fake, files_in, serving, submit_files
 
 
@@ -40,7 +40,7 @@ async def test_preset_spelling_does_not_create_a_second_photo(tmp_path: Path) ->
         for names in (("", "default", "Default"), ("print-proof", "Print Proof")):
             photos = set()
             for name in names:
-                (result,) = await submit_files(files, fake.url, Order({"preset": name}))
+                (result,) = await submit_files(files, fake.url, SubmitOptions({"preset": name}))
                 photos.add(result.photo_id)
             assert len(photos) == 1
         assert len(fake.photos) == 2

@@ -11,7 +11,7 @@ from rich.progress import Progress as ProgressLine
 
 from photo_pipeline.tools.submit.batch import Watch
 from photo_pipeline.tools.submit.progress import Phase, Progress
-from photo_pipeline.tools.submit.result import GOOD, Ending
+from photo_pipeline.tools.submit.result import SUCCESSFUL, Ending
 
 REFRESH_PER_S: Final = 4
 RATE_WINDOW_S: Final = 30.0  # long enough to even out photos of different sizes
@@ -46,10 +46,10 @@ def showing_progress(console: Console, total: int | None) -> Iterator[Watch]:
             if index in latest:  # the file leaves its previous phase
                 count[latest.pop(index)] -= 1
             count[progress.phase] += 1
-            if progress.phase not in GOOD:
+            if progress.phase not in SUCCESSFUL:
                 latest[index] = progress.phase
             finished = sum(count[status] for status in Ending)
-            failed = finished - sum(count[status] for status in GOOD)
+            failed = finished - sum(count[status] for status in SUCCESSFUL)
             notes = [f"[red]{failed} failed[/]"] if failed else []
             notes += [f"[yellow]{note}[/]" for phase, note in DELAY_NOTES.items() if count[phase]]
             line.update(task, completed=finished, description=" · ".join(notes))

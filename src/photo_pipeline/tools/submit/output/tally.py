@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Final
 
 from photo_pipeline.domain.photo import PhotoError
-from photo_pipeline.tools.submit.result import GOOD, Ending, PhotoChange, SubmitResult
+from photo_pipeline.tools.submit.result import SUCCESSFUL, Ending, PhotoChange, SubmitResult
 
 MAX_ROWS: Final = 24  # a screenful; more photos are only counted, and JSON lists them all
 MAX_ERRORS: Final = 24
@@ -45,7 +45,7 @@ class Tally:
 
     def add(self, index: int, result: SubmitResult) -> None:
         self.statuses[result.status] += 1
-        if result.change and result.status in GOOD:
+        if result.change and result.status in SUCCESSFUL:
             self.changes[result.change] += 1
         if result.status is Ending.INTERRUPTED and result.photo_id is None:
             return
@@ -78,4 +78,4 @@ class Tally:
 
     @property
     def exit_status(self) -> int:
-        return 0 if self.statuses.keys() <= GOOD else 1
+        return 0 if self.statuses.keys() <= SUCCESSFUL else 1

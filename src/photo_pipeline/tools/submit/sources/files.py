@@ -143,7 +143,7 @@ class _Search:
             if source.problem:
                 yield source
             elif self._is_excluded(source):
-                self.skipped.add(skipping.EXCLUDED, source.shown)
+                self.skipped.add(skipping.EXCLUDED, source.display_location)
             elif _is_archive(source.location):
                 yield replace(source, problem="is an archive: unpack it, and submit the folder")
             else:

@@ -28,7 +28,7 @@ class Source:
     sidecar: Mapping[str, str] = field(default_factory=dict)
 
     @property
-    def shown(self) -> Path | str:
+    def display_location(self) -> Path | str:
         """The location as shown in results: a URL loses its credentials."""
         return self.location if isinstance(self.location, Path) else self.name
 
