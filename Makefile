@@ -134,7 +134,7 @@ lock: $(VENV)/.dev ## Update the lock files after a change of pyproject.toml
 	echo 'thumbor>=7.8,<8' | $(COMPILE) - -o $(LOCKS)/thumbor.lock
 	echo uv | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/uv.lock
 
-INSTALLED := --extra detect --extra s3 --extra credentials --extra raw --extra jxl
+INSTALLED := --extra detect --extra s3 --extra pgvector --extra credentials --extra raw --extra jxl
 COMPILE := $(BIN)/uv pip compile -q --universal --generate-hashes --no-header \
 	--no-emit-index-url --no-emit-find-links
 

@@ -52,6 +52,8 @@ async def add_erasure_job(
     )
     # Count the pending CDN purges of earlier erasures, so that even an empty job waits for them.
     job = job.changed(purges_owed=await stores.purges.owed_by(job))
+    if await stores.search_progress.lacks_changes_before(now):
+        job = job.changed(search_owed_since=now)
     job = await stores.jobs.add(job, photo_ids(), RerunPlan())
     log.info("job.created", job=job.id, action=job.action, photos=job.total, by=job.by)
     return job

@@ -129,6 +129,10 @@ class Metrics:
             "Photos by state: indexed for search, or evicted because the index is full.",
             ["state"],
         )
+        self.search_lag = gauge(
+            "photo_search_lag_seconds",
+            "Seconds by which the search index is behind MongoDB, as seen by the search role.",
+        )
         self.http_requests = counter(
             "photo_http_requests", "HTTP requests.", ["method", "route", "status"]
         )

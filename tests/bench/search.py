@@ -1,121 +1,182 @@
-"""Measure the role ``search`` by the number of vectors: CPU time, memory, and time to load.
+"""Measure the role ``search`` with both indexes: CPU time, recall, memory, and time to load.
 
-``python tests/bench/search.py 100000 1000000`` starts embedded servers; a million vectors take 2 GB
-of disk. The vectors are synthetic, and one in 40 matches each text.
+    python tests/bench/search.py PHOTOS 100000 1000000 [--against SRC]
+
+PHOTOS is a folder of a few hundred everyday JPEG photos, from which the synthetic vectors are
+mixed. SRC is the folder ``src`` of another version, whose index in memory is measured too. A
+million vectors take 8 GB of disk and of memory, and half an hour.
 """
 
+import argparse
 import asyncio
-import os
-import re
+import math
 import sys
-import time
-from collections.abc import Sequence
+from contextlib import AsyncExitStack, suppress
+from dataclasses import dataclass
 from datetime import timedelta
 from pathlib import Path
-from statistics import median
 from tempfile import TemporaryDirectory
-from uuid import uuid4
 
+import aiohttp
 import numpy as np
+import psutil
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
-from photo_pipeline.broker.search_client import open_search_client
+from bench.vector_library import TEXTS, embed_photos, synthetic_batches
+from photo_pipeline.api.services.search.best_matches import SPARE_HITS
+from photo_pipeline.broker.search_client import SearchClient, open_search_client
 from photo_pipeline.broker.topology import Names, build_topology
 from photo_pipeline.detectors.inference.siglip import text_vector
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.search.messages import SearchRequest
-from photo_pipeline.domain.search.vectors import DIMENSIONS, MODEL
-from photo_pipeline.search.index import mean_vector
+from photo_pipeline.domain.search.vectors import MODEL
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.vectors import MongoVectors
 from photo_pipeline.tools.embedded.servers import embedded_servers
-from support.servers.processes import Fleet, Space, new_space
+from support.servers.postgres import Postgres, postgres_servers
+from support.servers.processes import Fleet, RoleProcess, Space, new_space
 
-BATCH = 5000
-TEXTS = [
-    f"a {thing} {place}"
-    for thing in ("dog", "red bus", "child", "cake")
-    for place in ("on a beach", "at night", "in the snow")
-]
+PAGE = 50
+FIRST_HITS = PAGE + 1 + SPARE_HITS  # what the API requests for a page
+OWNER_PHOTOS = 1000
+POSTGRES_SETTINGS = (
+    "shared_buffers=4GB",
+    "maintenance_work_mem=4GB",
+    "max_parallel_maintenance_workers=0",
+    "max_wal_size=4GB",
+)
 
 
-async def _fill(database: Database, start: int, end: int) -> list[str]:
-    """Add vectors up to the number *end*; return some ids."""
-    chance, texts = np.random.default_rng(start), np.array([text_vector(text) for text in TEXTS])
-    begin, ids = utc_now() - timedelta(days=30), list[str]()
-    for first in range(start, end, BATCH):
-        values = mean_vector() + (chance.random((BATCH, DIMENSIONS), np.float32) - 0.5) * 0.085
-        matching = BATCH * len(TEXTS) // 40
-        values[:matching] += 0.12 * texts[np.arange(matching) % len(TEXTS)]
-        values /= np.linalg.norm(values, axis=1, keepdims=True)
-        ids = [str(uuid4()) for _ in values]
+@dataclass(frozen=True)
+class Library:
+    space: Space
+    size: int
+    best_ids: list[set[str]]  # for each text, by exact search
+
+
+def photo_id(number: int) -> str:
+    return f"00000000-0000-7000-8000-{number:012x}"
+
+
+async def fill(database: Database, real: np.ndarray, texts: np.ndarray, size: int):
+    """Store *size* vectors; return the ids of the best for each of *texts*."""
+    await MongoVectors(database).ensure_indexes()
+    begin = utc_now() - timedelta(days=30)
+    scores = []
+    stored = 0
+    for batch in synthetic_batches(real, size):
         await database["vectors"].insert_many(
-            {"_id": id_, "run": 1, "at": begin + timedelta(seconds=first + n), "model": MODEL}
-            | {"recipe": "0" * 32, "vector": row.tobytes()}
-            for n, (id_, row) in enumerate(zip(ids, values.astype("<f2"), strict=True))
+            {
+                "_id": photo_id(number),
+                "run": 1,
+                "at": begin + timedelta(seconds=number),
+                "model": MODEL,
+                "recipe": "0" * 32,
+                "vector": row.tobytes(),
+            }
+            for number, row in enumerate(batch, stored)
         )
-    return ids
+        stored += len(batch)
+        scores.append(texts @ batch.astype(np.float32).T)
+    return [set(map(photo_id, np.argpartition(row, -PAGE)[-PAGE:])) for row in np.hstack(scores)]
 
 
-def _usage(pid: int) -> tuple[float, float]:
-    """Return the CPU seconds and the peak resident megabytes of a process and its children."""
-    process = Path(f"/proc/{pid}")
-    ticks = process.joinpath("stat").read_text().rpartition(")")[2].split()[11:13]
-    (kilobytes,) = re.findall(r"VmHWM:\s*(\d+)", process.joinpath("status").read_text())
-    children = (
-        each for task in process.glob("task/*/children") for each in task.read_text().split()
+def cpu_s(pid: int) -> float:
+    """Return the CPU time of a process, with its living and its ended children."""
+    first = psutil.Process(pid)
+    total = 0.0
+    for process in (first, *first.children()):
+        with suppress(psutil.NoSuchProcess):
+            total += sum(process.cpu_times()[:4])
+    return total
+
+
+async def until_complete(fleet: Fleet, role: RoleProcess) -> None:
+    """Wait until all checks of *role* pass, which may take long."""
+    while True:
+        assert role.process.returncode is None, role.log.read_text()
+        with suppress(aiohttp.ClientError):
+            async with fleet.http.get(f"{role.url}/readyz") as response:
+                checks = (await response.json())["checks"]
+            if set(checks.values()) == {"ok"}:
+                return
+        await asyncio.sleep(5)
+
+
+async def measure_queries(client: SearchClient, library: Library, pids: list[int]) -> None:
+    of_owner = tuple(map(photo_id, range(0, library.size, library.size // OWNER_PHOTOS)))
+    kinds = {
+        f"{FIRST_HITS} hits": {"limit": FIRST_HITS},
+        "1,000 hits": {"limit": 1000},
+        f"an owner of {OWNER_PHOTOS:,}": {"limit": FIRST_HITS, "among": of_owner},
+    }
+    recalls = []
+    for text, best in zip(TEXTS, library.best_ids, strict=True):  # also caches the texts' vectors
+        response = await client.ask(SearchRequest(about=text, any_score=True, limit=FIRST_HITS))
+        recalls.append(len(best & {each for _, each in response.hits[:PAGE]}) / PAGE)
+    print(
+        f"    recall@{PAGE}: {math.fsum(recalls) / len(recalls):.3f}, at worst {min(recalls):.2f}"
     )
-    usages = [(sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK"), int(kilobytes) * 1024 / 1e6)]
-    usages += [_usage(int(child)) for child in children]
-    return sum(seconds for seconds, _ in usages), sum(megabytes for _, megabytes in usages)
+    for kind, fields in kinds.items():
+        before = [cpu_s(pid) for pid in pids]
+        for text in TEXTS:
+            await client.ask(SearchRequest(about=text, any_score=True, **fields))
+        spent_s = [cpu_s(pid) - seconds for pid, seconds in zip(pids, before, strict=True)]
+        parts = " + ".join(f"{seconds / len(TEXTS) * 1000:.1f}" for seconds in spent_s)
+        print(f"    {kind}: {parts} ms of CPU")
 
 
-async def _measure(space: Space, size: int, ids: Sequence[str]) -> None:
-    names = Names(space.prefix)
+async def measure(library: Library, settings: dict[str, str], postgres: Postgres | None = None):
+    """Start the role with *settings*. CPU times are those of the role, plus those of *postgres*."""
+    names = Names(library.space.prefix)
     topology = build_topology(names, retry_delays_s=())
-    url = space.environment["PHOTO_AMQP_URL"]
+    amqp_url = library.space.environment["PHOTO_AMQP_URL"]
+    environment = {
+        "PHOTO_UNDERSTANDING": "search",
+        "PHOTO_SEARCH_MAX_PHOTOS": str(library.size),
+        **settings,
+    }
+    server_pids = [postgres.process.pid] if postgres else []
+    server_before_s = sum(map(cpu_s, server_pids))
     async with (
-        Fleet(space) as fleet,
-        open_search_client(url, name="bench", names=names, topology=topology) as client,
+        Fleet(library.space) as fleet,
+        open_search_client(amqp_url, name="bench", names=names, topology=topology) as client,
     ):
-        environment = {"PHOTO_UNDERSTANDING": "search", "PHOTO_SEARCH_MAX_PHOTOS": str(size)}
         role = await fleet.start("search", environment=environment, forked=False, ready=False)
-        while "search.index_loaded" not in role.log.read_text():
-            await asyncio.sleep(0.5)
-        await fleet.until_connected(role)
-        await client.ask(SearchRequest(about="the first text takes longer"))
-        print(f"{size:,} vectors: the start takes {_usage(role.pid)[0]:.1f} s of CPU")
-        kinds = {
-            "about": [SearchRequest(about=text, limit=1000) for text in TEXTS],
-            "about, among 100": [
-                SearchRequest(about=f"{text}.", among=tuple(ids[:100]), limit=1000)
-                for text in TEXTS
-            ],
-            "similar": [SearchRequest(similar_to=each, limit=1000) for each in ids[: len(TEXTS)]],
-        }
-        for kind, requests in kinds.items():
-            before, hits, waits = _usage(role.pid)[0], 0, []
-            for request in requests:
-                began = time.perf_counter()
-                hits += len((await client.ask(request)).hits)
-                waits.append(time.perf_counter() - began)
-            cpu_ms = (_usage(role.pid)[0] - before) / len(requests) * 1000
-            wait_ms, hits = median(waits) * 1000, hits // len(requests)
-            print(f"  {kind}: CPU {cpu_ms:.0f} ms, wait {wait_ms:.0f} ms, {hits} hits")
-        print(f"  peak memory with the text model: {_usage(role.pid)[1]:.0f} MB", flush=True)
+        await until_complete(fleet, role)
+        server_s = sum(map(cpu_s, server_pids)) - server_before_s
+        print(f"    loading: {cpu_s(role.pid):.0f} + {server_s:.0f} s of CPU")
+        await measure_queries(client, library, [role.pid, *server_pids])
+        resident_mb = psutil.Process(role.pid).memory_info().rss / 1e6
+        print(f"    memory of the role, without the text model: {resident_mb:.0f} MB", flush=True)
 
 
-async def main(sizes: Sequence[int]) -> None:
-    """Fill the collection up to each of *sizes*, and measure a new process."""
-    with TemporaryDirectory() as folder:
-        async with embedded_servers(Path(folder) / "servers") as servers:
-            space = new_space(servers, Path(folder))
+async def main(real: np.ndarray, sizes: list[int], against: Path | None) -> None:
+    texts = np.array([text_vector(text) for text in TEXTS])
+    async with AsyncExitStack() as stack:
+        folder = Path(stack.enter_context(TemporaryDirectory()))
+        servers = await stack.enter_async_context(embedded_servers(folder / "servers"))
+        starter = await stack.enter_async_context(postgres_servers())
+        postgres = await starter.start(*POSTGRES_SETTINGS)
+        for size in sizes:
+            space = new_space(servers, folder / str(size))
             async with open_database(space.environment["PHOTO_MONGO_URL"]) as database:
-                await MongoVectors(database).ensure_indexes()
-                for start, size in zip([0, *sizes], sizes, strict=False):
-                    await _measure(space, size, await _fill(database, start, size))
+                library = Library(space, size, await fill(database, real, texts, size))
+            print(f"{size:,} vectors")
+            if against:
+                print(f"  in memory, {against}")
+                await measure(library, {"PYTHONPATH": str(against)})
+            print("  in memory")
+            await measure(library, {})
+            print("  pgvector")
+            await measure(library, {"PHOTO_SEARCH_URL": await postgres.new_database()}, postgres)
 
 
 if __name__ == "__main__":
-    asyncio.run(main([int(size) for size in sys.argv[1:]] or [100_000]))
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("photos", type=Path)
+    parser.add_argument("sizes", type=int, nargs="+")
+    parser.add_argument("--against", type=Path)
+    arguments = parser.parse_args()
+    asyncio.run(main(embed_photos(arguments.photos), arguments.sizes, arguments.against))

@@ -19,7 +19,7 @@ from photo_pipeline.detectors.inference.siglip import picture_vector, text_vecto
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.imaging.modes import on_grey
 from photo_pipeline.search.demeaning import DEMEANING_FILE, PERSON_FILE
-from photo_pipeline.search.index import Vector
+from photo_pipeline.search.vector_math import Vector
 from photo_pipeline.transforms.detect import DETECTOR_SIDE
 
 PHRASES: Final = Path(__file__).with_name("demeaning_phrases.txt")

@@ -7,10 +7,11 @@ import shutil
 from concurrent.futures import ThreadPoolExecutor
 from functools import cache
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
-from photo_pipeline.tools.embedded.conda_forge import install_program
+from photo_pipeline.tools.embedded import conda_forge
 
 
 @cache
@@ -58,9 +59,23 @@ def actionlint() -> Path:
     return _install("actionlint", "actionlint-with-shellcheck=1.7")
 
 
-def _install(program: str, package: str) -> Path:
+@cache
+def postgres() -> Path:
+    """Return PostgreSQL with pgvector, and its tools beside it. Skip the test on ARM."""
+    if platform.machine() == "aarch64":
+        pytest.skip("conda-forge's pgvector for ARM Linux is untested")
+    folder = conda_forge.cache_folder()
+    if os.geteuid() == 0:  # it then runs as another user, who cannot read root's home
+        folder = Path("/var/cache/photo-pipeline-tests")
+        folder.mkdir(mode=0o755, exist_ok=True)
+    with patch.object(conda_forge, "cache_folder", return_value=folder):
+        return _install("postgres", "postgresql=18", "pgvector=0.8")
+
+
+def _install(program: str, package: str, *plugins: str) -> Path:
     # In a thread, because the event loop of the tests belongs to this one.
     with ThreadPoolExecutor() as thread:
-        path = thread.submit(asyncio.run, install_program(program, package)).result()
+        installing = conda_forge.install_program(program, package, plugins=plugins)
+        path = thread.submit(asyncio.run, installing).result()
     assert path is not None, "the extra embedded is missing"
     return path

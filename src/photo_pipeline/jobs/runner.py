@@ -14,6 +14,7 @@ import asyncio
 import random
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Final
 
 import structlog
@@ -32,6 +33,7 @@ from photo_pipeline.errors import RetryableError
 from photo_pipeline.jobs.actions import SKIPPED, Action
 from photo_pipeline.jobs.throttle import MAX_ACTIVE, Throttle
 from photo_pipeline.running.lifecycle import only_first_error, wait_for_stop
+from photo_pipeline.storage.mongo.installation.search_progress import MongoSearchProgress
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.photos import Photos
 
@@ -71,6 +73,7 @@ class JobRunner:
     role: str = "leader"
     throttle: Throttle | None = None  # for actions that need workers
     count_purges: Callable[[StoredJob], Awaitable[int]] | None = None  # an erasure's owed purges
+    search_progress: MongoSearchProgress | None = None  # an erasure waits for the search index
 
     async def run(self, stop: asyncio.Event) -> int:
         """Run the jobs concurrently until none is left. May raise a RetryableError."""
@@ -115,7 +118,7 @@ class JobRunner:
             # Advance again at once if all photos were skipped, because their slots are still free.
             while await self.advance(job, _limit(job, share)) and now() < until:
                 job = await self.jobs.get(job.id)
-            if job.purges_owed and not job.left:  # only purges remain, so poll less often
+            if job.waits_for_copies and not job.left:  # no photo remains, so poll less often
                 await asyncio.sleep(INTERVAL_S)
         except RetryableError as error:
             log.warning("job.interrupted", job=job.id, code=error.code, error=error.message)
@@ -163,14 +166,25 @@ class JobRunner:
         all_have_ended = job.left == len(ended)
         if self.count_purges and job.action is JobAction.ERASE and all_have_ended:
             purges_owed = await self.count_purges(job)
+        search_owed_since = None
+        if job.action is JobAction.ERASE and all_have_ended:
+            search_owed_since = await self._search_owed_since(job, has_just_erased=bool(ended))
         while True:
             at = utc_now()
-            updated = job.changed(purges_owed=purges_owed).end(ended, at).measure(at)
+            updated = job.changed(purges_owed=purges_owed, search_owed_since=search_owed_since)
+            updated = updated.end(ended, at).measure(at)
             if updated == job or await self.jobs.save(updated):
                 break
             job = await self.jobs.get(job.id)  # the job changed meanwhile, for example by a pause
         if updated.state is not job.state:
             log.info("job.ended", job=job.id, state=updated.state, reason=updated.reason)
+
+    async def _search_owed_since(self, job: StoredJob, *, has_just_erased: bool) -> datetime | None:
+        """Return when *job* erased its last photo, unless the search index has followed since."""
+        since = utc_now() if has_just_erased else job.search_owed_since
+        if since is None or self.search_progress is None:
+            return None
+        return since if await self.search_progress.lacks_changes_before(since) else None
 
     async def _begin(self, job: StoredJob, limit: int) -> StoredJob | None:
         """Make the next photos active, at most *limit*; return None if *job* has changed."""

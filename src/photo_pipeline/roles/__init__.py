@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Collection, Iterable, Sequence
-from contextlib import AbstractAsyncContextManager, nullcontext
+from contextlib import AbstractAsyncContextManager
 from typing import Final
 
 import structlog
@@ -49,8 +49,6 @@ def _open_part(roles: Sequence[str], resources: Resources) -> AbstractAsyncConte
 
             return reconcile_role(resources)
         case name if name == search_role_name():
-            if resources.settings.work.understanding == "off":
-                return nullcontext()
             from photo_pipeline.roles.search import search_role
 
             return search_role(resources)

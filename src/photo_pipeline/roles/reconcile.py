@@ -156,6 +156,7 @@ def _periodic_tasks(
         throttle=Throttle(lost_search.queues.values(), count_queues),
         process=resources.worker,
         count_purges=stores.purges.owed_by,
+        search_progress=stores.search_progress,
     )
 
     async def measure_purges(_: asyncio.Event) -> int:

@@ -34,6 +34,7 @@ from photo_pipeline.storage.mongo.client import READINESS_S, Database, open_data
 from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.events.deliveries import MongoDeliveryLog, MongoRetries
 from photo_pipeline.storage.mongo.events.purges import MongoPurges
+from photo_pipeline.storage.mongo.installation.search_progress import MongoSearchProgress
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
@@ -122,6 +123,7 @@ def mongo_stores(database: Database) -> Stores:
         erasures=MongoErasures(database),
         purges=MongoPurges(database),
         retries=MongoRetries(database),
+        search_progress=MongoSearchProgress(database),
     )
 
 

@@ -11,7 +11,7 @@ from importlib.resources import files
 from typing import Final
 
 from photo_pipeline.domain.search.folding import fold
-from photo_pipeline.search.index import Classifier, Vector, read_vector
+from photo_pipeline.search.vector_math import Classifier, Vector, read_vector
 
 DEMEANING_FILE: Final = "demeaning_text.f16"
 PERSON_FILE: Final = "person_photo.f16"

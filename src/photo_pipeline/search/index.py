@@ -1,47 +1,33 @@
 """An exact nearest-neighbour index in memory: a query is compared with every vector.
 
 At a million vectors that takes a fraction of a second. A graph index would take minutes to build at
-each start, miss a tenth of the best hits, and be slow to filter.
+each start, so larger libraries keep theirs in PostgreSQL (``pgvector_index.py``).
 """
 
-from collections.abc import Collection, Iterable, Mapping
-from importlib.resources import files
+from collections.abc import Iterable, Mapping
 from itertools import islice
-from typing import Final, NamedTuple
+from typing import Final
 
 import numpy as np
+import simsimd
 from numpy.typing import NDArray
 
 from photo_pipeline.domain.search.messages import SCORE_DIGITS, Hit
 from photo_pipeline.domain.search.vectors import DIMENSIONS
-
-Vector = NDArray[np.float32]
+from photo_pipeline.search.ranking import Query
+from photo_pipeline.search.vector_math import Vector, subtract_mean
 
 BLOCK_ROWS: Final = 16_384  # 12 MB: the index grows and shrinks by blocks, and is never copied
 _ROW: Final = np.dtype([("step", np.float32), ("values", np.int8, DIMENSIONS)])
 """A quantized vector: the original is approximately ``mean + step * values``."""
 _MAX_INT8: Final = 127
 
+MAX_ERROR_STEPS: Final = 2.0
+"""How far an estimate can be from the score, in steps of the quantized query. Rounding gives an
+error of 0.3 steps (one standard deviation) for a photo that is very far from the mean."""
+CANDIDATES_PER_HIT: Final = 4
 
-class Classifier(NamedTuple):
-    """A vector belongs to the class if its dot product with the weights exceeds the threshold."""
-
-    weights: Vector
-    threshold: float
-
-
-def as_array(vector: bytes) -> Vector:
-    """Return the values of one stored vector, or of several."""
-    return np.frombuffer(vector, "<f2").astype(np.float32)
-
-
-def read_vector(file: str) -> Vector:
-    return as_array((files(__package__) / file).read_bytes())
-
-
-def mean_vector() -> Vector:
-    """Return the mean of the vectors of a few hundred everyday photos."""
-    return read_vector("mean_vector.f16")
+RowNumbers = NDArray[np.intp]
 
 
 class VectorIndex:
@@ -67,7 +53,8 @@ class VectorIndex:
         """Remove the vectors of *photo_ids*, then add *vectors*, whose ids must be among those."""
         for photo_id in photo_ids:
             self._remove(photo_id)
-        for photo_id, row in zip(vectors, self._quantize(vectors.values()), strict=True):
+        rows = _quantize(subtract_mean(vectors.values(), self.mean))
+        for photo_id, row in zip(vectors, rows, strict=True):
             block, offset = divmod(len(self._ids), BLOCK_ROWS)
             if block == len(self._blocks):
                 self._blocks.append(np.zeros(BLOCK_ROWS, _ROW))
@@ -81,69 +68,97 @@ class VectorIndex:
         blocks_needed = len(self) // BLOCK_ROWS + 1
         del self._blocks[blocks_needed:]
 
-    def nearest(
-        self,
-        query: Vector,
-        *,
-        min_score: float,
-        limit: int,
-        among: Collection[str] | None = None,
-        after: Hit | None = None,
-        without: Classifier | None = None,
-    ) -> list[Hit]:
-        """Return the best hits that rank below *after*, only from the ids *among* if given.
+    def nearest(self, query: Query) -> list[Hit]:
+        """Return the best hits of *query*."""
+        if query.among is None:
+            return self._search_all(query) if self._ids else []
+        known = {self._rows[photo_id] for photo_id in query.among if photo_id in self._rows}
+        return self._rank(np.fromiter(known, np.intp), query)
 
-        Photos of the class *without* are left out.
-        """
-        if among is None:
-            ids, blocks = self._ids, self._blocks
-        else:
-            ids = [photo_id for photo_id in dict.fromkeys(among) if photo_id in self._rows]
-            blocks = [np.array([self._row(self._rows[photo_id]) for photo_id in ids], _ROW)]
-        if not ids:
-            return []
-        cosines = self._dot(blocks, query)[: len(ids)]
+    def _search_all(self, query: Query) -> list[Hit]:
+        """Estimate all scores in int8, which is cheap, and rescore only the best candidates."""
+        quantized_query = _quantize(query.vector[None])[0]
+        estimates = self._estimate(quantized_query) + float(self.mean @ query.vector)
+        max_error = MAX_ERROR_STEPS * float(quantized_query["step"])
+        may_match = estimates >= query.min_score - max_error
+        if query.after is not None:
+            after_score, _ = query.after
+            may_match &= np.minimum(estimates, 1) <= after_score + max_error
+        candidates = np.flatnonzero(may_match)
+        count = CANDIDATES_PER_HIT * query.limit
+        while count < len(candidates):
+            best = candidates[np.argpartition(estimates[candidates], -count)[-count:]]
+            hits = self._rank(best, query)
+            if len(hits) == query.limit:
+                last_score, _ = hits[-1]
+                highest_score_of_rest = estimates[best].min() + max_error
+                if last_score > highest_score_of_rest:
+                    return hits
+            count *= CANDIDATES_PER_HIT
+        return self._rank(candidates, query)
+
+    def _estimate(self, quantized_query: np.void) -> NDArray[np.float32]:
+        """Return each row's approximate dot product with the query."""
+        query_values = np.ascontiguousarray(quantized_query["values"])
+        parts = []
+        for number, block in enumerate(self._blocks):
+            used = block[: len(self._ids) - number * BLOCK_ROWS]
+            if len(used):
+                products = simsimd.cdist(used["values"], query_values[None], "dot")
+                parts.append(np.asarray(products).reshape(-1) * used["step"])
+        return np.asarray(np.concatenate(parts) * quantized_query["step"], np.float32)
+
+    def _rank(self, rows: RowNumbers, query: Query) -> list[Hit]:
+        """Return the best hits of *query* in *rows*."""
+        if query.without is not None:
+            is_in_class = self._dot(rows, query.without.weights) > query.without.threshold
+            rows = rows[~is_in_class]
+        cosines = self._dot(rows, query.vector)
         scores = np.minimum(cosines, 1, dtype=np.float64).round(SCORE_DIGITS)
-        rows = np.flatnonzero(scores >= min_score)
-        if without is not None:
-            rows = rows[self._dot(blocks, without.weights)[rows] <= without.threshold]
-        if after is not None:
-            after_score, after_id = after
-            tied = [row for row in rows[scores[rows] == after_score] if ids[row] < after_id]
-            lower = rows[scores[rows] < after_score]
-            rows = np.concatenate([lower, np.array(tied, np.intp)])
-        if len(rows) > limit:  # keep all rows that tie for the last rank, because ids break ties
-            last_score = np.partition(scores[rows], -limit)[-limit]
-            rows = rows[scores[rows] >= last_score]
-        hits = zip(scores[rows].tolist(), (ids[row] for row in rows), strict=True)
-        return sorted(hits, reverse=True)[:limit]
+        matches = scores >= query.min_score
+        if query.after is not None:
+            after_score, after_id = query.after
+            matches &= scores <= after_score
+            for tied in np.flatnonzero(matches & (scores == after_score)):
+                matches[tied] = self._ids[rows[tied]] < after_id
+        if np.count_nonzero(matches) > query.limit:
+            # Keep all rows that tie for the last rank, because ids break ties.
+            last_score = np.partition(scores[matches], -query.limit)[-query.limit]
+            matches &= scores >= last_score
+        photo_ids = [self._ids[row] for row in rows[matches].tolist()]
+        hits = zip(scores[matches].tolist(), photo_ids, strict=True)
+        return sorted(hits, reverse=True)[: query.limit]
 
-    def _dot(self, blocks: Iterable[NDArray[np.void]], vector: Vector) -> Vector:
-        # einsum computes each row's dot product with the vector. Unlike ``@``, it needs no float
-        # copy and no threads, and a score does not depend on its row, which pagination relies on.
-        parts = [np.einsum("ij,j->i", block["values"], vector) * block["step"] for block in blocks]
-        mean_score = float(self.mean @ vector)  # a row stores only its difference from the mean
-        return np.asarray(np.concatenate(parts) + mean_score)
-
-    def _quantize(self, vectors: Iterable[bytes]) -> NDArray[np.void]:
-        # The vectors come from the sandbox, which is not trusted: they may contain NaN or infinity.
-        values = np.nan_to_num(as_array(b"".join(vectors)), posinf=0, neginf=0)
-        differences = values.reshape(-1, DIMENSIONS) - self.mean
-        rows = np.empty(len(differences), _ROW)
-        rows["step"] = np.abs(differences).max(axis=1, initial=1e-6) / _MAX_INT8
-        rows["values"] = np.rint(differences / rows["step"][:, None])
-        return rows
-
-    def _row(self, row: int) -> np.void:
-        found: np.void = self._blocks[row // BLOCK_ROWS][row % BLOCK_ROWS]
-        return found
+    def _dot(self, rows: RowNumbers, vector: Vector) -> Vector:
+        """Return the dot product of *vector* with the photo in each of *rows*."""
+        products = np.empty(len(rows), np.float32)
+        block_numbers, offsets = np.divmod(rows, BLOCK_ROWS)
+        for number in np.unique(block_numbers):
+            in_block = block_numbers == number
+            chosen = self._blocks[number].take(offsets[in_block])
+            # Unlike ``@``, einsum needs no float copy and no threads, and a score does not depend
+            # on its row, which pagination relies on.
+            products[in_block] = np.einsum("ij,j->i", chosen["values"], vector) * chosen["step"]
+        return products + float(
+            self.mean @ vector
+        )  # a row stores only its difference from the mean
 
     def _remove(self, photo_id: str) -> None:
         """Remove the photo's row, and fill the gap with the last row."""
-        if (row := self._rows.pop(photo_id, None)) is None:
+        row = self._rows.pop(photo_id, None)
+        if row is None:
             return
         last_id = self._ids.pop()
-        last = len(self._ids)
-        if row != last:
-            self._blocks[row // BLOCK_ROWS][row % BLOCK_ROWS] = self._row(last)
-            self._ids[row], self._rows[last_id] = last_id, row
+        last_row = len(self._ids)
+        if row != last_row:
+            moved = self._blocks[last_row // BLOCK_ROWS][last_row % BLOCK_ROWS]
+            self._blocks[row // BLOCK_ROWS][row % BLOCK_ROWS] = moved
+            self._ids[row] = last_id
+            self._rows[last_id] = row
+
+
+def _quantize(vectors: Vector) -> NDArray[np.void]:
+    rows = np.empty(len(vectors), _ROW)
+    rows["step"] = np.abs(vectors).max(axis=1, initial=1e-6) / _MAX_INT8
+    rows["values"] = np.rint(vectors / rows["step"][:, None])
+    return rows

@@ -1,5 +1,6 @@
 """Respond to the requests in the queue ``photos.search``."""
 
+import asyncio
 import math
 import time
 from collections.abc import Awaitable, Callable
@@ -16,8 +17,9 @@ from photo_pipeline.domain.search.messages import SearchRequest, SearchResponse
 from photo_pipeline.errors import MalformedMessageError, RetryableError
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.search.demeaning import PERSON_FILE, classifier, is_demeaning
-from photo_pipeline.search.index import Vector, as_array
-from photo_pipeline.search.live_index import LiveIndex
+from photo_pipeline.search.index import VectorIndex
+from photo_pipeline.search.ranking import Query, Ranking, SearchIndex
+from photo_pipeline.search.vector_math import Vector, as_array
 from photo_pipeline.settings.sections import SearchSettings
 from photo_pipeline.storage.vectors import Vectors
 
@@ -40,7 +42,7 @@ def min_cosine(text: Vector, mean: Vector, min_match: float) -> float:
 class SearchServer:
     """Handle each request once; *embed* returns the vector of a text."""
 
-    index: LiveIndex
+    index: SearchIndex
     vectors: Vectors
     embed: Callable[[str], Awaitable[bytes]]
     publisher: Publisher
@@ -71,25 +73,38 @@ class SearchServer:
         return response
 
     async def _search(self, request: SearchRequest) -> SearchResponse:
-        vectors = tuple([await self.embed(phrase) for phrase in request.phrases])
-        reply = partial(SearchResponse, request_id=request.request_id, vectors=vectors)
-        demeaning = False
+        phrases = tuple([await self.embed(phrase) for phrase in request.phrases])
+        reply = partial(SearchResponse, request_id=request.request_id, vectors=phrases)
         if request.about is not None:
-            query = as_array(await self.embed(request.about))
-            min_score = min_cosine(query, self.index.index.mean, self.settings.min_match)
-            demeaning = is_demeaning(request.about, query)
-        elif request.similar_to and (found := await self.vectors.get_all([request.similar_to])):
-            query, min_score = as_array(found[request.similar_to]), self.settings.min_similar
+            vector = as_array(await self.embed(request.about))
+            min_score = min_cosine(vector, self.index.mean, self.settings.min_match)
+            demeaning = is_demeaning(request.about, vector)
+        elif request.similar_to is not None:
+            found = await self.vectors.get_all([request.similar_to])
+            if not found:
+                return reply()
+            vector = as_array(found[request.similar_to])
+            min_score = self.settings.min_similar
+            demeaning = False
         else:
             return reply()
-        hits = await self.index.read(
-            lambda index: index.nearest(
-                query,
-                min_score=-math.inf if request.any_score else min_score,
-                limit=request.limit,
-                among=request.among,
-                after=request.after,
-                without=classifier(PERSON_FILE) if demeaning else None,
-            )
+        query = Query(
+            vector=vector,
+            min_score=-math.inf if request.any_score else min_score,
+            limit=request.limit,
+            among=request.among,
+            after=request.after,
+            without=classifier(PERSON_FILE) if demeaning else None,
         )
-        return reply(hits=tuple(hits), demeaning=demeaning)
+        ranking = await self._rank(query)
+        return reply(hits=tuple(ranking.hits), demeaning=demeaning, incomplete=ranking.incomplete)
+
+    async def _rank(self, query: Query) -> Ranking:
+        """Rank with the index; if that lacks vectors, rank a selection from MongoDB instead."""
+        ranking = await self.index.rank(query)
+        if not ranking.incomplete or query.among is None:
+            return ranking
+        vectors = await self.vectors.get_all(list(query.among))
+        selected = VectorIndex(self.index.mean, capacity=len(vectors))
+        await asyncio.to_thread(selected.update, (), vectors)
+        return Ranking(await asyncio.to_thread(selected.nearest, query))

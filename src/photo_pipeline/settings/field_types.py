@@ -166,6 +166,9 @@ MongoUrl = Annotated[
         "must contain the database name: mongodb://host/database",
     ),
 ]
+PostgresUrl = Annotated[
+    str, _with_scheme("postgresql", "postgres"), AfterValidator(_join_hosts), _WITH_HOST
+]
 WebhookUrls = Annotated[
     tuple[
         Annotated[

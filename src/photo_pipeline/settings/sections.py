@@ -25,6 +25,7 @@ from photo_pipeline.settings.field_types import (
     Origins,
     Phrases,
     Pixels,
+    PostgresUrl,
     PublicUrlSetting,
     Seconds,
     Secrets,
@@ -295,6 +296,10 @@ class SearchSettings(Section):
     The `search` role reads these settings. See docs/reference/search.md.
     """
 
+    search_url: PostgresUrl | None = None
+    """A PostgreSQL database with pgvector for the index, such as
+    `postgresql://user:password@host/database`. It may list several hosts. Without it, the index is
+    in memory. See docs/operations/pgvector.md."""
     search_max_photos: int = Field(1_000_000, ge=1)
     """The largest number of photos in the in-memory index."""
     min_match: float = Field(-8, ge=-16, le=10)

@@ -1,7 +1,7 @@
-"""Choose the blob store by its URL."""
+"""Choose the blob store by its URL, and name the extra that a back end needs."""
 
 from collections.abc import AsyncIterator, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 from typing import Final, Protocol
 from urllib.parse import unquote, urlsplit
@@ -21,7 +21,7 @@ def open_blobs(url: str) -> Blobs:
     """
     if not url.startswith(_S3):
         return FileBlobs(Path(unquote(urlsplit(url).path)))
-    with _needing_extra():
+    with _needing_s3():
         from photo_pipeline.storage.s3.blobs import S3Blobs  # noqa: PLC0415
     return S3Blobs(S3Url.parse(url))
 
@@ -33,7 +33,7 @@ def open_picture_links(url: str) -> PictureLinks:
             "PHOTO_PICTURE_DELIVERY: redirect needs photos in S3; PHOTO_STORAGE_URL is a folder, "
             "which only the API can serve"
         )
-    with _needing_extra():
+    with _needing_s3():
         from photo_pipeline.storage.s3.signature import S3Links  # noqa: PLC0415
     return S3Links.find(S3Url.parse(url))
 
@@ -56,19 +56,25 @@ def open_bucket(url: S3Url) -> Bucket:
 
     Raises SettingsError if S3 cannot be used because a package or the credentials are missing.
     """
-    with _needing_extra():
+    with _needing_s3():
         from photo_pipeline.storage.s3.reading import S3Bucket  # noqa: PLC0415
     return S3Bucket(url)
 
 
+def _needing_s3() -> AbstractContextManager[None]:
+    return _needing("obstore", "photos in S3 need another package", extra="s3")
+
+
+def needing_pgvector() -> AbstractContextManager[None]:
+    return _needing("asyncpg", "PHOTO_SEARCH_URL needs another package", extra="pgvector")
+
+
 @contextmanager
-def _needing_extra() -> Iterator[None]:
-    """Raise SettingsError if an import fails because the optional extra ``s3`` is missing."""
+def _needing(module: str, problem: str, *, extra: str) -> Iterator[None]:
+    """Raise SettingsError if an import fails because *module*, of an optional extra, is missing."""
     try:
         yield
     except ModuleNotFoundError as error:
-        if error.name != "obstore":
+        if error.name != module:
             raise
-        raise SettingsError(
-            "photos in S3 need another package: pip install 'photo-pipeline[s3]'"
-        ) from None
+        raise SettingsError(f"{problem}: pip install 'photo-pipeline[{extra}]'") from None

@@ -16,6 +16,7 @@ from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.events.deliveries import MongoRetries
 from photo_pipeline.storage.mongo.events.purges import MongoPurges
+from photo_pipeline.storage.mongo.installation.search_progress import MongoSearchProgress
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
@@ -46,6 +47,7 @@ class ScopedStores:
     size_uses: MongoSizeUses
     purges: MongoPurges
     retries: MongoRetries
+    search_progress: MongoSearchProgress
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -30,6 +30,9 @@ class Vectors(Protocol):
     async def recipes(self, photo_ids: Sequence[str]) -> Mapping[str, str | None]:
         """Return the recipe hash of each photo's vector. Photos without a vector are omitted."""
 
+    async def estimate_count(self) -> int:
+        """Return roughly how many vectors there are. Recent removals count too."""
+
     def changes(self, since: datetime | None) -> AsyncIterator[Mapping[str, datetime]]:
         """Yield when each vector was last stored or removed, oldest first, in batches."""
 

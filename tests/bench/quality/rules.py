@@ -20,8 +20,8 @@ from photo_pipeline.domain.search.label_rules import may_misname_person, shows_p
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.search.demeaning import PERSON_FILE, classifier, is_demeaning
-from photo_pipeline.search.index import Vector, as_array, mean_vector
 from photo_pipeline.search.server import min_cosine
+from photo_pipeline.search.vector_math import Vector, as_array, mean_vector
 from photo_pipeline.settings.sections import SearchSettings
 from photo_pipeline.transforms.detect import detect
 

@@ -66,3 +66,11 @@ async def test_only_exact_matches_without_the_search_role(page: Page, seen: Seen
         await expect(page.get_by_text("Best matches")).to_be_hidden()
         await expect(page.get_by_text("Search by description is off")).to_be_visible()
         assert seen.complaints == []
+
+
+async def test_incomplete_search_says_that_matches_may_be_missing(page: Page) -> None:
+    incomplete = {"items": [], "next_cursor": None, "incomplete": True}
+    await page.route(lambda url: "about=" in url, lambda route: route.fulfill(json=incomplete))
+    async with gallery(1) as served:
+        await page.goto(f"{served.url}/#/photos?q=zebra")
+        await expect(page.get_by_text("some matches may be missing")).to_be_visible()

@@ -33,6 +33,9 @@ class FakeVectors:
     async def recipes(self, photo_ids: Sequence[str]) -> Mapping[str, str | None]:
         return {id_: self.entries[id_].recipe for id_ in await self.get_all(photo_ids)}
 
+    async def estimate_count(self) -> int:
+        return len(self.entries)
+
     async def changes(self, since: datetime | None) -> AsyncIterator[Mapping[str, datetime]]:
         entries = sorted(self.entries.items(), key=lambda item: item[1].at)
         if changed := {id_: e.at for id_, e in entries if since is None or e.at >= since}:

@@ -14,6 +14,7 @@ from photo_pipeline.tools.embedded import rabbitmq_node
 from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
 from support.servers.external_broker import BROKER_VARIABLE, servers_with_broker
 from support.servers.memory_folder import memory_folder
+from support.servers.postgres import Postgres, postgres_servers
 from support.servers.processes import Fleet, Space, new_space
 from support.servers.s3 import S3Server, s3_server
 
@@ -52,6 +53,13 @@ async def s3(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[S3Server
     """Run a local S3 server for all tests of this process that use it."""
     async with s3_server(tmp_path_factory.mktemp("s3")) as server:
         yield server
+
+
+@pytest.fixture(scope="module")
+async def postgres() -> AsyncIterator[Postgres]:
+    """Run PostgreSQL for the tests of one file. A test that kills it must start it again."""
+    async with postgres_servers() as starter:
+        yield await starter.start()
 
 
 @pytest.fixture

@@ -13,8 +13,10 @@ from photo_pipeline.domain.search.vectors import DIMENSIONS
 from photo_pipeline.errors import SearchUnavailableError, StoreUnavailableError
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.search import index as index_module
-from photo_pipeline.search.index import VectorIndex, as_array, mean_vector
+from photo_pipeline.search.index import VectorIndex
 from photo_pipeline.search.live_index import LiveIndex
+from photo_pipeline.search.ranking import Query
+from photo_pipeline.search.vector_math import Classifier, as_array, mean_vector
 from support.fakes.vectors import FakeVectors
 from support.vectors import vector
 
@@ -38,8 +40,13 @@ def _index(vectors: Mapping[str, bytes], capacity: int = 1000) -> VectorIndex:
     return index
 
 
-def _ids(index: VectorIndex) -> set[str]:
-    return {photo_id for _, photo_id in index.nearest(QUERY, min_score=-1, limit=1000)}
+def _nearest(index, query, **fields):
+    return index.nearest(Query(vector=query, **fields))
+
+
+async def _ids(live):
+    ranking = await live.rank(Query(vector=QUERY, min_score=-1, limit=1000))
+    return {photo_id for _, photo_id in ranking.hits}
 
 
 def test_scores_are_cosines_after_removals_and_replacements() -> None:
@@ -52,10 +59,10 @@ def test_scores_are_cosines_after_removals_and_replacements() -> None:
         for photo_id, each in (vectors | replaced).items()
         if photo_id not in removed
     }
-    hits = index.nearest(query, min_score=0, limit=1000)
+    hits = _nearest(index, query, min_score=0, limit=1000)
     assert {photo_id: score for score, photo_id in hits} == pytest.approx(expected, abs=0.002)
     assert hits == sorted(hits, reverse=True)
-    assert [photo_id for _, photo_id in index.nearest(query, min_score=0.9, limit=9)] == [
+    assert [photo_id for _, photo_id in _nearest(index, query, min_score=0.9, limit=9)] == [
         "007",
         "001",
     ]
@@ -64,25 +71,43 @@ def test_scores_are_cosines_after_removals_and_replacements() -> None:
 def test_pages_neither_repeat_nor_skip_equal_scores() -> None:
     index = _index({f"{number:02}": vector(0.9 - number // 10 / 10) for number in range(40)})
     paged = list[Hit]()
-    while page := index.nearest(QUERY, min_score=0, limit=7, after=paged[-1] if paged else None):
+    while page := _nearest(index, QUERY, min_score=0, limit=7, after=paged[-1] if paged else None):
         paged += page
-    assert paged == index.nearest(QUERY, min_score=0, limit=40)
+    assert paged == _nearest(index, QUERY, min_score=0, limit=40)
     assert len(paged) == 40
 
 
 def test_among_gives_the_same_scores() -> None:
     index, among = _index(_random_vectors(100)), ["003", "050", "099", "099", "unknown"]
-    every = index.nearest(QUERY, min_score=-1, limit=100)
-    chosen = index.nearest(QUERY, min_score=-1, limit=100, among=among)
+    every = _nearest(index, QUERY, min_score=-1, limit=100)
+    chosen = _nearest(index, QUERY, min_score=-1, limit=100, among=among)
     assert chosen == [hit for hit in every if hit[1] in among]
-    assert index.nearest(QUERY, min_score=-1, limit=100, among=[]) == []
+    assert _nearest(index, QUERY, min_score=-1, limit=100, among=[]) == []
+
+
+@pytest.mark.parametrize("outlier", [0, 0.6], ids=["even query", "query with an outlier"])
+def test_estimates_lose_no_hit_on_any_page(outlier):
+    vectors = _random_vectors(1000)
+    index = _index(vectors)
+    chance = np.random.default_rng(2)
+    half = Classifier(chance.normal(0, 1, DIMENSIONS).astype(np.float32), 0)
+    for without in (None, half):
+        query = chance.normal(0, 0.03, DIMENSIONS).astype(np.float32)
+        query[0] += outlier  # text vectors have one, which makes their int8 values coarse
+        fields = {"min_score": float(mean_vector() @ query), "without": without}
+        rescored = _nearest(index, query, among=vectors, limit=1000, **fields)
+        paged = []
+        while page := _nearest(index, query, limit=5, after=(paged or [None])[-1], **fields):
+            paged += page
+        assert paged == rescored
+        assert 50 < len(paged) < 1000
 
 
 def test_invalid_vector_does_not_affect_the_others() -> None:
     invalid = np.full(DIMENSIONS, np.nan, "<f2")
     invalid[:3] = np.inf, -np.inf, -65_000
     index = _index({"invalid": invalid.tobytes(), "valid": vector(0.9)})
-    assert [photo_id for _, photo_id in index.nearest(QUERY, min_score=0.5, limit=9)] == ["valid"]
+    assert [photo_id for _, photo_id in _nearest(index, QUERY, min_score=0.5, limit=9)] == ["valid"]
 
 
 class FailingVectors(FakeVectors):
@@ -114,14 +139,14 @@ async def live(store: FailingVectors) -> AsyncIterator[LiveIndex]:
 
 async def test_read_sees_all_earlier_writes(live: LiveIndex, store: FailingVectors) -> None:
     await store.put("a", 1, vector(), recipe=None)
-    assert await live.read(_ids) == {"a"}
+    assert await _ids(live) == {"a"}
     await store.put("b", 1, vector(), recipe=None)
     await store.remove("a", 2)
-    assert await live.read(_ids) == {"b"}
+    assert await _ids(live) == {"b"}
     await store.put("late", 1, vector(), recipe=None)
     late = store.entries["late"]
     store.entries["late"] = late._replace(at=late.at - timedelta(seconds=4))
-    assert await live.read(_ids) == {"b", "late"}
+    assert await _ids(live) == {"b", "late"}
 
 
 async def test_index_serves_during_an_outage_and_catches_up(
@@ -129,9 +154,9 @@ async def test_index_serves_during_an_outage_and_catches_up(
 ) -> None:
     store.is_down = True
     await store.put("a", 1, vector(), recipe=None)
-    assert await live.read(_ids) == set()
+    assert await _ids(live) == set()
     store.is_down = False
-    assert await live.read(_ids) == {"a"}
+    assert await _ids(live) == {"a"}
 
 
 async def test_full_index_drops_the_oldest_and_reports_it(
@@ -140,6 +165,6 @@ async def test_full_index_drops_the_oldest_and_reports_it(
     await live.check_capacity()
     for photo_id in "abcde":
         await store.put(photo_id, 1, vector(), recipe=None)
-    assert await live.read(_ids) == await live.read(_ids) == {"c", "d", "e"}
+    assert await _ids(live) == await _ids(live) == {"c", "d", "e"}
     with pytest.raises(SearchUnavailableError, match=r"2 oldest.*PHOTO_SEARCH_MAX_PHOTOS"):
         await live.check_capacity()

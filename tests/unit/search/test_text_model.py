@@ -10,8 +10,8 @@ from photo_pipeline.detectors.models import TEXT_MODELS
 from photo_pipeline.errors import SearchUnavailableError
 from photo_pipeline.model_download.download import OnChange
 from photo_pipeline.running.lifecycle import run_in_background
-from photo_pipeline.search.index import as_array
 from photo_pipeline.search.text_model import TextModelProcess
+from photo_pipeline.search.vector_math import as_array
 from support.waiting import until
 
 pytestmark = pytest.mark.slow

@@ -35,6 +35,12 @@ class JobDocument(BaseModel):
         description="The erased photos that a cache has yet to purge; exact once none is `left`. "
         "An erasure keeps running until this is 0. `GET /queues` says why a purge fails."
     )
+    search_owed: bool = Field(
+        default=False,
+        exclude_if=lambda search_owed: not search_owed,
+        description="True while an erasure waits for the search index in PostgreSQL to drop the "
+        "erased photos; otherwise missing.",
+    )
     created_at: datetime = Field(description="When the job was created.")
     begins_at: datetime | None = Field(
         description="When a job with `begins_in_s` begins; null for others."
@@ -54,4 +60,10 @@ class JobDocument(BaseModel):
     @classmethod
     def of(cls, job: StoredJob) -> Self:
         stored = job.model_dump(include=set(cls.model_fields) - {"id"})
-        return cls(**stored, id=str(job.id), left=job.left, ends_at=job.ends_at(utc_now()))
+        return cls(
+            **stored,
+            id=str(job.id),
+            left=job.left,
+            ends_at=job.ends_at(utc_now()),
+            search_owed=not job.left and job.search_owed_since is not None,
+        )

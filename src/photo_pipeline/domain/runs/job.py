@@ -103,6 +103,7 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     skipped: int = 0
     preserved: int = 0  # part of `skipped`
     purges_owed: int = 0  # an erasure is not done while purges are pending
+    search_owed_since: datetime | None = None  # nor until pgvector has the changes before this time
     active: tuple[ActivePhoto, ...] = ()
     created_at: datetime
     begins_at: datetime | None = None
@@ -137,12 +138,17 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
         return self.ended + len(self.active)
 
     @property
+    def waits_for_copies(self) -> bool:
+        """Whether a cache or the search index may still have something that the job has erased."""
+        return self.purges_owed > 0 or self.search_owed_since is not None
+
+    @property
     def needs_work(self) -> bool:
         """Whether the job needs work now. A paused job still finishes its active photos."""
         return (self.state is JobState.RUNNING and not self.waiting) or bool(self.active)
 
     def ends_at(self, now: datetime) -> datetime | None:
-        if self.state is not JobState.RUNNING or not self.speed or self.purges_owed:
+        if self.state is not JobState.RUNNING or not self.speed or self.waits_for_copies:
             return None
         seconds = self.left / self.speed
         return now + timedelta(seconds=seconds) if seconds < timedelta.max.total_seconds() else None
@@ -172,7 +178,8 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
             skipped=self.skipped + counts[Result.SKIPPED],
             preserved=self.preserved + sum(each.preserved for each in results),
         )
-        if job.state in (JobState.RUNNING, JobState.PAUSED) and not (job.left or job.purges_owed):
+        is_finished = not job.left and not job.waits_for_copies
+        if is_finished and job.state in (JobState.RUNNING, JobState.PAUSED):
             return job.changed(state=JobState.DONE, waiting=False, rejection=None, finished_at=at)
         for each in results:
             job = job.judge(each, at)

@@ -44,6 +44,7 @@ class SearchResponse(Message):
 
     Hits may be outdated or include hidden photos, so the API checks each hit. If the text was
     ``demeaning``, the API also drops the photos in which detection has found a person.
+    With ``incomplete``, other photos may match too: the index lacks vectors, or has stopped early.
     """
 
     model_config = ConfigDict(ser_json_bytes="base64", val_json_bytes="base64")
@@ -52,6 +53,7 @@ class SearchResponse(Message):
     hits: tuple[Hit, ...] = ()
     vectors: tuple[bytes, ...] = ()
     demeaning: bool = False
+    incomplete: bool = False
     unavailable: str | None = None
 
 

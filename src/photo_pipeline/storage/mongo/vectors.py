@@ -61,6 +61,10 @@ class MongoVectors:
             found = await self._collection.find(matching, [field], batch_size=_BATCH).to_list(None)
         return {document["_id"]: document[field] for document in found}
 
+    async def estimate_count(self) -> int:
+        with mongo_errors():
+            return await self._collection.estimated_document_count()
+
     async def changes(self, since: datetime | None) -> AsyncIterator[Mapping[str, datetime]]:
         changed: Document = {} if since is None else {"at": {"$gte": since}}
         order = [("at", ASCENDING)]

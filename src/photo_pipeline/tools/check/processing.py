@@ -151,6 +151,8 @@ async def check_search(settings: Settings) -> Finding:
     if level == "off":
         return ok("turned off by PHOTO_UNDERSTANDING")
     capacity = f"among up to {settings.search.search_max_photos:,} photos"
+    if settings.search.search_url:
+        capacity = "in PostgreSQL"
     if level == "tags":
         return ok(f"by similarity {capacity}; by description only with PHOTO_UNDERSTANDING=search")
     if problem := await asyncio.to_thread(_text_model_problem):

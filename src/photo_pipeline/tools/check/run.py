@@ -23,6 +23,7 @@ from photo_pipeline.tools.check import processing
 from photo_pipeline.tools.check.access import check_access, check_probes
 from photo_pipeline.tools.check.finding import Check, Finding, Severity, failed
 from photo_pipeline.tools.check.report import CheckReport
+from photo_pipeline.tools.check.search_index import check_search_index
 from photo_pipeline.tools.check.servers import check_mongodb, check_rabbitmq
 from photo_pipeline.tools.check.settings_list import list_settings
 from photo_pipeline.tools.check.storages import check_archive, check_redirects, check_storage
@@ -68,6 +69,8 @@ def checks(roles: Sequence[str], settings: Settings) -> Iterator[tuple[str, Chec
         yield "labels", partial(processing.check_labels, settings.work)
     if search_role_name() in roles:
         yield "search", partial(processing.check_search, settings)
+        if url := settings.search.search_url:
+            yield "PostgreSQL", partial(check_search_index, url, settings.store)
     yield from _subscriber_checks(roles, settings)
     if "notify" in roles and settings.notify.purge_urls:
         yield "purges", partial(check_purges, settings.notify)

@@ -190,13 +190,21 @@ def _row(job: Json) -> Sequence[Sequence[str]]:
     end = job["finished_at"] or job["ends_at"]
     estimate_prefix = "about " if end and not job["finished_at"] else ""
     began = job.get("begins_at") or job["created_at"]
-    unsent = job.get("purges_owed")  # the number of CDN purges that have yet to be sent
     return (
-        (job["id"], f"{job['state']}, {unsent:,} purges pending" if unsent else job["state"]),
+        (job["id"], _describe_state(job)),
         (job["action"], terms or "all"),
         (f"{job['total'] - job['left']} of {job['total']}", str(job["failed"])),
         (minute(began), f"{estimate_prefix}{minute(end)}" if end else "-"),
     )
+
+
+def _describe_state(job: Json) -> str:
+    parts = [job["state"]]
+    if purges := job.get("purges_owed"):
+        parts.append(f"{purges:,} purges pending")
+    if job.get("search_owed"):
+        parts.append("waiting for the search index")
+    return ", ".join(parts)
 
 
 def _format_term(value: object) -> str:

@@ -118,6 +118,7 @@ async def _repair(
         await remove_lost_upload_parts(takedowns.sources, blobs)
     replaced = await replace_files(photos, blobs, archive)
     without_vector = await replace_vectors(photos)
+    await takedowns.stores.search_progress.begin_generation()
     # Recount usage: a dump reads collections one by one, so its counts may be inconsistent.
     await OwnerUsage(database).invalidate()
     created = 0

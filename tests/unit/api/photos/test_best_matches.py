@@ -25,6 +25,7 @@ from photo_pipeline.search.live_index import LiveIndex
 from photo_pipeline.search.server import SearchServer
 from photo_pipeline.settings.sections import SearchSettings
 from support.api import Client, api_over
+from support.owners import Caller
 from support.pipeline import World, make_photo
 from support.vectors import detection, vector
 
@@ -43,6 +44,7 @@ HIDDEN: dict[str, dict[str, Any]] = {
 class Library:
     world: World
     client: Client
+    index: VectorIndex
 
     async def add(self, cosine: float, **changes: Any) -> str:
         """Store a photo whose vector has this *cosine* to that of every text."""
@@ -95,7 +97,7 @@ async def library() -> AsyncIterator[Library]:
         app = api_over(world)
         app[SERVICES] = replace(app[SERVICES], ask_search=ask)
         async with run_in_background(server.index.follow()), TestClient(TestServer(app)) as client:
-            yield Library(world, client)
+            yield Library(world, client, index)
 
 
 async def test_about_lists_matches_best_first_with_score_and_total(library: Library) -> None:
@@ -200,6 +202,69 @@ async def test_terms_find_photos_below_many_better_hits(
     ours = [await library.add(cosine, folder="ours") for cosine in (0.9, 0.85, 0.8)]
     assert await library.ids("/photos?about=dog&folder=ours&limit=2") == ours
     assert await library.ids(f"/photos/{others[0]}/similar?folder=ours") == ours
+
+
+@pytest.fixture
+def short_rounds(monkeypatch):
+    """Check only four hits for a page, and list only two ids of a selection."""
+    monkeypatch.setattr(best_matches, "MAX_AMONG", 2)
+    monkeypatch.setattr(best_matches, "HITS_PER_ROUND", (4,))
+
+
+@pytest.mark.usefixtures("short_rounds")
+async def test_owner_with_many_photos_finds_all_below_many_better_hits(library):
+    others = [await library.add(1, owner="bob") for _ in range(15)]
+    own = [await library.add(0.9 - number / 100, owner="ada") for number in range(7)]
+    for path in ("/photos?about=dog&owner=ada", f"/photos/{others[0]}/similar?owner=ada"):
+        page = await library.get(path)
+        assert [item["id"] for item in page["items"]] == own
+        assert "incomplete" not in page
+        assert await library.ids(f"{path}&limit=3") == own
+
+
+async def test_token_without_terms_finds_all_photos_of_its_owner(library):
+    library.index.capacity = 2
+    own = [await library.add(0.9 - number / 100, owner="ada") for number in range(3)]
+    for _ in range(2):
+        await library.add(0.95, owner="bob")
+    back_end = Caller(library.client.session, str(library.client.make_url("")))
+    page = await (await back_end.token("ada")).json("/photos?about=dog")
+    assert [item["id"] for item in page["items"]] == own
+
+
+@pytest.mark.usefixtures("short_rounds")
+@pytest.mark.parametrize("term", ["folder=ours", "owner=ada"])
+async def test_search_that_stops_early_says_so_and_continues(library, monkeypatch, term):
+    monkeypatch.setattr(best_matches, "MAX_OWNER_PHOTOS", 2)
+    others = [await library.add(0.99 - number / 100) for number in range(9)]
+    ours = [await library.add(cosine, folder="ours", owner="ada") for cosine in (0.97, 0.6, 0.5)]
+    page = await library.get(f"/photos?about=dog&{term}&count=true")
+    assert (page["incomplete"], page["total"]) == (True, None)
+    assert not any(photo_id in page["next_cursor"] for photo_id in others)
+    assert await library.ids(f"/photos?about=dog&{term}") == ours
+
+
+@pytest.mark.usefixtures("short_rounds")
+async def test_search_among_equal_scores_ends_and_says_incomplete(library):
+    for _ in range(6):
+        await library.add(0.9)
+    for _ in range(3):
+        await library.add(0.5, folder="ours")
+    first = await library.get("/photos?about=dog&folder=ours")
+    last = await library.get(f"/photos?about=dog&folder=ours&cursor={first['next_cursor']}")
+    assert (last["incomplete"], last["next_cursor"]) == (True, None)
+
+
+async def test_full_index_finds_all_photos_of_an_owner_and_marks_other_searches(library):
+    library.index.capacity = 3
+    own = [await library.add(0.9 - number / 100, owner="ada") for number in range(5)]
+    await library.add(0.95, owner="bob")
+    for path in ("/photos?about=dog", f"/photos/{own[0]}/similar"):
+        page = await library.get(path)
+        assert (len(page["items"]), page["incomplete"]) == (3, True)
+    page = await library.get("/photos?about=dog&owner=ada&count=true")
+    assert [item["id"] for item in page["items"]] == own
+    assert (page["total"], "incomplete" in page) == (5, False)
 
 
 async def test_total_is_null_for_many_matches(

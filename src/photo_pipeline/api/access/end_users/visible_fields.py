@@ -53,7 +53,7 @@ FIELDS: Final[Mapping[str, str]] = {
     "SnapshotOfAll": "type at photos",
     # Lists
     "PhotoPage": "items next_cursor incomplete withheld_labels total",
-    "SimilarPhotos": "items next_cursor",
+    "SimilarPhotos": "items next_cursor incomplete",
     "Duplicates": "id exact exact_count near incomplete",
     "Duplicate": "id filename created_at links",
     "NearDuplicate": "id filename created_at links distance",

@@ -61,7 +61,10 @@ class PhotoPage(BaseModel):
     next_cursor: str | None = Field(
         description="Pass it as `cursor` to get the next page. Null on the last page."
     )
-    incomplete: bool = optional_flag(INCOMPLETE)
+    incomplete: bool = optional_flag(
+        f"{INCOMPLETE} With `about`, it can also mean that the search index lacks photos, or has "
+        "no further hits to give: then other photos may match too."
+    )
     withheld_labels: list[str] = Field(
         default_factory=list,
         exclude_if=not_,
@@ -141,10 +144,12 @@ async def _list_best_matches(request: web.Request, query: ListQuery) -> web.Resp
         raise InvalidQueryError("order: with about, the best matches come first")
     services = request.app[SERVICES]
     matches = BestMatches(services, selection_of(query, services), SearchRequest(about=query.about))
-    items, cursor = await matches.page(query.cursor, query.limit, request.app[PUBLIC_URL])
-    total = {"total": await matches.count()} if query.count else {}  # an unset total is omitted
-    page = PhotoPage(items=items, next_cursor=cursor, withheld_labels=query.withheld(), **total)
-    return page_response(request, "/photos", page, cursor)
+    found = await matches.page(query.cursor, query.limit, request.app[PUBLIC_URL])
+    page = PhotoPage(items=found.items, next_cursor=found.next_cursor, incomplete=found.incomplete)
+    page.withheld_labels = query.withheld()
+    if query.count:
+        page.total = await matches.count()
+    return page_response(request, "/photos", page, page.next_cursor)
 
 
 def _taken_cursor(listed: Listed) -> str:

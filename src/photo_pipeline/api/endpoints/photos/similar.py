@@ -9,11 +9,11 @@ from pydantic import BaseModel, Field, WithJsonSchema
 from photo_pipeline import errors
 from photo_pipeline.api.access.rules import READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint
-from photo_pipeline.api.contract.parts import ID, PHOTOS, documented_page
+from photo_pipeline.api.contract.parts import ID, PHOTOS, documented_page, optional_flag
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.paging import CURSOR, PageQuery, page_response
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.api.services.search.best_matches import BestMatches
+from photo_pipeline.api.services.search.best_matches import INCOMPLETE, BestMatches
 from photo_pipeline.api.services.search.photo_query import PhotoTerms, selection_of
 from photo_pipeline.domain.search.messages import SearchRequest
 from photo_pipeline.domain.search.vectors import is_searchable
@@ -33,8 +33,11 @@ class SimilarQuery(PhotoTerms, PageQuery):
 class SimilarPhotos(BaseModel):
     """A page of similar photos; ``next_cursor`` leads to the next one."""
 
-    items: list[PhotoSummary]
-    next_cursor: str | None
+    items: list[PhotoSummary] = Field(description="The photos on this page.")
+    next_cursor: str | None = Field(
+        description="Pass it as `cursor` to get the next page. Null on the last page."
+    )
+    incomplete: bool = optional_flag(INCOMPLETE)
 
 
 @Endpoint("GET /photos/{id}/similar", for_owners(READ), PHOTOS)
@@ -50,9 +53,11 @@ async def list_similar_photos(request: web.Request) -> web.Response:
         # Search among no photos instead of returning early, so that an outage is still reported.
         selection = replace(selection, ids=())
     matches = BestMatches(services, selection, SearchRequest(similar_to=photo.id))
-    items, cursor = await matches.page(query.cursor, query.limit, request.app[PUBLIC_URL])
-    page = SimilarPhotos(items=items, next_cursor=cursor)
-    return page_response(request, f"/photos/{photo.id}/similar", page, cursor)
+    found = await matches.page(query.cursor, query.limit, request.app[PUBLIC_URL])
+    page = SimilarPhotos(
+        items=found.items, next_cursor=found.next_cursor, incomplete=found.incomplete
+    )
+    return page_response(request, f"/photos/{photo.id}/similar", page, page.next_cursor)
 
 
 API_DOCS[list_similar_photos] = EndpointDoc(

@@ -8,16 +8,19 @@ therefore continues below the lowest score of a hit, with only the photos that h
 """
 
 import asyncio
+import heapq
 import re
-from collections.abc import AsyncGenerator, Sequence
-from contextlib import aclosing, suppress
+from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
-from typing import Annotated, Final, Self
+from typing import Annotated, Final, NamedTuple, Self
 from unicodedata import normalize
+from uuid import uuid4
 
 from pydantic import BeforeValidator, WithJsonSchema
 
-from photo_pipeline.api.http.paging import EXPECTED_CURSOR, MAX_PAGE, read_page
+from photo_pipeline.api.access.end_users.owner_scope import current_owner
+from photo_pipeline.api.http.paging import EXPECTED_CURSOR, MAX_PAGE
 from photo_pipeline.api.services import Services
 from photo_pipeline.detectors.vocabulary import named_tags
 from photo_pipeline.domain.photo import DETECT, Photo
@@ -30,6 +33,7 @@ from photo_pipeline.domain.search.messages import (
     SCORE_DIGITS,
     Hit,
     SearchRequest,
+    SearchResponse,
 )
 from photo_pipeline.domain.search.vectors import is_searchable
 from photo_pipeline.domain.status import NOT_DELETED
@@ -42,17 +46,35 @@ from photo_pipeline.urls.public_url import PublicUrl
 HITS_PER_ROUND: Final = (1000, *[MAX_HITS] * 4)
 """How many hits to request in each round, until a page is full. Later rounds are needed only if the
 search terms filter out most of the best hits."""
+SPARE_HITS: Final = 100  # a cheap first round suffices if only hidden photos are filtered out
+MAX_OWNER_PHOTOS: Final = 50_000
+"""An owner's photos are ranked exactly up to this number. That takes up to a second of CPU time."""
 MAX_COUNTED: Final = 500  # low, because counting reads the status document of each match
 MAX_SELECTING_S: Final = 1.0  # the time limit for listing the ids that the terms select
 _IDS_PER_QUERY: Final = 1000
 _WITHOUT_TERMS: Final = Selection(statuses=NOT_DELETED)
-_CURSOR: Final = re.compile("(-?[0-9]{1,7})_([0-9a-f-]{36})")
+_CURSOR: Final = re.compile("(?P<score>-?[0-9]{1,7})_(?P<id>[0-9a-f-]{36})")
+_HIGHEST_ID: Final = "ffffffff-ffff-ffff-ffff-ffffffffffff"
 
 TURNED_OFF: Final = (
     "PHOTO_UNDERSTANDING is off; set it to tags for similar photos, or to search for about too"
 )
 
-Match = tuple[float, Photo]
+INCOMPLETE: Final = (
+    "Other photos may match too. Either the search stopped before the page was full, and continues "
+    "at `next_cursor`; or the search index lacks photos, or has no further hits to give."
+)
+
+
+class Match(NamedTuple):
+    """A photo that may be shown, and its cosine similarity."""
+
+    score: float
+    photo: Photo
+
+    @property
+    def hit(self) -> Hit:
+        return self.score, self.photo.id
 
 
 def _parse_description(text: str) -> str:
@@ -68,6 +90,24 @@ Description = Annotated[
 
 
 @dataclass(frozen=True, slots=True)
+class Found:
+    """The matches, best first. If they are ``incomplete``, other photos may match too."""
+
+    matches: list[Match]
+    incomplete: bool = False
+    stopped_at: Hit | None = None  # the last hit that was checked, if unchecked ones follow
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MatchPage:
+    """A page of matches."""
+
+    items: list[PhotoSummary]
+    next_cursor: str | None
+    incomplete: bool
+
+
+@dataclass(frozen=True, slots=True)
 class BestMatches:
     """The photos of *selection* that best match *request*; methods raise SearchUnavailableError."""
 
@@ -76,37 +116,54 @@ class BestMatches:
     request: SearchRequest
     tags: tuple[str, ...] = ()  # set only in the search for the tags that the text names
 
-    async def page(
-        self, cursor: str | None, limit: int, public_url: PublicUrl
-    ) -> tuple[list[PhotoSummary], str | None]:
-        """Return the items after *cursor*, and the cursor of the next page."""
+    async def page(self, cursor: str | None, limit: int, public_url: PublicUrl) -> MatchPage:
+        """Return the items after *cursor*."""
         after = _parse_cursor(cursor) if cursor else None
-        shown, next_cursor = await read_page(lambda count: self.best(count, after), limit, _cursor)
+        found = await self.best(limit + 1, after)  # the extra match shows that a next page exists
         items = []
-        for cosine, photo in shown:
-            score = max(cosine, 0.0)  # a photo that only its tag has found may be below 0
-            items.append(summary(photo, public_url).model_copy(update={"score": score}))
-        return items, next_cursor
+        for match in found.matches[:limit]:
+            score = max(match.score, 0.0)  # a photo that only its tag has found may be below 0
+            items.append(summary(match.photo, public_url).model_copy(update={"score": score}))
+        if len(found.matches) > limit:
+            next_page_after: Hit | None = found.matches[limit - 1].hit
+        else:
+            next_page_after = _continuation(found, after)
+        next_cursor = _cursor(next_page_after) if next_page_after else None
+        return MatchPage(items=items, next_cursor=next_cursor, incomplete=found.incomplete)
 
     async def count(self) -> int | None:
-        """Return the total number of matches, or None if it exceeds MAX_COUNTED."""
-        found = len(await self.best(MAX_COUNTED + 1, None))
-        return found if found <= MAX_COUNTED else None
+        """Return the total number of matches, or None if it is unknown or exceeds MAX_COUNTED."""
+        found = await self.best(MAX_COUNTED + 1, None)
+        if found.incomplete or len(found.matches) > MAX_COUNTED:
+            return None
+        return len(found.matches)
 
-    async def best(self, limit: int, after: Hit | None) -> list[Match]:
+    async def best(self, limit: int, after: Hit | None) -> Found:
         """Return at most *limit* matches that rank below *after*."""
         if self.services.settings.work.understanding == "off":
             raise SearchUnavailableError(TURNED_OFF)
-        found = list[Match]()
-        async with aclosing(self._hits(after)) as chunks:
-            async for hits, demeaning in chunks:
-                found += await self._shown(hits, limit - len(found), demeaning=demeaning)
-                if len(found) == limit:
-                    return found
-                after = hits[-1]
-        if tagged := self._tagged():
-            found += await tagged.best(limit - len(found), after)
-        return found
+        among = await self._ids_to_rank()
+        if among == [] and self.tags:
+            return Found([])  # no photo has the tag, and the first search has reported any outage
+        matches: list[Match] = []
+        incomplete = False
+        for hit_count in self._rounds(limit, among):
+            response = await self._ask(among, after, hit_count)
+            incomplete = incomplete or response.incomplete
+            matches += await self._first_shown(response, limit - len(matches))
+            if len(matches) == limit:
+                return Found(matches, incomplete)
+            if response.hits:
+                after = response.hits[-1]
+            if len(response.hits) < hit_count:
+                break
+        else:
+            return Found(matches, incomplete=True, stopped_at=after)
+        tagged = self._tagged()
+        if tagged is None:
+            return Found(matches, incomplete)
+        more = await tagged.best(limit - len(matches), after)
+        return Found(matches + more.matches, incomplete or more.incomplete, more.stopped_at)
 
     def _tagged(self) -> Self | None:
         """Return the search that follows this one, if the text names a tag."""
@@ -121,38 +178,67 @@ class BestMatches:
         request = self.request.model_copy(update={"any_score": True})
         return replace(self, selection=selection, request=request, tags=tags)
 
-    async def _hits(self, after: Hit | None) -> AsyncGenerator[tuple[Sequence[Hit], bool], None]:
-        """Yield chunks of hits, best first, each with whether the text is demeaning."""
-        among = await self._few_selected()
-        if among == () and self.tags:
-            return  # no photo has the tag, and the first search has already reported any outage
-        for limit in HITS_PER_ROUND:
-            bounds = {"among": among, "after": after, "limit": limit}
-            response = await self.services.ask_search(self.request.model_copy(update=bounds))
-            hits = response.hits
-            for start in range(0, len(hits), _IDS_PER_QUERY):
-                yield hits[start : start + _IDS_PER_QUERY], response.demeaning
-            if len(hits) < limit:
-                return
-            after = hits[-1]
+    def _rounds(self, limit: int, among: Sequence[str] | None) -> Sequence[int]:
+        """Return how many hits to request in each round."""
+        filters_hits = among is None and self._has_terms
+        if filters_hits:
+            return HITS_PER_ROUND
+        return (limit + SPARE_HITS, *HITS_PER_ROUND)
 
-    async def _few_selected(self) -> tuple[str, ...] | None:
-        """Return the ids of the selected photos, or None if there are many.
+    @property
+    def _has_terms(self) -> bool:
+        return self.selection != _WITHOUT_TERMS or current_owner() is not None
 
-        Given ids, the index ranks only those photos. Otherwise one owner's few photos might all
+    async def _ask(
+        self, among: Sequence[str] | None, after: Hit | None, limit: int
+    ) -> SearchResponse:
+        """Return the best hits. Many ids take several requests, whose hits are merged."""
+        request = self.request.model_copy(update={"after": after, "limit": limit})
+        if among is None:
+            return await self.services.ask_search(request)
+        hits: list[Hit] = []
+        start = 0
+        while True:  # ask even for no ids, so that an outage is reported
+            chunk = tuple(among[start : start + MAX_AMONG])
+            update = {"request_id": uuid4().hex, "among": chunk}
+            response = await self.services.ask_search(request.model_copy(update=update))
+            hits = heapq.nlargest(limit, [*hits, *response.hits])
+            start += MAX_AMONG
+            if start >= len(among):
+                return response.model_copy(update={"hits": tuple(hits)})
+
+    async def _ids_to_rank(self) -> list[str] | None:
+        """Return the ids of the selected photos, or None to rank the whole library.
+
+        Given ids, the index ranks those photos exactly. Otherwise one owner's photos might all
         rank below thousands of other hits.
         """
-        if self.selection == _WITHOUT_TERMS:
+        if not self._has_terms:
             return None
+        photos = self.services.stores.photos
+        if self.selection.owners or current_owner() is not None:
+            counts = await photos.counts.by_status(owners=self.selection.owners)
+            if sum(counts.values()) <= MAX_OWNER_PHOTOS:
+                return [each async for chunk in photos.ids(self.selection) for each in chunk]
         ids: list[str] = []
         with suppress(TimeoutError):
             async with asyncio.timeout(MAX_SELECTING_S):
-                async for chunk in self.services.stores.photos.ids(self.selection):
+                async for chunk in photos.ids(self.selection):
                     ids += chunk
                     if len(ids) > MAX_AMONG:
                         return None
-            return tuple(ids)
+            return ids
         return None
+
+    async def _first_shown(self, response: SearchResponse, limit: int) -> list[Match]:
+        """Check the hits of *response* in chunks, until *limit* of them may be shown."""
+        shown: list[Match] = []
+        for start in range(0, len(response.hits), _IDS_PER_QUERY):
+            hits = response.hits[start : start + _IDS_PER_QUERY]
+            shown += await self._shown(hits, limit - len(shown), demeaning=response.demeaning)
+            if len(shown) == limit:
+                break
+        return shown
 
     async def _shown(self, hits: Sequence[Hit], limit: int, *, demeaning: bool) -> list[Match]:
         """Return the first *limit* photos of *hits* that are selected and may be shown."""
@@ -162,19 +248,21 @@ class BestMatches:
             for score, photo_id in hits
             if photo_id != self.request.similar_to and (wanted is None or photo_id in wanted)
         }
-        photos, ids = self.services.stores.photos, list(scores)
-        if self.selection != _WITHOUT_TERMS:
+        photos = self.services.stores.photos
+        ids = list(scores)
+        if self._has_terms:
             selection = replace(self.selection, ids=tuple(ids))
             selected = {photo_id async for chunk in photos.ids(selection) for photo_id in chunk}
             ids = [photo_id for photo_id in ids if photo_id in selected]
         shown = list[Match]()
         while ids and len(shown) < limit:
             count = min(limit - len(shown), MAX_PAGE)
-            chunk, ids = ids[:count], ids[count:]
+            chunk = ids[:count]
+            ids = ids[count:]
             by_id = {photo.id: photo for photo in await photos.get_all(chunk)}
             found = (by_id[photo_id] for photo_id in chunk if photo_id in by_id)
             shown += [
-                (scores[photo.id], photo)
+                Match(scores[photo.id], photo)
                 for photo in found
                 if self._may_show(photo, demeaning=demeaning)
             ]
@@ -189,12 +277,26 @@ class BestMatches:
         return is_searchable(photo)
 
 
-def _cursor(match: Match) -> str:
-    score, photo = match
-    return f"{round(score * 10**SCORE_DIGITS)}_{photo.id}"
+def _continuation(found: Found, after: Hit | None) -> Hit | None:
+    """Return where a search continues that began at *after*, and stopped before a full page."""
+    if found.stopped_at is None:
+        return None
+    # The hit may be a photo that the client must not know of, so the cursor has only its score.
+    score, _ = found.stopped_at
+    position = (score, _HIGHEST_ID)
+    if found.matches:
+        position = min(position, found.matches[-1].hit)
+    has_advanced = after is None or position < after
+    return position if has_advanced else None
+
+
+def _cursor(hit: Hit) -> str:
+    score, photo_id = hit
+    return f"{round(score * 10**SCORE_DIGITS)}_{photo_id}"
 
 
 def _parse_cursor(cursor: str) -> Hit:
-    if (found := _CURSOR.fullmatch(cursor)) is None:
+    found = _CURSOR.fullmatch(cursor)
+    if found is None:
         raise InvalidQueryError(f"cursor: must be {EXPECTED_CURSOR}")
-    return int(found[1]) / 10**SCORE_DIGITS, found[2]
+    return int(found["score"]) / 10**SCORE_DIGITS, found["id"]

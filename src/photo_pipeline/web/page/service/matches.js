@@ -12,16 +12,18 @@ export const isShowable = (photo) => photo.status !== "deleted" && !held(photo) 
 
 const retryAt = { about: 0, similar: 0 }; // similar photos also work without the text model
 
+const NONE = { photos: [], incomplete: false };
+
 /** Read a page of matches of one *kind*, and pause while the service cannot search. */
 async function read(kind, url) {
-  if (Date.now() < retryAt[kind]) return [];
+  if (Date.now() < retryAt[kind]) return NONE;
   try {
-    const { items } = await fetchJson(url);
+    const { items, incomplete = false } = await fetchJson(url);
     retryAt[kind] = 0;
-    return items.map(merge);
+    return { photos: items.map(merge), incomplete };
   } catch (error) {
     if (error.code === "search_unavailable") retryAt[kind] = Date.now() + RETRY_MS;
-    return [];
+    return NONE;
   }
 }
 
@@ -34,7 +36,10 @@ export async function bestMatches({ q, ...terms }, limit) {
   const parts = [q].flat().map(splitQuery);
   const about = parts.flatMap(({ words }) => words).join(" ");
   const query = parameters({ ...terms, q: parts.flatMap(({ excluded }) => excluded), about, limit });
-  return about ? read("about", `/photos?${new URLSearchParams(query)}`) : [];
+  return about ? read("about", `/photos?${new URLSearchParams(query)}`) : NONE;
 }
 
-export const similarPhotos = (id, limit) => read("similar", `/photos/${id}/similar?limit=${limit}`);
+export async function similarPhotos(id, limit) {
+  const { photos } = await read("similar", `/photos/${id}/similar?limit=${limit}`);
+  return photos;
+}

@@ -9,15 +9,19 @@ const SHOWN = 60;
 const MAX_PAGE = 200;
 const WIDTH = 320; // pixels, roughly
 
-/** @type {WeakMap<object, Photo[]>} The matches by list, so that the gallery returns to the same position. */
+/**
+ * The matches by list, so that the gallery returns to the same position.
+ * @type {WeakMap<object, {photos: Photo[], incomplete: boolean}>}
+ */
 const found = new WeakMap();
 
 export class BestMatches {
   #tiles = el("ul");
+  #help = el("small");
   node = el(
     "section",
     { class: "matches", "aria-labelledby": "matches-title", hidden: true },
-    el("h2", { id: "matches-title" }, t("search.best"), " ", el("small", {}, t("search.bestHelp"))),
+    el("h2", { id: "matches-title" }, t("search.best"), " ", this.#help),
     this.#tiles,
   );
   pending = false; // whether the first response is awaited
@@ -41,7 +45,8 @@ export class BestMatches {
     if (!list.terms.q) return;
     // The exact search refuses a long sentence.
     if ((list.complete || list.error?.status === 400) && !this.#requested) this.#read();
-    const photos = (found.get(list) ?? []).filter((photo) => isShowable(photo) && !list.has(photo)).slice(0, SHOWN);
+    const { photos: matches = [], incomplete = false } = found.get(list) ?? {};
+    const photos = matches.filter((photo) => isShowable(photo) && !list.has(photo)).slice(0, SHOWN);
     this.#items = new Map(
       photos.map((photo) => [photo, (!changed.has(photo) && this.#items.get(photo)) || item(photo)]),
     );
@@ -50,7 +55,8 @@ export class BestMatches {
     for (const child of [...children]) if (!items.includes(child)) child.remove();
     // Items that stay are not moved, so that they keep the focus.
     items.forEach((one, n) => one === children[n] || this.#tiles.insertBefore(one, children[n] ?? null));
-    this.node.hidden = !photos.length;
+    this.#help.textContent = incomplete ? t("search.bestIncomplete") : t("search.bestHelp");
+    this.node.hidden = !photos.length && !incomplete;
   }
 
   async #read() {

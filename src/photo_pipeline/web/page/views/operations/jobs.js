@@ -140,6 +140,7 @@ function progress(job, over) {
     skipped > 0 && t("operations.nothingToDo", { n: skipped }),
     job.preserved > 0 && t("operations.jobPreserved", { n: job.preserved }),
     job.purges_owed > 0 && t("operations.jobPurges", { n: job.purges_owed }),
+    job.search_owed && t("operations.jobSearch"),
     left > 0 && t("operations.left", { time: duration(Math.max(1000, left)) }),
     job.reason,
   ]

@@ -1,0 +1,154 @@
+"""Keep the index in PostgreSQL up to date with the vectors in MongoDB.
+
+Every replica of the role polls, but only one at a time. A poll can be repeated or interrupted at
+any point, because it compares each change with the row that the index has.
+"""
+
+import asyncio
+import time
+from collections.abc import Awaitable, Callable, Mapping
+from datetime import datetime, timedelta
+from typing import Final, Never
+
+import structlog
+
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.errors import RetryableError, SearchUnavailableError
+from photo_pipeline.running.lifecycle import wait_for_stop
+from photo_pipeline.search.polling import OVERLAP, Poller
+from photo_pipeline.search.vector_math import Vector, subtract_mean
+from photo_pipeline.storage.mongo.installation.search_progress import MongoSearchProgress
+from photo_pipeline.storage.postgres.maintenance import maintain
+from photo_pipeline.storage.postgres.state import IndexState
+from photo_pipeline.storage.postgres.writer import LockedTables, VectorRow, VectorWriter
+from photo_pipeline.storage.vectors import KEEP_REMOVALS, Vectors
+
+log = structlog.get_logger()
+
+MAX_PAUSE: Final = KEEP_REMOVALS - timedelta(days=1)
+"""After a longer time without a poll, MongoDB may forget removals before the index reads them."""
+MAINTENANCE_INTERVAL_S: Final = 600.0
+PROGRESS_INTERVAL_S: Final = 10.0
+_IDS_PER_QUERY: Final = 1000
+
+OTHER_INSTALLATION: Final = (
+    "the database in PHOTO_SEARCH_URL has the search index of another installation; name another "
+    "database, or drop the table photo_vectors_state to take this one over"
+)
+
+
+def raise_if_foreign(state: IndexState, installation: str | None) -> None:
+    """Keep two installations from emptying each other's index."""
+    if installation is not None and state.installation != installation:
+        raise SearchUnavailableError(OTHER_INSTALLATION)
+
+
+class PgvectorFollower:
+    """Write *vectors* to the index at *url*. *installation* returns the id of the photo storage."""
+
+    def __init__(
+        self,
+        url: str,
+        *,
+        mean: Vector,
+        vectors: Vectors,
+        progress: MongoSearchProgress,
+        installation: Callable[[], Awaitable[str | None]],
+    ) -> None:
+        self.poller = Poller(self._poll)
+        self.problem: str | None = None  # why the last poll has failed
+        self._url = url
+        self._mean = mean
+        self._vectors = vectors
+        self._progress = progress
+        self._installation = installation
+        self._writer = VectorWriter(url)
+        self._just_filled = asyncio.Event()
+
+    async def follow(self) -> Never:
+        try:
+            await self.poller.run()
+        finally:
+            self._writer.close()
+
+    async def keep_maintained(self) -> Never:
+        """Build the graph once the index is filled, and vacuum it. Polls continue meanwhile."""
+        while True:
+            self._just_filled.clear()
+            try:
+                await maintain(self._url)
+            except SearchUnavailableError as error:
+                log.warning("search.maintenance_failed", error=error.message)
+            await wait_for_stop(self._just_filled, MAINTENANCE_INTERVAL_S)
+
+    async def _poll(self) -> None:
+        try:
+            installation = await self._installation()
+            if installation is None:  # the first start has yet to record the storage
+                return
+            async with self._writer.lock() as tables:
+                if tables is not None:
+                    await self._update(tables, installation)
+        except RetryableError as error:
+            if error.message != self.problem:
+                log.warning("search.index_stale", error=error.message)
+            self.problem = error.message
+        else:
+            self.problem = None
+
+    async def _update(self, tables: LockedTables, installation: str) -> None:
+        began = utc_now()
+        state = await tables.state(installation)
+        raise_if_foreign(state, installation)
+        generation = await self._progress.generation()
+        if state.generation != generation or began - state.polled_at > MAX_PAUSE:
+            await tables.begin_filling(generation, began)
+            state = await tables.state(installation)
+        since = None
+        if state.indexed_until is None:
+            await self._remove_unknown(tables)
+        else:
+            since = state.indexed_until - OVERLAP
+        await self._apply_changes(tables, since)
+        await tables.end_poll(began)
+        await self._progress.record(generation, began)
+        if not state.is_filled:
+            filled = await tables.state(installation)
+            log.info("search.index_loaded", photos=filled.size)
+            self._just_filled.set()
+
+    async def _remove_unknown(self, tables: LockedTables) -> None:
+        """Remove the rows that have no vector in MongoDB, and count the others."""
+        size = 0
+        last_id = ""
+        while photo_ids := await tables.ids(last_id, _IDS_PER_QUERY):
+            known = await self._vectors.recipes(photo_ids)
+            await tables.replace([each for each in photo_ids if each not in known], [])
+            size += len(known)
+            last_id = photo_ids[-1]
+        await tables.record_size(size)
+
+    async def _apply_changes(self, tables: LockedTables, since: datetime | None) -> None:
+        count = 0
+        logged_at = time.monotonic()
+        async for changes in self._vectors.changes(since):
+            await self._apply(tables, changes)
+            await tables.move_bookmark(max(changes.values()))
+            count += len(changes)
+            if time.monotonic() - logged_at >= PROGRESS_INTERVAL_S:
+                log.info("search.index_catching_up", vectors=count)
+                logged_at = time.monotonic()
+
+    async def _apply(self, tables: LockedTables, changes: Mapping[str, datetime]) -> None:
+        indexed = await tables.times(list(changes))
+        changed = [photo_id for photo_id, at in changes.items() if indexed.get(photo_id) != at]
+        if not changed:
+            return
+        vectors = await self._vectors.get_all(changed)
+        differences = subtract_mean(vectors.values(), self._mean).astype(">f2")
+        new_rows = [
+            VectorRow(photo_id, changes[photo_id], values.tobytes())
+            for photo_id, values in zip(vectors, differences, strict=True)
+        ]
+        old_ids = [photo_id for photo_id in changed if photo_id in indexed]
+        await tables.replace(old_ids, new_rows)

@@ -1,0 +1,58 @@
+"""Build the graph of the search index, and clear deleted vectors from it."""
+
+from typing import Final
+
+import structlog
+
+from photo_pipeline.storage.postgres.connection import Connection, PostgresSession
+from photo_pipeline.storage.postgres.state import read_state
+
+log = structlog.get_logger()
+
+TIMEOUT_S: Final = 24 * 3600.0  # the server finishes a statement even if this process has ended
+_LOCK: Final = 0x70686F746F02
+_SETTINGS: Final = {"statement_timeout": "0", "idle_session_timeout": "30s"}
+
+
+async def maintain(url: str) -> None:
+    """Do the maintenance that is due, unless another process is at it.
+
+    Raises SearchUnavailableError.
+    """
+    session = PostgresSession(url, _SETTINGS, writes=True, timeout_s=TIMEOUT_S)
+    try:
+        async with session.use_with_lock(_LOCK) as connection:
+            if connection is None:
+                return
+            state = await read_state(connection)
+            if state is None or not state.is_filled:
+                return
+            if not state.has_graph:
+                await _build_graph(connection, state.size)
+            await _vacuum_daily(connection)
+    finally:
+        session.close()
+
+
+async def _build_graph(connection: Connection, size: int) -> None:
+    """Build the graph for all rows at once, which takes a sixth of the time of adding each."""
+    log.info("search.graph_building", photos=size)
+    # An interrupted build leaves an invalid index behind.
+    await connection.execute("DROP INDEX CONCURRENTLY IF EXISTS photo_vectors_graph")
+    await connection.execute(
+        "CREATE INDEX CONCURRENTLY photo_vectors_graph ON photo_vectors "
+        "USING hnsw (vector halfvec_ip_ops)"
+    )
+    await connection.execute("ANALYZE photo_vectors")
+    log.info("search.graph_built", photos=size)
+
+
+async def _vacuum_daily(connection: Connection) -> None:
+    """Vacuum the table, because autovacuum leaves a few deleted rows in the graph for ever."""
+    is_due = await connection.fetchval(
+        "SELECT vacuumed_at < now() - interval '1 day' FROM photo_vectors_state"
+    )
+    if is_due:
+        await connection.execute("VACUUM (INDEX_CLEANUP ON) photo_vectors")
+        await connection.execute("UPDATE photo_vectors_state SET vacuumed_at = now()")
+        log.info("search.index_vacuumed")

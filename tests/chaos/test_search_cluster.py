@@ -1,0 +1,110 @@
+"""Searches continue when a primary of PostgreSQL is killed, with replicas and with shards."""
+
+import asyncio
+import re
+from functools import partial
+
+import pytest
+
+from photo_pipeline.search import pgvector_index
+from photo_pipeline.search.vector_math import as_array
+from photo_pipeline.storage.mongo.vectors import MongoVectors
+from support.paths import ROOT
+from support.search_indexes import (
+    index_in_postgres,
+    query,
+    random_vectors,
+    store_all,
+    until_finds,
+    until_reports,
+)
+from support.servers.postgres import PASSWORD, execute, fetch_value, postgres_servers
+from support.vectors import vector
+from support.waiting import until
+
+VECTORS = random_vectors(600)
+WALKS_THROUGH_THE_GRAPH = """
+    SELECT idx_scan FROM pg_stat_user_indexes WHERE indexrelname = 'photo_vectors_vector_idx'
+"""
+MANUAL = (ROOT / "docs/operations/pgvector.md").read_text()
+*_, ON_EACH_SHARD, ON_THE_FRONT, ADD_SHARD = re.findall(r"```sql\n(.*?)```", MANUAL, re.DOTALL)
+
+
+@pytest.fixture
+async def starter(monkeypatch):
+    monkeypatch.setattr(pgvector_index, "MAX_EXACT", 10)  # so that searches use the graph
+    async with postgres_servers() as starter:
+        yield starter
+
+
+async def until_replicated(primary, replica):
+    position = await fetch_value(primary.url(), "SELECT pg_current_wal_lsn()::text")
+    has_replayed = f"SELECT pg_last_wal_replay_lsn() >= '{position}'"
+    await until(lambda: fetch_value(replica.url(), has_replayed))
+
+
+async def assert_finds_the_best(index):
+    for photo_id in list(VECTORS)[:5]:
+        wanted = as_array(VECTORS[photo_id])
+        best = sorted(VECTORS, key=lambda each: -as_array(VECTORS[each]) @ wanted)[:50]
+        ranking = await index.rank(query(VECTORS[photo_id], limit=50))
+        assert len({each for _, each in ranking.hits} & set(best)) >= 48
+    selected = await index.rank(query(among=list(VECTORS)[:20]))
+    assert len(selected.hits) == 20
+
+
+async def fail_over(index, database, primary, replica):
+    """Kill *primary*, search without it, and promote *replica*."""
+    await until_reports(index, "ok")
+    await assert_finds_the_best(index)
+    await until_replicated(primary, replica)
+    await primary.kill()
+    await assert_finds_the_best(index)
+
+    store = MongoVectors(database)
+    removed = list(VECTORS)[-10:]
+    for photo_id in removed:
+        await store.remove(photo_id, 2)
+    await store.put("new", 1, vector(), recipe=None)
+    await until_reports(index, "not updated")
+    await replica.run("pg_ctl", "promote")
+    await until_finds(index, {*VECTORS, "new"} - {*removed})
+
+
+async def test_searches_continue_on_a_replica(starter, database):
+    primary = await starter.start()
+    replica = await starter.start(replica_of=primary)
+    url = primary.url().replace(f":{primary.port}/", f":{primary.port},127.0.0.1:{replica.port}/")
+    await store_all(database, VECTORS)
+    async with index_in_postgres(database, url) as index:
+        await fail_over(index, database, primary, replica)
+
+
+async def test_searches_continue_on_two_shards_with_replicas(starter, database):
+    front, *primaries = await asyncio.gather(*(starter.start() for _ in range(3)))
+    await execute(front.url(), ON_THE_FRONT)
+    replicas = []
+    for number, primary in enumerate(primaries):
+        await execute(primary.url(), ON_EACH_SHARD)
+        replica = await starter.start(replica_of=primary)
+        replicas.append(replica)
+        replacements = {
+            "primary,replica": "127.0.0.1,127.0.0.1",
+            "5432,5432": f"{primary.port},{replica.port}",
+            "dbname 'photos'": "dbname 'postgres'",
+            "secret": PASSWORD,
+            "_0": f"_{number}",
+            "REMAINDER 0": f"REMAINDER {number}",
+        }
+        statements = ADD_SHARD
+        for example, value in replacements.items():
+            statements = statements.replace(example, value)
+        await execute(front.url(), statements)
+    await store_all(database, VECTORS)
+    async with index_in_postgres(database, front.url()) as index:
+        await until_finds(index, VECTORS)
+        await assert_finds_the_best(index)
+        for primary in primaries:
+            assert await fetch_value(primary.url(), "SELECT count(*) FROM photo_vectors") > 200
+            await until(partial(fetch_value, primary.url(), WALKS_THROUGH_THE_GRAPH))
+        await fail_over(index, database, primaries[0], replicas[0])
