@@ -69,19 +69,22 @@ def _decode(data: bytes, at: int, depth_left: int) -> tuple[Any, int]:
     """Return the value at offset *at*, and the offset of the next one."""
     if not depth_left:
         raise ValueError("invalid CBOR: nested too deeply")
-    major, low_bits = data[at] >> 5, data[at] & 0b11111
+    major = data[at] >> 5
+    low_bits = data[at] & 0b11111
     if major == SIMPLE and low_bits in FLOATS:
         (value,) = struct.unpack_from(FLOATS[low_bits], data, at + 1)
         return value, at + 1 + struct.calcsize(FLOATS[low_bits])
     number, at = _number(data, at + 1, low_bits)
     match major:
         case 0 | 1:  # UNSIGNED or NEGATIVE
-            return (-1 - number if major == NEGATIVE else number), at
+            value = -1 - number if major == NEGATIVE else number
+            return value, at
         case 2 | 3:  # BYTES or TEXT
-            if at + number > len(data):
+            end = at + number
+            if end > len(data):
                 raise ValueError("invalid CBOR: truncated")
-            text = data[at : at + number]
-            return (text.decode() if major == TEXT else text), at + number
+            value = data[at:end].decode() if major == TEXT else data[at:end]
+            return value, end
         case 4 | 5:  # ARRAY, or MAP with alternating keys and values
             items = []
             for _ in range(number if major == ARRAY else 2 * number):

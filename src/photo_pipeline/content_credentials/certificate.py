@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
@@ -25,12 +25,21 @@ from photo_pipeline.text.user_input import read_text
 ALGORITHM: Final = 1  # the COSE header parameter "alg"
 CHAIN: Final = 33  # x5chain (RFC 9360)
 ED25519: Final = -8  # the COSE algorithm EdDSA
-CURVES: Final[dict[str, tuple[int, hashes.HashAlgorithm, int]]] = {
-    "secp256r1": (-7, hashes.SHA256(), 32),
-    "secp384r1": (-35, hashes.SHA384(), 48),
-    "secp521r1": (-36, hashes.SHA512(), 66),
+
+
+class _Curve(NamedTuple):
+    """How to sign with the keys of an elliptic curve."""
+
+    cose_algorithm: int
+    hash: hashes.HashAlgorithm
+    number_bytes: int  # the length of each of the two numbers in a signature
+
+
+CURVES: Final = {
+    "secp256r1": _Curve(-7, hashes.SHA256(), 32),
+    "secp384r1": _Curve(-35, hashes.SHA384(), 48),
+    "secp521r1": _Curve(-36, hashes.SHA512(), 66),
 }
-"""The COSE algorithm, the hash, and the byte length of each half of a signature, by curve."""
 
 PrivateKey = ed25519.Ed25519PrivateKey | ec.EllipticCurvePrivateKey
 
@@ -39,10 +48,11 @@ def sign_with(key: PrivateKey, message: bytes) -> bytes:
     """Return the signature of *message* in COSE format."""
     if isinstance(key, ed25519.Ed25519PrivateKey):
         return key.sign(message)
-    _, algorithm, size = CURVES[key.curve.name]
+    curve = CURVES[key.curve.name]
     # Deterministic ECDSA (RFC 6979), so that equal messages have equal signatures.
-    der = key.sign(message, ec.ECDSA(algorithm, deterministic_signing=True))
-    return b"".join(number.to_bytes(size, "big") for number in decode_dss_signature(der))
+    der = key.sign(message, ec.ECDSA(curve.hash, deterministic_signing=True))
+    numbers = decode_dss_signature(der)
+    return b"".join(number.to_bytes(curve.number_bytes, "big") for number in numbers)
 
 
 def read_certificate(chain_file: Path, key_file: Path) -> Certificate:
@@ -63,12 +73,16 @@ def read_certificate(chain_file: Path, key_file: Path) -> Certificate:
         raise SettingsError(f"PHOTO_C2PA_CHAIN_FILE: the certificate {problem}")
     if expires <= now:
         raise SettingsError(f"PHOTO_C2PA_CHAIN_FILE: the certificate expired on {expires:%Y-%m-%d}")
-    if (valid_from := max(each.not_valid_before_utc for each in chain)) > now:
+    valid_from = max(each.not_valid_before_utc for each in chain)
+    if valid_from > now:
         raise SettingsError(
             f"PHOTO_C2PA_CHAIN_FILE: the certificate is not valid before {valid_from:%Y-%m-%d}"
         )
     encoded = [each.public_bytes(Encoding.DER) for each in chain]
-    algorithm = ED25519 if isinstance(key, ed25519.Ed25519PrivateKey) else CURVES[key.curve.name][0]
+    if isinstance(key, ed25519.Ed25519PrivateKey):
+        algorithm = ED25519
+    else:
+        algorithm = CURVES[key.curve.name].cose_algorithm
     x5chain = encoded[0] if len(encoded) == 1 else encoded  # RFC 9360: no array for one certificate
     header = {ALGORITHM: algorithm, CHAIN: x5chain}
     return Certificate(

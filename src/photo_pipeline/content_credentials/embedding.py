@@ -9,9 +9,12 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
 
-JPEG, PNG, WEBP = b"\xff\xd8\xff", b"\x89PNG\r\n\x1a\n", b"RIFF"
+JPEG: Final = b"\xff\xd8\xff"
+PNG: Final = b"\x89PNG\r\n\x1a\n"
+WEBP: Final = b"RIFF"
 MAGIC: Final = (JPEG, PNG, WEBP)  # The formats that can embed a manifest store.
 APP0, APP2, APP11, SOS = 0xE0, 0xE2, 0xEB, 0xDA  # JPEG markers; SOS starts the scan
+PAYLOAD_AT: Final = 4  # the offset in a JPEG segment, after its marker and length
 TWO_PICTURES: Final = bytes.fromhex(
     "4d5046004d4d002a000000080003"  # MPF, big endian, three tags at offset 8
     "b00000070000000430313030"  # version 0100
@@ -48,7 +51,8 @@ def insertion_offset(data: bytes) -> int:
 def wrapped(data: bytes, store: bytes) -> bytes:
     """Return *store* as the segments or the chunk to insert into the file *data*."""
     if data.startswith(JPEG):
-        head, rest = store[:BOX_HEAD], store[BOX_HEAD:]
+        head = store[:BOX_HEAD]
+        rest = store[BOX_HEAD:]
         segments = b""
         for number, at in enumerate(range(0, len(rest), MAX_PAYLOAD), start=1):
             payload = JUMBF + struct.pack(">HI", BOX_NUMBER, number) + head
@@ -68,7 +72,8 @@ def inserted(data: bytes, segments: bytes) -> bytes:
 
 
 def removed(data: bytes) -> bytes:
-    kept, at = [], 0
+    kept = []
+    at = 0
     for start, end in _parts(data):
         kept.append(data[at:start])
         at = end
@@ -86,7 +91,9 @@ def with_size(data: bytes, size: int) -> bytes:
     if data.startswith(WEBP):
         riff_size = struct.pack("<I", size - 8)  # does not count "RIFF" and this field
         return b"".join((data[:4], riff_size, data[8:]))
-    if data.startswith(JPEG) and (at := _entries(data)):
+    if not data.startswith(JPEG):
+        return data
+    if at := _entries(data):
         kind, _, *rest_of_entry = ENTRY.unpack_from(data, at)
         _, second_size, *_ = ENTRY.unpack_from(data, at + ENTRY.size)
         entry = ENTRY.pack(kind, size - second_size, *rest_of_entry)
@@ -99,7 +106,7 @@ def _parts(data: bytes) -> Iterator[tuple[int, int]]:
     with suppress(IndexError, struct.error):
         if data.startswith(JPEG):
             for marker, start, end in _jpeg_segments(data):
-                if marker == APP11 and data.startswith(JUMBF, start + 4):  # after marker and length
+                if marker == APP11 and data.startswith(JUMBF, start + PAYLOAD_AT):
                     yield start, end
         elif data.startswith(PNG):
             yield from _png_parts(data)
@@ -111,8 +118,8 @@ def _entries(data: bytes) -> int:
     """Return the offset of the entries in the index of a JPEG with two pictures, else 0."""
     with suppress(IndexError):
         for marker, start, _ in _jpeg_segments(data):
-            if marker == APP2 and data.startswith(TWO_PICTURES, start + 4):
-                return start + 4 + len(TWO_PICTURES)
+            if marker == APP2 and data.startswith(TWO_PICTURES, start + PAYLOAD_AT):
+                return start + PAYLOAD_AT + len(TWO_PICTURES)
     return 0
 
 

@@ -12,6 +12,7 @@ from typing import Any, Final, NamedTuple
 
 from photo_pipeline.content_credentials import cbor
 
+HEADER_BYTES: Final = 8  # the length and type of a box
 SUPERBOX: Final = b"jumb"
 DESCRIPTION: Final = b"jumd"
 TYPE_SUFFIX: Final = bytes.fromhex("00110010800000aa00389b71")
@@ -46,7 +47,7 @@ class Content(NamedTuple):
 
 
 def box(kind: bytes, payload: bytes) -> bytes:
-    return struct.pack(">I4s", 8 + len(payload), kind) + payload
+    return struct.pack(">I4s", HEADER_BYTES + len(payload), kind) + payload
 
 
 def superbox(kind: bytes, label: str, content: bytes) -> bytes:
@@ -92,7 +93,9 @@ def _read(
         description_kind, description, content_at = _next(payload, 0)
         if description_kind != DESCRIPTION or len(description) <= FLAGS_AT:
             raise ValueError("invalid JUMBF: a box without description")
-        flags, label, rest = description[FLAGS_AT], b"", description[FLAGS_AT + 1 :]
+        flags = description[FLAGS_AT]
+        label = b""
+        rest = description[FLAGS_AT + 1 :]
         if flags & LABELLED:
             label, _, rest = rest.partition(b"\0")
         inner = (*labels, label.decode())
@@ -103,10 +106,11 @@ def _read(
 
 def _next(data: bytes, at: int) -> tuple[bytes, bytes, int]:
     """Return type and payload of the box at offset *at*, and the offset of the next one."""
-    if len(data) - at < 8:  # noqa: PLR2004  # length and type
+    start = at + HEADER_BYTES
+    if start > len(data):
         raise ValueError("invalid JUMBF: a box is truncated")
     length, kind = struct.unpack_from(">I4s", data, at)
     end = at + length if length else len(data)  # the length 0 means "up to the end"
-    if not at + 8 <= end <= len(data):
+    if not start <= end <= len(data):
         raise ValueError("invalid JUMBF: a box is truncated")
-    return kind, data[at + 8 : end], end
+    return kind, data[start:end], end

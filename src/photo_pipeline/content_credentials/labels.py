@@ -50,7 +50,9 @@ def read_labels(store: bytes) -> SourceLabels:
 
 def _source_types(assertion: Any) -> Iterator[str]:
     actions = assertion.get("actions") if isinstance(assertion, dict) else None
-    for action in actions if isinstance(actions, list) else ():
+    if not isinstance(actions, list):
+        return
+    for action in actions:
         for code in _source_type(action):
             # The source type of a later action, such as a crop, does not describe the picture.
             if code in AI_SOURCE_TYPES or action.get("action") in FIRST_ACTIONS:
@@ -59,7 +61,9 @@ def _source_types(assertion: Any) -> Iterator[str]:
 
 def _source_type(described: Any) -> Iterator[str]:
     uri = described.get("digitalSourceType") if isinstance(described, dict) else None
-    if isinstance(uri, str) and (code := read_source_type(uri)):
+    if not isinstance(uri, str):
+        return
+    if code := read_source_type(uri):
         yield code
 
 
@@ -68,8 +72,10 @@ def _uses(assertion: Any) -> dict[str, str]:
     entries = assertion.get("entries") if isinstance(assertion, dict) else None
     if not isinstance(entries, dict):
         return {}
-    return {
-        str(name).partition(".")[2]: permission  # the name without its prefix, such as "cawg."
-        for name, entry in entries.items()
-        if isinstance(entry, dict) and isinstance(permission := entry.get("use"), str)
-    }
+    uses = {}
+    for name, entry in entries.items():
+        permission = entry.get("use") if isinstance(entry, dict) else None
+        if isinstance(permission, str):
+            _prefix, _, use = str(name).partition(".")  # such as "cawg.ai_training"
+            uses[use] = permission
+    return uses

@@ -18,7 +18,13 @@ from typing import Any, Final, NamedTuple
 from uuid import UUID
 
 from photo_pipeline.content_credentials import cbor, embedding
-from photo_pipeline.content_credentials.jumbf import box, cbor_box, read_contents, superbox
+from photo_pipeline.content_credentials.jumbf import (
+    HEADER_BYTES,
+    box,
+    cbor_box,
+    read_contents,
+    superbox,
+)
 from photo_pipeline.domain.provenance import SOURCE_TYPES
 
 GENERATOR: Final = {"name": "Photo Pipeline", "specVersion": "2.4"}
@@ -60,7 +66,8 @@ class Certificate:
 
     def sign(self, claim: bytes) -> bytes:
         """Return the COSE_Sign1 structure (RFC 9052) for *claim*, without the claim itself."""
-        return self._cose(self.signature(cbor.encode(["Signature1", self.header, b"", claim])))
+        message = cbor.encode(["Signature1", self.header, b"", claim])
+        return self._cose(self.signature(message))
 
     def unsigned(self) -> bytes:
         """Return a placeholder as long as the result of ``sign``."""
@@ -91,7 +98,8 @@ def sign(
     type, such as ``trainedAlgorithmicMedia``.
     """
     data = embedding.removed(data)  # two manifests in a file would make both invalid
-    unsigned_hash, history = sha256(data), _history(tuple(actions), source_type)
+    unsigned_hash = sha256(data)
+    history = _history(tuple(actions), source_type)
     content = json.dumps([unsigned_hash.hexdigest(), signer.id, actions, source_type, embed])
     # C2PA requires a version 4 UUID.
     manifest_id = UUID(bytes=sha256(content.encode()).digest()[:16], version=4)
@@ -107,9 +115,8 @@ def sign(
     with_final_headers = embedding.with_size(data, len(data) + space.length)
     file_hash = unsigned_hash if with_final_headers is data else sha256(with_final_headers)
     store = _store(manifest_id, history, file_hash.digest(), signer.sign, space)
-    return Signed(
-        embedding.inserted(data, embedding.wrapped(data, store)), store, unsigned_hash.hexdigest()
-    )
+    signed = embedding.inserted(data, embedding.wrapped(data, store))
+    return Signed(signed, store, unsigned_hash.hexdigest())
 
 
 def is_unchanged(data: bytes, store: bytes) -> bool:
@@ -120,7 +127,8 @@ def is_unchanged(data: bytes, store: bytes) -> bool:
     payloads = (box.payload for box in read_contents(store) if box.labels[-1:] == (HASH,))
     try:
         binding = cbor.decode(next(payloads))
-        digest, at = sha256(), 0
+        digest = sha256()
+        at = 0
         for exclusion in binding["exclusions"]:
             digest.update(memoryview(data)[at : exclusion["start"]])
             at = exclusion["start"] + exclusion["length"]
@@ -226,5 +234,5 @@ def _store(
 
 def _assertion(label: str, value: Any) -> _Assertion:
     content = cbor_box(label, value)
-    # Length and type of the box are not hashed.
-    return _Assertion(content, f"self#jumbf={ASSERTIONS}/{label}", sha256(content[8:]).digest())
+    digest = sha256(content[HEADER_BYTES:]).digest()
+    return _Assertion(content, f"self#jumbf={ASSERTIONS}/{label}", digest)

@@ -8,7 +8,8 @@ from PIL import Image, ImageChops, ImageDraw, ImageFilter
 
 from photo_pipeline.domain.stage import Box
 
-BOX, BILINEAR = Image.Resampling.BOX, Image.Resampling.BILINEAR
+BOX: Final = Image.Resampling.BOX
+BILINEAR: Final = Image.Resampling.BILINEAR
 
 BESIDE: Final = 0.45
 """The ellipse's margin on each side of the face, as a share of its width, for ears and hair."""
@@ -46,8 +47,11 @@ def hide(image: Image.Image, faces: Iterable[Box]) -> None:
 def _hide(image: Image.Image, ellipse: tuple[float, float, float, float]) -> None:
     x0, y0, x1, y1 = ellipse
     cell = max(1.0, min(x1 - x0, y1 - y0) / CELLS)
-    left, top = max(0, floor(x0 - cell / 2)), max(0, floor(y0 - cell / 2))
-    right, bottom = min(image.width, ceil(x1 + cell / 2)), min(image.height, ceil(y1 + cell / 2))
+    margin = cell / 2
+    left = max(0, floor(x0 - margin))
+    top = max(0, floor(y0 - margin))
+    right = min(image.width, ceil(x1 + margin))
+    bottom = min(image.height, ceil(y1 + margin))
     if right <= left or bottom <= top:
         return
     region = image.crop((left, top, right, bottom))
@@ -80,9 +84,10 @@ def _surroundings(region: Image.Image, ellipse_mask: Image.Image, face: Image.Im
 def _ellipse(box: Box, size: tuple[int, int]) -> tuple[float, float, float, float]:
     """Return the ellipse's bounding box in pixels; it may reach beyond the picture."""
     left, top, width, height = box
+    picture_width, picture_height = size
     return (
-        (left - BESIDE * width) * size[0],
-        (top - ABOVE * height) * size[1],
-        (left + (1 + BESIDE) * width) * size[0],
-        (top + (1 + BELOW) * height) * size[1],
+        (left - BESIDE * width) * picture_width,
+        (top - ABOVE * height) * picture_height,
+        (left + (1 + BESIDE) * width) * picture_width,
+        (top + (1 + BELOW) * height) * picture_height,
     )

@@ -26,7 +26,8 @@ _KNEE: Final = 6 / 29  # where CIELAB's curve changes from a line to a cube root
 def to_lab(pixels: Levels) -> Lab:
     """Convert rows of sRGB to lightness (0 to 100), a and b."""
     ratio = LINEAR[pixels] @ _TO_XYZ.T / _WHITE
-    x, y, z = np.where(ratio > _KNEE**3, np.cbrt(ratio), ratio / (3 * _KNEE**2) + 4 / 29).T
+    roots = np.where(ratio > _KNEE**3, np.cbrt(ratio), ratio / (3 * _KNEE**2) + 4 / 29)
+    x, y, z = roots.T
     return np.stack([116 * y - 16, 500 * (x - y), 200 * (y - z)], 1)
 
 

@@ -7,6 +7,7 @@ coloured text and thin lines dark and smudged.
 from typing import Final
 
 import numpy as np
+from numpy.typing import NDArray
 from PIL import Image, ImageChops, ImageFilter
 
 from photo_pipeline.domain.pictures.formats import FORMATS
@@ -33,7 +34,8 @@ FEW: Final = 32  # With so few colours, any picture is a graphic, such as a dith
 WORTH: Final = 2  # A lossless file is chosen if it is at most this many times as large.
 SMALL_BYTES: Final = 16_384
 """Transparent logos up to this size stay PNG, which every program can open."""
-LARGE_BYTES, MAX_LARGE_RATIO = 65_536, 3
+LARGE_BYTES: Final = 65_536
+MAX_LARGE_RATIO: Final = 3
 """A transparent graphic is lossless, unless the file exceeds both LARGE_BYTES and MAX_LARGE_RATIO
 times the size of a lossy WebP. Such a picture is mostly a photograph."""
 _ROUNDED: Final = [round(level / 17) * 17 for level in range(256)]  # 16 levels, from 0 to 255
@@ -56,12 +58,15 @@ def is_graphic(image: Image.Image) -> bool:
     if shading > MAX_SHADING * edges:
         return False
     min_share = MIXED if even >= EVEN * steps.size else SHARP
-    return bool(different <= (1 - FLAT) * steps.size and edges > min_share * different)
+    is_flat = different <= (1 - FLAT) * steps.size
+    has_sharp_edges = edges > min_share * different
+    return bool(is_flat and has_sharp_edges)
 
 
 def _sample(image: Image.Image) -> Image.Image:
     """Return pieces of evenly spaced rows along the diagonal of *image*, one below the other."""
-    width, rows = min(COLUMNS, image.width), min(ROWS, image.height)
+    width = min(COLUMNS, image.width)
+    rows = min(ROWS, image.height)
     sample = Image.new(image.mode, (width, rows))
     for row in range(rows):
         left = (image.width - width) * row // rows
@@ -78,15 +83,19 @@ def _with_fewer_shades(image: Image.Image) -> Image.Image:
     """
     image = without_hidden_colours(image)
     rounded = image.point(_ROUNDED * len(image.mode))
-    error, contrast = (
-        np.maximum.reduce([np.asarray(band) for band in ImageChops.difference(image, each).split()])
-        for each in (rounded, image.filter(ImageFilter.BoxBlur(3)))
-    )
+    error = _largest_differences(image, rounded)
+    contrast = _largest_differences(image, image.filter(ImageFilter.BoxBlur(3)))
     colours = np.asarray(image.convert("RGBA")).view(np.uint32)[..., 0]
     keep = error > contrast
     for shift in (1, -1):  # a pixel is flat if it equals both neighbours on one side
         keep |= (colours == np.roll(colours, shift, 0)) & (colours == np.roll(colours, shift, 1))
     return Image.composite(image, rounded, Image.fromarray(keep))
+
+
+def _largest_differences(one: Image.Image, other: Image.Image) -> NDArray[np.uint8]:
+    """Return for each pixel the difference of the channel that differs most."""
+    bands = ImageChops.difference(one, other).split()
+    return np.asarray(np.maximum.reduce([np.asarray(band) for band in bands]))
 
 
 def encode_graphic(

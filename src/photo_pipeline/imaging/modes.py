@@ -49,7 +49,8 @@ def without_idle_alpha(image: Image.Image) -> Image.Image:
 def is_transparent(image: Image.Image) -> bool:
     if image.mode not in {"LA", "RGBA"}:
         return False
-    return image.getchannel("A").getextrema()[0] != 255  # noqa: PLR2004  # opaque
+    min_alpha, _ = image.getchannel("A").getextrema()
+    return min_alpha != 255  # noqa: PLR2004  # opaque
 
 
 def without_hidden_colours(image: Image.Image) -> Image.Image:
@@ -84,7 +85,8 @@ def _eight_bits(image: Image.Image) -> Image.Image:
         white: float = WHITE_16_BIT
     else:
         transparent = None
-        brightest = float(image.getextrema()[1])  # type: ignore[arg-type]  # one band: two numbers
+        _, highest = image.getextrema()
+        brightest = float(highest)  # type: ignore[arg-type]  # a number, because there is one band
         white = next((white for white in WHITES[image.mode] if brightest <= white), brightest)
     gain = 255 / white
     grey = image.point(lambda value: value * gain + 0.5).convert("L")

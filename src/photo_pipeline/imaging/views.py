@@ -132,7 +132,9 @@ def _frames(original: bytes, image: Image.Image, edit: PhotoEdit | None) -> Iter
     if is_animated(original) and holdable(original, size):
         frames = open_frames(original, size, edit=edit)
         ends = list(accumulate(frames.durations_ms))
-        numbers = {bisect(ends, moment * ends[-1]) for moment in MOMENTS} | {len(ends) - 1}
+        duration = ends[-1]
+        numbers = {bisect(ends, moment * duration) for moment in MOMENTS}
+        numbers.add(len(ends) - 1)
         yield from ((f"frame_{n + 1}", on_grey(frames.images[n])) for n in sorted(numbers))
 
 

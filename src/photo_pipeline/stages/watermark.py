@@ -136,7 +136,8 @@ class WatermarkParameters(WatermarkStyle):
                 try:
                     check_template(text, info.data.get("fonts", ()))
                 except ValueError as error:
-                    location, context = (index, "look", field), {"error": error}
+                    location = (index, "look", field)
+                    context = {"error": error}
                     errors.append(
                         InitErrorDetails(type="value_error", loc=location, input=text, ctx=context)
                     )

@@ -100,14 +100,15 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     vector = picture_vector(opaque).astype(_FLOAT16).tobytes() if is_tagged else None
     views = other_views(inputs.get(ORIGINAL, data), data, image, parameters.edit)
     if logo := parameters.drawn_logo:
-        logo_only = logo_views(b64decode(logo.data) if logo.data else inputs[logo.rendition])
+        logo_file = b64decode(logo.data) if logo.data else inputs[logo.rendition]
+        logo_only = logo_views(logo_file)
         views = Views(views.pictures | logo_only.pictures, views.missing + logo_only.missing)
     judge_views(views, found)
     if parameters.review_codes and ORIGINAL in inputs:  # find codes that any rendition could show
         original = open_noted(inputs[ORIGINAL], MAX_SIDE, edit=parameters.edit).image
         add_small_codes(on_grey(original), found)
     add_flags(views, found, parameters, detectors, _picture_to_read(inputs, parameters))
-    known = [_known_faces(large, found.facts), *_cut_faces(inputs, parameters)]
+    known = [_known_faces(large, found.facts), *_faces_before_crop(inputs, parameters)]
     copies = _blur_all({name: inputs[name] for name in parameters.blur_faces}, known, parameters)
     pictures, copies = _encode_copies(inputs, copies, parameters)
     visible = visible_mask(image)
@@ -128,23 +129,23 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     }
     if copies:
         facts["blurred"] = {name: len(copy.faces) for name, copy in copies.items()}
-    return Output(
-        pictures=pictures,
-        facts=facts,
-        timings_ms={**found.timings_ms, **{blurred_name(n): copy.ms for n, copy in copies.items()}},
-        vector=vector,
-    )
+    blur_ms = {blurred_name(name): copy.ms for name, copy in copies.items()}
+    timings_ms = {**found.timings_ms, **blur_ms}
+    return Output(pictures=pictures, facts=facts, timings_ms=timings_ms, vector=vector)
 
 
 def check(
     inputs: Mapping[str, bytes], outputs: Mapping[str, bytes], parameters: DetectParameters
 ) -> dict[str, Receipt]:
     """Blur the inputs again, compare the stored copies with them, and return the receipts."""
-    known, expected = _cut_faces(inputs, parameters), {}
-    if parameters.blur_faces and (data := inputs.get(parameters.rendition)) is not None:
+    known = _faces_before_crop(inputs, parameters)
+    expected = {}
+    data = inputs.get(parameters.rendition)
+    if parameters.blur_faces and data is not None:
         picture = _open(data, parameters, DETECTOR_SIDE)
         wanted = {FACES.name: parameters.wanted[FACES.name]}
-        known.insert(0, _known_faces(picture, run_detectors(on_grey(picture), wanted).facts))
+        found = run_detectors(on_grey(picture), wanted)
+        known.insert(0, _known_faces(picture, found.facts))
     sources = {name: inputs[name] for name in parameters.blur_faces if name in inputs}
     for name, blurred in _blur_all(sources, known, parameters).items():
         if (copy := outputs.get(blurred_name(name))) is not None:
@@ -173,13 +174,17 @@ def _picture_to_read(
     return on_grey(open_noted(inputs[ORIGINAL], TEXT_SIDE, edit=parameters.edit).image)
 
 
-def _cut_faces(inputs: Mapping[str, bytes], parameters: DetectParameters) -> list[KnownFaces]:
+def _faces_before_crop(
+    inputs: Mapping[str, bytes], parameters: DetectParameters
+) -> list[KnownFaces]:
     """Find faces to blur in the uncropped original: a crop may leave too little of a face."""
-    edit, original = parameters.edit, inputs.get(ORIGINAL)
+    edit = parameters.edit
+    original = inputs.get(ORIGINAL)
     if not (parameters.blur_faces and edit and edit.crop and original):
         return []
     found = faces_to_hide(on_grey(open_upright(original, THOROUGH.longest)), parameters.blur_score)
-    return [KnownFaces(edit.size(displayed_size(original)), edited_faces(found.faces, edit))]
+    edited_size = edit.size(displayed_size(original))
+    return [KnownFaces(edited_size, edited_faces(found.faces, edit))]
 
 
 class Blurred(NamedTuple):
@@ -228,7 +233,8 @@ def _blur(data: bytes, known: Iterable[KnownFaces], parameters: DetectParameters
         hide(image, more.faces)
         hide(alpha, more.faces)
         image.putalpha(alpha)
-        faces, cost_ms = faces + more.faces, cost_ms + more.cost_ms
+        faces += more.faces
+        cost_ms += more.cost_ms
     return Blurred(image, faces, cost_ms)
 
 
@@ -238,8 +244,10 @@ def _blur_gain_map(gain_map: GainMap, blurred: Blurred, score: float) -> Blurred
     Returns *blurred* with the additional faces.
     """
     hide(gain_map.image, blurred.faces)
-    base = on_grey(shrink(blurred.image, fit(blurred.image.size, max(gain_map.image.size) * 2)))
-    faces, cost_ms = blurred.faces, blurred.ms
+    size = fit(blurred.image.size, max(gain_map.image.size) * 2)
+    base = on_grey(shrink(blurred.image, size))
+    faces = blurred.faces
+    cost_ms = blurred.ms
     for _, view in hdr_views(base, gain_map):
         found = faces_to_hide(view, score)
         hide(gain_map.image, found.faces)
@@ -252,7 +260,9 @@ def _encode_copies(
     inputs: Mapping[str, bytes], copies: Mapping[str, Blurred], parameters: DetectParameters
 ) -> tuple[tuple[Picture, ...], dict[str, Blurred]]:
     """Return the encoded copies with receipts, and *copies* with the faces of gain maps added."""
-    pictures, expected, updated = [], {}, dict(copies)
+    pictures = []
+    expected = {}
+    updated = dict(copies)
     for name, blurred in copies.items():
         encoding = like(inputs[name], parameters.blur_encoding)
         metadata = _metadata(inputs[name])

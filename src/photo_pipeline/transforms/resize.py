@@ -96,7 +96,8 @@ def resize(
     for plan in sorted(source.plans, key=lambda plan: plan.longest_side, reverse=True):
         name = plan.rendition.name
         if max(plan.size) < max(plan.rendition.size(source.displayed)):  # smaller than requested
-            limit = f"{plan.size[0]} x {plan.size[1]} pixels, the most that its format can hold"
+            width, height = plan.size
+            limit = f"{width} x {height} pixels, the most that its format can hold"
             notes.append(Note("size_limited", f"{name} has {limit}"))
         first_frame = None
         if _is_animation(source.data, plan, notes):
@@ -113,18 +114,16 @@ def resize(
     if parameters.size_of:
         return Output(pictures=checked)
     hdr = gain_maps.facts(pictures.values())  # may also add notes
-    box = parameters.watermark_box
     framing = _with_saliency(source.framing, stills.whole(MIN_FRAMING_SIDE))
-    return Output(
-        pictures=checked,
-        facts=_facts(source, stills.smallest, notes)
-        | ({WATERMARK_SHARE: shown_share(box, source.plans[0].region)} if box else {})
-        | hdr
-        | {FRAMING: framing.model_dump(mode="json")}
-        | _labels(source.upload, parameters.metadata)
-        | {EMBEDDED: source.upload.embedded}
-        | {CREDENTIALS: source.upload.manifests.read(source.data)},
-    )
+    facts = _facts(source, stills.smallest, notes)
+    if box := parameters.watermark_box:
+        facts[WATERMARK_SHARE] = shown_share(box, source.plans[0].region)
+    facts |= hdr
+    facts[FRAMING] = framing.model_dump(mode="json")
+    facts |= _labels(source.upload, parameters.metadata)
+    facts[EMBEDDED] = source.upload.embedded
+    facts[CREDENTIALS] = source.upload.manifests.read(source.data)
+    return Output(pictures=checked, facts=facts)
 
 
 def check(
@@ -193,7 +192,8 @@ class _Source:
 
         An animation is compared by its *first_frame*, without the padding.
         """
-        reference, region = self.reference, plan.box
+        reference = self.reference
+        region = plan.box
         if first_frame is not None:
             reference = Reference(first_frame)
             is_padded = plan.is_on_ground
@@ -292,7 +292,8 @@ class _Stills:
 
     def make(self, plan: Framed) -> Picture:
         """Return the rendition of *plan*. If the encoder fails, fall back to PNG and add a note."""
-        rendition, source = plan.rendition, self._source
+        rendition = plan.rendition
+        source = self._source
         image = render(self._images, plan)
         if plan.region == WHOLE and image is not self.smallest:
             self._images.append(image)
@@ -309,7 +310,9 @@ class _Stills:
         return replace(self._encoded[key], name=rendition.name)
 
     def _encode(self, plan: Framed, image: Image.Image) -> Picture:
-        rendition, source, fields = plan.rendition, self._source, self._source.fields(plan)
+        rendition = plan.rendition
+        source = self._source
+        fields = self._source.fields(plan)
         scaled = plan.region != WHOLE or image.size != source.displayed
         if source.framing.graphic:
             soft = scaled or source.may_be_scaled
@@ -337,9 +340,8 @@ def _labels(upload: Upload, wanted: MetadataParameters) -> dict[str, Any]:
 
 def _open(original: bytes, displayed: tuple[int, int], parameters: ResizeParameters) -> Opened:
     """Open the photo, no larger than the largest rendition requires."""
-    largest = max(
-        framed(parameters.wanted, displayed, Subject()), key=lambda plan: plan.longest_side
-    )
+    plans = framed(parameters.wanted, displayed, Subject())
+    largest = max(plans, key=lambda plan: plan.longest_side)
     decode = partial(open_noted, original, edit=parameters.edit, first_frame=parameters.first_frame)
     if largest.longest_side >= max(displayed):
         return decode()
@@ -362,9 +364,10 @@ def _is_animation(original: bytes, plan: Framed, notes: list[Note]) -> bool:
 def _facts(source: _Source, smallest: Image.Image, notes: Sequence[Note]) -> dict[str, Any]:
     tiny = shrink(smallest, fit(smallest.size, PLACEHOLDER_SIDE))
     data = b64encode(encode("placeholder", tiny, PLACEHOLDER).data).decode()
+    width, height = source.displayed
     facts: dict[str, Any] = {
-        "width": source.displayed[0],
-        "height": source.displayed[1],
+        "width": width,
+        "height": height,
         "placeholder": f"data:image/webp;base64,{data}",
         EDITED: bool(source.edit),
         ANIMATED: animation.is_animated(source.data),

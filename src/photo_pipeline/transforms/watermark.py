@@ -51,20 +51,24 @@ def watermark(
 
     Raises UnreadableImageError, TooManyPixelsError, and the errors of ``certified``.
     """
-    pictures, expected, notes = [], {}, []
+    pictures = []
+    expected = {}
+    notes = []
     marks: dict[str, dict[str, Any]] = {}
     facts: dict[str, Any] = {}
     drawn: list[Choice] = []
     for name, wanted in styles.items():
-        data, copy_name = without_gain_map(inputs[name]), marked_name(name)
+        data = without_gain_map(inputs[name])
+        copy_name = marked_name(name)
         size = displayed_size(data)
         choice = choose(wanted, size, photo.placeholder_values, photo.owner_logo_data)
-        style, text, reasons = choice.style, choice.text, choice.reasons
+        style = choice.style
         omitted = not must_mark and not is_legible(size, style)
         # First try to encode only the rows that the watermark covers, and to copy the other rows.
         # That works for a JPEG made by ``resize``, unless ``encoding`` differs.
         marked: MarkedRows | MarkedFrames | None = None if omitted else mark_rows(data, style)
-        metadata, encoding = _metadata(name, data, photo), like(data, style.encoding)
+        metadata = _metadata(name, data, photo)
+        encoding = like(data, style.encoding)
         picture = marked.encoded(copy_name, encoding, metadata.fields) if marked else None
         if marked is None or picture is None:  # encode the whole picture instead
             marked = unmarked(data, style) if omitted else mark_all(data, style)
@@ -88,13 +92,17 @@ def watermark(
             "box": _box(marked.size, marked.mark),
         }
         drawn.append(choice)
-        first_text = facts.setdefault("text", text)
-        if text != first_text:
-            marks[name]["text"] = text
-        if reasons:
-            message = f"{copy_name} has a fallback watermark: {'; '.join(dict.fromkeys(reasons))}"
+        first_text = facts.setdefault("text", choice.text)
+        if choice.text != first_text:
+            marks[name]["text"] = choice.text
+        if choice.reasons:
+            reasons = "; ".join(dict.fromkeys(choice.reasons))
+            message = f"{copy_name} has a fallback watermark: {reasons}"
             notes.append(asdict(Note("watermark_fallback", message)))
-    facts |= {"marks": marks} | _personal_facts(drawn) | ({"notes": notes} if notes else {})
+    facts["marks"] = marks
+    facts |= _personal_facts(drawn)
+    if notes:
+        facts["notes"] = notes
     return Output(pictures=certified(pictures, expected), facts=facts)
 
 
@@ -114,15 +122,17 @@ def check(
     """Watermark the inputs again, compare the stored copies with them, and return receipts."""
     expected = {}
     for name, wanted in styles.items():
-        source, copy_name = inputs.get(name), marked_name(name)
-        if source is not None and (data := outputs.get(copy_name)) is not None:
-            source = without_gain_map(source)
-            style = choose(
-                wanted, displayed_size(source), photo.placeholder_values, photo.owner_logo_data
-            ).style
-            marked = mark_rows(source, style) or mark_all(source, style)
-            encoding = like(source, style.encoding)
-            expected[copy_name] = _expected(data, marked, encoding, _metadata(name, source, photo))
+        copy_name = marked_name(name)
+        source = inputs.get(name)
+        data = outputs.get(copy_name)
+        if source is None or data is None:
+            continue
+        source = without_gain_map(source)
+        size = displayed_size(source)
+        style = choose(wanted, size, photo.placeholder_values, photo.owner_logo_data).style
+        marked = mark_rows(source, style) or mark_all(source, style)
+        encoding = like(source, style.encoding)
+        expected[copy_name] = _expected(data, marked, encoding, _metadata(name, source, photo))
     return receipts(expected)
 
 
@@ -147,6 +157,8 @@ def _box(size: tuple[int, int], mark: Mark) -> list[float]:
         return [0.0, 0.0, 1.0, 1.0]
     ((x, y),) = mark.places
     left, top = max(0, x), max(0, y)
-    right, bottom = min(x + mark.layer.width, size[0]), min(y + mark.layer.height, size[1])
-    box = left / size[0], top / size[1], (right - left) / size[0], (bottom - top) / size[1]
+    width, height = size
+    right = min(x + mark.layer.width, width)
+    bottom = min(y + mark.layer.height, height)
+    box = left / width, top / height, (right - left) / width, (bottom - top) / height
     return [round(share, 4) for share in box]

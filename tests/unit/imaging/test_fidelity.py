@@ -13,7 +13,7 @@ from photo_pipeline.domain.stage import Picture
 from photo_pipeline.errors import FidelityViolationError
 from photo_pipeline.imaging.checks import fidelity as module
 from photo_pipeline.imaging.checks.ciede2000 import ciede2000
-from photo_pipeline.imaging.checks.difference import NEAR, colour_difference
+from photo_pipeline.imaging.checks.difference import MAX_APPROXIMATED, colour_difference
 from photo_pipeline.imaging.checks.fidelity import Made, Reference, fidelity
 from photo_pipeline.imaging.checks.receipts import Expected, certified, receipts
 from photo_pipeline.imaging.decode.jpeg.strips import strips
@@ -271,7 +271,7 @@ def test_small_colour_differences_are_accurate_to_a_tenth() -> None:
     one, other = np.rint([greyish, noisy]).astype(np.float32)
     found = [colour_difference(*(c[:, :, n : n + 1] for c in (one, other))) for n in range(20)]
     exact = independent.ciede2000(independent.lab(one), independent.lab(other))
-    assert exact.mean() < NEAR
+    assert exact.mean() < MAX_APPROXIMATED
     assert np.mean(found, 0) == pytest.approx(exact.mean((1, 2)), rel=0.1)
 
 

@@ -22,7 +22,12 @@ def exposure(luma: Image.Image, visible: Image.Image | None) -> dict[str, Any]:
     histogram = luma.histogram(visible)
     count = sum(histogram)
     mean = sum(value * pixels for value, pixels in enumerate(histogram)) / (255 * count)
-    verdict = "under" if mean < UNDER_BELOW else "over" if mean > OVER_ABOVE else "normal"
+    if mean < UNDER_BELOW:
+        verdict = "under"
+    elif mean > OVER_ABOVE:
+        verdict = "over"
+    else:
+        verdict = "normal"
     return {
         "mean": round(mean, 4),
         "clipped_shadows": round(sum(histogram[: CLIPPED_SHADOW + 1]) / count, 4),

@@ -86,9 +86,12 @@ def _without_borders(luma: Image.Image) -> Image.Image:
 def _content_span(rows: NDArray[np.int16]) -> tuple[int, int]:
     deviation = np.abs(rows - np.median(rows, axis=1, keepdims=True))
     has_content = (deviation <= MAX_BORDER_NOISE).mean(axis=1) < MIN_BORDER_SHARE
-    spans = np.flatnonzero(np.diff(has_content, prepend=False, append=False)).reshape(-1, 2)
+    changes = np.flatnonzero(np.diff(has_content, prepend=False, append=False))
+    spans = changes.reshape(-1, 2)  # the start and end of each run of rows with content
     start, end = max(spans.tolist(), key=lambda span: span[1] - span[0], default=(0, 0))
-    return (start, end) if end - start > MIN_CONTENT * len(rows) else (0, len(rows))
+    if end - start > MIN_CONTENT * len(rows):
+        return start, end
+    return 0, len(rows)
 
 
 def _hashed_crops(luma: Image.Image) -> tuple[HashedCrop, ...]:
@@ -103,6 +106,7 @@ def _find_spots(pixels: _Pixels) -> list[_Spot]:
     height, width = pixels.shape
     blurred = [_blurred(pixels, MIN_BLUR * BLUR_STEP**level) for level in range(BLUR_LEVELS)]
     contrast = np.abs(np.diff(blurred, axis=0))
+    # The highest of the 3 x 3 x 3 values around each one: along levels, rows, and columns.
     highest = np.maximum.reduce([contrast[:-2], contrast[1:-1], contrast[2:]])
     highest = np.maximum.reduce([highest[:, :-2], highest[:, 1:-1], highest[:, 2:]])
     highest = np.maximum.reduce([highest[..., :-2], highest[..., 1:-1], highest[..., 2:]])
@@ -110,14 +114,17 @@ def _find_spots(pixels: _Pixels) -> list[_Spot]:
     spots = []
     for level, row, column in (np.argwhere(is_peak) + 1).tolist():
         around = contrast[level - 1 : level + 2, row - 1 : row + 2, column - 1 : column + 2]
-        if _is_edge(around[1]):
+        same_level = around[1]
+        if _is_edge(same_level):
             continue
-        x = column + _peak_offset(around[1, 1, :])
-        y = row + _peak_offset(around[1, :, 1])
-        radius = CROP_RADIUS * MIN_BLUR * BLUR_STEP ** (level + _peak_offset(around[:, 1, 1]))
+        x = column + _peak_offset(same_level[1, :])
+        y = row + _peak_offset(same_level[:, 1])
+        exact_level = level + _peak_offset(around[:, 1, 1])
+        radius = CROP_RADIUS * MIN_BLUR * BLUR_STEP**exact_level
         if min(x, y, width - 1 - x, height - 1 - y) >= MIN_MARGIN * radius:
             # Prefer large spots, which compression and watermarks change least.
-            spots.append(_Spot(float(around[1, 1, 1]) * radius, x, y, radius))
+            strength = float(contrast[level, row, column]) * radius
+            spots.append(_Spot(strength, x, y, radius))
     return spots
 
 
@@ -127,7 +134,8 @@ def _is_edge(around: _Pixels) -> bool:
     down = around[0, 1] - 2 * around[1, 1] + around[2, 1]
     diagonal = (around[0, 0] + around[2, 2] - around[0, 2] - around[2, 0]) / 4
     determinant = across * down - diagonal**2
-    return bool((across + down) ** 2 * MAX_ELONGATION >= (MAX_ELONGATION + 1) ** 2 * determinant)
+    trace = across + down
+    return bool(trace**2 * MAX_ELONGATION >= (MAX_ELONGATION + 1) ** 2 * determinant)
 
 
 def _peak_offset(values: _Pixels) -> float:
@@ -144,7 +152,8 @@ def _hash_crop(pixels: _Pixels, spot: _Spot) -> HashedCrop:
     crop = pixels.take(rows, axis=0, mode="clip").take(columns, axis=1, mode="clip")
     frequencies = vertical @ (crop - crop.mean()) @ horizontal.T
     x, y, radius = (round(value * SUBPIXELS) for value in (spot.x, spot.y, spot.radius))
-    return HashedCrop(x, y, radius, int.from_bytes(np.packbits(frequencies > 0).tobytes()))
+    bits = int.from_bytes(np.packbits(frequencies > 0).tobytes())
+    return HashedCrop(x, y, radius, bits)
 
 
 def _cosines(centre: float, radius: float) -> tuple[NDArray[np.intp], NDArray[np.float64]]:

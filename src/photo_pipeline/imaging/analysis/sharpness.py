@@ -30,7 +30,10 @@ def sharpness(luma: Image.Image) -> dict[str, Any]:
     # einsum sums each row's squares without a copy. 32 bits suffice for rows of 33,000 pixels.
     squares = np.einsum("ij,ij->i", laplacian, laplacian, dtype=np.int32).sum()
     variance = float(squares / laplacian.size - (laplacian.sum() / laplacian.size) ** 2)
-    verdict = "sharp" if variance >= SOFT_BELOW else "soft"
     if variance < BLURRED_BELOW:
         verdict = "blurred"
+    elif variance < SOFT_BELOW:
+        verdict = "soft"
+    else:
+        verdict = "sharp"
     return {"variance_of_laplacian": round(variance, 2), "verdict": verdict}

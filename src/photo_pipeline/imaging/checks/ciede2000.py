@@ -19,11 +19,16 @@ def ciede2000(one: Lab, other: Lab) -> NDArray[np.float64]:
 
     The symbols follow Sharma, Wu and Dalal, "The CIEDE2000 color-difference formula" (2005).
     """
-    (l1, a1, b1), (l2, a2, b2) = one.T, other.T
-    a_scale = 1.5 - _chroma_weight((np.hypot(a1, b1) + np.hypot(a2, b2)) / 2) / 2  # 1 + G
-    a1, a2 = a1 * a_scale, a2 * a_scale
-    c1, c2 = np.hypot(a1, b1), np.hypot(a2, b2)
-    h1, h2 = np.arctan2(b1, a1), np.arctan2(b2, a2)
+    l1, a1, b1 = one.T
+    l2, a2, b2 = other.T
+    mean_chroma = (np.hypot(a1, b1) + np.hypot(a2, b2)) / 2
+    a_scale = 1.5 - _chroma_weight(mean_chroma) / 2  # 1 + G
+    a1 = a1 * a_scale
+    a2 = a2 * a_scale
+    c1 = np.hypot(a1, b1)
+    c2 = np.hypot(a2, b2)
+    h1 = np.arctan2(b1, a1)
+    h2 = np.arctan2(b2, a2)
     half_dh = (h2 - h1 + np.pi) % (2 * np.pi) / 2 - np.pi / 2  # half the angle between the hues
     h = h1 + half_dh  # the mean hue; arbitrary for a grey, which is harmless because dh is then 0
     t = (
@@ -33,12 +38,15 @@ def ciede2000(one: Lab, other: Lab) -> NDArray[np.float64]:
         + 0.32 * np.cos(3 * h + np.pi / 30)
         - 0.20 * np.cos(4 * h - 63 * np.pi / 180)
     )
-    rotation = -2 * np.sin(np.pi / 3 * np.exp(-(((np.degrees(h) % 360 - 275) / 25) ** 2)))
-    c, l_offset_squared = (c1 + c2) / 2, ((l1 + l2) / 2 - 50) ** 2
+    distance_from_blue = (np.degrees(h) % 360 - 275) / 25
+    rotation = -2 * np.sin(np.pi / 3 * np.exp(-(distance_from_blue**2)))
+    c = (c1 + c2) / 2
+    l_offset_squared = ((l1 + l2) / 2 - 50) ** 2
     dl = (l2 - l1) / (1 + 0.015 * l_offset_squared / np.sqrt(20 + l_offset_squared))
     dc = (c2 - c1) / (1 + 0.045 * c)
     dh = 2 * np.sqrt(c1 * c2) * np.sin(half_dh) / (1 + 0.015 * c * t)
-    return np.asarray(np.sqrt(dl * dl + dc * dc + dh * (dh + rotation * _chroma_weight(c) * dc)))
+    r_t = rotation * _chroma_weight(c)
+    return np.asarray(np.sqrt(dl * dl + dc * dc + dh * (dh + r_t * dc)))
 
 
 def _chroma_weight(chroma: NDArray[Any]) -> NDArray[Any]:
@@ -62,7 +70,9 @@ def metric() -> Metric:
         ends = (to_lab((cells + offset).astype(np.uint8)) for offset in (-half_step, half_step))
         return (ciede2000(*ends) / PROBE_STEP) ** 2
 
-    red, green, blue = squared(1, 0, 0), squared(0, 1, 0), squared(0, 0, 1)
+    red = squared(1, 0, 0)
+    green = squared(0, 1, 0)
+    blue = squared(0, 0, 1)
     red_green = (squared(1, 1, 0) - red - green) / 2
     red_blue = (squared(1, 0, 1) - red - blue) / 2
     green_blue = (squared(0, 1, 1) - green - blue) / 2

@@ -24,7 +24,8 @@ LUMA: Final = np.array([0.299, 0.587, 0.114], np.float32)  # Rec. ITU-R BT.601
 C1: Final = 2 * (0.01 * 255) ** 2  # the stabilising constants of SSIM, doubled for ``_similarity``
 C2: Final = 2 * (0.03 * 255) ** 2
 
-NEAR: Final = 2.0  # Mean difference up to which ``metric`` approximates CIEDE2000 well enough.
+MAX_APPROXIMATED: Final = 2.0
+"""Mean difference up to which ``metric`` approximates CIEDE2000 well enough."""
 _CELL_STRIDES: Final = np.array([CELLS**2, CELLS, 1])
 """Turns the red, green and blue indices of a cell into its index in ``metric()``."""
 
@@ -87,10 +88,11 @@ def colour_difference(one: Pixels, other: Pixels) -> list[float]:
     cells = ((first + second) * (CELLS / 512)).astype(np.intp) @ _CELL_STRIDES
     vectors = (first - second)[..., None, :] @ metric()[cells]
     approximate = _means(np.sqrt(vectors @ vectors.swapaxes(-1, -2)))
-    if max(approximate) <= NEAR:
+    if max(approximate) <= MAX_APPROXIMATED:
         return approximate
     labs = to_lab(np.rint(means).astype(np.uint8).reshape(-1, 3))
-    return _means(ciede2000(*np.split(labs, 2)).reshape(first.shape[:-1]))
+    exact = ciede2000(*np.split(labs, 2))
+    return _means(exact.reshape(first.shape[:-1]))
 
 
 def _means(values: Pixels) -> list[float]:

@@ -20,7 +20,7 @@ from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.imaging.checks.difference import Rows, differences
 from photo_pipeline.imaging.checks.sample_bands import Bands, averaged, choose_bands
 from photo_pipeline.imaging.decode.header import only_our_errors, open_header
-from photo_pipeline.imaging.decode.jpeg.strips import Strips, enough, strips
+from photo_pipeline.imaging.decode.jpeg.strips import Strips, decoding_scale, strips
 from photo_pipeline.imaging.modes import on_background
 from photo_pipeline.imaging.scale import shrink
 
@@ -57,7 +57,8 @@ class Reference:
 
     def size(self, region: Box) -> tuple[float, float]:
         width, height = self._picture.size
-        return region[2] * width, region[3] * height
+        _, _, width_share, height_share = region
+        return width_share * width, height_share * height
 
     def drawn(self, data: bytes, reduction: int) -> Rows | None:
         """Return the watermark's middle row, from both the rendition *data* and the reference.
@@ -67,14 +68,17 @@ class Reference:
         This is quicker and stricter than comparing bands, which may miss the watermark.
         """
         original = self._picture
-        if not isinstance(original, Strips) or (rendition := original.changed(data)) is None:
+        if not isinstance(original, Strips):
+            return None
+        rendition = original.changed(data)
+        if rendition is None:
             return None
         watermark_rows = original.drawn
         row = watermark_rows[len(watermark_rows) // 2]
         width = choose_bands(rendition.size, rendition.size).width
-        return Rows(
-            width, rendition.small(row, width, reduction), original.small(row, width, reduction)
-        )
+        found = rendition.averaged_row(row, width, reduction)
+        expected = original.averaged_row(row, width, reduction)
+        return Rows(width, found, expected)
 
     def rows(self, wanted: Bands, region: Box, background: str) -> bytes:
         """Return the bands *wanted* of *region* as RGB, with *background* behind transparency."""
@@ -84,8 +88,9 @@ class Reference:
         if key not in self._cache:
             area = self._area(region)
             left, top, right, bottom = area
+            height = bottom - top
             boxes = [
-                (left, top + first * (bottom - top), right, top + last * (bottom - top))
+                (left, top + first * height, right, top + last * height)
                 for first, last in wanted.spans
             ]
             part = None if region == WHOLE else area
@@ -98,12 +103,15 @@ class Reference:
 
     def written(self, background: str) -> "Made":
         """Encode the picture as the control JPEG, and return it with the picture as reference."""
-        image, out = on_background(self.image, background), io.BytesIO()
+        image = on_background(self.image, background)
+        out = io.BytesIO()
         image.save(out, "JPEG", quality=USUAL_QUALITY)
         return Made(out.getvalue(), Reference(image), background=background)
 
     def _area(self, region: Box) -> Box:
-        left, top = region[0] * self.image.width, region[1] * self.image.height
+        left_share, top_share, _, _ = region
+        left = left_share * self.image.width
+        top = top_share * self.image.height
         width, height = self.size(region)
         return left, top, left + width, top + height
 
@@ -141,10 +149,14 @@ def compare(renditions: Sequence[Made], samples: Sequence[Rows | None]) -> list[
     found = iter(differences([rows for rows in samples if rows]))
     receipts = [_receipt(*next(found)) if rows else UNLIKE for rows in samples]
     for n, (made, receipt) in enumerate(zip(renditions, receipts, strict=True)):
-        if receipt.deviations and (rows := sample(made, exactly=True)):
-            receipts[n] = _receipt(*differences([rows])[0])
-            if receipts[n].deviations and _is_usual_loss(receipts[n], made):
-                receipts[n] = receipts[n].model_copy(update={"ssim": None})
+        rows = sample(made, exactly=True) if receipt.deviations else None
+        if rows is None:
+            continue
+        structure, colour = differences([rows])[0]
+        exact = _receipt(structure, colour)
+        if exact.deviations and _is_usual_loss(exact, made):
+            exact = exact.model_copy(update={"ssim": None})
+        receipts[n] = exact
     return receipts
 
 
@@ -153,9 +165,7 @@ def _is_usual_loss(receipt: FidelityReceipt, made: Made) -> bool:
 
     Lossy formats change the mean colour of fine patterns, of coloured lines for example.
     """
-    photo, region = made.reference, made.region
-    size = open_header(io.BytesIO(made.data), max_pixels=None)[1].size
-    control = photo.resampled(region, size).written(made.background)
+    control = made.reference.resampled(made.region, _stored_size(made)).written(made.background)
     if (rows := sample(control, exactly=True)) is None:
         return False
     structure, colour = differences([rows])[0]
@@ -163,6 +173,11 @@ def _is_usual_loss(receipt: FidelityReceipt, made: Made) -> bool:
         receipt.ssim is None or structure is None or receipt.ssim >= structure - USUAL_STRUCTURE
     )
     return has_usual_structure and receipt.colour_difference <= USUAL_COLOUR * colour
+
+
+def _stored_size(made: Made) -> tuple[int, int]:
+    _, header = open_header(io.BytesIO(made.data), max_pixels=None)
+    return header.size
 
 
 def _receipt(structure: float | None, colour: float) -> FidelityReceipt:
@@ -177,7 +192,8 @@ def sample(made: Made, *, exactly: bool = False) -> Rows | None:
     fraction of a pixel. That changes the band's mean, although the rendition is correct. *exactly*
     avoids this: it uses every pixel, and resamples the photo to the rendition's size.
     """
-    photo, region = made.reference, made.region
+    photo = made.reference
+    region = made.region
     reduction = 1 if exactly else MAX_REDUCTION
     try:
         with only_our_errors():
@@ -192,8 +208,10 @@ def sample(made: Made, *, exactly: bool = False) -> Rows | None:
             transparent = isinstance(source, Image.Image) and source.has_transparency_data
             background = KEY_COLOUR if transparent else made.background
             if exactly:
-                photo, region = photo.resampled(region, source.size), WHOLE
-                wanted = wanted.at_least(MIN_BAND_HEIGHT / source.size[1])
+                photo = photo.resampled(region, source.size)
+                region = WHOLE
+                _, height = source.size
+                wanted = wanted.at_least(MIN_BAND_HEIGHT / height)
             found = _rows(source, wanted, background, reduction)
     except PhotoPipelineError:
         return None
@@ -202,11 +220,14 @@ def sample(made: Made, *, exactly: bool = False) -> Rows | None:
 
 def _same_shape(size: tuple[int, int], original: tuple[float, float]) -> bool:
     """Compare aspect ratios by cross-multiplying; either side may be off by one pixel."""
-    width_product, height_product = size[0] * original[1], size[1] * original[0]
+    width, height = size
+    original_width, original_height = original
+    width_product = width * original_height
+    height_product = height * original_width
     return (
         abs(width_product - height_product) <= SHAPE_TOLERANCE * max(width_product, height_product)
-        or abs(size[1] - width_product / original[0]) <= 1
-        or abs(size[0] - height_product / original[1]) <= 1
+        or abs(height - width_product / original_width) <= 1
+        or abs(width - height_product / original_height) <= 1
     )
 
 
@@ -218,7 +239,7 @@ def _rows(
     A JPEG is decoded at 1/*max_reduction* of its size or more.
     """
     width, height = source.size
-    scale = enough(width, wanted.width, max_reduction)
+    scale = decoding_scale(width, wanted.width, max_reduction)
     spans = [(top * height, bottom * height) for top, bottom in wanted.spans]
     if isinstance(source, Strips):
         source, spans = source.around(spans, scale)

@@ -36,8 +36,10 @@ def crop_padding(made: Made) -> Made:
         return replace(made, data=b"", region=WHOLE)
     photo_width = max(1, round(picture.width / width))
     photo_height = max(1, round(picture.height / height))
-    x, y = (picture.width - photo_width) // 2, (picture.height - photo_height) // 2
-    photo_box, out = (x, y, x + photo_width, y + photo_height), io.BytesIO()
+    x = (picture.width - photo_width) // 2
+    y = (picture.height - photo_height) // 2
+    photo_box = (x, y, x + photo_width, y + photo_height)
+    out = io.BytesIO()
     if _is_uniform(picture, photo_box, made):  # otherwise the file stays empty
         picture.crop(photo_box).save(out, "PNG", compress_level=0)
     return replace(made, data=out.getvalue(), region=WHOLE)
@@ -47,8 +49,10 @@ def _is_uniform(picture: Image.Image, photo_box: tuple[int, int, int, int], made
     """Return whether the padding around *photo_box* is one colour, found at the photo's edges."""
     pixels = _pixels(picture, made.background)
     left, top, right, bottom = photo_box
-    above, below = pixels[: max(0, top - BLOCK)], pixels[bottom + BLOCK :]
-    before, after = pixels[:, : max(0, left - BLOCK)], pixels[:, right + BLOCK :]
+    above = pixels[: max(0, top - BLOCK)]
+    below = pixels[bottom + BLOCK :]
+    before = pixels[:, : max(0, left - BLOCK)]
+    after = pixels[:, right + BLOCK :]
     padding = np.concatenate([each.reshape(-1, 3) for each in (above, below, before, after)])
     if not len(padding):
         return True

@@ -32,13 +32,16 @@ def receipts(expected: Mapping[str, Expected]) -> dict[str, Receipt]:
         for name, each in expected.items()
     }
     distinct = {keys[name]: each for name, each in expected.items()}
-    photos, samples, privacy_by_key = [], [], {}
+    photos = []
+    samples = []
+    privacy_by_key = {}
     for key, each in distinct.items():
         picture, gain_map = split(each.made.data)
-        photos.append(crop_padding(replace(each.made, data=picture)))
+        photo = crop_padding(replace(each.made, data=picture))
+        photos.append(photo)
         # Call ``sample`` before ``privacy``: it finds the segments of a watermarked JPEG faster,
         # and caches them for ``privacy``.
-        samples.append(sample(photos[-1]))
+        samples.append(sample(photo))
         privacy_by_key[key] = privacy(picture, each.source, each.fields, gain_map)
     compared = zip(distinct, compare(photos, samples), strict=True)
     found = {key: Receipt(privacy=privacy_by_key[key], fidelity=result) for key, result in compared}

@@ -10,6 +10,10 @@ from photo_pipeline.imaging.containers.file_bytes import Data
 
 MAX_BOXES: Final = 100_000
 """A grid of 100 million pixels has a few thousand tiles, each with a handful of boxes."""
+HEADER_BYTES: Final = 8  # size and type
+LARGE_HEADER_BYTES: Final = 16  # with a 64-bit size after the type
+VERSION_AND_FLAGS_BYTES: Final = 4
+"""The content of a "full box", such as ``meta``, begins with its version and flags."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,6 +23,11 @@ class Box:
     kind: bytes
     start: int
     end: int
+
+    @property
+    def after_flags(self) -> int:
+        """Where the content of a full box continues after its version and flags."""
+        return self.start + VERSION_AND_FLAGS_BYTES
 
 
 def read_boxes(data: Data, start: int, end: int) -> Iterator[Box]:
@@ -42,7 +51,7 @@ def file_boxes(data: Data) -> Iterator[Box]:
     """
     start, end = 0, len(data)
     for _ in range(MAX_BOXES):
-        if start + 8 > end:
+        if start + HEADER_BYTES > end:
             return
         box, start = _box(data, start, end)
         yield box
@@ -51,13 +60,13 @@ def file_boxes(data: Data) -> Iterator[Box]:
 
 def _box(data: Data, start: int, end: int) -> tuple[Box, int]:
     """Return the box at *start*, and where the next one starts."""
-    size, kind = struct.unpack(">I4s", data[start : start + 8])
-    header_size = 8
+    content_start = start + HEADER_BYTES
+    size, kind = struct.unpack(">I4s", data[start:content_start])
     if size == 1:  # a 64-bit size follows
-        (size,) = struct.unpack(">Q", data[start + 8 : start + 16])
-        header_size = 16
+        content_start = start + LARGE_HEADER_BYTES
+        (size,) = struct.unpack(">Q", data[start + HEADER_BYTES : content_start])
     stop = start + size if size else end  # size 0 means "up to the end"
-    return Box(kind, start + header_size, stop), stop
+    return Box(kind, content_start, stop), stop
 
 
 def find_box(data: Data, inside: Box, *path: bytes) -> Box | None:

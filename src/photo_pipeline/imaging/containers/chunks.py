@@ -24,6 +24,12 @@ RAW_PROFILES: Final = {
 }
 """Keywords of texts that hold a block in hexadecimal, as ImageMagick and ExifTool write them."""
 
+CHUNK_HEAD: Final = 8  # the length and type of a chunk, in both PNG and WebP
+
+PNG_FIRST_CHUNK: Final = 8  # the offset after the signature
+PNG_CHECKSUM_BYTES: Final = 4
+PNG_COLOUR_TYPE_AT: Final = 25  # in the first chunk, IHDR
+PNG_PALETTE: Final = 3  # a colour type
 PNG_PICTURE: Final = frozenset(
     {b"IHDR", b"PLTE", b"tRNS", b"IDAT", b"acTL", b"fcTL", b"fdAT", b"IEND"}
 )
@@ -38,6 +44,7 @@ PNG_KINDS: Final[dict[bytes, BlockKind]] = {
     ),
 }
 
+WEBP_FIRST_CHUNK: Final = 12  # the offset after "RIFF", the file size and "WEBP"
 WEBP_PICTURE: Final = frozenset({b"VP8X", b"VP8 ", b"VP8L", b"ALPH", b"ANIM"})
 WEBP_FRAME_HEAD: Final = 16  # position, size, duration and flags of an ANMF, before its chunks
 WEBP_KINDS: Final = {
@@ -55,11 +62,13 @@ GIF_XMP_END: Final = b"\1\xff\xfe\xfd"
 
 def png_blocks(data: bytes) -> Iterator[Block]:
     """Yield the blocks of a PNG (third edition, 5.3)."""
-    at = 8  # after the signature
+    at = PNG_FIRST_CHUNK
     while True:
         (length,) = struct.unpack_from(">I", data, at)
-        kind, payload = data[at + 4 : at + 8], data[at + 8 : at + 8 + length]
-        at += 12 + length  # 12 bytes for length, type and checksum
+        start = at + CHUNK_HEAD
+        kind = data[at + 4 : start]
+        payload = data[start : start + length]
+        at = start + length + PNG_CHECKSUM_BYTES
         if at > len(data):
             raise BrokenContainerError("a chunk is truncated")
         if kind in {b"tEXt", b"zTXt", b"iTXt"}:
@@ -99,33 +108,35 @@ def _png_text(kind: bytes, payload: bytes) -> Block:
 def _raw_profile(kind: BlockKind, text: bytes) -> Block:
     """Decode the hexadecimal block after three header lines: an empty line, a name, a length."""
     try:
-        data = bytes.fromhex(text.decode("latin-1").split("\n", 3)[3])
-    except (ValueError, IndexError):
+        _empty, _name, _length, digits = text.decode("latin-1").split("\n", 3)
+        data = bytes.fromhex(digits)
+    except ValueError:
         return Block(BlockKind.UNKNOWN, text, name="damage")
     return Block(kind, data.removeprefix(b"Exif\0\0"))
 
 
 def webp_blocks(data: bytes) -> Iterator[Block]:
     """Yield the blocks of a WebP (RFC 9649, 2.7)."""
-    end = 8 + int.from_bytes(data[4:8], "little")
+    end = CHUNK_HEAD + int.from_bytes(data[4:8], "little")  # the whole file is a chunk, "RIFF"
     if end > len(data):
         raise BrokenContainerError("the file is truncated")
-    yield from _riff(data, 12, end)
+    yield from _riff(data, WEBP_FIRST_CHUNK, end)
     if end < len(data):
         yield Block(BlockKind.TRAILING, data[end:])
 
 
 def is_lossless_webp(data: bytes) -> bool:
-    at = 12  # after "RIFF", the file size and "WEBP"
+    at = WEBP_FIRST_CHUNK
     while data[at : at + 4] in {b"VP8X", b"ICCP"}:  # before the pixels (RFC 9649, 2.7)
         length = int.from_bytes(data[at + 4 : at + 8], "little")
-        at += 8 + length + length % 2
+        at += CHUNK_HEAD + length + length % 2  # RIFF pads chunks to an even size
     return data[at : at + 4] == b"VP8L"
 
 
 def has_palette(data: bytes) -> bool:
-    """Return whether *data* is a PNG with a palette: colour type 3 in its first chunk."""
-    return data[12:16] == b"IHDR" and data[25] == 3  # noqa: PLR2004
+    """Return whether *data* is a PNG with a palette."""
+    first_chunk_kind = data[12:16]
+    return first_chunk_kind == b"IHDR" and data[PNG_COLOUR_TYPE_AT] == PNG_PALETTE
 
 
 def _riff(data: bytes, at: int, end: int, depth: int = 1) -> Iterator[Block]:
@@ -135,7 +146,8 @@ def _riff(data: bytes, at: int, end: int, depth: int = 1) -> Iterator[Block]:
             return
         kind = data[at : at + 4]
         (length,) = struct.unpack_from("<I", data, at + 4)
-        start, at = at + 8, at + 8 + length + length % 2
+        start = at + CHUNK_HEAD
+        at = start + length + length % 2  # RIFF pads chunks to an even size
         if start + length > end:
             raise BrokenContainerError("a chunk is truncated")
         if kind == b"ANMF":
@@ -157,7 +169,8 @@ def gif_blocks(data: bytes) -> Iterator[Block]:
         yield Block(BlockKind.XMP, data[start : data.find(GIF_XMP_END, start)])
     start = data.find(GIF_CREDENTIALS)
     if start >= 0:
-        at, parts = start + len(GIF_CREDENTIALS), []
+        at = start + len(GIF_CREDENTIALS)
+        parts = []
         while length := data[at]:  # each sub-block starts with its length
             parts.append(data[at + 1 : at + 1 + length])
             at += 1 + length

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from photo_pipeline.imaging.containers.blocks import BrokenContainerError
-from photo_pipeline.imaging.containers.box_reader import Box, read_boxes
+from photo_pipeline.imaging.containers.box_reader import VERSION_AND_FLAGS_BYTES, Box, read_boxes
 from photo_pipeline.imaging.containers.file_bytes import Data
 
 MAX_ENTRIES: Final = 20_000
@@ -26,26 +26,27 @@ class HeifItem:
 
 def read_items(data: Data, iinf: Box) -> Iterator[HeifItem]:
     """Yield all items of the box ``iinf``. Entries of old versions have an empty ``kind``."""
-    header_size = 8 if data[iinf.start] else 6  # in version 0, the entry count has only 2 bytes
-    for entry in read_boxes(data, iinf.start + header_size, iinf.end):
+    count_size = 4 if data[iinf.start] else 2  # 2 bytes in version 0
+    for entry in read_boxes(data, iinf.after_flags + count_size, iinf.end):
         content = data[entry.start : entry.end]
-        version, at = content[0], 4  # after the version and flags
+        version = content[0]
+        at = VERSION_AND_FLAGS_BYTES
         id_size = 4 if version > FIRST_TYPED_VERSION else 2  # 4 bytes from version 3 on
         number = int.from_bytes(content[at : at + id_size], "big")
         at += id_size + 2  # also skip the protection index
-        if version < FIRST_TYPED_VERSION:
-            yield HeifItem(number, b"", content[at:].split(b"\0", MAX_TEXTS))
-        else:
-            yield HeifItem(number, content[at : at + 4], content[at + 4 :].split(b"\0", MAX_TEXTS))
+        texts_at = at if version < FIRST_TYPED_VERSION else at + 4
+        kind = content[at:texts_at]
+        yield HeifItem(number, kind, content[texts_at:].split(b"\0", MAX_TEXTS))
 
 
 class _Numbers:
     """Read consecutive numbers from a box's content, after *head* bytes of version and flags."""
 
-    def __init__(self, data: Data, box: Box, head: int = 4) -> None:
+    def __init__(self, data: Data, box: Box, head: int = VERSION_AND_FLAGS_BYTES) -> None:
         self._data = data[box.start : box.end]
         self._at = head
-        self.version, self.flags = self._data[0], self._data[3]
+        self.version = self._data[0]
+        self.flags = self._data[3]
 
     def read(self, size: int) -> int:
         self._at += size
@@ -85,12 +86,16 @@ def read_locations(
         item = numbers.read(id_size)
         method = numbers.read(2) & 0xF if numbers.version else 0  # 1: the item is in ``idat``
         numbers.read(2)  # data reference: always the file itself
-        origin = numbers.read(base_size) + (idat if method == 1 else 0)
+        origin = numbers.read(base_size)
+        if method == 1:
+            origin += idat
         extents = []
         for _ in entries.count(numbers.read(2)):
-            numbers.read(index_size if numbers.version else 0)
+            if numbers.version:
+                numbers.read(index_size)
             start = origin + numbers.read(offset_size)
-            extents.append((start, start + numbers.read(length_size)))
+            length = numbers.read(length_size)
+            extents.append((start, start + length))
         locations[item] = extents
     return locations
 
@@ -100,10 +105,11 @@ def read_references(data: Data, iref: Box) -> Mapping[tuple[bytes, int], Sequenc
     id_size = 4 if data[iref.start] else 2  # 2 bytes in version 0
     entries = _Entries()
     found: defaultdict[tuple[bytes, int], list[int]] = defaultdict(list)
-    for box in read_boxes(data, iref.start + 4, iref.end):
+    for box in read_boxes(data, iref.after_flags, iref.end):
         numbers = _Numbers(data, box, head=0)
         item = numbers.read(id_size)
-        found[box.kind, item] += [numbers.read(id_size) for _ in entries.count(numbers.read(2))]
+        count = numbers.read(2)
+        found[box.kind, item] += [numbers.read(id_size) for _ in entries.count(count)]
     return found
 
 
@@ -121,9 +127,11 @@ def read_properties(data: Data, iprp: Box, item: int) -> list[Box]:
         numbers = _Numbers(data, ipma)
         # An index has 1 or 2 bytes. The mask drops its top bit, which is the flag "essential".
         size, mask = (2, 0x7FFF) if numbers.flags & 1 else (1, 0x7F)
+        id_size = 4 if numbers.version else 2
         for _ in entries.count(numbers.read(4)):
-            is_wanted = numbers.read(4 if numbers.version else 2) == item
-            indices = [numbers.read(size) & mask for _ in entries.count(numbers.read(1))]
+            is_wanted = numbers.read(id_size) == item
+            count = numbers.read(1)
+            indices = [numbers.read(size) & mask for _ in entries.count(count)]
             if is_wanted:
                 found += [available[index - 1] for index in indices if 0 < index <= len(available)]
     return found

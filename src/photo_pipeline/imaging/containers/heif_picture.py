@@ -55,8 +55,9 @@ def read_metas(data: Data) -> tuple[list[Box], Box | None]:
 
 def all_items(data: Data) -> Iterator[heif_items.HeifItem]:
     """Yield the items of a file, including those in ``meta`` boxes that a reader may ignore."""
-    for meta in read_metas(data)[0]:
-        for box in read_boxes(data, meta.start + 4, meta.end):
+    metas, _ = read_metas(data)
+    for meta in metas:
+        for box in read_boxes(data, meta.after_flags, meta.end):
             if box.kind == b"iinf":
                 yield from heif_items.read_items(data, box)
 
@@ -84,7 +85,8 @@ def _brands(data: Data) -> Sequence[bytes]:
 
 
 def primary_item(data: Data, pitm: Box) -> int:
-    id_at, id_size = pitm.start + 4, (4 if data[pitm.start] else 2)  # 2 bytes in version 0
+    id_at = pitm.after_flags
+    id_size = 4 if data[pitm.start] else 2  # 2 bytes in version 0
     return int.from_bytes(data[id_at : id_at + id_size], "big")
 
 
@@ -100,7 +102,7 @@ def _item(data: Data, meta: Box) -> HeifPicture:
         if any(end > len(data) for _, end in locations.get(number, ())):
             raise BrokenContainerError("the picture is truncated")
     properties = heif_items.read_properties(data, boxes[b"iprp"], main)
-    size_offsets = [box.start + 4 for box in properties if box.kind == b"ispe"]
+    size_offsets = [box.after_flags for box in properties if box.kind == b"ispe"]
     if not size_offsets:
         raise BrokenContainerError("the picture has no size")
     items = heif_items.read_items(data, boxes[b"iinf"])
@@ -108,7 +110,8 @@ def _item(data: Data, meta: Box) -> HeifPicture:
     # A ``cdsc`` reference links metadata to the picture that it describes.
     main_exif_ids = (n for n in exif_ids if main in references.get((b"cdsc", n), ()))
     exif = next((_exif(data, locations.get(number, ())) for number in main_exif_ids), b"")
-    width, height = struct.unpack(">II", data[size_offsets[-1] : size_offsets[-1] + 8])
+    size_at = size_offsets[-1]
+    width, height = struct.unpack(">II", data[size_at : size_at + 8])
     return _transformed(data, (width, height), properties, exif)
 
 
@@ -121,9 +124,11 @@ def _track(data: Data, moov: Box) -> HeifPicture:
         samples = find_box(data, track, b"mdia", b"minf", b"stbl", b"stsd")
         if header is None or samples is None:
             continue
-        for entry in read_boxes(data, samples.start + 8, samples.end):
+        entries_at = samples.after_flags + 4  # skip the number of entries
+        for entry in read_boxes(data, entries_at, samples.end):
             if entry.kind == b"av01":
-                at = header.start + TRACK_SIZE_AT[data[header.start]]
+                version = data[header.start]
+                at = header.start + TRACK_SIZE_AT[version]
                 width, height = struct.unpack(">II", data[at : at + 8])  # 16.16 fixed point
                 properties = list(read_boxes(data, entry.start + SAMPLE_ENTRY_HEAD, entry.end))
                 exif = _track_exif(data, track)
@@ -133,7 +138,7 @@ def _track(data: Data, moov: Box) -> HeifPicture:
 
 def boxes_by_kind(data: Data, meta: Box) -> dict[bytes, Box]:
     found: dict[bytes, Box] = {}
-    for box in read_boxes(data, meta.start + 4, meta.end):
+    for box in read_boxes(data, meta.after_flags, meta.end):
         found.setdefault(box.kind, box)
     return found
 
@@ -141,9 +146,12 @@ def boxes_by_kind(data: Data, meta: Box) -> dict[bytes, Box]:
 def _track_exif(data: Data, track: Box) -> bytes:
     meta = find_box(data, track, b"meta")
     boxes = boxes_by_kind(data, meta) if meta else {}
-    for item in heif_items.read_items(data, boxes[b"iinf"]) if b"iinf" in boxes else ():
+    if b"iinf" not in boxes:
+        return b""
+    for item in heif_items.read_items(data, boxes[b"iinf"]):
         if item.kind == b"Exif":
-            return _exif(data, heif_items.read_locations(data, boxes).get(item.number, ()))
+            locations = heif_items.read_locations(data, boxes)
+            return _exif(data, locations.get(item.number, ()))
     return b""
 
 
@@ -151,8 +159,10 @@ def _exif(data: Data, extents: Sequence[tuple[int, int]]) -> bytes:
     """Return the TIFF structure of an EXIF item, whose first 4 bytes give its offset (A.2.1)."""
     found = b""
     for start, end in extents:
-        found += data[start : min(end, start + MAX_DISPLAY_BYTES - len(found))]
-    return found[4 + int.from_bytes(found[:4], "big") :]
+        bytes_left = MAX_DISPLAY_BYTES - len(found)
+        found += data[start : min(end, start + bytes_left)]
+    tiff_at = 4 + int.from_bytes(found[:4], "big")
+    return found[tiff_at:]
 
 
 def _transformed(
@@ -160,7 +170,8 @@ def _transformed(
 ) -> HeifPicture:
     """Apply the transformative properties, in this order: crop, rotate, mirror."""
     crop = (0, 0, *size)
-    turns, mirror = 0, None
+    turns = 0
+    mirror = None
     colour = UNSPECIFIED_COLOUR
     for box in properties:
         if box.kind == b"clap":
@@ -179,13 +190,16 @@ def _transformed(
 def _aperture(content: bytes, size: tuple[int, int]) -> tuple[int, int, int, int] | None:
     """Return the part to show; None if it does not lie in the picture (14496-12, 12.1.4)."""
     numbers = struct.unpack(">IIIIiIiI", content[:32])  # four numerators with their denominators
-    if not all(numbers[1::2]):
+    denominators = numbers[1::2]
+    if not all(denominators):
         return None
     width, height, right_of_centre, below_centre = (
         Fraction(*numbers[at : at + 2]) for at in range(0, 8, 2)
     )
-    left = floor(right_of_centre + Fraction(size[0] - width, 2))
-    top = floor(below_centre + Fraction(size[1] - height, 2))
-    right, bottom = left + floor(width + Fraction(1, 2)), top + floor(height + Fraction(1, 2))
-    fits = 0 <= left < right <= size[0] and 0 <= top < bottom <= size[1]
+    full_width, full_height = size
+    left = floor(right_of_centre + Fraction(full_width - width, 2))
+    top = floor(below_centre + Fraction(full_height - height, 2))
+    right = left + floor(width + Fraction(1, 2))
+    bottom = top + floor(height + Fraction(1, 2))
+    fits = 0 <= left < right <= full_width and 0 <= top < bottom <= full_height
     return (left, top, right, bottom) if fits else None

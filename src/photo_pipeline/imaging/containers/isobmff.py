@@ -33,6 +33,8 @@ UUIDS: Final[dict[bytes, BlockKind]] = {
     b"JpgTiffExif->JP2": BlockKind.EXIF,
     bytes.fromhex("d8fec3d61b0e483c92975828877ec481"): BlockKind.CREDENTIALS,
 }
+UUID_BYTES: Final = 16
+HANDLER_NAME_AT: Final = 24  # the offset in ``hdlr``, after its fixed fields
 HANDLER_NAMES: Final = frozenset({b"", b"libavif"})
 ITEM_NAMES: Final = frozenset({b"", b"Color", b"Alpha", b"Exif", b"XMP"})
 """The names that encoders give to handlers and items. Any other name may be private."""
@@ -67,15 +69,15 @@ def heif_blocks(data: bytes) -> Iterator[Block]:
 def _meta(data: bytes, meta: Box, item_extents: list[tuple[int, int]]) -> Iterator[Block]:
     """Yield the blocks in *meta*, and append the byte ranges of its items to *item_extents*."""
     boxes: dict[bytes, Box] = {}
-    for box in read_boxes(data, meta.start + 4, meta.end):
+    for box in read_boxes(data, meta.after_flags, meta.end):
         if box.kind in ITEM_BOXES and box.kind not in boxes:
             boxes[box.kind] = box
         else:
             yield from _properties(data, box)
-    if (references := boxes.get(b"iref")) and any(
-        box.kind == b"thmb" for box in read_boxes(data, references.start + 4, references.end)
-    ):
-        yield Block(BlockKind.THUMBNAIL)
+    if iref := boxes.get(b"iref"):
+        references = read_boxes(data, iref.after_flags, iref.end)
+        if any(box.kind == b"thmb" for box in references):
+            yield Block(BlockKind.THUMBNAIL)
     locations = read_locations(data, boxes)
     for extents in locations.values():
         item_extents += extents
@@ -85,7 +87,8 @@ def _meta(data: bytes, meta: Box, item_extents: list[tuple[int, int]]) -> Iterat
             if name not in ITEM_NAMES:
                 yield Block(BlockKind.UNKNOWN, name="name")
             payload = b"".join(data[start:end] for start, end in locations.get(item.number, ()))
-            yield from _item(item.kind, types[0] if types else b"", payload)
+            content_type = types[0] if types else b""
+            yield from _item(item.kind, content_type, payload)
 
 
 def _item(kind: bytes, content_type: bytes, payload: bytes) -> Iterator[Block]:
@@ -103,8 +106,9 @@ def _properties(data: bytes, box: Box, depth: int = 1) -> Iterator[Block]:
     if box.kind in CONTAINERS:
         for inner in read_boxes(data, box.start, box.end):
             yield from _properties(data, inner, depth + 1)
-    elif box.kind == b"hdlr":  # the handler's name follows 24 bytes of fixed fields
-        if (name := data[box.start + 24 : box.end].strip(b"\0")) not in HANDLER_NAMES:
+    elif box.kind == b"hdlr":
+        name = data[box.start + HANDLER_NAME_AT : box.end].strip(b"\0")
+        if name not in HANDLER_NAMES:
             yield Block(BlockKind.TEXT, name)
     elif box.kind == b"colr":
         if data[box.start : box.start + 4] in {b"prof", b"rICC"}:
@@ -115,11 +119,13 @@ def _properties(data: bytes, box: Box, depth: int = 1) -> Iterator[Block]:
 
 def _other(data: bytes, box: Box) -> Iterator[Block]:
     if box.kind == b"uuid":
-        kind = UUIDS.get(data[box.start : box.start + 16], BlockKind.UNKNOWN)
-        payload = data[box.start + 16 : box.end].removeprefix(b"Exif\0\0")
+        uuid_end = box.start + UUID_BYTES
+        kind = UUIDS.get(data[box.start : uuid_end], BlockKind.UNKNOWN)
+        payload = data[uuid_end : box.end].removeprefix(b"Exif\0\0")
         if kind is BlockKind.CREDENTIALS:
             # Skip version and flags, the purpose, and an 8-byte offset (C2PA 2.2, A.5.1).
-            payload = payload[4:].partition(b"\0")[2][8:]
+            _purpose, _, payload = payload[4:].partition(b"\0")
+            payload = payload[8:]
         yield Block(kind, payload)
     # Report every other box, unless it is padding that contains only zeros.
     elif box.kind not in {b"free", b"skip"} or data[box.start : box.end].strip(b"\0"):

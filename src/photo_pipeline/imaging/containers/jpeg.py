@@ -3,7 +3,7 @@
 import struct
 from collections.abc import Iterator, Sequence
 from itertools import groupby
-from typing import Final
+from typing import Final, NamedTuple
 
 from photo_pipeline.content_credentials.embedding import APP0, APP11, BOX_HEAD, JUMBF
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind, BrokenContainerError
@@ -38,6 +38,14 @@ GUID_BYTES: Final = 32
 EXTENDED_XMP_HEAD: Final = 40  # GUID, full length and offset, before the bytes
 
 
+class _BoxPart(NamedTuple):
+    """The part of a JUMBF box that one segment holds."""
+
+    box: int
+    number: int
+    payload: bytes
+
+
 def jpeg_blocks(data: bytes, *, every_byte: bool) -> Iterator[Block]:
     """Yield the blocks of a JPEG.
 
@@ -45,7 +53,7 @@ def jpeg_blocks(data: bytes, *, every_byte: bool) -> Iterator[Block]:
     scan and checks only the file's end. That finds metadata, but cannot prove its absence.
     """
     extended: list[bytes] = []
-    boxes: list[tuple[int, int, bytes]] = []
+    boxes: list[_BoxPart] = []
     found, _, end = segments(data) if every_byte else head(data)
     for marker, start, stop in found:
         if marker in PICTURE:
@@ -55,7 +63,7 @@ def jpeg_blocks(data: bytes, *, every_byte: bool) -> Iterator[Block]:
             extended.append(payload[len(EXTENDED_XMP) :])
         elif marker == APP11 and payload.startswith(JUMBF) and len(payload) > JUMBF_PART.size:
             _, box, number = JUMBF_PART.unpack_from(payload)
-            boxes.append((box, number, payload[JUMBF_PART.size :]))
+            boxes.append(_BoxPart(box, number, payload[JUMBF_PART.size :]))
         else:
             yield from _segment(marker, payload)
     if end is None:
@@ -63,8 +71,8 @@ def jpeg_blocks(data: bytes, *, every_byte: bool) -> Iterator[Block]:
     # Sorting puts the parts in order: each begins with its GUID, the full length and its offset.
     for _, parts in groupby(sorted(extended), lambda part: part[:GUID_BYTES]):
         yield Block(BlockKind.XMP, b"".join(part[EXTENDED_XMP_HEAD:] for part in parts))
-    for _, numbered in groupby(sorted(boxes), lambda part: part[0]):
-        yield _box([payload for _, _, payload in numbered])
+    for _, box_parts in groupby(sorted(boxes), lambda part: part.box):
+        yield _box([part.payload for part in box_parts])
     if not every_byte and data[-LAST_BYTES:].rstrip(b"\0").endswith(EOI):
         end = len(data)  # the file ends like a JPEG, so assume that it has no trailing data
     if end < len(data):

@@ -9,6 +9,9 @@ from photo_pipeline.imaging.containers.file_bytes import Data
 
 SOI: Final = b"\xff\xd8"
 EOI: Final = b"\xff\xd9"
+EOI_CODE: Final = 0xD9
+MARKER_BYTES: Final = 2  # PREFIX and a code
+LENGTH_BYTES: Final = 2  # After its marker, a segment has a length, which counts these bytes too.
 SOS: Final = 0xDA
 PREFIX: Final = 0xFF
 RESTARTS: Final = frozenset(range(0xD0, 0xD8))
@@ -31,7 +34,12 @@ class Segments(NamedTuple):
     end: int | None
 
 
-_latest: tuple[bytes, Segments] = b"", Segments([], [], None)
+class _Cached(NamedTuple):
+    data: bytes
+    segments: Segments
+
+
+_latest = _Cached(b"", Segments([], [], None))
 
 
 def segments(data: bytes) -> Segments:
@@ -40,9 +48,9 @@ def segments(data: bytes) -> Segments:
     The last result is cached, because the fidelity and privacy checks both need it.
     """
     global _latest  # noqa: PLW0603  # not lru_cache, which would have to hash all the bytes
-    if _latest[0] is not data:
-        _latest = data, _read(data, every_byte=True)
-    return _latest[1]
+    if _latest.data is not data:
+        _latest = _Cached(data, _read(data, every_byte=True))
+    return _latest.segments
 
 
 def segments_of_changed(
@@ -56,22 +64,25 @@ def segments_of_changed(
     global _latest  # noqa: PLW0603
     found, _, start = head(data)
     above = memoryview(original)[rows[0] : rows[changed.start]]
-    # Include the 2-byte restart or end marker, so that no marker is split between two parts.
-    below_at = rows[changed.stop] - 2 if changed.stop < len(rows) else -2
+    # Include the restart or end marker, so that no marker is split between two parts.
+    below_at = rows[changed.stop] - MARKER_BYTES if changed.stop < len(rows) else -MARKER_BYTES
     below = memoryview(original)[below_at:]
     if start is None or not data.startswith(above, start) or not data.endswith(below):
         return None
-    first, last = start + len(above), len(data) - len(below)
+    first = start + len(above)
+    last = len(data) - len(below)
     between: list[int] = []
     # The changed rows must contain no marker but restarts, which are collected in ``between``.
     if first > last or _scan_end(data[first:last] + EOI, 0, between) != last - first:
         return None
     # The restart markers above, within and below the changed rows, as offsets in *data*.
-    restarts = [row - 2 + start - rows[0] for row in rows[1 : changed.start + 1]]
+    shift_above = start - rows[0]
+    shift_below = len(data) - len(original)
+    restarts = [row - MARKER_BYTES + shift_above for row in rows[1 : changed.start + 1]]
     restarts += [first + offset for offset in between]
-    restarts += [row - 2 + len(data) - len(original) for row in rows[changed.stop :]]
-    _latest = data, Segments(found, restarts, len(data))
-    return _latest[1]
+    restarts += [row - MARKER_BYTES + shift_below for row in rows[changed.stop :]]
+    _latest = _Cached(data, Segments(found, restarts, len(data)))
+    return _latest.segments
 
 
 def head(data: bytes) -> Segments:
@@ -81,8 +92,10 @@ def head(data: bytes) -> Segments:
 
 def count_scans(data: Data, limit: int) -> int:
     """Return the number of scans; stop counting once it exceeds *limit*."""
-    scans, at = 0, len(SOI)
-    start, window = 0, b""
+    scans = 0
+    at = len(SOI)
+    start = 0
+    window = b""
     for _ in range(MAX_SEGMENTS):
         while (marker := _MARKER.search(window, max(0, at - start))) is None:
             # The next window repeats the last byte of this window, which may begin a marker.
@@ -90,11 +103,13 @@ def count_scans(data: Data, limit: int) -> int:
             window = data[start : start + WINDOW_BYTES]
             if len(window) < len(SOI):
                 return scans
-        code, at = window[marker.end() - 1], start + marker.end()
-        if code == EOI[1] or scans > limit:
+        code = window[marker.end() - 1]
+        at = start + marker.end()
+        if code == EOI_CODE or scans > limit:
             return scans
-        scans += code == SOS
-        at += int.from_bytes(data[at : at + 2], "big")  # skip the segment
+        if code == SOS:
+            scans += 1
+        at += int.from_bytes(data[at : at + LENGTH_BYTES], "big")  # skip the segment
     return limit + 1  # too many segments count as too many scans
 
 
@@ -119,15 +134,17 @@ def _walk(data: bytes, found: list[tuple[int, int, int]], restarts: list[int] | 
             raise BrokenContainerError("a marker is missing")
         while data[at] == PREFIX:  # any number of fill bytes may precede a marker
             at += 1
-        marker, at = data[at], at + 1
-        if marker == EOI[1]:
+        marker = data[at]
+        at += 1
+        if marker == EOI_CODE:
             return at
         if marker in STANDALONE:
             continue
-        end = at + int.from_bytes(data[at : at + 2], "big")
-        if not at + 2 <= end <= len(data):
+        payload_start = at + LENGTH_BYTES
+        end = at + int.from_bytes(data[at:payload_start], "big")
+        if not payload_start <= end <= len(data):
             raise BrokenContainerError("a segment is truncated")
-        found.append((marker, at + 2, end))
+        found.append((marker, payload_start, end))
         at = end
         if marker == SOS:
             if restarts is None:

@@ -27,7 +27,8 @@ def codestream_head(data: Data, length: int) -> bytes:
             if box.end > len(data):
                 raise BrokenContainerError("a box is truncated")
             start = box.start + CODESTREAM_OFFSETS[box.kind]
-            head += data[start : min(box.end, start + length - len(head))]
+            missing = length - len(head)
+            head += data[start : min(box.end, start + missing)]
     return head
 
 

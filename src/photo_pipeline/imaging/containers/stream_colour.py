@@ -18,6 +18,7 @@ HEVC_SPS: Final = 33
 AV1_SEQUENCE_HEADER: Final = 1
 CHROMA_444: Final = 3
 EXTENDED_SAR: Final = 255
+SCALING_LIST_SIZES: Final = 6 * (16,) + 6 * (64,) + 8 * (65,)  # 4x4, 8x8, and larger lists with DC
 
 
 def read_stream_colour(data: Data) -> tuple[int, int]:
@@ -32,7 +33,8 @@ def read_stream_colour(data: Data) -> tuple[int, int]:
             if box.kind == b"hvcC":
                 return _hevc_colour(_find_sps(_Bits(data, box.start, box.end)))
             if box.kind == b"av1C":
-                bits = _Bits(data, *heif_items.read_locations(data, boxes)[item][0])
+                extents = heif_items.read_locations(data, boxes)[item]
+                bits = _Bits(data, *extents[0])
                 return _av1_colour(_find_sequence_header(bits))
     return heif_picture.UNSPECIFIED_COLOUR
 
@@ -42,13 +44,15 @@ class _Bits:
 
     def __init__(self, data: Data, start: int, end: int) -> None:
         header = data[start : min(end, start + MAX_HEADER_BYTES)]
-        self._value, self._left = int.from_bytes(header, "big"), 8 * len(header)
+        self._value = int.from_bytes(header, "big")
+        self._left = 8 * len(header)
 
     def read(self, count: int = 1) -> int:
         self._left -= count
         if self._left < 0:
             raise BrokenContainerError("a header is truncated")
-        return (self._value >> self._left) & ((1 << count) - 1)
+        mask = (1 << count) - 1
+        return (self._value >> self._left) & mask
 
     def golomb(self, count: int = 1) -> int:
         """Read *count* Exp-Golomb codes, and return the last."""
@@ -96,19 +100,21 @@ def _hevc_colour(bits: _Bits) -> tuple[int, int]:
         bits.read()  # pcm_loop_filter_disabled_flag
     _skip_short_term_references(bits)
     if bits.read():  # long-term references
-        bits.read(bits.golomb() * (order_bits + 1))
+        references = bits.golomb()
+        bits.read(references * (order_bits + 1))
     if not bits.read(3) & 1:  # temporal_mvp, strong_intra_smoothing, vui_parameters_present_flag
         return heif_picture.UNSPECIFIED_COLOUR
     if bits.read() and bits.read(8) == EXTENDED_SAR:  # aspect_ratio_info
         bits.read(32)
-    bits.read(1 if bits.read() else 0)  # overscan
+    if bits.read():  # overscan_info_present_flag
+        bits.read()
     if bits.read() and bits.read(5) & 1:  # video_signal_type, colour_description_present_flag
         return bits.read(8), bits.read(8)
     return heif_picture.UNSPECIFIED_COLOUR
 
 
 def _skip_scaling_lists(bits: _Bits) -> None:
-    for coefficients in 6 * (16,) + 6 * (64,) + 8 * (65,):  # 4x4, 8x8, and larger lists with DC
+    for coefficients in SCALING_LIST_SIZES:
         bits.golomb(coefficients if bits.read() else 1)
 
 
@@ -130,10 +136,14 @@ def _skip_short_term_references(bits: _Bits) -> None:
 def _find_sequence_header(bits: _Bits) -> _Bits:
     """Skip AV1 packets (OBUs) up to the content of the sequence header (5.3)."""
     while True:
-        head, size = bits.read(8), 0  # a zero bit, 4 bits of type, then 3 flags
-        bits.read(8 if head & 0b100 else 0)  # obu_extension_flag
-        for shift in range(0, 56 if head & 0b10 else 0, 7):  # obu_has_size_field, size in LEB128
-            more, part = bits.read(), bits.read(7)
+        head = bits.read(8)  # a zero bit, 4 bits of type, then 3 flags
+        if head & 0b100:  # obu_extension_flag
+            bits.read(8)
+        max_size_bits = 56 if head & 0b10 else 0  # obu_has_size_field
+        size = 0
+        for shift in range(0, max_size_bits, 7):  # LEB128
+            more = bits.read()
+            part = bits.read(7)
             size |= part << shift
             if not more:
                 break
@@ -143,12 +153,15 @@ def _find_sequence_header(bits: _Bits) -> _Bits:
 
 
 def _av1_colour(bits: _Bits) -> tuple[int, int]:
-    profile, is_reduced = bits.read(3), bits.read(2) & 1  # reduced_still_picture_header
+    profile = bits.read(3)
+    is_reduced = bits.read(2) & 1  # reduced_still_picture_header
     if is_reduced:
         bits.read(5)  # level
     else:
         _skip_operating_points(bits)
-    bits.read(bits.read(4) + bits.read(4) + 2)  # width and height, after their lengths in bits
+    width_bits = bits.read(4) + 1
+    height_bits = bits.read(4) + 1
+    bits.read(width_bits + height_bits)  # width and height
     if not is_reduced and bits.read():  # frame ids
         bits.read(7)
     bits.read(3)  # superblocks, intra filters
@@ -171,14 +184,16 @@ def _skip_operating_points(bits: _Bits) -> None:
     delay_bits = 0
     if bits.read():  # timing_info
         bits.read(64)
-        bits.golomb(1 if bits.read() else 0)  # num_ticks_per_picture
+        if bits.read():  # equal_picture_interval
+            bits.golomb()  # num_ticks_per_picture
         if bits.read():  # decoder_model_info
             delay_bits = bits.read(5) + 1
             bits.read(42)
     has_display_delay = bits.read()
     for _ in range(bits.read(5) + 1):
         bits.read(12)  # operating_point_idc
-        bits.read(1 if bits.read(5) >> 3 else 0)  # level, and the tier from level 4 on
+        if bits.read(5) >> 3:  # level, which has a tier from level 4 on
+            bits.read()
         if delay_bits and bits.read():  # operating_parameters_info
             bits.read(2 * delay_bits + 1)
         if has_display_delay and bits.read():

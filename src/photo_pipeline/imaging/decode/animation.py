@@ -33,7 +33,9 @@ ANIMATED: Final = frozenset({"GIF", "PNG", "WEBP", "AVIF"})
 DEFAULT_PLAYS: Final = {"AVIF": 0}
 """The play count of a file that states none: an AVIF loops forever, others play once."""
 MAX_PLAYS: Final = 0xFFFF  # the largest play count that a WebP can store
-GIF_REPEATS: Final = re.compile(rb"!\xff\x0b(?:NETSCAPE2\.0|ANIMEXTS1\.0)\x03\x01(..)", re.DOTALL)
+GIF_REPEATS: Final = re.compile(
+    rb"!\xff\x0b(?:NETSCAPE2\.0|ANIMEXTS1\.0)\x03\x01(?P<repeats>..)", re.DOTALL
+)
 """The GIF extension with the number of repeats. Pillow finds it only under the name NETSCAPE2.0,
 and only before the first frame."""
 
@@ -69,13 +71,14 @@ def is_animated(data: bytes) -> bool:
 
 def holdable(data: bytes, size: tuple[int, int]) -> bool:
     """Return whether all frames can be decoded, and held in memory at *size*."""
+    width, height = size
     source = reopened(data)
     with only_our_errors():
         count = len(_played(source))
         return (
             count <= MAX_FRAMES
             and count * source.width * source.height <= MAX_DECODED_PIXELS
-            and count * size[0] * size[1] <= MAX_HELD_PIXELS
+            and count * width * height <= MAX_HELD_PIXELS
         )
 
 
@@ -113,7 +116,7 @@ def _plays(source: ImageFile, data: bytes) -> int:
         found = GIF_REPEATS.search(data)
         if found is None:
             return 1
-        repeats = int.from_bytes(found[1], "little")
+        repeats = int.from_bytes(found["repeats"], "little")
         plays = repeats + 1 if repeats else 0
     else:
         plays = int(source.info.get("loop", DEFAULT_PLAYS.get(str(source.format), 1)))
@@ -130,11 +133,14 @@ def _shown(
         frame = orientation.upright(plain(source.copy()), turn)
         frame = apply_edit(frame, edit, frame.size)
         width, height = frame.size
-        region = (crop[0] * width, crop[1] * height, crop[2] * width, crop[3] * height)
+        left, top, right, bottom = crop
+        region = (left * width, top * height, right * width, bottom * height)
         image = to_srgb(shrink(frame, size, region), source.info.get("icc_profile"))
         image = as_mode(image, "RGBA" if image.mode.endswith("A") else "RGB")
         image.info = {}
-        yield image, duration if duration >= MIN_DURATION_MS else USUAL_DURATION_MS
+        if duration < MIN_DURATION_MS:
+            duration = USUAL_DURATION_MS
+        yield image, duration
 
 
 def _played(source: ImageFile) -> range:
@@ -143,4 +149,5 @@ def _played(source: ImageFile) -> range:
     An animated PNG may begin with a still picture, for readers without APNG support.
     """
     count = int(getattr(source, "n_frames", 1)) if source.format in ANIMATED else 1
-    return range(1 if source.info.get("default_image") and count > 1 else 0, count)
+    begins_with_still = source.info.get("default_image") and count > 1
+    return range(1 if begins_with_still else 0, count)

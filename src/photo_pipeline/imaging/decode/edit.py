@@ -34,17 +34,21 @@ def cut(image: Image.Image, area: Area) -> Image.Image:
     Call this before resampling, whose filter would mix pixels from outside into the edges.
     """
     width, height = image.size
-    left = min(ceil(area[0] * width - _ROUNDING), width - 1)
-    top = min(ceil(area[1] * height - _ROUNDING), height - 1)
-    right = max(floor(area[2] * width + _ROUNDING), left + 1)
-    bottom = max(floor(area[3] * height + _ROUNDING), top + 1)
+    area_left, area_top, area_right, area_bottom = area
+    left = min(ceil(area_left * width - _ROUNDING), width - 1)
+    top = min(ceil(area_top * height - _ROUNDING), height - 1)
+    right = max(floor(area_right * width + _ROUNDING), left + 1)
+    bottom = max(floor(area_bottom * height + _ROUNDING), top + 1)
     return image.crop((left, top, right, bottom))
 
 
 def size_of(area: Area, size: Size) -> Size:
     """Return the size in pixels of *area* in a picture of *size*."""
     left, top, right, bottom = area
-    return max(1, round((right - left) * size[0])), max(1, round((bottom - top) * size[1]))
+    full_width, full_height = size
+    width = round((right - left) * full_width)
+    height = round((bottom - top) * full_height)
+    return max(1, width), max(1, height)
 
 
 def apply_edit(image: Image.Image, edit: PhotoEdit | None, original: Size) -> Image.Image:

@@ -107,7 +107,9 @@ def _open(
             source.seek(still_frame(data))
     turn = orientation.orientation(source)
     deep_colour = deep_colours(source)
-    crop = edit.kept_area(pixel_shape.displayed_size(source, turn)) if edit and edit.crop else None
+    crop = None
+    if edit and edit.crop:
+        crop = edit.kept_area(pixel_shape.displayed_size(source, turn))
     if isinstance(source, TiffImageFile):
         turn = orientation.UPRIGHT  # Pillow rotates a TIFF while decoding
     area = crop and ORIENTATIONS[turn].unturned_area(crop)  # the crop in the stored orientation
@@ -117,7 +119,9 @@ def _open(
         source, size, region = _decoded(source, data, decoding_box, tolerance, strict=strict)
         image = plain(source)
         if area:
-            size = size_of(area, size) if box is None else fit(size_of(area, size), box)
+            size = size_of(area, size)
+            if box is not None:
+                size = fit(size, box)
         profile = source.info.get("icc_profile")  # Pillow stores None for an incomplete profile
         hdr = luminance(cut(image, area) if area else image, size, profile or b"")
         if deep_colour:
@@ -166,10 +170,10 @@ def _decoded(
         with suppress(OSError):
             return source, *_decode(source, box, tolerance)
         source = reopened(data)  # the file is truncated, or its decoder needs the end marker
-    stored = source.size
+    stored_width = source.width
     size, region = _decode(source, box, tolerance)
     if strict and isinstance(source, JpegImageFile):
-        scale = max(1, round(stored[0] / source.width))
+        scale = max(1, round(stored_width / source.width))
         # libjpeg fills missing pixels with flat blocks. So check a picture whose corner is flat.
         if may_be_filled(source, scale) and not is_whole(data, scale=FASTEST_SCALE):
             raise UnreadableImageError("The image cannot be read: the file is truncated")

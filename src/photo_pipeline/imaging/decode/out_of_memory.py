@@ -10,7 +10,8 @@ import resource
 
 def is_out_of_memory() -> bool:
     """Return whether an allocation of this thread has just hit the limit of the address space."""
-    if resource.getrlimit(resource.RLIMIT_AS)[0] == resource.RLIM_INFINITY:
+    soft_limit, _ = resource.getrlimit(resource.RLIMIT_AS)
+    if soft_limit == resource.RLIM_INFINITY:
         return False
     # ``ctypes.get_errno`` would return only a private copy.
     location = ctypes.CFUNCTYPE(ctypes.c_void_p)(("__errno_location", ctypes.pythonapi))

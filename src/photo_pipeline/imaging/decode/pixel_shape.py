@@ -37,7 +37,9 @@ def square_size(image: Image.Image) -> tuple[int, int]:
 def displayed_size(image: Image.Image, turn: int) -> tuple[int, int]:
     """Return the displayed size of an image that is not decoded yet; *turn* is its orientation."""
     width, height = square_size(image)
-    return (height, width) if turn in SIDEWAYS and not _is_transposed(image) else (width, height)
+    if turn in SIDEWAYS and not _is_transposed(image):
+        return height, width
+    return width, height
 
 
 def _is_transposed(image: Image.Image) -> bool:
@@ -51,7 +53,9 @@ def _ratios(image: Image.Image) -> Iterator[tuple[float, float]]:
     """Yield the factors that stretch width and height, for each trusted density in the file."""
     for density in _densities(image):
         with suppress(TypeError, ValueError, ZeroDivisionError):
-            across, down = map(float, reversed(density) if _is_transposed(image) else density)
+            across, down = map(float, density)
+            if _is_transposed(image):
+                across, down = down, across
             ratio = across / down
             is_trusted = isinstance(image, TiffImageFile) or _is_fax(across, down)
             if is_trusted and MIN_RATIO <= max(ratio, 1 / ratio) <= MAX_RATIO:
@@ -61,9 +65,9 @@ def _ratios(image: Image.Image) -> Iterator[tuple[float, float]]:
 def _is_fax(across: float, down: float) -> bool:
     """Return whether this is a fax resolution, possibly rotated by 90 degrees."""
     return any(
-        isclose(across, known[0], rel_tol=TOLERANCE) and isclose(down, known[1], rel_tol=TOLERANCE)
+        isclose(across, x, rel_tol=TOLERANCE) and isclose(down, y, rel_tol=TOLERANCE)
         for fax in FAXES
-        for known in (fax, fax[::-1])
+        for x, y in (fax, fax[::-1])
     )
 
 

@@ -15,6 +15,7 @@ from photo_pipeline.imaging.metadata.xmp import read_packet
 
 HEADROOM: Final = ("http://ns.apple.com/HDRGainMap/1.0/", "HDRGainMapHeadroom")
 MAKER_NOTE: Final = b"Apple iOS\0\0\1MM"
+TIFF_ENTRY: Final = struct.Struct(">HHII")  # tag, type, count, and the offset of the value
 FRACTION: Final = 10  # The EXIF type SRATIONAL: two signed integers.
 BRIGHTNESS, GAIN = 33, 48  # The tags in the maker note that determine the headroom.
 
@@ -45,14 +46,16 @@ def _headroom(packet: bytes, photo: Image.Image) -> float:
     found: dict[int, float] = {}
     at = len(MAKER_NOTE)
     (count,) = struct.unpack_from(">H", note, at)
-    entries = note[at + 2 : at + 2 + 12 * count]  # a TIFF directory, with 12 bytes per entry
-    for tag, kind, _, offset in struct.iter_unpack(">HHII", entries):
+    entries_at = at + 2  # after the count
+    entries = note[entries_at : entries_at + TIFF_ENTRY.size * count]
+    for tag, kind, _, offset in TIFF_ENTRY.iter_unpack(entries):
         if tag in {BRIGHTNESS, GAIN} and kind == FRACTION:
             numerator, denominator = struct.unpack_from(">ii", note, offset)
             found[tag] = numerator / denominator
     if not found:
         raise ValueError("no headroom")
-    gain, is_bright = found.get(GAIN, 0.0), found.get(BRIGHTNESS, 0.0) >= 1
+    gain = found.get(GAIN, 0.0)
+    is_bright = found.get(BRIGHTNESS, 0.0) >= 1
     if gain <= 0.01:  # noqa: PLR2004  # the formula from Apple's article
         return 3.0 - 70 * gain if is_bright else 1.8 - 20 * gain
     return 2.303 - 0.303 * gain if is_bright else 1.601 - 0.101 * gain
@@ -60,4 +63,6 @@ def _headroom(packet: bytes, photo: Image.Image) -> float:
 
 def _linear(value: float) -> float:
     """Return the linear light of a value by ITU-R BT.709."""
-    return value / 4.5 if value < 0.081 else ((value + 0.099) / 1.099) ** (1 / 0.45)  # noqa: PLR2004
+    if value < 0.081:  # noqa: PLR2004  # the linear part of the curve
+        return value / 4.5
+    return float(((value + 0.099) / 1.099) ** (1 / 0.45))

@@ -66,7 +66,8 @@ def joined(parts: Parts, metadata: GainMapMetadata) -> bytes:
     before = picture[:start] + _segment(APP1, XMP + packet) + _segment(APP2, ISO + VERSION)
     index_size = SEGMENT_HEAD + len(TWO_PICTURES) + 2 * ENTRY.size
     first_size = len(before) + index_size + len(picture) - end
-    second_at = first_size - len(before) - SEGMENT_HEAD - BYTE_ORDER_AT
+    origin = len(before) + SEGMENT_HEAD + BYTE_ORDER_AT
+    second_at = first_size - origin
     entries = ENTRY.pack(PRIMARY_TYPE, first_size, 0, 0, 0)
     entries += ENTRY.pack(UNDEFINED_TYPE, len(second), second_at, 0, 0)
     return b"".join((before, _segment(APP2, TWO_PICTURES + entries), picture[end:], second))
@@ -121,16 +122,18 @@ def _secondary_pictures(data: bytes, at: int) -> Iterator[bytes]:
     """Yield the rest of *data* from each JPEG start marker after the offset *at*."""
     for _ in range(MAX_PICTURES):
         # This cannot match in pixel data, where 0xFF is followed by 0 or a restart code.
-        if (start := _START.search(data, at)) is None:
+        found = _START.search(data, at)
+        if found is None:
             return
-        picture = data[start.start() :]
+        picture = data[found.start() :]
         yield picture
-        at = start.end() + (head(picture).end or 0)
+        at = found.end() + (head(picture).end or 0)
 
 
 def _strip_gain_map(first: bytes, second: bytes, end: int) -> tuple[Parts, GainMapMetadata]:
     """Remove what ``joined`` adds to both pictures; the MPF index in *first* ends at *end*."""
-    _, iso_start, iso_end = head(second).found[1]  # the ISO segment follows the XMP segment
+    _xmp_segment, iso_segment, *_ = head(second).found
+    _, iso_start, iso_end = iso_segment
     metadata = GainMapMetadata.from_iso(second[iso_start + len(ISO) : iso_end])
     start, stop = _xmp(first)
     packet = first[start + SEGMENT_HEAD + len(XMP) : stop]

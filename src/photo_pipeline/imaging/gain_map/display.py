@@ -48,7 +48,9 @@ def _shown(
         # Compute each formula for the 256 levels only, and then look up the pixels.
         stops = gain.min_stops + (gain.max_stops - gain.min_stops) * _LEVELS ** (1 / gain.gamma)
         linear = (_LEVELS**GAMMA + gain.offset_sdr)[np.asarray(values)]
-        channels.append(linear * (2 ** (weight * stops))[np.asarray(stored)] - gain.offset_hdr)
-    hdr = np.dstack(channels).clip(0, 2**headroom)
-    white = float(np.percentile(hdr[::4, ::4], WHITE_PERCENTILE)) or 1.0
-    return Image.fromarray((255 * (hdr / white).clip(0, 1) ** (1 / GAMMA) + 0.5).astype(np.uint8))
+        factors = 2 ** (weight * stops)
+        channels.append(linear * factors[np.asarray(stored)] - gain.offset_hdr)
+    pixels = np.dstack(channels).clip(0, 2**headroom)
+    white = float(np.percentile(pixels[::4, ::4], WHITE_PERCENTILE)) or 1.0
+    pixels = (pixels / white).clip(0, 1) ** (1 / GAMMA)
+    return Image.fromarray((255 * pixels + 0.5).astype(np.uint8))

@@ -43,8 +43,9 @@ def read_heif_map(data: bytes) -> tuple[Image.Image, GainMapMetadata | bytes] | 
 
 def _decoded_avif(data: bytes, pitm: Box, item: int) -> Image.Image:
     """Decode *item* by making it the primary item in *pitm*: Pillow reads no other item."""
-    number = item.to_bytes(4 if data[pitm.start] else 2, "big")  # 2 bytes in version 0 of the box
-    source = reopened(b"".join((data[: pitm.end - len(number)], number, data[pitm.end :])))
+    id_size = 4 if data[pitm.start] else 2  # 2 bytes in version 0 of the box
+    id_at = pitm.end - id_size
+    source = reopened(b"".join((data[:id_at], item.to_bytes(id_size, "big"), data[pitm.end :])))
     source.load()
     return upright(source, orientation(source))
 
@@ -73,10 +74,10 @@ def _find(data: bytes, boxes: Mapping[bytes, Box]) -> tuple[int, GainMapMetadata
             _photo, gain_map = references[b"dimg", item.number]
             return gain_map, GainMapMetadata.from_iso(content(item.number)[1:])
     for kind, number in references:  # Apple's map is an auxiliary image with its own XMP item
-        if kind == b"auxl" and any(
-            box.kind == b"auxC" and APPLE in data[box.start : box.end]
-            for box in heif_items.read_properties(data, boxes[b"iprp"], number)
-        ):
+        if kind != b"auxl":
+            continue
+        properties = heif_items.read_properties(data, boxes[b"iprp"], number)
+        if any(box.kind == b"auxC" and APPLE in data[box.start : box.end] for box in properties):
             xmp_ids = (item.number for item in items if item.kind == b"mime")
             packets = (content(n) for n in xmp_ids if number in references.get((b"cdsc", n), ()))
             return number, next(packets, b"")

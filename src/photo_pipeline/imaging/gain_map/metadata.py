@@ -77,8 +77,10 @@ class GainMapMetadata(NamedTuple):
             raise ValueError("damaged metadata") from error
         if version or flags & ~(THREE_CHANNELS | BASE_COLOURS | ONE_DENOMINATOR):
             raise ValueError("an unknown version")
-        gains = [numbers[at : at + 5] for at in range(2, len(numbers), 5)]
-        return cls.checked(numbers[:2], gains)
+        headroom = numbers[:2]
+        fields = len(Gain._fields)
+        gains = [numbers[at : at + fields] for at in range(2, len(numbers), fields)]
+        return cls.checked(headroom, gains)
 
     @classmethod
     def from_xmp(cls, packet: bytes) -> Self:
@@ -117,9 +119,8 @@ class GainMapMetadata(NamedTuple):
         rounded = [Gain(*(round(number * UNIT) / UNIT for number in gain)) for gain in gains]
         if not 0 <= low < high:
             raise ValueError("the photo itself is HDR")
-        if len(rounded) not in {1, CHANNELS} or any(
-            gain.gamma <= 0 or gain.min_stops > gain.max_stops for gain in rounded
-        ):
+        is_invalid = any(gain.gamma <= 0 or gain.min_stops > gain.max_stops for gain in rounded)
+        if len(rounded) not in {1, CHANNELS} or is_invalid:
             raise ValueError("values out of range")
         return cls((low, high), tuple(rounded))
 

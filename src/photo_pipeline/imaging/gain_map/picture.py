@@ -11,7 +11,7 @@ from photo_pipeline.domain.pictures.detection_inputs import MIN_HDR_SIDE
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.stage import Picture
 from photo_pipeline.errors import UnreadableImageError
-from photo_pipeline.imaging.decode.colour_spaces.luminance import PART as MAP_REDUCTION
+from photo_pipeline.imaging.decode.colour_spaces.luminance import MAP_REDUCTION
 from photo_pipeline.imaging.decode.edit import apply_edit
 from photo_pipeline.imaging.decode.header import only_our_errors, reopened
 from photo_pipeline.imaging.decode.orientation import orientation, upright
@@ -40,18 +40,22 @@ class GainMap:
     @property
     def headroom(self) -> float:
         """How many stops brighter than white a screen must be to show all highlights."""
-        return self.numbers.headroom[1]
+        _, full_effect = self.numbers.headroom
+        return full_effect
 
     def part(self, region: Region, size: tuple[int, int]) -> Self:
         """Return the map for a rendition of *size* that shows *region* (fractions of the photo)."""
         width, height = self.image.size
         left, top, right, bottom = region
-        box = left * width, top * height, right * width, bottom * height
+        left, right = left * width, right * width
+        top, bottom = top * height, bottom * height
+        wanted_width, wanted_height = (round(side / MAP_REDUCTION) for side in size)
         smaller = (
-            max(1, min(round(size[0] / MAP_REDUCTION), round(box[2] - box[0]))),
-            max(1, min(round(size[1] / MAP_REDUCTION), round(box[3] - box[1]))),
+            max(1, min(wanted_width, round(right - left))),
+            max(1, min(wanted_height, round(bottom - top))),
         )
-        return replace(self, image=shrink(self.image, smaller, box, BILINEAR))
+        image = shrink(self.image, smaller, (left, top, right, bottom), BILINEAR)
+        return replace(self, image=image)
 
     def cover(self, opacity: Image.Image) -> None:
         """Neutralise the map under something drawn on the photo, whose mask (L) is *opacity*."""
@@ -96,8 +100,11 @@ def read_gain_map(data: bytes, side: float, edit: PhotoEdit | None = None) -> Ga
     image.info = {}
     photo_size = displayed_size(photo, orientation(photo))
     # Compare the aspect ratios by cross-multiplying, and allow one map pixel for rounding.
-    left, right = image.width * photo_size[1], image.height * photo_size[0]
-    if abs(left - right) > SHAPE_TOLERANCE * max(left, right) + max(photo_size):
+    photo_width, photo_height = photo_size
+    map_shape = image.width * photo_height
+    photo_shape = image.height * photo_width
+    tolerance = SHAPE_TOLERANCE * max(map_shape, photo_shape) + max(photo_size)
+    if abs(map_shape - photo_shape) > tolerance:
         raise UnreadableImageError("The gain map does not fit the photo.")
     return GainMap(apply_edit(image, edit, photo_size), metadata)
 
@@ -131,7 +138,8 @@ def _read_jpeg(data: bytes, side: float) -> tuple[Image.Image, GainMapMetadata |
     """Return the gain map appended to a JPEG, upright, and reduced to no less than *side*."""
     if (found := find(data)) is None:
         return None
-    source, metadata = reopened(found[0]), found[1]
+    map_file, metadata = found
+    source = reopened(map_file)
     factor = min(1.0, side / max(source.size))
     source.draft(None, (round(source.width * factor), round(source.height * factor)))
     source.load()

@@ -10,7 +10,7 @@ from photo_pipeline.domain.pictures.detection_inputs import MIN_HDR_SIDE
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.stage import HDR, Note, Picture
 from photo_pipeline.errors import PhotoPipelineError
-from photo_pipeline.imaging.decode.colour_spaces.luminance import PART as MAP_REDUCTION
+from photo_pipeline.imaging.decode.colour_spaces.luminance import MAP_REDUCTION
 from photo_pipeline.imaging.gain_map.container import split
 from photo_pipeline.imaging.gain_map.luminance import from_luminance
 from photo_pipeline.imaging.gain_map.picture import GainMap, can_carry, read_gain_map
@@ -63,8 +63,9 @@ class GainMaps:
         sdr_names = [each.name for each in large if not split(each.data).gain_map]
         if sdr_names:
             reason = "only JPEG can keep it"
-            names = f"{', '.join(sdr_names)} {'have' if len(sdr_names) > 1 else 'has'}"
-            self._notes.append(Note(OMITTED, f"{names} no gain map: {reason}"))
+            names = ", ".join(sdr_names)
+            have = "have" if len(sdr_names) > 1 else "has"
+            self._notes.append(Note(OMITTED, f"{names} {have} no gain map: {reason}"))
         any_has_map = len(sdr_names) < len(large)
         return {HDR: round(self._whole.headroom, 2)} if any_has_map else {}
 

@@ -85,6 +85,9 @@ GROUPS: Final[dict[int, Group]] = {
 
 HEAD: Final = b"II*\0\x08\0\0\0"  # A little-endian TIFF header; the first directory is at byte 8.
 NUMBER_BYTES: Final = 8  # The size of the longest number, a RATIONAL.
+COUNT_BYTES: Final = 2  # A directory begins with the number of its entries.
+ENTRY_BYTES: Final = 12  # tag, type, count, and the value or its offset
+OFFSET_BYTES: Final = 4  # A value of up to this size is stored in its entry, instead of an offset.
 
 # Pillow skips tags of unknown types, so make it read UTF8 like ASCII.
 _LOADERS: Final = ImageFileDirectory_v2._load_dispatch  # noqa: SLF001
@@ -209,7 +212,8 @@ def has_hidden_bytes(data: bytes) -> bool:
 
 def _is_longer_than_its_text(directory: ImageFileDirectory_v2, tag: int) -> bool:
     """Return whether a tag has more bytes than the text or number that ``_text`` reads from it."""
-    text = _text(FIELDS[tag][1], directory[tag])
+    _, type_ = FIELDS[tag]
+    text = _text(type_, directory[tag])
     value = directory._tagdata[tag].rstrip(b"\0 ")  # noqa: SLF001
     return len(value) > max(NUMBER_BYTES, len(text.encode()))
 
@@ -235,7 +239,10 @@ def _text(type_: int, value: Any) -> str:
     if type_ == ASCII:
         return text
     packed = _packed(type_, text)
-    return "/".join(map(str, struct.unpack(_NUMBER_FORMATS[type_], packed))) if packed else ""
+    if not packed:
+        return ""
+    numbers = struct.unpack(_NUMBER_FORMATS[type_], packed)
+    return "/".join(map(str, numbers))
 
 
 def make_exif(fields: Mapping[str, str]) -> bytes:
@@ -276,14 +283,15 @@ def _packed(type_: int, text: str) -> bytes | None:
 def _directory(entries: Mapping[int, tuple[int, bytes]], start: int) -> bytes:
     """Return a directory at offset *start*, followed by the values that do not fit into it."""
     values = b""
-    values_start = start + 2 + 12 * len(entries) + 4  # count, entries, next directory's offset
+    entries_end = start + COUNT_BYTES + ENTRY_BYTES * len(entries)
+    values_start = entries_end + OFFSET_BYTES  # after the offset of the next directory
     directory = struct.pack("<H", len(entries))
     for tag, (type_, value) in sorted(entries.items()):
         count = 1 if type_ in _NUMBER_FORMATS else len(value)
         directory += struct.pack("<HHI", tag, type_, count)
-        if len(value) > 4:  # noqa: PLR2004  # what fits into an entry
+        if len(value) > OFFSET_BYTES:
             directory += struct.pack("<I", values_start + len(values))
             values += value + b"\0" * (len(value) % 2)
         else:
-            directory += value.ljust(4, b"\0")
+            directory += value.ljust(OFFSET_BYTES, b"\0")
     return directory + b"\0\0\0\0" + values

@@ -7,7 +7,7 @@ follows its pixels, and reads neither extended XMP nor XMP in GIF and JPEG 2000.
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import reduce
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from PIL.PngImagePlugin import PngInfo
 
@@ -97,9 +97,15 @@ def read_metadata(data: bytes) -> Metadata:
     return read_blocks(file_blocks(data, every_byte=False), verbatim=True)
 
 
-_Found = dict[str, dict[tuple[bool, int], str]]
-"""Values by field and rank; the lowest rank wins. A rank is a pair: whether the value is from a
-substitute tag (``Item.read_as``), and the index of its standard in _STANDARDS."""
+class _Rank(NamedTuple):
+    """The precedence of a value among those of its field; the lowest rank wins."""
+
+    is_substitute: bool  # whether the value is from a substitute tag (``Item.read_as``)
+    standard: int  # the index in _STANDARDS
+
+
+_Found = dict[str, dict[_Rank, str]]
+"""Values by field and rank."""
 
 
 def read_blocks(blocks: Iterable[Block], *, verbatim: bool = False) -> Metadata:
@@ -111,7 +117,7 @@ def read_blocks(blocks: Iterable[Block], *, verbatim: bool = False) -> Metadata:
             groups.add(item.group)
             name = item.field or item.read_as
             if name and item.value and (verbatim or not is_camera_default(name, item.value)):
-                rank = not item.field, _STANDARDS.index(standard)
+                rank = _Rank(is_substitute=not item.field, standard=_STANDARDS.index(standard))
                 found.setdefault(name, {}).setdefault(rank, item.value)
     parse = capture_time.parse_capture_time if verbatim else capture_time.parse_device_time
     times = {name: _time(found, prefix, parse) for name, prefix in _TIME_PREFIXES.items()}
@@ -129,10 +135,11 @@ def read_blocks(blocks: Iterable[Block], *, verbatim: bool = False) -> Metadata:
     )
 
 
-def _best(values: Mapping[tuple[bool, int], str]) -> str:
+def _best(values: Mapping[_Rank, str]) -> str:
     """Return the best-ranked value, or a longer version of it if edited IPTC has truncated it."""
-    (_, standard), best = min(values.items())
-    if len(best.encode()) >= SHORTEST_CUT and _STANDARDS[standard] is BlockKind.EDITED_IPTC:
+    rank, best = min(values.items())
+    is_edited_iptc = _STANDARDS[rank.standard] is BlockKind.EDITED_IPTC
+    if len(best.encode()) >= SHORTEST_CUT and is_edited_iptc:
         return max((value for value in values.values() if value.startswith(best)), key=len)
     return best
 
@@ -142,9 +149,10 @@ def _time(found: _Found, prefix: str, parse: Callable[[str], str]) -> str:
     suffixes = found.get(f"{prefix}_time", {}) | found.get(f"{prefix}_offset", {})
     dates = found.get(f"{prefix}_at", {})
     times = []
-    for rank in sorted(dates, key=lambda rank: rank[1]):  # by the index in _STANDARDS
+    for rank in sorted(dates, key=lambda rank: rank.standard):
         whole = f"{dates[rank]} {suffixes.get(rank, '')}"
-        times.append(parse(whole if capture_time.parse_capture_time(whole) else dates[rank]))
+        text = whole if capture_time.parse_capture_time(whole) else dates[rank]
+        times.append(parse(text))
     return reduce(capture_time.refine, [time for time in times if time] or [""])
 
 
@@ -181,7 +189,8 @@ def block_items(block: Block, nesting: int = 0) -> Iterator[tuple[BlockKind, Ite
             parsed = manifest_items(block.data)
         case BlockKind.TEXT:
             name = TEXT_FIELDS.get(block.name.lower(), "")
-            parsed = (Item(FIELDS.get(name, Group.TEXT), name, one_line(decoded(block.data))),)
+            text = one_line(decoded(block.data))
+            parsed = (Item(FIELDS.get(name, Group.TEXT), name, text),)
         case _:
             parsed = (Item(Group(block.kind)),)
     for part in parsed:
@@ -197,7 +206,8 @@ def save_options(format_: str, fields: Mapping[str, str]) -> dict[str, Any]:
     Writes EXIF (creator, copyright, camera, time) and XMP (all but camera and time), because many
     programs read only one of them. *format_* is jpeg, png, webp or avif.
     """
-    exif, xmp = make_exif(fields), make_xmp(fields)
+    exif = make_exif(fields)
+    xmp = make_xmp(fields)
     options: dict[str, Any] = {}
     if exif:
         options["exif"] = b"Exif\0\0" + exif if format_ == "jpeg" else exif

@@ -87,13 +87,13 @@ def iptc_items(data: bytes) -> Iterator[Item]:
     for _ in range(MAX_DATASETS):
         if len(data) < position + HEADER_BYTES or data[position] != TAG_MARKER:
             break
-        record, number = data[position + 1], data[position + 2]
-        length = int.from_bytes(data[position + 3 : position + HEADER_BYTES], "big")
+        record, number, length = struct.unpack_from(">xBBH", data, position)
         if length >= MAX_LENGTH:
             break
-        value = data[position + HEADER_BYTES : position + HEADER_BYTES + length]
+        value_start = position + HEADER_BYTES
+        position = value_start + length
+        value = data[value_start:position]
         text = one_line(value.decode(codec, "replace") if codec else decoded(value))
-        position += HEADER_BYTES + length
         if (record, number) == (ENVELOPE, CHARACTER_SET):  # an escape sequence, such as ESC - A
             is_iso_8859 = value[1:2] in b",-./"
             codec = CODECS.get(value[2:], "") if is_iso_8859 else ""
@@ -104,7 +104,8 @@ def iptc_items(data: bytes) -> Iterator[Item]:
         elif number in GROUPS:
             yield Item(GROUPS[number], FIELDS.get(number, ""), text, READ_AS.get(number, ""))
     for number, values in lists.items():
-        yield Item(GROUPS[number], FIELDS[number], as_field(FIELDS[number], "; ".join(values)))
+        field = FIELDS[number]
+        yield Item(GROUPS[number], field, as_field(field, "; ".join(values)))
 
 
 def resource_blocks(data: bytes) -> Iterator[Block | Item]:
@@ -132,7 +133,8 @@ def flag_edited(block: Block, digest: bytes) -> Block:
     """
     if block.kind is not BlockKind.IPTC or not digest:
         return block
-    versions = (block.data, *(block.data.rstrip(b"\0") + bytes(zeros) for zeros in range(4)))
+    unpadded = block.data.rstrip(b"\0")
+    versions = (block.data, *(unpadded + bytes(zeros) for zeros in range(4)))
     is_current = any(md5(data, usedforsecurity=False).digest() == digest for data in versions)
     return block if is_current else Block(BlockKind.EDITED_IPTC, block.data)
 
@@ -144,8 +146,10 @@ def _resources(data: bytes) -> Iterator[tuple[int, bytes]]:
         if data[position : position + 4] != b"8BIM":
             break
         (number,) = struct.unpack_from(">H", data, position + 4)
-        name_size = 1 + data[position + 6]  # a length byte and the name
-        position += 6 + name_size + name_size % 2  # padded to an even size
-        (length,) = struct.unpack_from(">I", data, position)
-        yield number, data[position + 4 : position + 4 + length]
-        position += 4 + length + length % 2
+        name_at = position + 6  # after "8BIM" and the number
+        name_size = 1 + data[name_at]  # a length byte and the name
+        length_at = name_at + name_size + name_size % 2  # padded to an even size
+        (length,) = struct.unpack_from(">I", data, length_at)
+        content_at = length_at + 4
+        yield number, data[content_at : content_at + length]
+        position = content_at + length + length % 2

@@ -23,18 +23,23 @@ class Upload:
 
     @property
     def embedded(self) -> dict[str, str]:
-        texts = self.metadata.texts | ({TOLD_BY: self.origin.told_by} if self.origin else {})
+        texts = self.metadata.texts
+        if self.origin:
+            texts = texts | {TOLD_BY: self.origin.told_by}
         return {name: texts[name] for name in (*STORED, SUBSECOND) if name in texts}
 
     def fields_to_write(self, wanted: MetadataParameters) -> dict[str, str]:
-        given = {**wanted.texts, **({"alt_text": wanted.alt_text} if wanted.alt_text else {})}
+        given = dict(wanted.texts)
+        if wanted.alt_text:
+            given["alt_text"] = wanted.alt_text
         layers = TextLayers(
             inherited=wanted.inherited,
             embedded=self.metadata.texts,
             sidecar=wanted.sidecar,
             upload=given,
         )
-        texts, groups = layers.resolved, with_implied(wanted.keep)
+        texts = layers.resolved
+        groups = with_implied(wanted.keep)
         texts["captured_at"], texts["captured_offset"] = as_exif(texts.get(TAKEN_AT, ""))
         fields = {
             name: as_field(name, texts.get(name, ""))
@@ -51,15 +56,18 @@ def read_upload(data: bytes) -> Upload:
 
     The XMP overrides the manifests, unless only the manifests label the picture as made by AI.
     """
-    metadata, manifests = read_blocks(file_blocks(data, every_byte=False)), find_manifests(data)
-    fields, labels = dict(metadata.fields), manifests.labels
+    metadata = read_blocks(file_blocks(data, every_byte=False))
+    manifests = find_manifests(data)
+    fields = dict(metadata.fields)
+    labels = manifests.labels
     told_by: ToldBy = "xmp"
     source_type = fields.get("digital_source_type")
     only_manifest_says_ai = (
         labels.source_type in AI_SOURCE_TYPES and source_type not in AI_SOURCE_TYPES
     )
     if labels.source_type and (only_manifest_says_ai or not source_type):
-        source_type, told_by = labels.source_type, "credentials"
+        source_type = labels.source_type
+        told_by = "credentials"
         fields["digital_source_type"] = source_type
     if labels.data_mining:
         fields.setdefault("data_mining", labels.data_mining)

@@ -148,9 +148,13 @@ class _Refused(Exception):  # noqa: N818  # only ends the parsing
     """The packet has a document type, or exceeds a limit."""
 
 
+_Path = tuple[tuple[str, str], ...]
+"""The namespace and name of each element from the outermost property to a value."""
+
+
 class _Packet:
     def __init__(self) -> None:
-        self.values: list[tuple[tuple[tuple[str, str], ...], str, str]] = []
+        self.values: list[tuple[_Path, str, str]] = []
         self._path: list[tuple[str, str]] = []
         self._languages = [""]
         self._text = ""
@@ -204,14 +208,14 @@ class _Packet:
         if len(self.values) >= MAX_VALUES:
             raise _Refused
         if value:
-            names = tuple(name for name in path if name[0] not in STRUCTURE)
+            names = tuple((space, name) for space, name in path if space not in STRUCTURE)
             self.values.append((names, self._languages[-1], value))
 
 
 class Packet(NamedTuple):
     """The properties of a packet: path, language and text of each, up to the first damage."""
 
-    values: Sequence[tuple[tuple[tuple[str, str], ...], str, str]]
+    values: Sequence[tuple[_Path, str, str]]
     is_damaged: bool
 
 
@@ -220,7 +224,8 @@ def read_packet(data: bytes) -> Packet:
 
     Document types and entities count as damage: XMP needs none, and they can expand without end.
     """
-    packet, is_damaged = _Packet(), False
+    packet = _Packet()
+    is_damaged = False
     parser = expat.ParserCreate(namespace_separator=" ")
     parser.buffer_text = True
     parser.StartElementHandler = packet.start
@@ -277,7 +282,8 @@ def _read_only_items(packet: Packet) -> Iterator[Item]:
         flat_path = tuple(chain.from_iterable(path))  # like the keys of READ_AS and KEYWORD_TREES
         values = found.setdefault(flat_path, [])
         if value != EMPTY:
-            values.insert(0 if language == "x-default" else len(values), value)
+            position = 0 if language == "x-default" else len(values)
+            values.insert(position, value)
     for name, field in READ_AS.items():
         if values := found.get(name, []):
             text = one_line("; ".join(values) if field == "people" else values[0])
@@ -300,6 +306,6 @@ def _name(tag: str) -> tuple[str, str]:
     return namespace, name
 
 
-def _group(path: tuple[tuple[str, str], ...]) -> Group:
+def _group(path: _Path) -> Group:
     names = " ".join(name for _, name in path)
     return next((group for group, pattern in PATTERNS if re.search(pattern, names)), Group.XMP)

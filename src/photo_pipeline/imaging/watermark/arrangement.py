@@ -20,39 +20,45 @@ LEGIBLE_PX: Final = 10
 
 def arrange(size: tuple[int, int], style: WatermarkStyle) -> tuple[Shape, tuple[Point, ...]]:
     """Return the watermark for a picture of *size*, and the top left corner of each copy."""
-    free = free_space(size, style)
-    box = (min(free[0], max(1, round(full_width(size, style) * style.scale))), free[1])
-    shape = _shape(style, box)
+    picture_width, picture_height = size
+    free_width, free_height = free_space(size, style)
+    wanted_width = max(1, round(full_width(size, style) * style.scale))
+    width = min(free_width, wanted_width)
+    shape = _shape(style, (width, free_height))
     _, unrotated_height = shape.straight
     if unrotated_height < LEGIBLE_PX:
-        legible_width = ceil(box[0] * (LEGIBLE_PX + 1) / unrotated_height)
-        box = (min(free[0], legible_width), free[1])
-        shape = _shape(style, box)
+        legible_width = ceil(width * (LEGIBLE_PX + 1) / unrotated_height)
+        width = min(free_width, legible_width)
+        shape = _shape(style, (width, free_height))
     # Shrink a watermark that rotation has made larger than the picture, as happens on panoramas.
-    excess = max(shape.size[0] / size[0], shape.size[1] / size[1])
+    rotated_width, rotated_height = shape.size
+    excess = max(rotated_width / picture_width, rotated_height / picture_height)
     if excess > 1:
-        shape = _shape(style, (max(1, int(box[0] / excess)), max(1, int(box[1] / excess))))
-    corners = (
-        tiled(size, shape.straight, shape.size, angle=style.tile.angle, gap=style.tile.gap)
-        if style.tile
-        else (placed(size, shape.size, style.position, _margin(size, style)),)
-    )
-    return shape, corners
+        box = max(1, int(width / excess)), max(1, int(free_height / excess))
+        shape = _shape(style, box)
+    if tile := style.tile:
+        return shape, tiled(size, shape.straight, shape.size, angle=tile.angle, gap=tile.gap)
+    corner = placed(size, shape.size, style.position, _margin(size, style))
+    return shape, (corner,)
 
 
 def is_legible(size: tuple[int, int], style: WatermarkStyle) -> bool:
-    return arrange(size, style)[0].straight[1] >= LEGIBLE_PX
+    shape, _ = arrange(size, style)
+    _, unrotated_height = shape.straight
+    return unrotated_height >= LEGIBLE_PX
 
 
 def free_space(size: Point, style: WatermarkStyle) -> Point:
+    width, height = size
     margin = _margin(size, style)
-    return max(1, size[0] - 2 * margin), max(1, size[1] - 2 * margin)
+    return max(1, width - 2 * margin), max(1, height - 2 * margin)
 
 
 def full_width(size: Point, style: WatermarkStyle) -> float:
     """Return the width in pixels of a watermark whose ``style.scale`` is 1."""
+    width, height = size
     # Without this cap, a single watermark could fill the whole height of a panorama.
-    return size[0] if style.tile else min(size[0], MAX_PROPORTION * size[1])
+    return width if style.tile else min(width, MAX_PROPORTION * height)
 
 
 def _margin(size: Point, style: WatermarkStyle) -> int:

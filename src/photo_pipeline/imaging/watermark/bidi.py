@@ -20,7 +20,8 @@ _PARAGRAPH_LTR, _PARAGRAPH_RTL = 0x110, 0x111  # <fribidi-bidi-types.h>
 def is_right_to_left(text: str) -> bool:
     """Return whether the first letter of *text* is a right-to-left one (rule P2)."""
     kinds = map(unicodedata.bidirectional, text)
-    return next((kind for kind in kinds if kind in {"L", *RIGHT_TO_LEFT}), "L") != "L"
+    letters = (kind for kind in kinds if kind in {"L", *RIGHT_TO_LEFT})
+    return next(letters, "L") in RIGHT_TO_LEFT
 
 
 def embedding_levels(line: str, *, right_to_left: bool) -> list[int]:
@@ -37,7 +38,8 @@ def visual_order(levels: Sequence[int]) -> list[int]:
     order = list(range(len(levels)))
     for level in range(max(levels, default=0), 0, -1):  # reverse each run at this level or above
         to_reverse = {index for index in order if levels[index] >= level}
-        previous, order = order, []
+        previous = order
+        order = []
         for is_reversed, group in groupby(previous, key=to_reverse.__contains__):
             run = list(group)
             order += run[::-1] if is_reversed else run

@@ -47,7 +47,10 @@ class Font:
 
     def __contains__(self, char: str) -> bool:
         index = bisect(self.ranges, (ord(char), 0x10FFFF)) - 1  # the last range not after *char*
-        return index >= 0 and ord(char) <= self.ranges[index][1]
+        if index < 0:
+            return False
+        _, last = self.ranges[index]
+        return ord(char) <= last
 
     @cached_property
     def sha256(self) -> str:
@@ -80,7 +83,8 @@ def system_fonts() -> tuple[Font, ...]:
     fonts = []
     for family in NOTO_FAMILIES:
         with suppress(OSError, ValueError):
-            fonts.append(Font((NOTO_FOLDER / f"Noto{family}-Regular.ttf").read_bytes()))
+            path = NOTO_FOLDER / f"Noto{family}-Regular.ttf"
+            fonts.append(Font(path.read_bytes()))
     return tuple(fonts)
 
 
@@ -110,12 +114,15 @@ def _segment_codes(data: bytes, table: int) -> Iterator[int]:
     (size,) = struct.unpack_from(">H", data, table + 6)  # bytes of each of the four arrays
     # The arrays are endCode (followed by 2 reserved bytes), startCode, idDelta and idRangeOffset.
     for at in range(table + 14, table + 14 + size, 2):
-        fields_at = (at, at + size + 2, at + 2 * size + 2, at + 3 * size + 2)
+        first_at = at + size + 2
+        delta_at = first_at + size
+        offset_at = delta_at + size
+        fields_at = (at, first_at, delta_at, offset_at)
         last, first, delta, offset = (struct.unpack_from(">H", data, p)[0] for p in fields_at)
         for code in range(first, min(last, 0xFFFE) + 1):
             glyph = code
             if offset:
-                glyph_at = fields_at[3] + offset + 2 * (code - first)
+                glyph_at = offset_at + offset + 2 * (code - first)
                 (glyph,) = struct.unpack_from(">H", data, glyph_at)
             if glyph and (glyph + delta) % 0x10000:  # glyph 0 means "missing"
                 yield code

@@ -11,7 +11,7 @@ from PIL import Image
 
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.stage import Picture
-from photo_pipeline.imaging.containers.jpeg_segments import EOI
+from photo_pipeline.imaging.containers.jpeg_segments import EOI, MARKER_BYTES
 from photo_pipeline.imaging.decode.header import only_our_errors, reopened
 from photo_pipeline.imaging.decode.jpeg.strips import SEPARATORS, Strips, strips
 from photo_pipeline.imaging.decode.orientation import UPRIGHT, orientation
@@ -31,14 +31,16 @@ class Drawn(Strips):
         """Return the rows *numbers* with their changes, one below the other, at 1/*scale*."""
         drawn = self.rows_drawn
         if drawn.numbers.start <= min(numbers) and max(numbers) < drawn.numbers.stop:
-            image = Image.new("RGB", self.shown(numbers, scale))  # all rows are replaced below
+            size = self.decoded_size(numbers, scale)
+            image = Image.new("RGB", size)  # all rows are replaced below
         else:
             image = super().decoded(numbers, scale)
         for position, number in enumerate(numbers):
             if number in drawn.numbers:
                 top = number * self.height - drawn.top
-                box = 0, top, self.size[0], min(top + self.height, drawn.image.height)
-                image.paste(drawn.image.reduce(scale, box), (0, position * self.height // scale))
+                bottom = min(top + self.height, drawn.image.height)
+                row = drawn.image.reduce(scale, (0, top, self.size[0], bottom))
+                image.paste(row, (0, position * self.height // scale))
         return image
 
 
@@ -73,7 +75,9 @@ def open_rows(data: bytes, top: int, bottom: int) -> McuRows | None:
     image = reopened(data)
     if "icc_profile" in image.info or orientation(image) != UPRIGHT:
         return None
-    first, last = max(0, top // source.height), (min(bottom, source.size[1]) - 1) // source.height
+    _, picture_height = source.size
+    first = max(0, top // source.height)
+    last = (min(bottom, picture_height) - 1) // source.height
     numbers = range(first, last + 1)
     with only_our_errors():
         return McuRows(source, numbers, source.decoded(numbers, 1))
@@ -84,23 +88,28 @@ def with_rows(name: str, rows: McuRows, encoding: Encoding, fields: Fields) -> P
 
     Returns None if *encoding* differs from the JPEG's. The whole picture must then be encoded.
     """
-    old, data = rows.source, encode(name, rows.image, encoding, fields).data
+    old = rows.source
+    data = encode(name, rows.image, encoding, fields).data
     new = strips(data)
     if new is None or new.coding != old.coding:
         return None
-    height = old.size[1].to_bytes(2, "big")
-    first_changed, first_below = rows.numbers[0], rows.numbers[-1] + 1
+    width, height = old.size
+    first_changed = rows.numbers[0]
+    first_below = rows.numbers[-1] + 1
     # The new headers with the old height, then old rows above, new rows, old rows below.
-    parts = [data[: new.height_at], height, data[new.height_at + 2 : new.rows[0]]]
+    parts = [
+        data[: new.height_at],
+        height.to_bytes(2, "big"),
+        data[new.height_at + 2 : new.rows[0]],
+    ]
     parts.append(old.data[old.rows[0] : old.rows[first_changed]])
     ends = [*new.rows[1:], len(data)]
     for number, start, end in zip(rows.numbers, new.rows, ends, strict=True):
         restart_marker = SEPARATORS[number % len(SEPARATORS)]  # numbered by the row's position
-        parts += data[start : end - 2], restart_marker  # replaces the row's own 2-byte marker
+        parts.append(data[start : end - MARKER_BYTES])  # without the row's own marker
+        parts.append(restart_marker)
     if first_below < len(old.rows):
         parts.append(old.data[old.rows[first_below] :])
     else:
         parts[-1] = EOI
-    return Picture(
-        name=name, data=b"".join(parts), width=old.size[0], height=old.size[1], format="jpeg"
-    )
+    return Picture(name=name, data=b"".join(parts), width=width, height=height, format="jpeg")

@@ -25,9 +25,9 @@ MAX_MEASURED: Final = 16_384
 """About this many pixels of a watermark and its surroundings are measured, in half a millisecond.
 Larger watermarks are sampled with an odd step: an even step could miss half of a fine pattern."""
 REDUCTION: Final = 4  # by how much to reduce a picture before taking its mean
-SOLID: Final = 192  # lowest alpha of the watermark's pixels
-CLEAR: Final = 16  # highest alpha of the surroundings' pixels
-DENSE: Final = 128  # lowest alpha of the halo's pixels
+MIN_CORE_ALPHA: Final = 192  # lowest alpha of the watermark's pixels
+MAX_CLEAR_ALPHA: Final = 16  # highest alpha of the surroundings' pixels
+MIN_HALO_ALPHA: Final = 128  # lowest alpha of the halo's pixels
 PAGE_COLOUR: Final = "white"  # shown through transparent pixels, as on most pages
 
 _SCALE: Final = 1 << 16  # luminances are integers, so that sums are the same on every CPU
@@ -62,13 +62,14 @@ def zones(mask: Image.Image, halo: Image.Image, reach: int) -> Zones:
     alpha = np.asarray(mask)
     rows, columns = np.indices(alpha.shape) // (2 * reach + 1)
     cells = (rows * (columns.max() + 1) + columns).ravel()
-    solid = alpha.ravel() >= SOLID
-    surrounding = (alpha.ravel() <= CLEAR) & (np.asarray(halo).ravel() >= DENSE)
+    solid = alpha.ravel() >= MIN_CORE_ALPHA
+    surrounding = (alpha.ravel() <= MAX_CLEAR_ALPHA) & (np.asarray(halo).ravel() >= MIN_HALO_ALPHA)
     is_usable = np.bincount(cells, solid) * np.bincount(cells, surrounding) > 0
     core = np.flatnonzero(solid & is_usable[cells])
     clear = np.flatnonzero(surrounding & is_usable[cells])
     step = 2 * ((core.size + clear.size) // MAX_MEASURED) + 1
-    core, clear = core[::step], clear[::step]
+    core = core[::step]
+    clear = clear[::step]
     counts = np.maximum(1, np.bincount(cells[clear], minlength=is_usable.size))
     return Zones(core, cells[core], clear, cells[clear], counts)
 
@@ -99,15 +100,18 @@ def contrasts(marked: Image.Image, where: Zones) -> NDArray[np.float64]:
     mean = np.bincount(where.clear_cells, clear, cells) / where.clear_counts
     mean_square = np.bincount(where.clear_cells, clear * clear, cells) / where.clear_counts
     spread = TEXTURE_PENALTY * np.sqrt(np.maximum(0, mean_square - mean * mean))
-    around, spread = mean[where.core_cells], spread[where.core_cells]
+    around = mean[where.core_cells]
+    spread = spread[where.core_cells]
     around = np.where(
         core > around, np.minimum(around + spread, core), np.maximum(around - spread, core)
     )
     flare = FLARE * _SCALE
-    return np.asarray((np.maximum(core, around) + flare) / (np.minimum(core, around) + flare))
+    lighter = np.maximum(core, around)
+    darker = np.minimum(core, around)
+    return np.asarray((lighter + flare) / (darker + flare))
 
 
-def legible(ratios: NDArray[np.float64]) -> float:
+def effective_contrast(ratios: NDArray[np.float64]) -> float:
     """Return the ratio that ``LEGIBLE_SHARE`` of *ratios* reach, or 1 if there are none."""
     if not ratios.size:
         return 1.0

@@ -58,7 +58,8 @@ def simplified(text: str, fonts: Sequence[str] = ()) -> str:
     clusters = CharacterBreaker(text, "")
     text = "".join(" " if _is_missing_emoji(each, fonts) else each for each in clusters)
     for char in missing_glyphs(text, fonts):
-        plain, category = unicodedata.normalize("NFKC", char), unicodedata.category(char)
+        plain = unicodedata.normalize("NFKC", char)
+        category = unicodedata.category(char)
         is_letter = category[0] in "LMN" and category != "Me"  # Me: the frame of a keycap emoji
         if not missing_glyphs(plain, fonts):
             text = text.replace(char, plain)
@@ -101,9 +102,10 @@ def fitting_size(
 ) -> float:
     """Return the font size in pixels at which *text*, with a *halo* (em) around it, fills *box*."""
     width, height = letters(text, REFERENCE_PX, fonts).size
-    return min(
-        box[0] / (width / REFERENCE_PX + 2 * halo), box[1] / (height / REFERENCE_PX + 2 * halo)
-    )
+    width_em = width / REFERENCE_PX + 2 * halo
+    height_em = height / REFERENCE_PX + 2 * halo
+    box_width, box_height = box
+    return min(box_width / width_em, box_height / height_em)
 
 
 def advance(line: str, fonts: Sequence[str] = ()) -> float:
@@ -119,17 +121,22 @@ def letters(text: str, size: float, fonts: Sequence[str] = (), align: float = 0)
     """
     lines = list(_lines(text, size, fonts))
     widths = [sum(run.advance for run in runs) for runs in lines]
-    placed, boxes = [], []
+    placed = []
+    boxes = []
     for number, (runs, width) in enumerate(zip(lines, widths, strict=True)):
-        x, y = (max(widths) - width) * align, round(number * size * LINE_HEIGHT)
+        x = (max(widths) - width) * align
+        y = round(number * size * LINE_HEIGHT)
         for run in runs:
-            box = run.font.getbbox(run.text, anchor="ls", direction=run.direction)
-            boxes.append((x + box[0], y + box[1], x + box[2], y + box[3]))
+            x0, y0, x1, y1 = run.font.getbbox(run.text, anchor="ls", direction=run.direction)
+            boxes.append((x + x0, y + y0, x + x1, y + y1))
             placed.append((x, y, run))
             x += run.advance
     lefts, tops, rights, bottoms = zip(*boxes, strict=True)
-    left, top = int(min(lefts)) - 1, int(min(tops))
-    mask = Image.new("L", (max(1, int(max(rights)) + 1 - left), max(1, int(max(bottoms)) - top)))
+    left = int(min(lefts)) - 1
+    top = int(min(tops))
+    right = int(max(rights)) + 1
+    bottom = int(max(bottoms))
+    mask = Image.new("L", (max(1, right - left), max(1, bottom - top)))
     draw = ImageDraw.Draw(mask)
     for x, y, run in placed:
         draw.text((x - left, y - top), run.text, 255, run.font, "ls", direction=run.direction)
@@ -142,7 +149,8 @@ def _lines(text: str, size: float, fonts: Sequence[str]) -> Iterator[list[_Run]]
     Text that needs no shaping is drawn without Raqm, so that it looks the same on every system.
     """
     text = _composed(text)
-    shaped, right_to_left = needs_shaping(text), bidi.is_right_to_left(text)
+    shaped = needs_shaping(text)
+    right_to_left = bidi.is_right_to_left(text)
     engine = Layout.RAQM if shaped else Layout.BASIC
     stack = font_stack(fonts)
     by_script = _script_fonts(text, stack)
@@ -157,10 +165,13 @@ def _lines(text: str, size: float, fonts: Sequence[str]) -> Iterator[list[_Run]]
         levels = [0] * len(line)
         if shaped:
             levels = bidi.embedding_levels(line, right_to_left=right_to_left)
-        runs, run_levels = [], []
+        runs = []
+        run_levels = []
         styled = zip(line, chosen, levels, strict=True)
         for (font, level), group in groupby(styled, key=lambda each: each[1:]):
-            direction = ("rtl" if level % 2 else "ltr") if shaped else None
+            direction = None
+            if shaped:
+                direction = "rtl" if level % 2 else "ltr"
             piece = "".join(char for char, _, _ in group)
             runs.append(_Run(piece, sized_font(font, size, engine), direction))
             run_levels.append(level)

@@ -30,6 +30,6 @@ def read_logo(base64: str) -> Logo:
         logo = open_upright(data)
     except PhotoPipelineError as exc:
         raise ValueError(f"invalid logo: {exc}") from exc
-    if is_transparent(logo) and logo.getchannel("A").getextrema()[1] == 0:
+    if is_transparent(logo) and logo.getchannel("A").getextrema() == (0, 0):
         raise ValueError("the logo is fully transparent")
     return Logo(logo)

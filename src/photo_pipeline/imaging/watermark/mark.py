@@ -2,13 +2,13 @@
 
 from dataclasses import dataclass
 from functools import lru_cache
-from typing import Final, Literal
+from typing import Final, Literal, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 from PIL import Image, ImageFilter
 
-from photo_pipeline.imaging.modes import is_transparent
+from photo_pipeline.imaging.modes import OPAQUE, is_transparent
 from photo_pipeline.imaging.scale import shrink
 from photo_pipeline.imaging.watermark import legibility
 from photo_pipeline.imaging.watermark.lettering import fitting_size, letters
@@ -57,8 +57,8 @@ class Shape:
 class Mark:
     """A watermark for one picture: a layer (RGBA), and the top left corner of each copy.
 
-    ``contrast`` is measured by ``legibility.legible``. Corners may lie outside of the picture, if a
-    pattern continues beyond its edge.
+    ``contrast`` is measured by ``legibility.effective_contrast``. Corners may lie outside of the
+    picture, if a pattern continues beyond its edge.
     """
 
     layer: Image.Image
@@ -89,7 +89,8 @@ def logo_shape(logo: "Logo", box: Point, angle: float) -> Shape:
     """Draw *logo* like ``text_shape``; a small one is enlarged."""
     width, height = logo.picture.size
     halo = HALO * min(width, height)
-    factor = min(box[0] / (width + 2 * halo), box[1] / (height + 2 * halo))
+    box_width, box_height = box
+    factor = min(box_width / (width + 2 * halo), box_height / (height + 2 * halo))
     size = (max(1, round(width * factor)), max(1, round(height * factor)))
     drawn = shrink(logo.picture, size)
     return _shape(drawn, HALO * min(size), box, angle, coloured=logo.coloured)
@@ -109,8 +110,16 @@ class Logo:
         logo.putalpha(alpha.point([min(255, 255 * value // densest) for value in range(256)]))
         self.picture = logo.crop(alpha.getbbox())
         pixels = np.asarray(self.picture).astype(np.int16)
-        visible = pixels[pixels[..., 3] >= 128, :3]  # noqa: PLR2004  # half of 255
-        self.coloured = bool(visible.size and int(visible.max()) - int(visible.min()) > GREY)
+        visible = pixels[pixels[..., 3] >= OPAQUE, :3]
+        spread = int(visible.max()) - int(visible.min()) if visible.size else 0
+        self.coloured = spread > GREY
+
+
+class _Trial(NamedTuple):
+    """A layer (RGBA), and the contrast that it reaches on the picture."""
+
+    layer: Image.Image
+    contrast: float
 
 
 def lay(
@@ -131,28 +140,28 @@ def lay(
     """
     crops = _samples(picture, shape, places)
 
-    def draw(halo: Tone | None, opacity: float) -> tuple[float, Image.Image]:
+    def draw(halo: Tone | None, opacity: float) -> _Trial:
         layer = _layer(shape, tone, halo, opacity)
         ratios = np.concatenate([_measured(crop, layer, shape) for crop in crops])
-        return legibility.legible(ratios), layer
+        return _Trial(layer, legibility.effective_contrast(ratios))
 
     if shape.colours is not None:
         tone = "own"
     elif tone is None:
         brightness = sum(legibility.mean_luminance(crop) for crop in crops) / len(crops)
         tone = "dark" if brightness > legibility.MIDDLE else "light"
-    reached, layer = draw(None, opacity)
+    layer, reached = draw(None, opacity)
     # The web page behind a transparent picture may be dark or light.
     is_see_through = contrast > 1 and any(map(is_transparent, crops))
     if reached < contrast or is_see_through:
         halos = [halo for halo in COLOURS if halo != tone]  # both for a coloured logo
         halo = halos[0]
         if len(halos) > 1:  # take the halo that gives more contrast
-            halo = max(halos, key=lambda candidate: draw(candidate, opacity=1)[0])
-        reached, layer = draw(halo, opacity)
+            halo = max(halos, key=lambda candidate: draw(candidate, opacity=1).contrast)
+        layer, reached = draw(halo, opacity)
         while reached < contrast and opacity < 1:
             opacity = min(1.0, round(opacity + OPACITY_STEP, 3))
-            reached, layer = draw(halo, opacity)
+            layer, reached = draw(halo, opacity)
     rounded_down = int(100 * reached) / 100
     return Mark(layer=layer, places=places, tone=tone, opacity=opacity, contrast=rounded_down)
 
@@ -187,21 +196,24 @@ def _samples(picture: Image.Image, shape: Shape, corners: tuple[Point, ...]) -> 
 
 def _shape(drawn: Image.Image, halo: float, box: Point, angle: float, *, coloured: bool) -> Shape:
     """Add space for a halo of *halo* pixels to *drawn* (RGBA), fit it into *box*, and rotate it."""
-    width = max(1, round(halo))
-    size = (drawn.width + 2 * width, drawn.height + 2 * width)
-    padded = Image.new("RGBA", size)
-    padded.paste(drawn, (width, width))
-    factor = min(1.0, box[0] / size[0], box[1] / size[1])
+    margin = max(1, round(halo))
+    width = drawn.width + 2 * margin
+    height = drawn.height + 2 * margin
+    padded = Image.new("RGBA", (width, height))
+    padded.paste(drawn, (margin, margin))
+    box_width, box_height = box
+    factor = min(1.0, box_width / width, box_height / height)
     if factor < 1:  # because of rounding, or a tiny box
-        padded = shrink(padded, (max(1, int(size[0] * factor)), max(1, int(size[1] * factor))))
+        size = max(1, int(width * factor)), max(1, int(height * factor))
+        padded = shrink(padded, size)
     straight = padded.size
     if angle:
         padded = padded.rotate(angle, Image.Resampling.BICUBIC, expand=True)
     core = padded.getchannel("A")
-    blurred = core.filter(ImageFilter.GaussianBlur(width / 2))
+    blurred = core.filter(ImageFilter.GaussianBlur(margin / 2))
     dense = blurred.point(lambda value: min(255, value * HALO_GAIN))
     colours = padded.convert("RGB") if coloured else None
-    return Shape(straight, core, dense, colours, legibility.zones(core, dense, width))
+    return Shape(straight, core, dense, colours, legibility.zones(core, dense, margin))
 
 
 @lru_cache(maxsize=CACHED_MARKS)

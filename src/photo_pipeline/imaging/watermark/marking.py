@@ -64,7 +64,8 @@ def mark_rows(data: bytes, style: WatermarkStyle) -> MarkedRows | None:
         return None
     shape, corners = arrange(size, style)
     x, y = corners[0]  # the only copy, because the watermark is not tiled
-    rows = open_rows(data, y, y + shape.size[1])
+    _, height = shape.size
+    rows = open_rows(data, y, y + height)
     if rows is None:
         return None
     mark = make_mark(rows.image, style, shape, ((x, y - rows.top),))
@@ -76,7 +77,8 @@ def mark_all(data: bytes, style: WatermarkStyle) -> MarkedFrames:
     """Draw the watermark onto the whole rendition, and identically onto every frame."""
     frames = unmarked(data, style).frames
     first = frames.images[0]
-    mark = make_mark(first, style, *arrange(first.size, style))
+    shape, corners = arrange(first.size, style)
+    mark = make_mark(first, style, shape, corners)
     for image in frames.images:
         stamp(image, mark)
     return MarkedFrames(first.size, frames, mark)

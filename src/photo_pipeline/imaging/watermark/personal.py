@@ -91,42 +91,50 @@ def _with_logo(style: WatermarkStyle, size: Point, logo: str) -> WatermarkStyle:
     except Exception as error:  # decoders raise many kinds of errors for damaged files
         raise_if_out_of_memory()
         raise ValueError(f"the owner's logo is unusable ({error})") from error
-    if ImageStat.Stat(picture.getchannel("A")).mean[0] < 255 * MIN_LOGO_COVERAGE:
+    (mean_alpha,) = ImageStat.Stat(picture.getchannel("A")).mean
+    if mean_alpha < 255 * MIN_LOGO_COVERAGE:
         raise ValueError("the owner's logo is almost fully transparent")
     style = style.model_copy(update={"image": logo})
-    if min(arrange(size, style)[0].straight) < LEGIBLE_PX:  # its shorter side before rotation
+    shape, _ = arrange(size, style)
+    if min(shape.straight) < LEGIBLE_PX:  # its shorter side before rotation
         raise ValueError("the owner's logo is too thin to be seen")
     return style
 
 
 def _filled(template: str, values: Mapping[str, str], fonts: tuple[str, ...]) -> str:
     """Return *template* with its values; raise ValueError if one is missing or cannot be drawn."""
-    drawn, has_sign = {}, COPYRIGHT_SIGN.search(template)
+    drawn = {}
+    has_sign = COPYRIGHT_SIGN.search(template)
     for name in placeholders(template):
         value = values.get(name, "")
-        drawn[name] = simplified(COPYRIGHT_SIGN.sub("", value) if has_sign else value, fonts)
-        if not value or (drawn[name] != value and not any(map(str.isalnum, drawn[name]))):
+        text = COPYRIGHT_SIGN.sub("", value) if has_sign else value
+        text = simplified(text, fonts)
+        only_symbols_remain = text != value and not any(map(str.isalnum, text))
+        if not value or only_symbols_remain:
             raise ValueError(f"{{{name}}} has no value")
         try:
-            check_drawable(drawn[name], fonts)
+            check_drawable(text, fonts)
         except ValueError:
             raise ValueError(
                 f"{{{name}}} cannot be drawn: it is invisible, or needs another font or FriBiDi"
             ) from None
+        drawn[name] = text
     return shorten(fill(template, drawn), MAX_FILLED_TEXT)
 
 
 def _with_text(style: WatermarkStyle, size: Point, text: str) -> WatermarkStyle:
     """Return *style* with *text*, wrapped and scaled; raise ValueError unless it is legible."""
-    free, width = free_space(size, style), full_width(size, style)
-    line_em = min(MAX_LINE_EM, free[0] / MIN_FONT_PX - 2 * HALO)
+    free_width, _ = free_space(size, style)
+    width = full_width(size, style)
+    line_em = min(MAX_LINE_EM, free_width / MIN_FONT_PX - 2 * HALO)
     text, width_em = _wrapped(text, line_em, style.fonts)
-    wanted_px = min(free[0], width * style.scale)
+    wanted_px = min(free_width, width * style.scale)
     narrowed_px = wanted_px * min(1, width_em / MIN_LINE_EM)  # narrower only for a very short text
     width_px = max(narrowed_px, ceil(MIN_FONT_PX * width_em))  # wider if the font would be tiny
     style = style.model_copy(update={"text": text, "scale": width_px / width})
-    drawn_size = arrange(size, style)[0].straight  # before rotation
-    if drawn_size[1] < LEGIBLE_PX or fitting_size(text, drawn_size, HALO, style.fonts) < LEGIBLE_PX:
+    shape, _ = arrange(size, style)
+    _, height = shape.straight  # before rotation
+    if height < LEGIBLE_PX or fitting_size(text, shape.straight, HALO, style.fonts) < LEGIBLE_PX:
         raise ValueError("the text is not legible at this size")
     return style
 
@@ -145,7 +153,8 @@ def wrap(text: str, width: float, fonts: Sequence[str] = ()) -> str:
     Lines end where Unicode allows it (UAX #14). A word that is longer than a line is broken between
     grapheme clusters.
     """
-    lines, used = [""], 0.0
+    lines = [""]
+    used = 0.0
     for word in LineBreaker(text, ""):
         pieces = [word] if advance(word, fonts) <= width else CharacterBreaker(word, "")
         for piece in pieces:

@@ -24,7 +24,10 @@ Point = tuple[int, int]
 def placed(picture: Point, mark: Point, position: Position, margin: int) -> Point:
     """Return the top left corner of *mark* (a size), at least *margin* pixels from the edges."""
     x_share, y_share = FREE_SPACE_BEFORE[position]
-    max_x, max_y = picture[0] - mark[0], picture[1] - mark[1]
+    width, height = picture
+    mark_width, mark_height = mark
+    max_x = width - mark_width
+    max_y = height - mark_height
     x = margin + round((max_x - 2 * margin) * x_share)
     y = margin + round((max_y - 2 * margin) * y_share)
     return max(0, min(x, max_x)), max(0, min(y, max_y))
@@ -40,21 +43,31 @@ def tiled(
     watermarks and between lines, as a share of the watermark's width. Every other line is shifted
     by half a step, and one watermark is in the centre. Watermarks may be cut off at the edges.
     """
-    x_step, y_step = mark[0] * (1 + gap), mark[1] + mark[0] * gap
+    width, height = picture
+    mark_width, mark_height = mark
+    turned_width, turned_height = turned
+    x_step = mark_width * (1 + gap)
+    y_step = mark_height + mark_width * gap
     # A rotated pattern must fill the circle around the picture.
-    radius = sqrt(picture[0] ** 2 + picture[1] ** 2) / 2 + max(turned)
+    radius = sqrt(width**2 + height**2) / 2 + max(turned)
     count = (2 * radius) ** 2 / (x_step * y_step)
     if count > MAX_TILES:
-        x_step, y_step = x_step * sqrt(count / MAX_TILES), y_step * sqrt(count / MAX_TILES)
-    cosine, sine = cos(radians(angle)), sin(radians(angle))
-    lines, columns = int(radius / y_step) + 1, int(radius / x_step) + 1
+        stretch = sqrt(count / MAX_TILES)
+        x_step *= stretch
+        y_step *= stretch
+    cosine = cos(radians(angle))
+    sine = sin(radians(angle))
+    lines = int(radius / y_step) + 1
+    columns = int(radius / x_step) + 1
     corners = []
     for line in range(-lines, lines + 1):
         y = line * y_step
         for column in range(-columns, columns + 1):
             x = (column + (line % 2) / 2) * x_step  # odd lines are shifted by half a step
-            left = round(picture[0] / 2 + x * cosine + y * sine - turned[0] / 2)
-            top = round(picture[1] / 2 - x * sine + y * cosine - turned[1] / 2)
-            if -turned[0] < left < picture[0] and -turned[1] < top < picture[1]:
+            centre_x = width / 2 + x * cosine + y * sine
+            centre_y = height / 2 - x * sine + y * cosine
+            left = round(centre_x - turned_width / 2)
+            top = round(centre_y - turned_height / 2)
+            if -turned_width < left < width and -turned_height < top < height:
                 corners.append((left, top))
     return tuple(corners)

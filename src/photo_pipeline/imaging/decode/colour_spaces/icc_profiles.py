@@ -11,6 +11,7 @@ Vector = tuple[float, float, float]
 
 D65: Final = (0.3127, 0.3290)
 SRGB: Final = 1
+SRGB_TRANSFER: Final = 13  # the H.273 code point of the sRGB curve
 PRIMARIES: Final = {
     SRGB: (*D65, 0.640, 0.330, 0.300, 0.600, 0.150, 0.060),
     9: (*D65, 0.708, 0.292, 0.170, 0.797, 0.131, 0.046),  # Rec. 2020
@@ -32,7 +33,8 @@ CURVE_STEPS: Final = 1024
 GAMMA, SRGB_LIKE = 0, 3  # function types of a parametric curve
 SRGB_CURVE: Final = (2.4, 1 / 1.055, 0.055 / 1.055, 1 / 12.92, 0.04045)
 MAX_TAGS: Final = 100  # per profile; usual ones have 10 to 20
-TAGS_AT, TAG_BYTES = 132, 12  # The tag table follows the header and count: name, offset, size.
+TAGS_AT: Final = 132  # The tag table follows the header and the number of tags.
+TAG_BYTES: Final = 12  # name, offset and size
 FIXED_ONE: Final = 65536  # 1.0 in the 16.16 fixed-point numbers of a profile
 D50: Final = (0.9642, 1.0, 0.8249)
 TO_CONES: Final = (
@@ -50,7 +52,7 @@ def profile_from_cicp(primaries: int, transfer: int) -> bytes | None:
 
     An HDR profile tone-maps to SDR, with the reference white as white.
     """
-    if primaries not in PRIMARIES or (primaries, transfer) == (SRGB, 13):  # 13: the sRGB curve
+    if primaries not in PRIMARIES or (primaries, transfer) == (SRGB, SRGB_TRANSFER):
         return None
     if transfer in HDR:
         return _profile(_tags(PRIMARIES[primaries], _sdr_curve(transfer)))
@@ -63,7 +65,8 @@ def hdr_profile(profile: bytes) -> bytes | None:
     HDR is recognised by the tag ``cicp`` (ICC.1:2022, 9.2.17). Such a profile maps the peak
     luminance to white, so applying it unchanged would make pictures nearly black.
     """
-    for at in range(TAGS_AT, min(len(profile), TAGS_AT + TAG_BYTES * MAX_TAGS), TAG_BYTES):
+    table_end = min(len(profile), TAGS_AT + TAG_BYTES * MAX_TAGS)
+    for at in range(TAGS_AT, table_end, TAG_BYTES):
         if profile[at : at + 4] == b"cicp":
             start = int.from_bytes(profile[at + 4 : at + 8], "big")
             codes = profile[start + 8 : start + 10]  # primaries and transfer
@@ -92,10 +95,9 @@ def hdr_light(profile: bytes) -> tuple[Sequence[float], Vector] | None:
 @lru_cache
 def _sdr_curve(transfer: int) -> bytes:
     """Return the tone-mapping curve from code values to linear light, where 1 is white."""
-    values = (
-        _tone_map(_nits(transfer, step / (CURVE_STEPS - 1)) / WHITE) for step in range(CURVE_STEPS)
-    )
-    codes = (round(65535 * value) for value in values)
+    values = (step / (CURVE_STEPS - 1) for step in range(CURVE_STEPS))
+    luminances = (_nits(transfer, value) / WHITE for value in values)
+    codes = (round(65535 * _tone_map(luminance)) for luminance in luminances)
     return struct.pack(f">4s4xI{CURVE_STEPS}H", b"curv", CURVE_STEPS, *codes)
 
 
@@ -107,13 +109,15 @@ def _nits(transfer: int, value: float) -> float:
         return 10_000 * float(share ** (8192 / 1305))
     dark = value**2 / 3  # the HLG curve has two segments
     bright = (exp((value - 0.55991073) / 0.17883277) + 0.28466892) / 12
-    return PEAK * float((dark if value <= 1 / 2 else bright) ** 1.2)
+    scene_light = dark if value <= 1 / 2 else bright
+    return PEAK * float(scene_light**1.2)
 
 
 def _tone_map(luminance: float) -> float:
     if luminance <= KNEE:
         return luminance
-    above, peak = (log1p(STEEPNESS * (value - KNEE)) for value in (luminance, PEAK / WHITE))
+    above = log1p(STEEPNESS * (luminance - KNEE))
+    peak = log1p(STEEPNESS * (PEAK / WHITE - KNEE))
     return min(1.0, KNEE + (1 - KNEE) * above / peak)
 
 
@@ -123,16 +127,16 @@ def profile_from_chromaticities(primaries: Sequence[float], gamma: float | None)
     Without *gamma* it has the curve of sRGB.
     """
     try:
-        kind, curve = (SRGB_LIKE, SRGB_CURVE) if gamma is None else (GAMMA, (gamma,))
-        return _profile(_tags(primaries, struct.pack(">4s4xH2x", b"para", kind) + _fixed(*curve)))
+        kind, parameters = (SRGB_LIKE, SRGB_CURVE) if gamma is None else (GAMMA, (gamma,))
+        curve = struct.pack(">4s4xH2x", b"para", kind) + _fixed(*parameters)
+        return _profile(_tags(primaries, curve))
     except (ZeroDivisionError, struct.error):
         return None
 
 
 def _tags(primaries: Sequence[float], curve: bytes) -> dict[bytes, bytes]:
-    white, red, green, blue = (  # convert each pair of x and y to XYZ
-        (x / y, 1.0, (1 - x - y) / y) for x, y in zip(primaries[::2], primaries[1::2], strict=True)
-    )
+    chromaticities = zip(primaries[::2], primaries[1::2], strict=True)
+    white, red, green, blue = ((x / y, 1.0, (1 - x - y) / y) for x, y in chromaticities)  # as XYZ
     total = _determinant(red, green, blue)  # Cramer's rule gives each primary's share of white.
     colourants = {
         b"r": (red, _determinant(white, green, blue) / total),
@@ -154,11 +158,12 @@ def _determinant(*rows: Vector) -> float:
 
 def _adapted(colour: Vector, white: Vector) -> Iterator[float]:
     """Return X, Y and Z of *colour*, adapted from *white* to D50."""
-    cones = [
-        sum(map(mul, row, colour)) * sum(map(mul, row, D50)) / sum(map(mul, row, white))
-        for row in TO_CONES
-    ]
-    return (sum(map(mul, row, cones)) for row in FROM_CONES)
+    cones = [_dot(row, colour) * _dot(row, D50) / _dot(row, white) for row in TO_CONES]
+    return (_dot(row, cones) for row in FROM_CONES)
+
+
+def _dot(first: Sequence[float], second: Sequence[float]) -> float:
+    return float(sum(map(mul, first, second)))
 
 
 def _fixed(*values: float) -> bytes:
@@ -173,4 +178,5 @@ def _profile(tags: dict[bytes, bytes]) -> bytes:
         at += len(value)
     # The header: size, version 4.3, class and colour spaces, signature; the illuminant is at 68.
     head = struct.pack(">I4xI12s12x4s", at, 0x04300000, b"mntrRGB XYZ ", b"acsp")
-    return head.ljust(68, b"\0") + _fixed(*D50) + bytes(48) + table + b"".join(tags.values())
+    head = head.ljust(68, b"\0") + _fixed(*D50) + bytes(48)
+    return head + table + b"".join(tags.values())

@@ -8,7 +8,7 @@ from PIL import Image
 from photo_pipeline.imaging.decode.colour_spaces.icc_profiles import hdr_light
 from photo_pipeline.imaging.scale import BILINEAR, fit, shrink
 
-PART: Final = 4
+MAP_REDUCTION: Final = 4
 """Each side of a gain map is this many times shorter than its picture's. A factor of 2 would double
 the map's bytes, and hardly reduce its error."""
 
@@ -19,9 +19,11 @@ def luminance(image: Image.Image, size: tuple[int, int], profile: bytes) -> Imag
     *image* has the file's own values, which *profile* describes. The result is as large as the gain
     map of a picture of *size*.
     """
-    if image.mode != "RGB" or (hdr := hdr_light(profile)) is None:
+    hdr = hdr_light(profile) if image.mode == "RGB" else None
+    if hdr is None:
         return None
     curve, weights = hdr
-    small = shrink(image, fit(size, max(1, max(size) // PART)), by=BILINEAR)
+    longest_side = max(1, max(size) // MAP_REDUCTION)
+    small = shrink(image, fit(size, longest_side), by=BILINEAR)
     luminances = np.array(curve, np.float32)[np.asarray(small)] @ np.array(weights, np.float32)
     return Image.fromarray(luminances)

@@ -36,12 +36,13 @@ def to_rgb(image: Image.Image) -> Image.Image:
 @lru_cache(maxsize=1)
 def _tables() -> tuple[ImageFilter.Color3DLUT, list[int], list[int]]:
     """Return lookup tables: CMY to sRGB, black ink to coverage, and black point compensation."""
-    coverages = [np.linspace(0, 1, STEPS) ** gain for gain in DOT_GAIN[:3]]
+    *colour_gains, black_gain = DOT_GAIN
+    coverages = [np.linspace(0, 1, STEPS) ** gain for gain in colour_gains]
     yellow, magenta, cyan = (np.stack([1 - ink, ink]) for ink in coverages)
     # Trilinear interpolation between the eight corners in FULL_INKS.
     mixed = np.einsum("ay,bm,cd,abcl->ymdl", yellow, magenta, cyan, np.array(FULL_INKS))
     colours = from_lab(mixed.reshape(-1, 3)) / 255
-    black = [round(255 * (ink / 255) ** DOT_GAIN[3]) for ink in range(256)]
+    black = [round(255 * (ink / 255) ** black_gain) for ink in range(256)]
     compensated = np.clip((LINEAR - LINEAR[BLACK]) / (1 - LINEAR[BLACK]), 0, 1)
     levels = np.interp(compensated, LINEAR, np.arange(256)).round().astype(int).tolist() * 3
     table = ImageFilter.Color3DLUT(STEPS, colours.ravel().tolist(), target_mode="RGB")

@@ -54,12 +54,13 @@ class DeepColours:
         rows = max(1, BAND_PIXELS // image.width)
         for top in range(0, image.height, rows):
             band = (0, top, image.width, min(top + rows, image.height))
-            high, low = (np.asarray(i.crop(band)).astype(np.uint16) for i in (image, low_bytes))
+            high = np.asarray(image.crop(band)).astype(np.uint16)
+            low = np.asarray(low_bytes.crop(band)).astype(np.uint16)
             values = (high[..., :3] << 8) | low[..., :3]
             linear = np.stack([curve[values[..., n]] for n, curve in enumerate(self.curves)], -1)
             linear = np.clip(linear @ self.matrix, 0, 1)
-            levels = LINEAR_TO_SRGB[(linear * (len(VALUES) - 1) + 0.5).astype(np.uint16)]
-            converted = Image.fromarray(levels)
+            indices = (linear * (len(VALUES) - 1) + 0.5).astype(np.uint16)
+            converted = Image.fromarray(LINEAR_TO_SRGB[indices])
             if image.mode == "RGBA":
                 converted.putalpha(image.crop(band).getchannel("A"))
             image.paste(converted, band)
@@ -118,7 +119,8 @@ def _curve(tag: bytes) -> Curve:
     if tag.startswith(b"para\0\0\0\0\0\0"):  # function type 0: only a gamma
         gamma = int.from_bytes(tag[12:16], "big") / FIXED_ONE
     elif tag.startswith(b"curv"):
-        points = np.frombuffer(tag, ">u2", int.from_bytes(tag[8:12], "big"), 12)
+        count = int.from_bytes(tag[8:12], "big")
+        points = np.frombuffer(tag, ">u2", count, offset=12)
         if len(points) > 1:
             light = np.interp(VALUES, np.linspace(0, 1, len(points)), points / 65535)
             return light.astype(np.float32)

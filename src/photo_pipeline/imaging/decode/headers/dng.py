@@ -18,7 +18,10 @@ from photo_pipeline.imaging.decode.pixel_shape import MAX_RATIO, MIN_RATIO
 from photo_pipeline.imaging.decode.readers.tiff import DNG_VERSION, SENSOR_DATA
 
 ORIENTATION: Final = ExifTags.Base.Orientation
-SCALE, CROP_ORIGIN, CROP_SIZE, ACTIVE_AREA = 0xC61E, 0xC61F, 0xC620, 0xC68D
+SCALE: Final = 0xC61E
+CROP_ORIGIN: Final = 0xC61F
+CROP_SIZE: Final = 0xC620
+ACTIVE_AREA: Final = 0xC68D
 OPCODES: Final = 0xC741  # OpcodeList2: corrections of the linear values, before demosaicing
 PIXEL_DATA: Final = (
     (tiff.STRIPOFFSETS, tiff.STRIPBYTECOUNTS),
@@ -46,7 +49,9 @@ class DngPage:
     """One picture of the file, whose directory is at the offset ``at``."""
 
     def __init__(self, directories: Directories, at: int, tags: Tags) -> None:
-        self._directories, self.at, self.tags = directories, at, tags
+        self._directories = directories
+        self.at = at
+        self.tags = tags
         self.size = self.number(tiff.IMAGEWIDTH), self.number(tiff.IMAGELENGTH)
         self.compression = self.number(tiff.COMPRESSION, 1)
         self.is_mask = self.number(tiff.PHOTOMETRIC_INTERPRETATION) in MASKS
@@ -61,7 +66,7 @@ class DngPage:
 
     def value(self, tag: int) -> bytes:
         """Return the raw bytes of *tag*."""
-        return self.tags[tag][2] if tag in self.tags else b""
+        return self.tags[tag].value if tag in self.tags else b""
 
     def spans(self) -> list[slice]:
         """Return where the strips or tiles are in the file."""
@@ -127,7 +132,8 @@ def read_negative(source: IO[bytes]) -> Negative:
     if sensor is None or any(span.stop > len(data) for page in pages for span in page.spans()):
         raise BrokenContainerError("pixels are missing")
     crop = _crop(sensor)
-    size = _square_size(sensor, crop[2] - crop[0], crop[3] - crop[1])
+    left, top, right, bottom = crop
+    size = _square_size(sensor, right - left, bottom - top)
     previews = [page for page in pages if not page.is_raw and not page.is_mask]
     rendered = next((page for page in previews if page.size == size and page.jpeg_span()), None)
     if rendered is None and sensor.compression not in DECODABLE:
@@ -148,11 +154,13 @@ def read_negative(source: IO[bytes]) -> Negative:
 
 def _pages(data: FileBytes) -> list[DngPage]:
     directories = Directories(data, KEPT)
-    offsets, pages = [directories.first], []
+    offsets = [directories.first]
+    pages = []
     for at in offsets:  # the loop appends the offsets that it finds
         tags, following = directories.read(at)
-        pages.append(DngPage(directories, at, tags))
-        linked = set(map(int, (*pages[-1].numbers(tiff.SUBIFD), following)))
+        page = DngPage(directories, at, tags)
+        pages.append(page)
+        linked = {*map(int, page.numbers(tiff.SUBIFD)), following}
         offsets += sorted(linked - {0, *offsets})  # 0 means "no further directory"
         if len(offsets) > MAX_PAGES:
             raise BrokenContainerError("too many pictures")
@@ -166,7 +174,8 @@ def _crop(sensor: DngPage) -> tuple[int, int, int, int]:
     x, y = sensor.numbers(CROP_ORIGIN) or (0, 0)
     crop_width, crop_height = sensor.numbers(CROP_SIZE) or sensor.size
     left, top = round(left + x), round(top + y)
-    right, bottom = min(left + crop_width, right, width), min(top + crop_height, bottom, height)
+    right = min(left + crop_width, right, width)
+    bottom = min(top + crop_height, bottom, height)
     if round(right) <= left or round(bottom) <= top:
         raise BrokenContainerError("the picture has no size")
     return left, top, round(right), round(bottom)

@@ -7,7 +7,13 @@ from PIL.JpegImagePlugin import JpegImageFile
 
 from photo_pipeline.imaging.containers.blocks import MAX_DISPLAY_BYTES, BrokenContainerError
 from photo_pipeline.imaging.containers.file_bytes import FileBytes
-from photo_pipeline.imaging.containers.jpeg_segments import PREFIX, SOI, SOS
+from photo_pipeline.imaging.containers.jpeg_segments import (
+    LENGTH_BYTES,
+    MARKER_BYTES,
+    PREFIX,
+    SOI,
+    SOS,
+)
 from photo_pipeline.imaging.decode.readers.jpeg import check_scans
 
 FRAME_MARKERS: Final = frozenset(range(0xC0, 0xD0)) - {0xC4, 0xC8, 0xCC}
@@ -28,24 +34,29 @@ def read_jpeg(source: IO[bytes]) -> JpegImageFile:
 
 def _header(data: FileBytes) -> tuple[bytes, int]:
     """Return the segments that describe the displayed picture, and where the first scan starts."""
-    kept, at = bytearray(SOI), len(SOI)
-    while len(head := data[at : at + 4]) > 1:
-        marker = head[1]
-        if head[0] != PREFIX or marker in {0, PREFIX}:  # junk, which readers skip
+    kept = bytearray(SOI)
+    at = len(SOI)
+    while at + MARKER_BYTES <= len(data):
+        head = data[at : at + MARKER_BYTES + LENGTH_BYTES]
+        prefix, marker = head[:MARKER_BYTES]
+        if prefix != PREFIX or marker in {0, PREFIX}:  # junk, which readers skip
             at += 1
             continue
         if marker in WITHOUT_LENGTH:
-            at += 2
+            at += MARKER_BYTES
             continue
-        end = at + 2 + int.from_bytes(head[2:], "big")
+        length = int.from_bytes(head[MARKER_BYTES:], "big")
+        end = at + MARKER_BYTES + length
         if end > len(data):
             break
         is_invalid = marker < min(FRAME_MARKERS)  # keep it, so that Pillow refuses the file
         if marker == SOS or is_invalid:
             return bytes(kept + data[at:end]), end
-        is_kept = marker in FRAME_MARKERS | {APP0} or (
-            marker == APP1 and data[at + 4 : at + 40].startswith(DISPLAY_SEGMENTS)
-        )
+        if marker == APP1:
+            signature = data[at + 4 : at + 40]  # the first bytes after marker and length
+            is_kept = signature.startswith(DISPLAY_SEGMENTS)
+        else:
+            is_kept = marker == APP0 or marker in FRAME_MARKERS
         # The frame header has a higher limit, so that large metadata does not crowd it out.
         limit = MAX_DISPLAY_BYTES * (2 if marker in FRAME_MARKERS else 1)
         if is_kept and len(kept) < limit:

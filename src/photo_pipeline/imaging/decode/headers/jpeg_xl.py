@@ -6,6 +6,7 @@ from photo_pipeline.imaging.containers.blocks import BrokenContainerError
 from photo_pipeline.imaging.containers.file_bytes import FileBytes
 from photo_pipeline.imaging.containers.jpeg_xl import CODESTREAM, codestream_head
 from photo_pipeline.imaging.decode.headers.without_pixels import WithoutPixels
+from photo_pipeline.imaging.decode.orientation import UPRIGHT
 
 HEADER_BYTES: Final = 12
 SIDE_BITS: Final = (9, 13, 18, 30)  # The bits of a side's length; a 2-bit field selects one.
@@ -27,12 +28,20 @@ def read_jpeg_xl(source: IO[bytes]) -> WithoutPixels:
     is_multiple_of_8 = take(1)
 
     def side() -> int:
-        return 8 * (take(5) + 1) if is_multiple_of_8 else take(SIDE_BITS[take(2)]) + 1
+        if is_multiple_of_8:
+            return 8 * (take(5) + 1)
+        side_bits = SIDE_BITS[take(2)]
+        return take(side_bits) + 1
 
-    height, ratio = side(), take(3)  # ratio 0 means that the width follows
-    width = height * RATIOS[ratio - 1][0] // RATIOS[ratio - 1][1] if ratio else side()
+    height = side()
+    if ratio := take(3):
+        numerator, denominator = RATIOS[ratio - 1]
+        width = height * numerator // denominator
+    else:
+        width = side()
     all_default = take(1)
     has_orientation = not all_default and take(1)  # the flag extra_fields
+    orientation = take(3) + 1 if has_orientation else UPRIGHT
     image = WithoutPixels((width, height))
-    image.set_orientation(1 + (take(3) if has_orientation else 0))
+    image.set_orientation(orientation)
     return image

@@ -7,7 +7,12 @@ from typing import IO, Final
 from PIL.PngImagePlugin import PngImageFile
 
 from photo_pipeline.imaging.containers.blocks import MAX_DISPLAY_BYTES, BrokenContainerError
-from photo_pipeline.imaging.containers.chunks import XMP_KEYWORD
+from photo_pipeline.imaging.containers.chunks import (
+    CHUNK_HEAD,
+    PNG_CHECKSUM_BYTES,
+    PNG_FIRST_CHUNK,
+    XMP_KEYWORD,
+)
 from photo_pipeline.imaging.containers.file_bytes import FileBytes
 from photo_pipeline.imaging.decode.readers.png import open_png
 
@@ -24,23 +29,34 @@ def read_png(source: IO[bytes]) -> PngImageFile:
     """
     data = FileBytes(source)
     chunks: dict[tuple[bytes, bool], bytes] = {}  # the last chunk by (name, after the pixels?)
-    at, after_pixels = 8, False  # skip the signature
-    while len(head := data[at : at + 8]) == 8 and head[4:] != b"IEND":  # noqa: PLR2004
-        length, kind = int.from_bytes(head[:4], "big"), head[4:]
-        keyword = data[at + 8 : at + 8 + MAX_KEYWORD_LENGTH] if kind in TEXTS else b""
+    at = PNG_FIRST_CHUNK
+    after_pixels = False
+    while True:
+        start = at + CHUNK_HEAD
+        head = data[at:start]
+        if len(head) < CHUNK_HEAD:
+            break
+        length, kind = struct.unpack(">I4s", head)
+        if kind == b"IEND":
+            break
+        end = start + length
+        keyword = data[start : start + MAX_KEYWORD_LENGTH] if kind in TEXTS else b""
         if kind == b"IDAT":
             after_pixels = True
             chunks[kind, after_pixels] = _chunk(kind, content=b"", checksum=b"")
         elif kind in DISPLAY_CHUNKS or keyword.startswith(KEYWORDS):
-            content = data[at + 8 : at + 8 + min(length, MAX_DISPLAY_BYTES)]
-            checksum = data[at + 8 + length : at + 12 + length]
+            content = data[start : start + min(length, MAX_DISPLAY_BYTES)]
+            checksum = data[end : end + PNG_CHECKSUM_BYTES]
             name = keyword.partition(b"\0")[0] or kind
             chunks[name, after_pixels] = _chunk(kind, content, checksum)
-        at += 12 + length  # 12 bytes for length, type and checksum
+        at = end + PNG_CHECKSUM_BYTES
         if at > len(data) and not after_pixels:
             raise BrokenContainerError("a chunk is truncated")
-    return open_png(io.BytesIO(b"".join((data[:8], *chunks.values(), _chunk(b"IEND", b"", b"")))))
+    signature = data[:PNG_FIRST_CHUNK]
+    last_chunk = _chunk(b"IEND", content=b"", checksum=b"")
+    return open_png(io.BytesIO(b"".join((signature, *chunks.values(), last_chunk))))
 
 
 def _chunk(kind: bytes, content: bytes, checksum: bytes) -> bytes:
-    return struct.pack(">I4s", len(content), kind) + content + checksum.rjust(4, b"\0")
+    head = struct.pack(">I4s", len(content), kind)
+    return head + content + checksum.rjust(PNG_CHECKSUM_BYTES, b"\0")

@@ -3,7 +3,7 @@
 import io
 import struct
 from collections.abc import Container
-from typing import IO, Final, Literal
+from typing import IO, Final, Literal, NamedTuple
 
 from PIL import ExifTags, TiffImagePlugin
 from PIL.TiffImagePlugin import SUBIFD, TiffImageFile
@@ -32,7 +32,17 @@ FRACTION: Final = 5
 UNSIGNED: Final = {1: "B", 3: "H", 4: "I", FRACTION: "I", 13: "I", 16: "Q", 18: "Q"}
 """The ``struct`` format characters of the unsigned types."""
 
-Tags = dict[int, tuple[int, int, bytes]]  # The type, count and bytes of the values, by tag.
+
+class TiffEntry(NamedTuple):
+    """The values of a tag: their type, their number, and their bytes."""
+
+    type: int
+    length: int
+    value: bytes
+
+
+Tags = dict[int, TiffEntry]  # by tag
+_MISSING: Final = TiffEntry(0, 0, b"")
 
 
 def read_tiff(source: IO[bytes]) -> TiffImageFile:
@@ -47,19 +57,21 @@ class Directories:
     """
 
     def __init__(self, data: FileBytes, kept: Container[int]) -> None:
-        self._data, self._kept = data, kept
+        self._data = data
+        self._kept = kept
         self._order: Literal["little", "big"] = "little" if data[:2] == b"II" else "big"
         order = "<" if data[:2] == b"II" else ">"
         # The formats of a directory's entry count, and of all other counts and offsets.
         count, number = ("Q", "Q") if BIG_TIFF in data[2:4] else ("H", "I")
-        self._count, self._number = struct.Struct(order + count), struct.Struct(order + number)
+        self._count = struct.Struct(order + count)
+        self._number = struct.Struct(order + number)
         self._entry = struct.Struct(f"{order}HH{number}{self._number.size}s")
         magic_size = self._number.size  # the first offset is at byte 4 in a TIFF, 8 in a BigTIFF
         self.first = self._read(self._number, at=magic_size)
 
     def numbers(self, tags: Tags, tag: int) -> list[float]:
         """Return the values of *tag*, or [] unless they are unsigned integers or fractions."""
-        type_, _, value = tags.get(tag, (0, 0, b""))
+        type_, _, value = tags.get(tag, _MISSING)
         if type_ not in UNSIGNED:
             return []
         byte_order = self._number.format[0]
@@ -74,23 +86,28 @@ class Directories:
         tags, following = self.read(self.first)
         first = tags
         # Skip leading previews, except in a file with SubIFDs. If all are previews, use the first.
-        for _ in range(0 if SUBIFD in first else MAX_PREVIEWS):
+        max_skipped = 0 if SUBIFD in first else MAX_PREVIEWS
+        for _ in range(max_skipped):
             if not following or not self._is_reduced(tags):
                 break
             tags, following = self.read(following)
-        return self._data[:start] + self._packed(first if self._is_reduced(tags) else tags)
+        if self._is_reduced(tags):
+            tags = first
+        return self._data[:start] + self._packed(tags)
 
     def _read(self, number: struct.Struct, at: int) -> int:
         return int(number.unpack(self._data[at : at + number.size])[0])
 
     def _is_reduced(self, tags: Tags) -> bool:
-        _, _, value = tags.get(SUBFILE_TYPE, (0, 0, b""))
+        value = tags.get(SUBFILE_TYPE, _MISSING).value
         return is_reduced({SUBFILE_TYPE: int.from_bytes(value, self._order)})
 
     def read(self, at: int) -> tuple[Tags, int]:
         """Return the tags at offset *at*, and the offset of the next directory or 0."""
         tags: Tags = {}
-        data, number, entry = self._data, self._number, self._entry
+        data = self._data
+        number = self._number
+        entry = self._entry
         start = at + self._count.size
         end = start + self._read(self._count, at) * entry.size
         for offset in range(start, end, entry.size):
@@ -102,13 +119,16 @@ class Directories:
                 (value_at,) = number.unpack(value)
                 value = data[value_at : value_at + size]
             if len(value) >= size:
-                tags[tag] = type_, length, value[:size]
-        return tags, int.from_bytes(data[end : end + number.size], self._order)
+                tags[tag] = TiffEntry(type_, length, value[:size])
+        following = int.from_bytes(data[end : end + number.size], self._order)
+        return tags, following
 
     def _packed(self, tags: Tags) -> bytes:
         """Return what follows the magic number in a TIFF with one page, which has *tags*."""
-        number, header_size = self._number, 2 * self._number.size
-        table, values = self._count.pack(len(tags)), b""
+        number = self._number
+        header_size = 2 * self._number.size
+        table = self._count.pack(len(tags))
+        values = b""
         values_at = header_size + len(table) + len(tags) * self._entry.size + number.size
         for tag, (type_, length, value) in tags.items():
             offset_or_value = value

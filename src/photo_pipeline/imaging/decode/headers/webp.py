@@ -4,13 +4,14 @@ import struct
 from typing import IO, Final
 
 from photo_pipeline.imaging.containers.blocks import MAX_DISPLAY_BYTES, BrokenContainerError
-from photo_pipeline.imaging.containers.chunks import MAX_WEBP_CHUNKS
+from photo_pipeline.imaging.containers.chunks import CHUNK_HEAD, MAX_WEBP_CHUNKS, WEBP_FIRST_CHUNK
 from photo_pipeline.imaging.containers.file_bytes import FileBytes
 from photo_pipeline.imaging.decode.headers.without_pixels import WithoutPixels
 
 KEY_FRAME: Final = b"\x9d\x01\x2a"  # the start code of a lossy picture
 LOSSLESS: Final = 0x2F  # the signature of a lossless picture
-SIDE_MASK: Final = 0x3FFF  # width and height have 14 bits each
+SIDE_BITS: Final = 14  # of width and of height
+SIDE_MASK: Final = (1 << SIDE_BITS) - 1
 METADATA: Final = {b"EXIF": ("exif", 0x08), b"XMP ": ("xmp", 0x04)}
 """Pillow's name for the content of a chunk, and the flag that must be set for it."""
 
@@ -18,16 +19,20 @@ METADATA: Final = {b"EXIF": ("exif", 0x08), b"XMP ": ("xmp", 0x04)}
 def read_webp(source: IO[bytes]) -> WithoutPixels:
     """Return a WebP without its pixels; raise BrokenContainerError if the file is truncated."""
     data = FileBytes(source)
-    end = 8 + int.from_bytes(data[4:8], "little")
+    end = CHUNK_HEAD + int.from_bytes(data[4:8], "little")  # the whole file is a chunk, "RIFF"
     if end > len(data):
         raise BrokenContainerError("the file is truncated")
-    kind, head = data[12:16], data[20:30]  # the type and first bytes of the first chunk
+    kind = data[12:16]  # the type of the first chunk
+    head = data[20:30]  # the first bytes of its content
     if kind == b"VP8X":  # the extended format stores width - 1 and height - 1 in 3 bytes each
-        width, height = (int.from_bytes(head[at : at + 3], "little") + 1 for at in (4, 7))
+        width = int.from_bytes(head[4:7], "little") + 1
+        height = int.from_bytes(head[7:10], "little") + 1
         return WithoutPixels((width, height), **_metadata(data, end, flags=head[0]))
     if kind == b"VP8L" and head[0] == LOSSLESS:
         (bits,) = struct.unpack("<I", head[1:5])
-        return WithoutPixels(((bits & SIDE_MASK) + 1, ((bits >> 14) & SIDE_MASK) + 1))
+        width = (bits & SIDE_MASK) + 1
+        height = ((bits >> SIDE_BITS) & SIDE_MASK) + 1
+        return WithoutPixels((width, height))
     if kind == b"VP8 " and head[3:6] == KEY_FRAME:
         width, height = struct.unpack("<HH", head[6:10])
         return WithoutPixels((width & SIDE_MASK, height & SIDE_MASK))
@@ -36,18 +41,20 @@ def read_webp(source: IO[bytes]) -> WithoutPixels:
 
 def _metadata(data: FileBytes, end: int, *, flags: int) -> dict[str, bytes]:
     found: dict[str, bytes] = {}
-    at, has_picture = 12, False
+    at = WEBP_FIRST_CHUNK
+    has_picture = False
     for _ in range(MAX_WEBP_CHUNKS):
         if at >= end:
             if not has_picture:
                 raise BrokenContainerError("no picture")
             return found
-        kind, length = struct.unpack("<4sI", data[at : at + 8])
+        start = at + CHUNK_HEAD
+        kind, length = struct.unpack("<4sI", data[at:start])
         name, flag = METADATA.get(kind, ("", 0))
         if flags & flag and name not in found:
-            found[name] = data[at + 8 : at + 8 + min(length, MAX_DISPLAY_BYTES)]
+            found[name] = data[start : start + min(length, MAX_DISPLAY_BYTES)]
         has_picture |= kind in {b"VP8 ", b"VP8L", b"ANMF"}
-        at += 8 + length + length % 2
+        at = start + length + length % 2  # RIFF pads chunks to an even size
         if at > end:
             raise BrokenContainerError("a chunk is truncated")
     raise BrokenContainerError("too many chunks")

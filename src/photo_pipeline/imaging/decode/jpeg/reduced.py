@@ -29,21 +29,24 @@ def load_reduced(
     With *tolerance*, the longest side may be smaller by that share. Returns the size to resample
     to, and the region to take it from, because the last column and row may be incomplete.
     """
-    stored = source.size
-    min_side = max(size) * (1 - tolerance)
-    fitting = (n for n in SCALES if max(stored) // n >= min_side and min(stored) // n >= MIN_SIDE)
+    shortest, longest = sorted(source.size)
+    min_longest = max(size) * (1 - tolerance)
+    fitting = (n for n in SCALES if longest // n >= min_longest and shortest // n >= MIN_SIDE)
     scale = next(fitting, 1)
     if scale == 1:
         source.load()
         return size, None
     _low_pass(source, scale)
-    reduced = stored[0] // scale, stored[1] // scale
+    reduced = source.width // scale, source.height // scale
     drafted = source.draft(None, reduced)
     source.load()
     if tolerance and max(reduced) <= max(size):
         # Cut off an incomplete last row or column: it is not worth resampling.
         return reduced, (0, 0, *reduced)
-    return size, drafted[1] if drafted else None
+    if not drafted:
+        return size, None
+    _mode, region = drafted
+    return size, region
 
 
 def _low_pass(source: JpegImageFile, scale: int) -> None:
@@ -68,7 +71,8 @@ def _clear(tables: memoryview, side: int, excluded: Container[int]) -> None:
     at = 0
     while at < len(tables):
         # A table's first byte has its precision (0: 8 bits, 1: 16 bits) and its id, 4 bits each.
-        entry_size, table_id = 1 + (tables[at] >> 4), tables[at] & 0xF
+        precision, table_id = divmod(tables[at], 16)
+        entry_size = 1 + precision
         for index, frequency in enumerate(ZIGZAG_FREQUENCIES):
             if frequency >= side and table_id not in excluded:
                 start = at + 1 + entry_size * index
@@ -78,9 +82,14 @@ def _clear(tables: memoryview, side: int, excluded: Container[int]) -> None:
 
 def _zigzag() -> tuple[int, ...]:
     """Return max(row, column) for each coefficient, in zigzag order (ITU-T T.81, figure 5)."""
+
+    def order(position: tuple[int, int]) -> tuple[int, int]:
+        row, column = position
+        diagonal = row + column
+        return diagonal, (row if diagonal % 2 else column)  # the direction alternates
+
     positions = [(row, column) for row in range(BLOCK) for column in range(BLOCK)]
-    positions.sort(key=lambda at: (sum(at), at[0] if sum(at) % 2 else at[1]))
-    return tuple(map(max, positions))
+    return tuple(map(max, sorted(positions, key=order)))
 
 
 ZIGZAG_FREQUENCIES: Final = _zigzag()

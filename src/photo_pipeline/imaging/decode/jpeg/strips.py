@@ -12,10 +12,12 @@ from typing import Final, NamedTuple
 from PIL import Image
 
 from photo_pipeline.imaging.containers import jpeg_segments
+from photo_pipeline.imaging.containers.jpeg_segments import LENGTH_BYTES, MARKER_BYTES
 
 SOF0: Final = 0xC0  # start of a baseline frame
 DRI: Final = 0xDD  # restart interval
 BLOCK: Final = 8
+CHANNELS: Final = 3
 SEPARATORS: Final = tuple(bytes((0xFF, 0xD0 + number)) for number in range(8))  # RST0 to RST7
 UNSUPPORTED: Final = frozenset({*range(0xC1, 0xD0), 0xEE} - {0xC4, 0xC8, 0xCC})
 """Markers of non-baseline processes, and Adobe's marker, which may change the colours."""
@@ -41,8 +43,9 @@ class Strips(NamedTuple):
     @property
     def coding(self) -> tuple[bytes, bytes]:
         """The headers that decoding depends on (tables, sampling), without the picture's height."""
-        at = self.height_at
-        return self.data[self.tables : at], self.data[at + 2 : self.rows[0]]
+        before_height = self.data[self.tables : self.height_at]
+        after_height = self.data[self.height_at + 2 : self.rows[0]]
+        return before_height, after_height
 
     @property
     def drawn(self) -> range:
@@ -79,42 +82,46 @@ class Strips(NamedTuple):
 
     def decoded(self, numbers: Sequence[int], scale: int) -> Image.Image:
         """Decode the rows *numbers*, one below the other, at 1/*scale* (1, 2, 4 or 8)."""
-        size = self.shown(numbers, scale)
+        size = self.decoded_size(numbers, scale)
         # Call the decoder directly: ``Image.open`` reads the file twice and takes twice the time.
         return Image.frombytes("RGB", size, self.joined(numbers), "jpeg", "RGB", "", scale, 0)
 
-    def small(self, number: int, width: int, max_reduction: int) -> bytes:
+    def averaged_row(self, number: int, width: int, max_reduction: int) -> bytes:
         """Return the row *number*, averaged to *width* RGB pixels.
 
         It is decoded at 1/*max_reduction* of its size or more.
         """
-        image = self.decoded((number,), enough(self.size[0], width, max_reduction))
+        scale = decoding_scale(self.size[0], width, max_reduction)
+        image = self.decoded((number,), scale)
         return image.resize((width, 1), Image.Resampling.BILINEAR).tobytes()
 
-    def shown(self, numbers: Sequence[int], scale: int) -> tuple[int, int]:
+    def decoded_size(self, numbers: Sequence[int], scale: int) -> tuple[int, int]:
         """Return the size of the picture that ``decoded`` returns."""
-        return ceil(self.size[0] / scale), ceil(self._high(numbers) / scale)
+        return ceil(self.size[0] / scale), ceil(self._total_height(numbers) / scale)
 
     def joined(self, numbers: Sequence[int]) -> bytes:
         """Return the rows *numbers* as a JPEG file."""
-        data, rows = self.data, self.rows
-        height_bytes = self._high(numbers).to_bytes(2, "big")
+        data = self.data
+        rows = self.rows
+        height_bytes = self._total_height(numbers).to_bytes(2, "big")
         before_height, after_height = self.coding
         parts = [jpeg_segments.SOI, before_height, height_bytes, after_height]
         for position, number in enumerate(numbers):
             end = rows[number + 1] if number + 1 < len(rows) else len(data)
-            parts += data[rows[number] : end - 2], SEPARATORS[position % 8]  # renumber the marker
+            parts.append(data[rows[number] : end - MARKER_BYTES])
+            parts.append(SEPARATORS[position % 8])  # renumber the restart marker
         parts[-1] = jpeg_segments.EOI
         return b"".join(parts)
 
-    def _high(self, numbers: Sequence[int]) -> int:
+    def _total_height(self, numbers: Sequence[int]) -> int:
         """Return the total height of these rows in pixels; the last row may be incomplete."""
         includes_last_row = numbers[-1] == len(self.rows) - 1
-        missing = -self.size[1] % self.height if includes_last_row else 0
+        _, picture_height = self.size
+        missing = -picture_height % self.height if includes_last_row else 0
         return len(numbers) * self.height - missing
 
 
-def enough(width: int, small: int, max_reduction: int) -> int:
+def decoding_scale(width: int, small: int, max_reduction: int) -> int:
     """Return the factor by which to reduce *width* while decoding, for a result *small* px wide."""
     reduction = min(max_reduction, max(1, width // (OVERSAMPLING * small)))
     return 1 << (reduction.bit_length() - 1)  # round down to a power of two
@@ -131,20 +138,22 @@ def strips(data: bytes) -> Strips | None:
 def _cut(data: bytes, parts: jpeg_segments.Segments) -> Strips | None:
     found, restarts, end = parts
     starts = {marker: start for marker, start, _ in found}
-    frame, interval = starts.get(SOF0), starts.get(DRI)
+    frame = starts.get(SOF0)
+    interval = starts.get(DRI)
     if end != len(data) or not frame or not interval or not UNSUPPORTED.isdisjoint(starts):
         return None
     scans = [stop for marker, _, stop in found if marker == jpeg_segments.SOS]
-    height, width, channels = struct.unpack_from(">HHB", data, frame + 1)
-    if len(scans) != 1 or channels != 3:  # noqa: PLR2004
+    height_at = frame + 1  # after the sample precision
+    height, width, channels = struct.unpack_from(">HHB", data, height_at)
+    if len(scans) != 1 or channels != CHANNELS:
         return None
     factors = data[frame + 7 : frame + 15 : 3]  # per channel: horizontal and vertical, 4 bits each
     mcu_width = BLOCK * (max(factors) >> 4)
     mcu_height = BLOCK * max([factor & 0xF for factor in factors])
-    rows = [scans[0], *[position + 2 for position in restarts]]
+    rows = [scans[0], *[position + MARKER_BYTES for position in restarts]]
     (mcus_per_restart,) = struct.unpack_from(">H", data, interval)
     if mcus_per_restart != ceil(width / mcu_width) or len(rows) != ceil(height / mcu_height):
         return None
     first_needed = next(start for marker, start, _ in found if marker not in NOT_NEEDED)
-    tables = first_needed - 4  # include the segment's marker and length
-    return Strips(data, (width, height), mcu_height, rows, tables, height_at=frame + 1)
+    tables = first_needed - MARKER_BYTES - LENGTH_BYTES  # where that segment begins
+    return Strips(data, (width, height), mcu_height, rows, tables, height_at)

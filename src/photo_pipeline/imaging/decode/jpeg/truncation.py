@@ -73,5 +73,7 @@ def is_whole(data: bytes, scale: int = 1) -> bool:
 def may_be_filled(image: Image.Image, scale: int) -> bool:
     """Return whether the bottom right corner of *image*, decoded at 1/*scale*, is flat."""
     width, height = (max(1, side // scale) for side in FLAT_CORNER)
-    corner = image.crop((max(0, image.width - width), max(0, image.height - height), *image.size))
+    left = max(0, image.width - width)
+    top = max(0, image.height - height)
+    corner = image.crop((left, top, *image.size))
     return all(low == high for low, high in (band.getextrema() for band in corner.split()))

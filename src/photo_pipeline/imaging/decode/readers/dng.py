@@ -37,7 +37,8 @@ class Dng(ImageFile):
 
     def _open(self) -> None:
         self.negative = read_negative(cast("IO[bytes]", self.fp))
-        self._size, self._mode = self.negative.size, "RGB"
+        self._size = self.negative.size
+        self._mode = "RGB"
         self.info["has_more"] = self.negative.has_more
         self.getexif()[ORIENTATION] = self.negative.orientation
 
@@ -90,11 +91,12 @@ class Dng(ImageFile):
         """Develop the sensor data to *size*, with the camera's white balance, and brighten it."""
         sensor = self.negative.sensor
         _check_pixels(sensor)
+        sensor_width, sensor_height = sensor.size
         try:
             with rawpy.imread(io.BytesIO(self._read(slice(0, None)))) as raw:
                 sizes = raw.sizes
                 # LibRaw rounds the size of some sensors up to an even number.
-                if max(sizes.raw_width - sensor.size[0], sizes.raw_height - sensor.size[1]) > 1:
+                if max(sizes.raw_width - sensor_width, sizes.raw_height - sensor_height) > 1:
                     raise BrokenContainerError("LibRaw has found another picture")
                 correct_shading(raw, sensor.value(OPCODES))
                 pixels = raw.postprocess(
@@ -107,7 +109,8 @@ class Dng(ImageFile):
             raise MemoryError from exc
         except rawpy.LibRawDataError as exc:  # report damage, not an unsupported kind of DNG
             raise BrokenContainerError("damaged sensor data") from exc
-        image = Image.fromarray(pixels[..., 0] if pixels.shape[2] == 1 else pixels)
+        _, _, channels = pixels.shape
+        image = Image.fromarray(pixels[..., 0] if channels == 1 else pixels)
         left, top, right, bottom = self.negative.crop
         # LibRaw omits the sensor's margins, so shift the crop, and clamp it to what is left.
         x0, x1 = (min(max(x - sizes.left_margin, 0), sizes.width) for x in (left, right))
@@ -120,5 +123,6 @@ class Dng(ImageFile):
 def _check_pixels(page: DngPage) -> None:
     """Apply the pixel limit to a page, which can be larger than the photo."""
     limit = Image.MAX_IMAGE_PIXELS
-    if limit is not None and page.size[0] * page.size[1] > limit:
+    width, height = page.size
+    if limit is not None and width * height > limit:
         raise TooManyPixelsError(f"A frame or tile of the image has more than {limit} pixels.")

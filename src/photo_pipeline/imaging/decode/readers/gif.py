@@ -45,4 +45,5 @@ class Gif(GifImageFile):
         if self.tell() == 0 and self.dispose_extent:
             canvas = Image.new("RGBA", self.size)
             canvas.paste(self.convert("RGBA").crop(self.dispose_extent), self.dispose_extent)
-            self.im, self._mode = canvas.im, canvas.mode
+            self.im = canvas.im
+            self._mode = canvas.mode

@@ -37,14 +37,16 @@ class Avif(AvifImageFile):
             picture = main_picture(FileBytes(cast("IO[bytes]", self.fp)))
             self.colour = picture.colour
             left, top, right, bottom = picture.crop
-            if picture.size == self._stored_size and picture.size != (right - left, bottom - top):
+            cropped_size = right - left, bottom - top
+            if picture.size == self._stored_size and picture.size != cropped_size:
                 self._crop_box = picture.crop
-                self._size = right - left, bottom - top
+                self._size = cropped_size
 
     def load(self) -> Any:
         """Decode the whole frame, which ``load_end`` then crops."""
         if self.tile and self._crop_box:
-            self._size, self._im = self._stored_size, None
+            self._size = self._stored_size
+            self._im = None
             self.tile = [self.tile[0]._replace(extents=(0, 0, *self._stored_size))]
         return super().load()
 

@@ -11,7 +11,7 @@ from PIL.JpegImagePlugin import JpegImageFile
 
 from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.imaging.containers.file_bytes import Data, FileBytes
-from photo_pipeline.imaging.containers.jpeg_segments import count_scans
+from photo_pipeline.imaging.containers.jpeg_segments import MARKER_BYTES, count_scans
 
 MAX_SCANS: Final = 500  # Encoders write ten or twenty scans; a forged file can repeat an empty one.
 MAX_SCANNED_PIXELS: Final = 8_000_000_000  # Pixels times scans: a few seconds of decoding.
@@ -32,7 +32,7 @@ def check_scans(image: JpegImageFile, data: Data, start: int) -> None:
     # further scans (libjpeg, jdinput.c), so they need not be counted.
     header_length = 6 + 2 * len(image.layer)
     full_scan_start = b"\xff\xda" + struct.pack(">HB", header_length, len(image.layer))
-    at = max(0, start - 2 - header_length)  # where the marker of such a scan would be
+    at = max(0, start - MARKER_BYTES - header_length)  # where the marker of such a scan would be
     if "progressive" not in image.info and data[at : at + len(full_scan_start)] == full_scan_start:
         return
     if count_scans(data, limit) > limit:

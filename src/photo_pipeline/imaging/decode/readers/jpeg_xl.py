@@ -23,13 +23,25 @@ from photo_pipeline.imaging.containers.jpeg_xl import has_gain_map
 LIBRARY: Final = ctypes.CDLL(import_module("imagecodecs._jpegxl").__file__)
 LIBRARY.JxlDecoderCreate.restype = ctypes.c_void_p
 
-NEEDS_BUFFER, COLOUR_ENCODING, FULL_IMAGE = 5, 0x100, 0x1000  # of JxlDecoderStatus
+# Values of JxlDecoderStatus:
+NEEDS_BUFFER: Final = 5
+COLOUR_ENCODING: Final = 0x100
+FULL_IMAGE: Final = 0x1000
+
 PIXEL_PROFILE: Final = 1  # JXL_COLOR_PROFILE_TARGET_DATA
 UINT8: Final = 2
+COLOUR_SPACE_AT: Final = slice(16, 20)  # in the header of an ICC profile
 Fields = ctypes.c_uint32 * 64  # A buffer for any libjxl structure, indexed in 32-bit fields.
+
 # Indices into JxlBasicInfo:
-WIDTH, HEIGHT, KEEPS_PROFILE, HAS_PREVIEW, IS_ANIMATED, ORIENTATION = 1, 2, 9, 10, 11, 12
-COLOUR_CHANNELS, ALPHA_BITS = 13, 15
+WIDTH, HEIGHT = 1, 2
+KEEPS_PROFILE: Final = 9
+HAS_PREVIEW: Final = 10
+IS_ANIMATED: Final = 11
+ORIENTATION: Final = 12
+COLOUR_CHANNELS: Final = 13
+ALPHA_BITS: Final = 15
+
 TRANSFER: Final = 20  # an index into JxlColorEncoding
 LINEAR, SRGB = 8, 13  # values of JxlTransferFunction
 
@@ -49,7 +61,7 @@ class JpegXl(ImageFile):
             call("GetICCProfileSize", PIXEL_PROFILE, ctypes.byref(length))
             profile = ctypes.create_string_buffer(length.value)
             call("GetColorAsICCProfile", PIXEL_PROFILE, profile, length)
-        if profile.raw[16:20] == b"CMYK":
+        if profile.raw[COLOUR_SPACE_AT] == b"CMYK":
             raise UnsupportedFormatError("JPEG XL in CMYK is not supported.")
         self._size = info[WIDTH], info[HEIGHT]
         colours = "L" if info[COLOUR_CHANNELS] == 1 else "RGB"
@@ -87,7 +99,8 @@ def _decoder(data: bytes) -> Iterator[tuple[Callable[..., None], Any]]:
         call("SetUnpremultiplyAlpha", 1)
         call("SetInput", data, ctypes.c_size_t(len(data)))
         call("ProcessInput", expected=COLOUR_ENCODING)
-        info, colours = Fields(), Fields()
+        info = Fields()
+        colours = Fields()
         call("GetBasicInfo", info)
         if not info[KEEPS_PROFILE]:  # a lossy file: its colours can be decoded to any space
             call("GetColorAsEncodedProfile", PIXEL_PROFILE, colours)

@@ -29,8 +29,9 @@ def correct_shading(raw: Any, opcodes: bytes) -> None:
         gains = points.reshape(rows, columns, planes)[..., 0].astype(np.float32)
         height, width = mosaic.shape
         # Interpolate the grid of gains at each pixel's centre: first along x, then along y.
-        ys = (top + y_step * np.arange(area.shape[0]) + 0.5) / height
-        xs = (left + x_step * np.arange(area.shape[1]) + 0.5) / width
+        area_height, area_width = area.shape
+        ys = (top + y_step * np.arange(area_height) + 0.5) / height
+        xs = (left + x_step * np.arange(area_width) + 0.5) / width
         gains = _interpolated(gains.T, (xs - x_origin) / (x_spacing or 1))
         gains = _interpolated(gains.T, (ys - y_origin) / (y_spacing or 1))
         colour = raw.raw_color(raw.sizes.top_margin + top, raw.sizes.left_margin + left)
@@ -40,11 +41,13 @@ def correct_shading(raw: Any, opcodes: bytes) -> None:
 
 def _gain_maps(opcodes: bytes) -> Iterator[bytes]:
     at = 4  # after the number of opcodes
-    for _ in range(min(int.from_bytes(opcodes[:at], "big"), MAX_OPCODES)):
+    count = int.from_bytes(opcodes[:at], "big")
+    for _ in range(min(count, MAX_OPCODES)):
         kind, length = OPCODE.unpack_from(opcodes, at)
-        at += OPCODE.size + length
+        start = at + OPCODE.size
+        at = start + length
         if kind == GAIN_MAP:
-            yield opcodes[at - length : at]
+            yield opcodes[start:at]
 
 
 def _interpolated(rows: NDArray[Any], positions: NDArray[Any]) -> NDArray[Any]:

@@ -1,17 +1,20 @@
 """Read a PNG, also an animated one."""
 
 import io
+import struct
 from typing import IO, Final
 
 from PIL import PngImagePlugin
 from PIL.PngImagePlugin import PngImageFile, PngStream
 
+from photo_pipeline.imaging.containers.chunks import CHUNK_HEAD, PNG_CHECKSUM_BYTES, PNG_FIRST_CHUNK
 from photo_pipeline.imaging.decode.colour_spaces import icc_profiles
 from photo_pipeline.imaging.decode.readers.profiles import HEAD_BYTES, add_profile
 
 GREY_FACTORS: Final = {"L;2": 85, "L;4": 17}
 """The factor that scales 2-bit or 4-bit greys to 8 bits, by Pillow's raw mode."""
 USUAL_GAMMA: Final = 0.45455  # 1 / 2.2, the gamma that stands for the curve of sRGB
+GAMMA_TOLERANCE: Final = 0.01
 MAX_EXIF_BYTES: Final = 1 << 20  # the same limit as Pillow has for text chunks
 
 
@@ -61,14 +64,20 @@ def _exif(source: IO[bytes]) -> bytes | None:
 
     Visits every chunk, so that a file with too many chunks is refused.
     """
-    here, exif = source.tell(), None
-    source.seek(8)  # after the signature
-    while len(head := source.read(8)) == 8 and head[4:] != b"IEND":  # noqa: PLR2004  # length, type
-        length = int.from_bytes(head[:4], "big")
-        if head[4:] == b"eXIf":
+    here = source.tell()
+    exif = None
+    source.seek(PNG_FIRST_CHUNK)
+    while True:
+        head = source.read(CHUNK_HEAD)
+        if len(head) < CHUNK_HEAD:
+            break
+        length, kind = struct.unpack(">I4s", head)
+        if kind == b"IEND":
+            break
+        if kind == b"eXIf":
             exif = source.read(min(length, MAX_EXIF_BYTES))
             length -= len(exif)
-        source.seek(length + 4, io.SEEK_CUR)  # also skip the checksum
+        source.seek(length + PNG_CHECKSUM_BYTES, io.SEEK_CUR)
     source.seek(here)
     return exif
 
@@ -80,14 +89,13 @@ def _profile(image: PngImageFile, source: IO[bytes]) -> bytes | None:
     _, found, codes = source.read(min(here, HEAD_BYTES)).partition(b"\0\0\0\4cICP")
     source.seek(here)
     if found:
-        return icc_profiles.profile_from_cicp(codes[0], codes[1])
+        return icc_profiles.profile_from_cicp(primaries=codes[0], transfer=codes[1])
     if "icc_profile" in image.info or "srgb" in image.info:
         return None
     if "chromaticity" not in image.info and "gamma" not in image.info:
         return None
     gamma = image.info.get("gamma", USUAL_GAMMA)
-    has_srgb_curve = abs(gamma - USUAL_GAMMA) < 0.01 or not gamma  # noqa: PLR2004
+    has_srgb_curve = abs(gamma - USUAL_GAMMA) < GAMMA_TOLERANCE or not gamma
+    exponent = None if has_srgb_curve else 1 / gamma
     primaries = image.info.get("chromaticity", icc_profiles.PRIMARIES[icc_profiles.SRGB])
-    return icc_profiles.profile_from_chromaticities(
-        primaries, None if has_srgb_curve else 1 / gamma
-    )
+    return icc_profiles.profile_from_chromaticities(primaries, exponent)
