@@ -44,8 +44,13 @@ def _read(zxing: ModuleType, searches: Iterable[tuple[Image.Image, dict[str, Any
         known = {(code["format"], code["text"]) for code in codes}
         found = (_describe(code, grey.size) for code in zxing.read_barcodes(grey, **options))
         codes += [code for code in found if (code["format"], code["text"]) not in known]
-    codes.sort(key=lambda code: -code["box"][2] * code["box"][3])  # by area, largest first
+    codes.sort(key=_area, reverse=True)
     return {"codes": codes[:MAX_CODES]}
+
+
+def _area(code: dict[str, Any]) -> float:
+    _, _, width, height = code["box"]
+    return float(width * height)
 
 
 def _searches(formats: Any, grey: Image.Image) -> Iterator[tuple[Image.Image, dict[str, Any]]]:
@@ -56,11 +61,13 @@ def _searches(formats: Any, grey: Image.Image) -> Iterator[tuple[Image.Image, di
     yield grey, {"formats": formats.QRCode}
     quick = {"try_invert": False, "try_downscale": False}
     width, height = grey.size
-    some_rows, some_columns = (width, min(height, SCAN_LINES)), (min(width, SCAN_LINES), height)
+    some_rows = width, min(height, SCAN_LINES)
+    some_columns = min(width, SCAN_LINES), height
     for size in (some_rows, some_columns):
         yield grey.resize(size, Image.Resampling.NEAREST), {"formats": formats.AllLinear, **quick}
     rarer = [formats.DataMatrix, formats.Aztec, formats.PDF417]
-    yield grey.reduce(math.ceil(max(grey.size) / MAX_MATRIX_SIDE)), {"formats": rarer, **quick}
+    reduction = math.ceil(max(grey.size) / MAX_MATRIX_SIDE)
+    yield grey.reduce(reduction), {"formats": rarer, **quick}
 
 
 def _describe(code: Any, size: tuple[int, int]) -> dict[str, Any]:

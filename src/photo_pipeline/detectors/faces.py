@@ -34,14 +34,16 @@ STRIDES: Final = (8, 16, 32)
 LANDMARKS: Final = ("left_eye", "right_eye", "nose", "mouth_left", "mouth_right")
 """Left and right as seen in the picture."""
 OVERLAP: Final = 0.4  # Boxes whose intersection over union is larger belong to one face.
-SAME, MIN_SUPPORT = 0.6, 0.1
+SAME: Final = 0.6
+MIN_SUPPORT: Final = 0.1
 """Silhouettes, such as blurred heads, resemble a face at one scale only. So a large face in a
 downscaled copy counts only if a box at another scale supports it. That box must overlap the face by
 more than SAME, and the network's output for it must be at least MIN_SUPPORT."""
 ZOOM: Final = 1.2
 """The picture is fitted into ``Effort.longest``, and then enlarged by this factor. In tests, the
 network then found a fifth more faces, without more false positives."""
-SMALLEST, LARGEST, MAX_FLOOR = 24, 80, 0.574
+SMALLEST, LARGEST = 24, 80
+MAX_FLOOR: Final = 0.574
 """The network overrates large boxes, including the heads of dogs. So a floor is subtracted from its
 output: 0 for a box with a side of SMALLEST pixels, rising to MAX_FLOOR at LARGEST pixels."""
 SMALLEST_PICTURE: Final = 64  # The picture is halved until its shorter side has fewer pixels.
@@ -91,27 +93,27 @@ def detect(
     width, height = fit((right - left, bottom - top), effort.longest)
     size = round(width * ZOOM), round(height * ZOOM)
     scale = size[0] / (right - left)
+    kernel = BICUBIC if scale > 1 else BILINEAR
     found = []
     for piece in pieces:
-        image = shrink(picture, size, piece, by=BICUBIC if scale > 1 else BILINEAR)
+        image = shrink(picture, size, piece, by=kernel)
         boxes, scores, points = _search(cascade, image, thresholds["score"], effort)
         corner = np.array(piece[:2], np.float32) * scale
         found.append((boxes + np.tile(corner, 2), scores, points + corner))
     boxes, scores, points = (np.concatenate(parts) for parts in zip(*found, strict=True))
     scaled = (picture.width * scale, picture.height * scale) if len(pieces) > 1 else size
-    return {
-        "faces": [
-            {
-                "box": as_fractions(boxes[i], scaled),
-                "score": round(float(scores[i]), SCORE_DIGITS),
-                "landmarks": {
-                    name: [round(float(v), FRACTION_DIGITS) for v in np.clip(point / scaled, 0, 1)]
-                    for name, point in zip(LANDMARKS, points[i], strict=True)
-                },
-            }
-            for i in non_max_suppression(boxes, scores, OVERLAP, most=effort.faces)
-        ]
-    }
+    faces = []
+    for i in non_max_suppression(boxes, scores, OVERLAP, most=effort.faces):
+        fractions = np.clip(points[i] / scaled, 0, 1)
+        landmarks = {
+            name: [round(float(value), FRACTION_DIGITS) for value in point]
+            for name, point in zip(LANDMARKS, fractions, strict=True)
+        }
+        score = round(float(scores[i]), SCORE_DIGITS)
+        faces.append(
+            {"box": as_fractions(boxes[i], scaled), "score": score, "landmarks": landmarks}
+        )
+    return {"faces": faces}
 
 
 def split(size: tuple[int, int]) -> list[tuple[int, int, int, int]]:
@@ -119,21 +121,23 @@ def split(size: tuple[int, int]) -> list[tuple[int, int, int, int]]:
 
     Pieces are at least twice as long as wide. They overlap, so that some piece has each face whole.
     """
-    longer, shorter = max(size), min(size)
+    width, height = size
+    shorter, longer = sorted(size)
     if longer <= LONG * shorter:
         return [(0, 0, *size)]
     length = max(2 * shorter, 2 * longer // MAX_PIECES)
     max_step = 0.75 * length
     count = ceil((longer - length) / max_step) + 1
     starts = (round(index * (longer - length) / (count - 1)) for index in range(count))
-    if size[0] > size[1]:
+    if width > height:
         return [(start, 0, start + length, shorter) for start in starts]
     return [(0, start, shorter, start + length) for start in starts]
 
 
 def _search(network: Session, image: Image.Image, min_score: float, effort: Effort) -> Candidates:
     """Return the faces in *image*, searched at its size, half of it, a quarter, and so on."""
-    found, supporters = [], []
+    found = []
+    supporters = []
     width, height = image.size
     while True:
         boxes, outputs, points = _scan(network, image, min_score)
@@ -182,18 +186,15 @@ def _scan(network: Session, image: Image.Image, min_score: float) -> Candidates:
         class_scores, objectness, boxes, points = outputs[i :: len(STRIDES)]
         raw = (class_scores * objectness)[:, 0]
         kept = np.flatnonzero((raw >= MIN_SUPPORT) | (_scores(raw) >= min_score))
-        boxes, points = boxes[kept], points[kept]
+        boxes = boxes[kept]
+        points = points[kept]
         rows, columns = np.divmod(kept, width // stride)
         corners = np.stack([columns, rows], 1).astype(np.float32) * stride
         centres = corners + boxes[:, :2] * stride
         halves = np.exp(boxes[:, 2:]) * stride / 2
-        found.append(
-            (
-                np.concatenate([centres - halves, centres + halves], 1),
-                raw[kept],
-                corners[:, None] + points.reshape(-1, len(LANDMARKS), 2) * stride,
-            )
-        )
+        boxes = np.concatenate([centres - halves, centres + halves], 1)
+        landmarks = corners[:, None] + points.reshape(-1, len(LANDMARKS), 2) * stride
+        found.append(Candidates(boxes, raw[kept], landmarks))
     return Candidates(*(np.concatenate(parts) for parts in zip(*found, strict=True)))
 
 

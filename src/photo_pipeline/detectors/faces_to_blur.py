@@ -59,7 +59,8 @@ class KnownFaces:
 
         The result is empty for another aspect ratio, because faces are elsewhere in such a crop.
         """
-        (width, height), (other_width, other_height) = self.size, size
+        width, height = self.size
+        other_width, other_height = size
         ratio_difference = abs(width * other_height - height * other_width)  # cross-multiplied
         if ratio_difference > max(*self.size, *size):  # more than rounding to pixels explains
             return ()
@@ -68,7 +69,8 @@ class KnownFaces:
 
 def _covers(box: Box, face: Box) -> bool:
     """Return whether *box* covers more than half of *face*."""
-    (left, top, width, height), (face_left, face_top, face_width, face_height) = box, face
+    left, top, width, height = box
+    face_left, face_top, face_width, face_height = face
     common_width = max(0.0, min(left + width, face_left + face_width) - max(left, face_left))
     common_height = max(0.0, min(top + height, face_top + face_height) - max(top, face_top))
     return 2 * common_width * common_height > face_width * face_height
@@ -79,8 +81,10 @@ def edited_faces(faces: Sequence[Box], edit: PhotoEdit) -> tuple[Box, ...]:
     boxes = []
     for left, top, width, height in faces:
         crown = CROWN * height if edit.rotate else 0
-        corners = edit.to_edited((left, top - crown)), edit.to_edited((left + width, top + height))
-        (x1, x2), (y1, y2) = map(sorted, zip(*corners, strict=True))  # an edit may swap corners
+        x1, y1 = edit.to_edited((left, top - crown))
+        x2, y2 = edit.to_edited((left + width, top + height))
+        x1, x2 = sorted((x1, x2))  # an edit may swap corners
+        y1, y2 = sorted((y1, y2))
         if max(x1, y1) < 1 and min(x2, y2) > 0:  # at least partly inside the picture
             boxes.append((x1, y1, x2 - x1, y2 - y1))
     return tuple(boxes)
@@ -96,9 +100,8 @@ def faces_to_hide(picture: Image.Image, score: float) -> FacesToHide:
     left, top, right, bottom = split(picture.size)[0]  # a long picture is searched in equal pieces
     length_in_pieces = max(picture.size) / max(right - left, bottom - top)
     longest = min(round(ENLARGED_TO * length_in_pieces), LONG_ENLARGED_TO)
-    found = run_detectors(
-        larger(picture, longest), {THOROUGH_FACES.name: {"score": score}}, (THOROUGH_FACES,)
-    )
+    wanted = {THOROUGH_FACES.name: {"score": score}}
+    found = run_detectors(larger(picture, longest), wanted, (THOROUGH_FACES,))
     report = found.reports[THOROUGH_FACES.name]
     if report["status"] != "run":
         raise BlurUnavailableError(f"the face detector cannot run: {report['reason']}")

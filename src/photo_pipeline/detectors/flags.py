@@ -54,7 +54,9 @@ def add_flags(
 
 def add_small_codes(large: Image.Image, found: Detections) -> None:
     """Add the codes that only a *large* version of the photo shows."""
-    if CODES in found.facts and (results := run_on_view(large, SMALL_CODES, found)) is not None:
+    if CODES not in found.facts:
+        return
+    if (results := run_on_view(large, SMALL_CODES, found)) is not None:
         known = {(code["format"], code["text"]) for code in found.facts[CODES]}
         new = [code for code in results if (code["format"], code["text"]) not in known]
         found.facts[CODES] = [*found.facts[CODES], *new][:MAX_CODES]

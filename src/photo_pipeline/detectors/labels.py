@@ -5,6 +5,7 @@ the label of some minor object. ``domain/search/label_rules.py`` withholds demea
 """
 
 from collections.abc import Iterable, Mapping
+from operator import itemgetter
 from typing import Final
 
 import numpy as np
@@ -56,13 +57,13 @@ def detect(session: Session, picture: Image.Image, thresholds: Thresholds) -> Fa
     scores = _classify(session, picture, CENTRE_CROP)
     best = scores.max()
     if best >= thresholds["label"] and max(best, *_groups(scores).values()) < CONFIDENT:
-        scores = np.minimum(scores, _classify(session, ImageOps.mirror(picture), share=1))
+        mirrored_scores = _classify(session, ImageOps.mirror(picture), share=1)
+        scores = np.minimum(scores, mirrored_scores)
     rounding_margin = 10**-SCORE_DIGITS  # a slightly lower score may round up to the threshold
     likely = np.flatnonzero(scores >= thresholds["label"] - rounding_margin)
-    return {
-        "labels": _above(((NAMES[i], scores[i]) for i in likely), thresholds["label"])[:MAX_LABELS],
-        "groups": _above(_groups(scores).items(), thresholds["group"]),
-    }
+    labels = _above(((NAMES[i], scores[i]) for i in likely), thresholds["label"])
+    groups = _above(_groups(scores).items(), thresholds["group"])
+    return {"labels": labels[:MAX_LABELS], "groups": groups}
 
 
 def _groups(scores: Array) -> dict[str, float]:
@@ -72,7 +73,8 @@ def _groups(scores: Array) -> dict[str, float]:
 def _classify(session: Session, picture: Image.Image, share: float) -> Array:
     """Return the score of each class in the central square, a *share* of the shorter side."""
     side = max(1, round(min(picture.size) * share))
-    left, top = (picture.width - side) // 2, (picture.height - side) // 2
+    left = (picture.width - side) // 2
+    top = (picture.height - side) // 2
     small = shrink(picture, (SIDE, SIDE), (left, top, left + side, top + side), by=BICUBIC)
     planes = np.array([[np.asarray(band) for band in small.split()]], np.float32)
     ((scores,),) = run(session, (planes - MEAN[:, None, None]) / STD[:, None, None])
@@ -82,7 +84,7 @@ def _classify(session: Session, picture: Image.Image, share: float) -> Array:
 def _above(scores: Iterable[tuple[str, float]], threshold: float) -> list[dict[str, object]]:
     rounded = ((name, round(float(score), SCORE_DIGITS)) for name, score in scores)
     found = [(name, score) for name, score in rounded if score >= threshold]
-    found.sort(key=lambda each: -each[1])
+    found.sort(key=itemgetter(1), reverse=True)  # by score
     return [{"name": name, "score": score} for name, score in found]
 
 

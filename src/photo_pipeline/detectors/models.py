@@ -170,7 +170,8 @@ def object_model_problem() -> ModelProblem | None:
 
     Raises SettingsError if the labels are unreadable, which stops a stage at its start.
     """
-    model, labels = model_settings().object_model, model_settings().object_labels
+    model = model_settings().object_model
+    labels = model_settings().object_labels
     if model is None:
         return ModelProblem.NO_MODEL
     if labels is not None:
@@ -263,15 +264,18 @@ def chosen(wanted: Collection[str]) -> dict[str, str]:
 
     The other models change only with their detector's version, or as ``is_superseded`` describes.
     """
-    object_model, hashes = model_settings().object_model, dict[str, str]()
+    object_model = model_settings().object_model
     sources: dict[str, Callable[[], str | None]] = {
         OBJECTS: lambda: sha256_of(object_model) if object_model else None,
         "faces": face_model_sha256,
         "unsafe": classifier_fingerprint,
         "text": lambda: ocr_files().sha256 if model_settings().ocr_model else None,
     }
+    hashes = {}
     for name, get_sha256 in sources.items():
+        if name not in wanted:
+            continue
         with suppress(OSError, ModelFileError):  # this machine may lack the operator's files
-            if name in wanted and (sha256 := get_sha256()):
+            if sha256 := get_sha256():
                 hashes[name] = sha256
     return hashes

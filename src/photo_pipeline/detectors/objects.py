@@ -47,7 +47,8 @@ def detect(model: YoloModel, picture: Image.Image, thresholds: Thresholds) -> Fa
     outputs = run(model.session, _input(model, np.asarray(square, np.float32)))
     found = model.layout.decode(outputs, model.side, len(model.names))
     confident = found.scores >= thresholds["score"]
-    boxes, scores = found.boxes[confident], found.scores[confident]
+    boxes = found.boxes[confident]
+    scores = found.scores[confident]
     classes = found.classes[confident]
     # Shift the classes far apart, so that a box suppresses only boxes of its own class.
     shifted = boxes + classes[:, None].astype(np.float32) * (4 * model.side)
@@ -83,7 +84,7 @@ def open_objects(path: Path, labels: Path | None) -> Loaded[YoloModel]:
         found = ", ".join(f"{each.type} {each.shape}" for each in inputs)
         raise ModelUnavailableError(f"the object model takes {found}, not one picture in float32")
     shape = inputs[0].shape
-    channels_last = shape[3] == CHANNELS
+    channels_last = shape[-1] == CHANNELS
     rows, columns = shape[1:3] if channels_last else shape[2:]
     fixed_sides = {each for each in (rows, columns) if isinstance(each, int)}
     side = max(fixed_sides, default=DEFAULT_SIDE)
@@ -97,10 +98,10 @@ def open_objects(path: Path, labels: Path | None) -> Loaded[YoloModel]:
     names = _names(session, labels)
     layout = recognise_layout(shapes, len(names), side)
     if layout is None:
+        hint = f"; {labels} must have one class a line" if labels else ""
         raise ModelUnavailableError(
             f"unknown layout of the object model: outputs {[list(s) for s in shapes]} for "
-            f"{len(names)} classes at {side} pixels"
-            + (f"; {labels} must have one class a line" if labels else "")
+            f"{len(names)} classes at {side} pixels{hint}"
         )
     model = YoloModel(
         session=session, layout=layout, names=names, side=side, channels_last=channels_last
@@ -116,7 +117,8 @@ def _names(session: Session, labels: Path | None) -> tuple[str, ...]:
         if isinstance(named, dict):
             named = [named[number] for number in sorted(named, key=int)]
         return tuple(map(str, named))
-    return tuple(files(__package__).joinpath("coco.txt").read_text(encoding="utf-8").splitlines())
+    coco = files(__package__).joinpath("coco.txt").read_text(encoding="utf-8")
+    return tuple(coco.splitlines())
 
 
 def _load() -> Loaded[YoloModel]:

@@ -45,7 +45,8 @@ def warm() -> None:
         try:
             detector.loaded()
         except ModelUnavailableError as error:
-            if detector is UNSAFE and (source := custom_classifier()):
+            source = custom_classifier() if detector is UNSAFE else None
+            if source:
                 raise SettingsError(f"PHOTO_UNSAFE_MODEL: {source}: {error}") from None
 
 
@@ -70,11 +71,10 @@ def run_detectors(
     found = Detections()
     for detector in detectors:
         thresholds = wanted.get(detector.name)
-        found.reports[detector.name] = (
-            {"status": "not_run", "reason": NOT_WANTED}
-            if thresholds is None
-            else _run(detector, picture, thresholds, found)
-        )
+        if thresholds is None:
+            found.reports[detector.name] = {"status": "not_run", "reason": NOT_WANTED}
+        else:
+            found.reports[detector.name] = _run(detector, picture, thresholds, found)
     return found
 
 

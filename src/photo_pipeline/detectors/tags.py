@@ -97,7 +97,8 @@ def detect(
     vector = picture_vector(picture)
     found = list(select_tags(model, vector, thresholds["score"]))
     facts = {}
-    if parameters is not None and (extra := parameters.extra_tags):
+    if parameters is not None and parameters.extra_tags:
+        extra = parameters.extra_tags
         try:
             logits = logit(vectors_of(extra, parameters) @ vector)
             found += zip(extra, map(score, logits), strict=True)
@@ -143,9 +144,8 @@ def word_vectors() -> WordVectors:
         stored = {phrase.decode(): values for phrase, values in np.load(file)}
     rows = [(word, stored[phrase]) for word in vocabulary() for phrase in word.phrases]
     vectors = _normalized(np.array([values for _, values in rows], np.float32))
-    return WordVectors(
-        tuple(word for word, _ in rows), vectors, _normalized(vectors - vectors.mean(0))
-    )
+    words = tuple(word for word, _ in rows)
+    return WordVectors(words, vectors, centred=_normalized(vectors - vectors.mean(0)))
 
 
 def _normalized(rows: Array) -> Array:
@@ -186,7 +186,8 @@ def _check_rules(
     scores = list(_scores_by_tags(tagged, parameters))
     for name, phrases in parameters.rules.items():
         cosines = vectors_of(phrases, parameters) @ picture_vector(picture)
-        scores.append((name, score(logit(float(cosines.max())))))
+        best_logit = logit(float(cosines.max()))
+        scores.append((name, score(best_logit)))
     return {RULES: _best_scores(scores, thresholds["score"])}
 
 

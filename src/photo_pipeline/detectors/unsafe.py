@@ -77,7 +77,8 @@ def _open_nsfw_score(session: Session, picture: Image.Image) -> float:
     with Image.open(stream) as decoded:
         bgr = np.asarray(decoded, np.float32)[centre, centre, ::-1]
     (probabilities,) = run(session, np.ascontiguousarray((bgr - MEAN)[None]))
-    return float(probabilities[0][1])  # class 0 is safe, class 1 unsafe
+    _safe, unsafe = probabilities[0]
+    return float(unsafe)
 
 
 def _marqo_score(classifier: TimmClassifier, picture: Image.Image) -> float:

@@ -53,8 +53,10 @@ PROGRESS_INTERVAL_S: Final = 30.0  # a download must make progress within each i
 MAX_DOWNLOAD_S: Final = 3 * 3600.0  # enough for 1 GB at 1 Mbit/s
 MAX_CLEANUP_S: Final = 2.0  # for a terminated process to delete its temporary file
 MAX_RESET_S: Final = 310.0  # the hub counts requests in windows of five minutes
-FIRST_RETRY_S, MAX_RETRY_S = 10.0, 600.0
-POLL_INTERVAL_S, REHASH_INTERVAL_S = 2.0, 30.0  # to check a missing file, and a damaged file
+FIRST_RETRY_S: Final = 10.0
+MAX_RETRY_S: Final = 600.0
+POLL_INTERVAL_S: Final = 2.0  # to check a missing file
+REHASH_INTERVAL_S: Final = 30.0  # to check a damaged file
 REMEDY: Final = "allow access to the hub, or copy the folder that download-models fills elsewhere"
 
 OnChange = Callable[[Collection[HubModel]], None]  # receives the models that are still missing
@@ -97,7 +99,10 @@ def all_models() -> tuple[HubModel, ...]:
 def all_missing() -> dict[str, str]:
     """Return why each detector cannot run, by name; the text model has the name ``search``."""
     problem = text_model_problem() if model_settings().understanding == "search" else None
-    return missing() | ({"search": problem.with_remedy} if problem else {})
+    reasons = missing()
+    if problem:
+        reasons["search"] = problem.with_remedy
+    return reasons
 
 
 async def download_missing_models(
@@ -112,7 +117,8 @@ async def download_missing_models(
     with progress_bars() if show_bars else nullcontext() as bars:
         async with asyncio.TaskGroup() as group:
             tasks = {each: group.create_task(_download_patiently(each, bars)) for each in wanted}
-    failures = {model: failure for model, task in tasks.items() if (failure := task.result())}
+    results = {model: task.result() for model, task in tasks.items()}
+    failures = {model: failure for model, failure in results.items() if failure}
     if log_failures:  # log last, because a line would garble the bars
         distinct = {
             (model.needed_for, str(why)): model for model, why in reversed(failures.items())
@@ -204,8 +210,9 @@ async def _wait_for_file(model: HubModel, seconds: float) -> None:
     """Sleep for *seconds*, or until another process has put *model* into the folder."""
     with suppress(TimeoutError):
         async with asyncio.timeout(seconds):
-            while await asyncio.to_thread(verification_problem, model):  # noqa: ASYNC110  # a file
-                await asyncio.sleep(POLL_INTERVAL_S if model.problem() else REHASH_INTERVAL_S)
+            while await asyncio.to_thread(verification_problem, model):
+                is_missing = model.problem() is not None
+                await asyncio.sleep(POLL_INTERVAL_S if is_missing else REHASH_INTERVAL_S)
 
 
 async def _download_if_missing(model: HubModel, bars: "Progress | None") -> DownloadError | None:

@@ -61,7 +61,7 @@ def main(name: str, interval_s: float) -> int:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     try:
         if repository := REPOSITORY.fullmatch(name):
-            install_classifier(repository[1], repository[2], classifier_folder(name))
+            install_classifier(repository["name"], repository["revision"], classifier_folder(name))
         else:
             install(next(model for model in MODELS if model.name == name), interval_s)
     except (Exception, SystemExit) as error:  # noqa: BLE001  # the parent needs every reason
@@ -84,7 +84,8 @@ def install(model: HubModel, interval_s: float) -> None:
         needs_install = verification_problem(model) is not None
         if needs_install and not _install_from_hub_cache(model):
             resumed = partial.seek(0, os.SEEK_END) > 0
-            remaining, room_for_converted = model.size - partial.tell(), model.size // 2
+            remaining = model.size - partial.tell()
+            room_for_converted = model.size // 2
             _require_space(path.parent, remaining + room_for_converted)
             try:
                 _download_and_convert(model, partial, interval_s)
@@ -106,7 +107,8 @@ def install_classifier(repository: str, revision: str | None, folder: Path) -> N
             return
         if not fetch(CONFIG):
             raise DownloadError(f"the hub has no such repository or revision, or it lacks {CONFIG}")
-        if not (model := next(filter(fetch, ONNX_FILES), None)):
+        model = next(filter(fetch, ONNX_FILES), None)  # the first file that exists
+        if not model:
             raise DownloadError(NO_ONNX)
         if not fetch(PREPROCESSOR):
             raise DownloadError(f"it has no {PREPROCESSOR}")
@@ -175,7 +177,8 @@ def _download(model: HubModel, partial: BinaryIO, interval_s: float) -> None:
     utils: Any = import_module("huggingface_hub.utils")  # mypy does not see its lazy exports
     url = hf_hub_url(model.repository, model.file, revision=model.revision)
     headers = utils.build_hf_headers() | {"Accept-Encoding": "identity"}
-    timeout_s, end = constants.HF_HUB_DOWNLOAD_TIMEOUT, model.start + model.size
+    timeout_s = constants.HF_HUB_DOWNLOAD_TIMEOUT
+    end = model.start + model.size
     request = {
         "timeout": timeout_s,
         "max_retries": MAX_RETRIES,
@@ -190,7 +193,8 @@ def _download(model: HubModel, partial: BinaryIO, interval_s: float) -> None:
             try:
                 with utils.http_stream_backoff("GET", url, headers=headers, **request) as response:
                     _raise_for_status(response, utils)
-                    responded, is_range = True, response.status_code == HTTPStatus.PARTIAL_CONTENT
+                    responded = True
+                    is_range = response.status_code == HTTPStatus.PARTIAL_CONTENT
                     # A mirror without ranges sends the whole file: keep only ``first`` to ``end``.
                     offset = first if is_range else 0
                     for chunk in response.iter_bytes():
@@ -198,7 +202,8 @@ def _download(model: HubModel, partial: BinaryIO, interval_s: float) -> None:
                         skip = max(first - offset, 0)
                         partial.write(chunk[skip : end - offset])
                         partial.flush()
-                        if (offset := offset + len(chunk)) >= end:
+                        offset += len(chunk)
+                        if offset >= end:
                             break
                     if not is_range or offset == first:  # a 206 may have only a part of the range
                         return
@@ -213,7 +218,8 @@ def _raise_for_status(response: Any, utils: Any) -> None:
     reason = f"{response.url.host} responded with {response.status_code} {response.reason_phrase}"
     if response.status_code == HTTPStatus.TOO_MANY_REQUESTS:
         reset_s = retry_after_s(response.headers.get("Retry-After")) or DEFAULT_RESET_S
-        if (limit := utils.parse_ratelimit_headers(response.headers)) and limit.remaining == 0:
+        limit = utils.parse_ratelimit_headers(response.headers)
+        if limit and limit.remaining == 0:
             reset_s = limit.reset_in_seconds + 1  # the header has whole seconds
         raise DownloadError(f"{reason} for {reset_s:.0f} s; HF_TOKEN raises the limit", reset_s)
     if response.status_code == HTTPStatus.UNAUTHORIZED:  # also for a repository that does not exist

@@ -203,7 +203,7 @@ def split_lines(text: str) -> list[str]:
     """
     lines = [_LINE_COMMENT.sub("", _strip(line)) for line in text.splitlines()]
     names = [clean(_BULLET_OR_TRAILING_COMMA.sub("", line)) for line in lines if line]
-    numbered = [match for name in names if (match := _NUMBERED_LINE.fullmatch(name))]
+    numbered = [match for match in map(_NUMBERED_LINE.fullmatch, names) if match]
     if len(names) > 1 and [int(match["number"]) for match in numbered] == list(range(len(names))):
         return [clean(match["name"]) for match in numbered]
     return names
@@ -241,7 +241,8 @@ def _parse_whole(text: str, units: Mapping[str, float], wanted: str) -> int:
 
 
 def _parse_quantity(text: str, units: Mapping[str, float], wanted: str) -> float:
-    text = _MILLIONS.sub(lambda number: re.sub("[.,]", "", number[0]), clean(text).casefold())
+    text = clean(text).casefold()
+    text = _MILLIONS.sub(lambda number: re.sub("[.,]", "", number[0]), text)
     text = _THOUSANDS.sub("", text).removeprefix("+")
     parts = re.findall(_PART, text) if _QUANTITY.fullmatch(text) else []
     # Only a single number may lack its unit, so "1m30" is refused.
@@ -253,7 +254,8 @@ def _parse_quantity(text: str, units: Mapping[str, float], wanted: str) -> float
 
 def find_word(text: str, words: Iterable[str]) -> str | None:
     """Return which of *words* is meant, in any spelling and letter case."""
-    words, folded = tuple(words), _folded(text)
+    words = tuple(words)
+    folded = _folded(text)
     if text in words:  # prefer an exact match, because two words may be the same when folded
         return text
     return next((word for word in words if folded and _folded(word) == folded), None)
@@ -298,9 +300,11 @@ def parse_times(text: str) -> tuple[datetime, datetime]:
     text = _ZONE_AFTER_SPACE.sub(r"\1+", clean(text).upper())
     try:
         if _DAY.fullmatch(text):
-            begin, length = datetime.combine(date.fromisoformat(text), time()), timedelta(days=1)
+            begin = datetime.combine(date.fromisoformat(text), time())
+            length = timedelta(days=1)
         else:
-            begin, length = datetime.fromisoformat(text), timedelta(milliseconds=1)
+            begin = datetime.fromisoformat(text)
+            length = timedelta(milliseconds=1)
         begin = begin.astimezone(UTC) if begin.tzinfo else begin.replace(tzinfo=UTC)
         return begin, begin + length
     except (ValueError, OverflowError):

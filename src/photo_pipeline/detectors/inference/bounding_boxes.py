@@ -46,7 +46,8 @@ def overlaps(boxes: Boxes, others: Boxes) -> Boxes:
     width = np.minimum(right, right2) - np.maximum(left, left2)
     height = np.minimum(bottom, bottom2) - np.maximum(top, top2)
     common = np.maximum(width, 0) * np.maximum(height, 0)
-    area, area2 = (right - left) * (bottom - top), (right2 - left2) * (bottom2 - top2)
+    area = (right - left) * (bottom - top)
+    area2 = (right2 - left2) * (bottom2 - top2)
     iou: Boxes = common / np.maximum(area + area2 - common, MIN_DIVISOR)
     return iou
 

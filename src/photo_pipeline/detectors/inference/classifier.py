@@ -35,9 +35,11 @@ class ImageClassifier:
     """The model in *folder*, and its classes named *labels*. Raises errors of any type."""
 
     def __init__(self, folder: Path, labels: Collection[str]) -> None:
-        if not (files := onnx_files(folder)):
+        files = onnx_files(folder)
+        if not files:
             raise ValueError(NO_ONNX if folder.is_dir() else "no such folder, or not downloaded")
-        config, self._preprocessor = _read_json(folder / CONFIG), _read_json(folder / PREPROCESSOR)
+        config = _read_json(folder / CONFIG)
+        self._preprocessor = _read_json(folder / PREPROCESSOR)
         names = config.get("id2label") or dict(enumerate(config.get("label_names", ())))  # or timm
         self._class_count = len(names)
         self._indexes = list({index for label in labels for index in _find_class(label, names)})
@@ -121,7 +123,8 @@ def preprocess(picture: Image.Image, config: Mapping[str, Any]) -> Array:
     processor = config.get("image_processor_type") or config.get("feature_extractor_type", "")
     pixels = np.asarray(_resize(picture, config, processor), np.float32)
     if config.get("do_rescale", True):
-        pixels = pixels * config.get("rescale_factor", 1 / 255) - config.get("rescale_offset", 0)
+        factor = config.get("rescale_factor", 1 / 255)
+        pixels = pixels * factor - config.get("rescale_offset", 0)
     is_mobile_vit = processor.startswith("MobileViT")
     if config.get("do_normalize", not is_mobile_vit):
         pixels = (pixels - config.get("image_mean", 0.5)) / config.get("image_std", 0.5)
@@ -134,20 +137,26 @@ def preprocess(picture: Image.Image, config: Mapping[str, Any]) -> Array:
 
 def _resize(picture: Image.Image, config: Mapping[str, Any], processor: str) -> Image.Image:
     """Resize and crop in one step, because a thin strip could fill the memory once resized."""
-    if not (size := config.get("size")):
+    size = config.get("size")
+    if not size:
         raise ValueError(f"{PREPROCESSOR} has no size")
-    crop = _sides(config.get("crop_size") or size if config.get("do_center_crop") else size)
-    share = config.get("crop_pct") or (0.875 if processor.startswith(("ConvNext", "Levit")) else 1)
+    crop_size = config.get("crop_size") if config.get("do_center_crop") else None
+    crop_width, crop_height = _sides(crop_size or size)
+    default_share = 0.875 if processor.startswith(("ConvNext", "Levit")) else 1
+    share = config.get("crop_pct") or default_share
     width, height = (int(side / share) for side in _sides(size))
     is_edge = KEEPS_ASPECT_RATIO.match(processor) if isinstance(size, int) else "width" not in size
-    if processor.startswith("ConvNext") and crop[0] >= MIN_UNCROPPED_SIDE:
-        width, height = crop
+    if processor.startswith("ConvNext") and crop_width >= MIN_UNCROPPED_SIDE:
+        width, height = crop_width, crop_height
     elif is_edge:
-        width, height = (width * side // min(picture.size) for side in picture.size)
-    left, top = (width - crop[0]) // 2, (height - crop[1]) // 2
-    corners = np.array([(left, top), (left + crop[0], top + crop[1])])
+        edge = width
+        width, height = (edge * side // min(picture.size) for side in picture.size)
+    left = (width - crop_width) // 2
+    top = (height - crop_height) // 2
+    corners = np.array([(left, top), (left + crop_width, top + crop_height)])
     (x0, y0), (x1, y1) = corners * picture.size / (width, height)
-    return picture.resize(crop, config.get("resample", Image.Resampling.BILINEAR), (x0, y0, x1, y1))
+    kernel = config.get("resample", Image.Resampling.BILINEAR)
+    return picture.resize((crop_width, crop_height), kernel, (x0, y0, x1, y1))
 
 
 def _sides(size: int | Mapping[str, int]) -> tuple[int, int]:

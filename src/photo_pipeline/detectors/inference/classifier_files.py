@@ -11,11 +11,12 @@ from urllib.parse import quote
 from photo_pipeline.detectors.inference.model_folder import stored_path
 from photo_pipeline.detectors.inference.model_settings import model_settings
 
-CONFIG, PREPROCESSOR = "config.json", "preprocessor_config.json"
+CONFIG: Final = "config.json"
+PREPROCESSOR: Final = "preprocessor_config.json"
 WEIGHTS: Final = "model.safetensors"
 MARQO, OPEN_NSFW = "Marqo/nsfw-image-detection-384", "open-nsfw"  # the built-in models
 ONNX_FILES: Final = ("model.onnx", "onnx/model.onnx")
-REPOSITORY: Final = re.compile(r"(\w[\w.-]*/\w[\w.-]*)(?:@(\S+))?")
+REPOSITORY: Final = re.compile(r"(?P<name>\w[\w.-]*/\w[\w.-]*)(?:@(?P<revision>\S+))?")
 NO_ONNX: Final = (
     f"it has neither {' nor '.join(ONNX_FILES)}; export it with "
     "`optimum-cli export onnx --task image-classification --model OWNER/NAME FOLDER`"
@@ -33,8 +34,10 @@ def custom_classifier() -> str | None:
 def classifier_folder(source: str) -> Path:
     """Return the folder *source*, or the folder for the download of that repository."""
     folder = Path(source).expanduser()
-    is_repository = REPOSITORY.fullmatch(source) and not folder.is_dir()
-    return (is_repository and stored_path(quote(source.replace("/", "--"), safe="@"))) or folder
+    if not REPOSITORY.fullmatch(source) or folder.is_dir():
+        return folder
+    name = quote(source.replace("/", "--"), safe="@")
+    return stored_path(name) or folder
 
 
 def repository_to_download() -> str | None:

@@ -82,6 +82,7 @@ class HubModel:
         return model_folder.find_stored(self.stored_name, self.stored_sha256)
 
     def _original(self) -> bytes:
-        if self.accepts_original and (data := model_folder.read_stored(self.file, self.sha256)):
+        data = model_folder.read_stored(self.file, self.sha256) if self.accepts_original else None
+        if data:
             return data
         raise ModelFileError(self.problem() or ModelProblem.OTHER_HASH)

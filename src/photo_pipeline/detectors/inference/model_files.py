@@ -59,7 +59,8 @@ class Model:
     def _locate(self) -> Path:
         if problem := missing_runtime():
             raise ModelFileError(problem)
-        if (path := stored_path(self.file)) and os.path.isfile(path):  # noqa: PTH113  # never raises
+        path = stored_path(self.file)
+        if path and os.path.isfile(path):  # noqa: PTH113  # never raises
             return path
         try:
             distribution = metadata.distribution(self.distribution)

@@ -51,7 +51,8 @@ def _discard_stderr() -> Iterator[None]:
     On import, onnxruntime warns of GPUs that it cannot examine, whatever the log level is. In the
     sandbox, that is every GPU.
     """
-    original, (read_end, write_end) = os.dup(STDERR), os.pipe()
+    original = os.dup(STDERR)
+    read_end, write_end = os.pipe()
     os.set_blocking(write_end, False)  # a full pipe drops text instead of blocking
     os.dup2(write_end, STDERR)
     try:

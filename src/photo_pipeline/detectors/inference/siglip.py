@@ -75,7 +75,8 @@ def picture_vector(picture: Image.Image) -> Array:
         pixels = np.asarray(shrink(picture, (SIDE, SIDE), by=BILINEAR))
         ((vector,),) = run(_image_session(), pixels)
         vector.flags.writeable = False
-        _LATEST.picture, _LATEST.vector = weakref.ref(picture), vector
+        _LATEST.picture = weakref.ref(picture)
+        _LATEST.vector = vector
         return np.asarray(vector)
     return _LATEST.vector
 
@@ -85,7 +86,8 @@ def text_vector(text: str) -> Array:
     model = load_text_model()
     # The model was trained on lower case, padded to a fixed length, and without an attention mask.
     tokens = [*model.tokenizer.encode(text.lower())[: TEXT_TOKENS - 1], END_OF_TEXT]
-    rows = model.table[tokens + [PADDING] * (TEXT_TOKENS - len(tokens))]
+    padding = [PADDING] * (TEXT_TOKENS - len(tokens))
+    rows = model.table[tokens + padding]
     embeddings = rows["values"] * rows["step"][:, None]  # the table stores int8 and a scale
     ((vector,),) = run(model.session, embeddings + model.positions)
     return np.asarray(vector)

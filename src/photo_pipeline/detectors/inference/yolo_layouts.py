@@ -18,7 +18,8 @@ BLACK, GREY = 0, 114  # padding of the square input, as in training
 MEAN: Final = np.array([103.53, 116.28, 123.675], np.float32)
 STD: Final = np.array([57.375, 57.12, 58.395], np.float32)
 """NanoDet normalises blue, green and red with these."""
-STRIDES, MORE_STRIDES = (8, 16, 32), (8, 16, 32, 64)
+STRIDES: Final = (8, 16, 32)
+MORE_STRIDES: Final = (8, 16, 32, 64)
 ANCHORS: Final = 3  # YOLOv5 and v7 have this many boxes per cell.
 MAX_END_TO_END: Final = 1000
 """Maximum rows of a model with built-in non-maximum suppression; 100 to 300 are usual."""
@@ -69,7 +70,8 @@ def recognise_layout(  # noqa: PLR0911  # a table
     yolov5    [1, 3 * cells of strides 8 to 32 or 64, 5 + C] (v7)    RGB, 0 to 1
     ========  =====================================================  =========================
     """
-    cells, more_cells = len(_cells(side, STRIDES)), len(_cells(side, MORE_STRIDES))
+    cells = len(_cells(side, STRIDES))
+    more_cells = len(_cells(side, MORE_STRIDES))
     if len(shapes) == 2 * len(STRIDES) and all(len(shape) == 3 for shape in shapes):  # noqa: PLR2004  # batch, row, number
         return NANODET if _is_nanodet(shapes, classes, side) else None
     match tuple(shapes[0]) if shapes else ():
@@ -130,24 +132,31 @@ def _yolov8(outputs: Sequence[Array], side: int, _: int) -> Objects:
 
 def _yolov5(outputs: Sequence[Array], side: int, _: int) -> Objects:
     rows = outputs[0][0]
-    objectness, class_scores = rows[:, 4:5], rows[:, 5:]
+    objectness = rows[:, 4:5]
+    class_scores = rows[:, 5:]
     return _best(_from_centres(rows[:, :BOX_VALUES], side), class_scores * objectness)
 
 
 def _yolox(outputs: Sequence[Array], side: int, _: int) -> Objects:
     rows = outputs[0][0]
-    centres, sizes, objectness, class_scores = rows[:, :2], rows[:, 2:4], rows[:, 4:5], rows[:, 5:]
+    centres = rows[:, :2]
+    sizes = rows[:, 2:4]
+    objectness = rows[:, 4:5]
+    class_scores = rows[:, 5:]
     if np.abs(sizes).max() < MAX_LOGARITHM:
         cells = _cells(side, STRIDES)
-        centres = (centres + cells[:, :2]) * cells[:, 2:]
-        sizes = np.exp(sizes) * cells[:, 2:]
+        strides = cells[:, 2:]
+        centres = (centres + cells[:, :2]) * strides
+        sizes = np.exp(sizes) * strides
     boxes = np.concatenate([centres - sizes / 2, centres + sizes / 2], 1)
     return _best(boxes, class_scores * objectness)
 
 
 def _yolov10(outputs: Sequence[Array], side: int, classes: int) -> Objects:
     rows = outputs[0][0]
-    boxes, scores, numbers = rows[:, :BOX_VALUES], rows[:, 4], np.rint(rows[:, 5]).astype(np.int64)
+    boxes = rows[:, :BOX_VALUES]
+    scores = rows[:, 4]
+    numbers = np.rint(rows[:, 5]).astype(np.int64)
     if len(boxes) and boxes.max() <= MAX_FRACTION:
         boxes = boxes * np.float32(side)
     known = (numbers >= 0) & (numbers < classes)  # a row without an object may have -1
@@ -175,7 +184,9 @@ def _from_distances(centres: Array, distances: Array, cells: Array) -> Boxes:
     bins = distances.reshape(len(distances), BOX_VALUES, -1)
     weights = np.exp(bins - bins.max(2, keepdims=True))
     weights /= weights.sum(2, keepdims=True)
-    sides = (weights * np.arange(bins.shape[2], dtype=np.float32)).sum(2) * cells[:, 2:]
+    bin_numbers = np.arange(bins.shape[-1], dtype=np.float32)
+    strides = cells[:, 2:]
+    sides = (weights * bin_numbers).sum(2) * strides
     return np.concatenate([centres - sides[:, :2], centres + sides[:, 2:]], 1)
 
 

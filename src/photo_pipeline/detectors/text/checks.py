@@ -35,7 +35,9 @@ def add_text(
     parameters: DetectParameters,
 ) -> list[Flag]:
     """Add the fact ``text`` and its report to *found*, and return the flags for the text."""
-    names = [*parameters.review_text, *([WORD] if parameters.review_words else [])]
+    names: list[str] = [*parameters.review_text]
+    if parameters.review_words:
+        names.append(WORD)
     readings = _read_all(picture, views if names else {}, found)
     checked = [
         each._replace(view=view)
@@ -89,12 +91,12 @@ def check_lines(lines: Sequence[Line], parameters: DetectParameters) -> list[Che
 def _rows(lines: Sequence[Line]) -> list[list[Line]]:
     """Group the boxes that continue each other: the model may split a line at a wide space."""
     rows: list[list[Line]] = []
-    for line in sorted(lines, key=lambda line: line.box[0]):
+    for line in sorted(lines, key=lambda line: line.left):
         if row := next((row for row in rows if _continues(row[-1], line)), None):
             row.append(line)
         else:
             rows.append([line])
-    return sorted(rows, key=lambda row: row[0].box[1])
+    return sorted(rows, key=lambda row: row[0].top)
 
 
 def _continues(first: Line, second: Line) -> bool:
@@ -133,7 +135,7 @@ def _lines_to_store(
 ) -> list[dict[str, Any]]:
     """Return at most MAX_LINES in their order. Flagged lines have priority, then tall lines."""
     lines = list(_worth_storing(checked, parameters))
-    ranked = sorted(lines, key=lambda each: (not each.flags, -each.line.box[3]))
+    ranked = sorted(lines, key=lambda each: (not each.flags, -each.line.height))
     stored = []
     for line, flags, view in sorted(ranked[:MAX_LINES], key=lines.index):
         optional = {"flags": flags, "view": view}

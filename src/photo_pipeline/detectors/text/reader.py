@@ -46,6 +46,18 @@ class Line(NamedTuple):
     score: float
     box: list[float]
 
+    @property
+    def left(self) -> float:
+        return self.box[0]
+
+    @property
+    def top(self) -> float:
+        return self.box[1]
+
+    @property
+    def height(self) -> float:
+        return self.box[3]
+
 
 class Reading(NamedTuple):
     """The lines of a picture, the largest first, and whether all of them were read."""
@@ -106,20 +118,24 @@ def _pieces(corners: Corners) -> Iterator[Corners]:
         width, height = height, width
     share = min(1, MAX_LINE_LENGTH * height / width)
     count = math.ceil(2 / share - 1)  # neighbours overlap by at least half
-    left_side = corners[[0, 1, 1, 0]]
-    along = corners[3] - corners[0]
+    top_left, bottom_left, _, top_right = corners
+    left_side = np.array([top_left, bottom_left, bottom_left, top_left])
+    along = top_right - top_left
     for start in np.linspace(0, 1 - share, count):
         yield left_side + np.outer([start, start, start + share, start + share], along)
 
 
 def _size(corners: Corners) -> tuple[int, int]:
     top_left, bottom_left, _, top_right = corners
-    return math.ceil(math.dist(top_left, top_right)), math.ceil(math.dist(top_left, bottom_left))
+    width = math.dist(top_left, top_right)
+    height = math.dist(top_left, bottom_left)
+    return math.ceil(width), math.ceil(height)
 
 
 def _read_line(model: OcrModel, picture: Image.Image, corners: Corners) -> Line:
     width, height = _size(corners)
-    margin = (corners[3] - corners[0]) * END_MARGIN * height / width
+    top_left, _, _, top_right = corners
+    margin = (top_right - top_left) * END_MARGIN * height / width
     wider = corners + np.outer([-1, -1, 1, 1], margin)
     quad = wider.ravel().tolist()
     strip = picture.transform(_size(wider), Image.Transform.QUAD, quad, Image.Resampling.BICUBIC)
@@ -138,7 +154,9 @@ def _recognize(model: OcrModel, strip: Image.Image) -> tuple[float, str]:
     if steps.shape[1] != len(model.alphabet):  # nonsense would pass every check
         raise ValueError("the OCR model's list of characters belongs to another model")
     best = steps.argmax(axis=1)
-    kept = np.flatnonzero((best != 0) & (np.diff(best, prepend=0) != 0))  # CTC: no blanks, repeats
+    is_blank = best == 0
+    is_repeat = np.diff(best, prepend=0) == 0
+    kept = np.flatnonzero(~is_blank & ~is_repeat)  # CTC decoding
     if not kept.size:
         return 0.0, ""
     text = "".join(model.alphabet[index] for index in best[kept])

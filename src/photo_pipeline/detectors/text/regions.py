@@ -53,7 +53,8 @@ def _connected_regions(mask: NDArray[np.bool_]) -> list[list[_Run]]:
     labels = np.full((len(mask) + 1, mask.shape[1]), -1, np.int32)  # row y has the runs above y
     for index, (y, start, end) in enumerate(runs):
         labels[y + 1, start:end] = index
-        for above in set(labels[y, max(0, start - 1) : end + 1].tolist()) - {-1}:
+        touching = labels[y, max(0, start - 1) : end + 1]
+        for above in set(touching.tolist()) - {-1}:
             parents[root(above)] = root(index)
     regions = defaultdict(list)
     for index, run in enumerate(runs):
@@ -65,7 +66,8 @@ def _rectangle(runs: list[_Run]) -> Corners | None:
     """Return the smallest rectangle around *runs* with its margin, or None for a speck."""
     ends = np.array([(x, y) for y, start, end in runs for x in (start, end - 1)]) + 0.5
     rotated = _ROTATIONS @ ends.T
-    lows, highs = rotated.min(axis=2), rotated.max(axis=2)
+    lows = rotated.min(axis=2)
+    highs = rotated.max(axis=2)
     best = (highs - lows).prod(axis=1).argmin()
     width, height = highs[best] - lows[best]
     if min(width, height) < MIN_SIDE:

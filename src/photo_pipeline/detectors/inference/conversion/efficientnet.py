@@ -61,8 +61,11 @@ def _stage(network: "_EfficientNet", last: str, name: str, stride: int) -> str:
     """Append the blocks of a stage; all but the first have a residual connection."""
     number = 0
     while f"{name}.{number}.conv_dw.weight" in network.weights:
-        output = _block(network, last, f"{name}.{number}", stride if number == 0 else 1)
-        last = output if number == 0 else network.graph.add("Add", [last, output])
+        if number == 0:
+            last = _block(network, last, f"{name}.{number}", stride)
+        else:
+            output = _block(network, last, f"{name}.{number}", stride=1)
+            last = network.graph.add("Add", [last, output])
         number += 1
     return last
 
@@ -97,7 +100,8 @@ class _EfficientNet:
     ) -> str:
         """Append the layers *kernel* and *norm* to the output *last*, as a single convolution."""
         values = self.weights[f"{kernel}.weight"]
-        pad = values.shape[2] // 2
+        channels, _, height, width = values.shape
+        pad = height // 2
         gain, shift, mean, variance = (
             self.weights[f"{norm}.{part}"]
             for part in ("weight", "bias", "running_mean", "running_var")
@@ -110,9 +114,9 @@ class _EfficientNet:
                 self.graph.tensor(values * scale[:, None, None, None]),
                 self.graph.tensor(shift - mean * scale),
             ],
-            kernel_shape=values.shape[2:],
+            kernel_shape=(height, width),
             strides=(stride, stride),
-            group=values.shape[0] if depthwise else 1,
+            group=channels if depthwise else 1,
             pads=(pad, pad, pad, pad),
         )
         return self.graph.add("Clip", [output, *self._relu6]) if relu else output

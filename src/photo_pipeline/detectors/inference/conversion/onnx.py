@@ -98,7 +98,8 @@ def with_input_shape(data: bytes, shape: Sequence[Dimension]) -> bytes:
     for field, content, encoded in _fields(_first(data, _GRAPH)):
         if field in {_INPUT, _OUTPUT}:
             name = _first(content, 1).decode()
-            graph += _bytes(field, value(name, shape) if field == _INPUT else _text(1, name))
+            declaration = value(name, shape) if field == _INPUT else _text(1, name)
+            graph += _bytes(field, declaration)
         elif field != _VALUE_INFO:  # shapes of intermediate values
             graph += encoded
     return b"".join(_bytes(n, graph) if n == _GRAPH else encoded for n, _, encoded in _fields(data))
@@ -136,13 +137,14 @@ class Graph:
 
 def _fields(message: bytes) -> Iterator[tuple[int, bytes, bytes]]:
     """Yield number, content and complete encoding of each field; only varints and bytes occur."""
-    end = 0
-    while (start := end) < len(message):
+    start = 0
+    while start < len(message):
         key, end = _read_varint(message, start)
         field, wire_type = divmod(key, 1 << _TYPE_BITS)
         length, content_start = _read_varint(message, end)  # for _VARINT, the value itself
         end = content_start + (length if wire_type == _BYTES else 0)
         yield field, message[content_start:end], message[start:end]
+        start = end
 
 
 def _first(message: bytes, field: int) -> bytes:

@@ -18,7 +18,11 @@ from numpy.typing import NDArray
 from photo_pipeline.detectors.inference.conversion import onnx
 from photo_pipeline.detectors.inference.session import Array
 
-WIDTH, HIDDEN, HEADS, HEAD_WIDTH, LAYERS = 768, 3072, 12, 64, 12
+WIDTH: Final = 768
+HIDDEN: Final = 3072
+HEADS: Final = 12
+HEAD_WIDTH: Final = 64
+LAYERS: Final = 12
 SIDE, PATCH = 224, 16  # pixels
 PATCHES: Final = (SIDE // PATCH) ** 2
 TEXT_TOKENS: Final = 64
@@ -27,7 +31,8 @@ MERGED_TOKENS: Final = 8
 et al. 2023). That saves a fifth of the time; with more, search gets measurably worse."""
 MAX_WEIGHT: Final = 63
 """Weights have 7 bits. With 8 bits, the 16-bit sums of x86 CPUs without VNNI would overflow."""
-MAX_ACTIVATION, ZERO_POINT = 127, np.uint8(128)
+MAX_ACTIVATION: Final = 127
+ZERO_POINT: Final = np.uint8(128)
 MAX_NEGATIVE_GELU: Final = np.float32(0.17)
 """GELU never falls below -0.17, so its largest magnitude is at most its maximum or this value."""
 OPSETS: Final = {"": 18, "com.microsoft": 1}
@@ -73,7 +78,8 @@ def convert_text_model(data: memoryview) -> bytes:
     x = "embeddings"
     for layer in range(LAYERS):
         name = f"encoder.layers.{layer}"
-        x = net.feed_forward(net.attention(x, name)[0], name)
+        x, _keys = net.attention(x, name)
+        x = net.feed_forward(x, name)
     last = net.norm(net.op("Gather", x, [TEXT_TOKENS - 1]), "final_layer_norm")
     inputs = onnx.value("embeddings", [TEXT_TOKENS, WIDTH])
     return net.model("siglip2-text", inputs, net.exact(last, *net.parameters("head")))
@@ -157,7 +163,8 @@ class _Network:
         return self.op("Gemm", x, weight, bias, transB=1)
 
     def embed_patches(self, pixels: str) -> str:
-        op, across = self.op, SIDE // PATCH
+        op = self.op
+        across = SIDE // PATCH
         grid = op("Reshape", pixels, [across, PATCH, across, PATCH * 3])
         patches = op("Reshape", op("Transpose", grid, perm=[0, 2, 1, 3]), [PATCHES, -1])
         levels = op("Cast", patches, to=onnx.TYPES["float32"])
@@ -168,7 +175,8 @@ class _Network:
 
     def attention(self, x: str, layer: str, sizes: Operand | None = None) -> tuple[str, str]:
         """Return *x* after self-attention, and the keys of each head."""
-        op, name = self.op, f"{layer}.self_attn"
+        op = self.op
+        name = f"{layer}.self_attn"
         # Join the projections of queries, keys and values, and scale the queries in advance.
         projections = [self.parameters(f"{name}.{part}_proj") for part in ("q", "k", "v")]
         weight, bias = (
@@ -182,7 +190,8 @@ class _Network:
         scores = op("MatMul", queries, op("Transpose", keys, perm=[0, 2, 1]))
         mixed = op("MatMul", self._softmax(scores, sizes), values)
         mixed = op("Reshape", op("Transpose", mixed, perm=[1, 0, 2]), [-1, WIDTH])
-        return op("Add", x, self._project(mixed, *self.parameters(f"{name}.out_proj"))), keys
+        attended = self._project(mixed, *self.parameters(f"{name}.out_proj"))
+        return op("Add", x, attended), keys
 
     def feed_forward(self, x: str, layer: str) -> str:
         normal = self.norm(x, f"{layer}.layer_norm2")
@@ -195,8 +204,10 @@ class _Network:
 
         *sizes* counts the patches that each token stands for. Returns the new *x* and *sizes*.
         """
-        op, half = self.op, tokens // 2
-        even, odd = list(range(0, tokens, 2)), list(range(1, tokens, 2))
+        op = self.op
+        half = tokens // 2
+        even = list(range(0, tokens, 2))
+        odd = list(range(1, tokens, 2))
         unit = op("LpNormalization", op("ReduceMean", keys, [0], keepdims=0))
         cosines = op("Gemm", op("Gather", unit, even), op("Gather", unit, odd), transB=1)
         best = op("ReduceMax", cosines, [1], keepdims=0)
@@ -213,7 +224,8 @@ class _Network:
             return op("Concat", op("Gather", sources, kept), sums, axis=0)
 
         new_sizes = add_up(sizes)
-        return op("Div", add_up(op("Mul", x, sizes)), new_sizes), new_sizes
+        weighted_sums = add_up(op("Mul", x, sizes))
+        return op("Div", weighted_sums, new_sizes), new_sizes
 
     def pool(self, x: str, sizes: Operand) -> str:
         """Add the head, in which one learned query attends to all tokens.
@@ -221,18 +233,22 @@ class _Network:
         With a single query it is cheaper to project the query and the result than all tokens.
         The bias of the keys adds the same value to all scores, so it has no effect.
         """
-        op, name, by_head = self.op, "head.attention", (HEADS, HEAD_WIDTH, WIDTH)
+        op = self.op
+        name = "head.attention"
+        by_head = (HEADS, HEAD_WIDTH, WIDTH)
         to_query, to_key, to_value = np.split(self._weights[f"{name}.in_proj_weight"], 3)
         query_bias, _, value_bias = np.split(self._weights[f"{name}.in_proj_bias"], 3)
         query = self.exact(self._weights["head.probe"], to_query, query_bias)
         query = op("Reshape", op("Div", query, np.float32(math.sqrt(HEAD_WIDTH))), [HEADS, 1, -1])
         probes = op("Reshape", op("MatMul", query, to_key.reshape(by_head)), [HEADS, WIDTH])
-        mixed = op("MatMul", self._softmax(op("Gemm", probes, x, transB=1), sizes), x)
+        scores = op("Gemm", probes, x, transB=1)
+        mixed = op("MatMul", self._softmax(scores, sizes), x)
         values = op("MatMul", to_value.reshape(by_head), op("Reshape", mixed, [HEADS, WIDTH, 1]))
         x = op("Add", op("Reshape", values, [1, WIDTH]), value_bias)
         x = self.exact(x, *self.parameters(f"{name}.out_proj"))
         hidden = self.exact(self.norm(x, "head.layernorm"), *self.parameters("head.mlp.fc1"))
-        return op("Add", x, self.exact(self._gelu(hidden), *self.parameters("head.mlp.fc2")))
+        output = self.exact(self._gelu(hidden), *self.parameters("head.mlp.fc2"))
+        return op("Add", x, output)
 
     def _names(self, operands: tuple[Operand, ...]) -> list[str]:
         return [x if isinstance(x, str) else self._graph.constant(np.asarray(x)) for x in operands]
@@ -255,10 +271,13 @@ class _Network:
     def _int8_per_token(
         self, x: str, weight: Array, bias: Array, *, after_gelu: bool = False
     ) -> str:
-        op, one = self.op, np.float32(1)
+        op = self.op
+        one = np.float32(1)
         values, steps = _quantize(weight, MAX_WEIGHT)
-        peaks = op("ReduceMax", x if after_gelu else op("Abs", x), [1])
+        magnitudes = x if after_gelu else op("Abs", x)
+        peaks = op("ReduceMax", magnitudes, [1])
         scales = op("Div", op("Max", peaks, MAX_NEGATIVE_GELU), np.float32(MAX_ACTIVATION))
-        levels = op("QuantizeLinear", op("Mul", x, op("Reciprocal", scales)), one, ZERO_POINT)
+        scaled = op("Mul", x, op("Reciprocal", scales))
+        levels = op("QuantizeLinear", scaled, one, ZERO_POINT)
         sums = op("com.microsoft.MatMulIntegerToFloat", levels, values.T, one, steps, ZERO_POINT)
         return op("Add", op("Mul", sums, scales), bias)

@@ -14,7 +14,9 @@ from photo_pipeline.detectors.inference.conversion.siglip import OPSETS, Operand
 
 ARCHITECTURE: Final = "vit_tiny_patch16_384"
 SIDE, PATCH = 384, 16  # pixels
-HEADS, HEAD_WIDTH, LAYERS = 3, 64, 12
+HEADS: Final = 3
+HEAD_WIDTH: Final = 64
+LAYERS: Final = 12
 WIDTH: Final = HEADS * HEAD_WIDTH
 
 

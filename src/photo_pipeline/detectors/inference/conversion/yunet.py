@@ -6,7 +6,7 @@ and is slower than onnxruntime.
 """
 
 import struct
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -15,16 +15,31 @@ from photo_pipeline.detectors.inference.conversion import onnx
 
 HEADS: Final = {"cls": 1, "obj": 1, "bbox": 4, "kps": 10}
 """The values per grid cell in the outputs for class score, objectness, box and landmarks."""
-_SHT_DYNSYM, _GLOBAL_OBJECT = 11, 0x11  # a section type and a symbol type; see `man 5 elf`
+_SHT_DYNSYM: Final = 11  # a section type; see `man 5 elf`
+_GLOBAL_OBJECT: Final = 0x11  # a symbol type
+_SECTION_HEADER_BYTES: Final = 64
+_SYMBOL: Final = "<IBxHQQ"  # Elf64_Sym
+
+
+class _Section(NamedTuple):
+    """The fields of an ELF section header that are needed here."""
+
+    type: int
+    address: int
+    offset: int
+    size: int
+    link: int  # for a table of symbols, the number of the section with their names
 
 
 def convert(library: bytes) -> bytes:
     """Return the network, from 1 x 3 x height x width (BGR, 0 to 255) to 1 x cells x values."""
-    arrays, graph = _exported_arrays(library), onnx.Graph()
+    arrays = _exported_arrays(library)
+    graph = onnx.Graph()
 
     def conv(last: str, name: str, kernel: NDArray[np.float32], **more: onnx.Attribute) -> str:
         constants = map(graph.tensor, (kernel, arrays[f"{name}_bias"]))
-        return graph.add("Conv", [last, *constants], pads=(kernel.shape[2] // 2,) * 4, **more)
+        pad = kernel.shape[-1] // 2
+        return graph.add("Conv", [last, *constants], pads=(pad, pad, pad, pad), **more)
 
     def unit(last: str, name: str, *, relu: bool = True) -> str:
         """Append a pointwise and a depthwise convolution."""
@@ -42,7 +57,8 @@ def convert(library: bytes) -> bytes:
     for number in range(1, 6):
         if number != 2:  # noqa: PLR2004  # stage 2 keeps the resolution
             last = graph.add("MaxPool", [last], kernel_shape=(2, 2), strides=(2, 2))
-        last = unit(unit(last, f"backbone__model{number}_dp1"), f"backbone__model{number}_dp2")
+        last = unit(last, f"backbone__model{number}_dp1")
+        last = unit(last, f"backbone__model{number}_dp2")
         stages.append(last)
     grids = [unit(last, "neck__lateral_convs__2")]
     double_size = graph.tensor(np.array([1, 1, 2, 2]))
@@ -56,8 +72,10 @@ def convert(library: bytes) -> bytes:
         graph.tensors.append(onnx.tensor(head, np.array([1, -1, count], np.int64)))
         for level, grid in enumerate(grids):
             last = unit(grid, f"bbox_head__multi_level_{head}__{level}", relu=False)
-            last = graph.add("Reshape", [graph.add("Transpose", [last], perm=(0, 2, 3, 1)), head])
-            last = graph.add("Sigmoid", [last]) if count == 1 else last  # cls and obj are scores
+            last = graph.add("Transpose", [last], perm=(0, 2, 3, 1))
+            last = graph.add("Reshape", [last, head])
+            if count == 1:  # cls and obj are scores
+                last = graph.add("Sigmoid", [last])
             outputs.append(onnx.value(last, [1, f"cells_{level}", count]))
     inputs = [onnx.value("input", [1, 3, "height", "width"])]
     return onnx.model(
@@ -71,16 +89,17 @@ def _exported_arrays(library: bytes) -> dict[str, NDArray[np.float32]]:
     This needs no ELF parser, because the file has been verified by its hash.
     """
     start, count = struct.unpack_from("<40xQ12xH", library)  # locates the section headers
-    # Each section header has 64 bytes. Read its type, address, offset, size and link.
-    sections = [struct.unpack_from("<4xI8xQQQI", library, start + 64 * i) for i in range(count)]
-    _, _, start, size, names_section = next(each for each in sections if each[0] == _SHT_DYNSYM)
-    _, _, table_start, _, _ = sections[names_section]
-    names, arrays = library[table_start:], {}
-    symbols = struct.iter_unpack("<IBxHQQ", library[start : start + size])  # Elf64_Sym
-    for name_start, kind, section, address, length in symbols:
-        if kind == _GLOBAL_OBJECT and section:  # section 0 means that the symbol is imported
-            _, base, offset, _, _ = sections[section]
-            values = np.frombuffer(library, "<f4", length // 4, offset + address - base)
+    offsets = (start + _SECTION_HEADER_BYTES * i for i in range(count))
+    sections = [_Section(*struct.unpack_from("<4xI8xQQQI", library, at)) for at in offsets]
+    table = next(section for section in sections if section.type == _SHT_DYNSYM)
+    names = library[sections[table.link].offset :]
+    entries = library[table.offset : table.offset + table.size]
+    arrays = {}
+    for name_start, kind, number, address, length in struct.iter_unpack(_SYMBOL, entries):
+        if kind == _GLOBAL_OBJECT and number:  # section 0 means that the symbol is imported
+            section = sections[number]
+            offset = section.offset + address - section.address
+            values = np.frombuffer(library, "<f4", length // 4, offset)
             name = names[name_start : names.index(b"\0", name_start)].decode()
             arrays[name] = values
     return arrays
