@@ -36,7 +36,8 @@ def _header(data: FileBytes) -> tuple[bytes, int]:
     """Return the segments that describe the displayed picture, and where the first scan starts."""
     kept = bytearray(SOI)
     at = len(SOI)
-    while at + MARKER_BYTES <= len(data):
+    file_size = len(data)
+    while at + MARKER_BYTES <= file_size:
         head = data[at : at + MARKER_BYTES + LENGTH_BYTES]
         prefix, marker = head[:MARKER_BYTES]
         if prefix != PREFIX or marker in {0, PREFIX}:  # junk, which readers skip
@@ -47,7 +48,7 @@ def _header(data: FileBytes) -> tuple[bytes, int]:
             continue
         length = int.from_bytes(head[MARKER_BYTES:], "big")
         end = at + MARKER_BYTES + length
-        if end > len(data):
+        if end > file_size:
             break
         is_invalid = marker < min(FRAME_MARKERS)  # keep it, so that Pillow refuses the file
         if marker == SOS or is_invalid:
