@@ -72,7 +72,8 @@ API_DOCS[report_photo] = EndpointDoc(
     "owner's appeal. The photo stays as public as it is, unless `hold` gives it the verdict "
     "`review`. The next decision closes all its reports.\n\n"
     f"Each of the first {MAX_LISTED} open reports is listed in `reports`, and published as the "
-    "event `photo.reported`. Further ones only increase `report_count`, but their `hold` applies.",
+    "event `photo.reported`. Further ones only increase `report_count`, with two exceptions that "
+    "also have an event: the first open appeal, and a report whose `hold` takes the photo down.",
     parameters=(parts.ID,),
     body=parts.json_body(
         ReportBody,
