@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 from hashlib import sha256
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from photo_pipeline.domain.moderation import WAITING
 from photo_pipeline.domain.photo import Photo, TimelineEntry
@@ -47,22 +47,24 @@ class Reports:
         return {"report_count": self.count, "report_kinds": sorted(kinds)}
 
 
+class _OpenAndClosed(NamedTuple):
+    still_open: tuple[TimelineEntry, ...]
+    closed: Reports  # by the latest decision
+
+
 def open_reports(photo: Photo) -> Reports:
     if not photo.report_count:
         return Reports()
-    still_open, _ = _open_and_closed(photo.timeline)
+    still_open = _open_and_closed(photo.timeline).still_open
     return Reports(still_open, photo.report_count)
 
 
 def closed_reports(timeline: Sequence[TimelineEntry]) -> Reports:
     """Return the reports that the latest decision in *timeline* has closed."""
-    _, closed = _open_and_closed(timeline)
-    return closed
+    return _open_and_closed(timeline).closed
 
 
-def _open_and_closed(
-    timeline: Sequence[TimelineEntry],
-) -> tuple[tuple[TimelineEntry, ...], Reports]:
+def _open_and_closed(timeline: Sequence[TimelineEntry]) -> _OpenAndClosed:
     still_open: tuple[TimelineEntry, ...] = ()
     closed = Reports()
     for entry in timeline:
@@ -74,7 +76,7 @@ def _open_and_closed(
         elif entry.type in VERDICT_EVENTS:
             closed = Reports(still_open, entry.closed_reports or 0)
             still_open = ()
-    return still_open, closed
+    return _OpenAndClosed(still_open, closed)
 
 
 def causes_of(photo: Photo) -> list[ReviewCause]:

@@ -40,7 +40,8 @@ class RejectCopies:
             log.info("copy.handled", photo_id=active.id, job=job.id)
             await publish_review(result.photo, self.photos, self.publisher)
         # After a crash, an earlier attempt may have made the change.
-        return DONE if any(entry.job == job.id for entry in result.photo.timeline) else SKIPPED
+        changed_by_job = any(entry.job == job.id for entry in result.photo.timeline)
+        return DONE if changed_by_job else SKIPPED
 
     async def _reject_or_report(self, job: StoredJob, rejection: Rejection, id_: str) -> Applied:
         result = await update_photo(self.photos, id_, partial(_rejecting, job, rejection))
@@ -68,7 +69,8 @@ async def _rejecting(job: StoredJob, rejection: Rejection, photo: Photo) -> list
         statement=rejection.statement,
         at=at,
     )
-    return [photo_judged(photo, verdict, at=at).made_by(replace(job.actor, name=rejection.by))]
+    moderator = replace(job.actor, name=rejection.by)
+    return [photo_judged(photo, verdict, at=at).made_by(moderator)]
 
 
 def _is_undecided(photo: Photo, job: StoredJob) -> bool:

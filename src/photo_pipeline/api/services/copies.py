@@ -45,7 +45,9 @@ async def start_rejecting_copies(photo: Photo, stores: Stores, actor: Actor, by:
 async def _copies(photo: Photo, photos: Photos) -> AsyncIterator[Sequence[str]]:
     """Yield the ids of the other photos with the same file, and then those of similar photos."""
     listed = {photo.id}
-    async for ids in photos.ids(Selection(statuses=NOT_DELETED, sha256=(photo.sha256,))):
+    same_file = Selection(statuses=NOT_DELETED, sha256=(photo.sha256,))
+    async for ids in photos.ids(same_file):
         yield [each for each in ids if each not in listed]
         listed.update(ids)
-    yield [each for each in await photos.similar_ids(photo) if each not in listed]
+    similar_ids = await photos.similar_ids(photo)
+    yield [each for each in similar_ids if each not in listed]

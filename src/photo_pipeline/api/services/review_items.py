@@ -20,18 +20,22 @@ async def review_items(request: web.Request, photos: Sequence[Photo]) -> list[Re
 
     If a photo has an owner, the owner counts as its uploader, because all owners share one API key.
     """
-    counts, public_url = request.app[SERVICES].all_stores.photos.counts, request.app[PUBLIC_URL]
+    counts = request.app[SERVICES].all_stores.photos.counts
+    public_url = request.app[PUBLIC_URL]
     owners = {photo.owner for photo in photos if photo.owner}
     names = {photo.uploaded_by for photo in photos if photo.uploaded_by and not photo.owner}
     owner_counts = await _count_each(counts.of_owner, owners)
     name_counts = await _count_each(counts.of_uploader, names)
+
+    def uploader_counts(photo: Photo) -> Mapping[Verdict, int] | None:
+        if photo.owner:
+            return owner_counts[photo.owner]
+        if photo.uploaded_by:
+            return name_counts[photo.uploaded_by]
+        return None
+
     return [
-        review_item(
-            photo,
-            photo.moderation or _UNMODERATED,
-            public_url,
-            owner_counts[photo.owner] if photo.owner else name_counts.get(photo.uploaded_by or ""),
-        )
+        review_item(photo, photo.moderation or _UNMODERATED, public_url, uploader_counts(photo))
         for photo in photos
     ]
 
@@ -39,4 +43,5 @@ async def review_items(request: web.Request, photos: Sequence[Photo]) -> list[Re
 async def _count_each(
     count: Callable[[str], Awaitable[Mapping[Verdict, int]]], names: Collection[str]
 ) -> dict[str, Mapping[Verdict, int]]:
-    return dict(zip(names, await asyncio.gather(*map(count, names)), strict=True))
+    counts = await asyncio.gather(*map(count, names))
+    return dict(zip(names, counts, strict=True))

@@ -34,9 +34,8 @@ class MongoCountedReports:
         if not await client.update_one(self._photos, unchanged, update):
             return False
         # Afterwards, so that a report is not taken for a repetition if its count has failed.
-        await client.insert(
-            self._references, {"_id": _id(photo.id, reference), "photo_id": photo.id}
-        )
+        document = {"_id": _id(photo.id, reference), "photo_id": photo.id}
+        await client.insert(self._references, document)
         return True
 
     async def has_reference(self, photo_id: str, reference: str) -> bool:

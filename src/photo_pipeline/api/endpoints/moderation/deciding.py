@@ -59,7 +59,8 @@ _UNSEEN_FILE: Final = "the file was replaced after the revision in If-Match; loo
 def _parse_future(text: object) -> datetime:
     """Return the time that *text* names, or the end of its day."""
     begin, end = parse_times(str(text))
-    until = end if end - begin == timedelta(days=1) else begin
+    is_whole_day = end - begin == timedelta(days=1)
+    until = end if is_whole_day else begin
     if until <= utc_now():
         raise ValueError("must be in the future; null ends a preservation")
     return until.replace(microsecond=until.microsecond // 1000 * 1000)  # as MongoDB stores it
@@ -109,8 +110,9 @@ class ReviewBody(BaseModel, frozen=True, extra="forbid"):
         """Raise InvalidRequestError if the fields do not fit the verdict."""
         if self.verdict is None and not self.preserves:
             raise errors.InvalidRequestError("invalid request body: verdict: is missing")
-        if self.verdict != "reject" and (names := self.given("known", "copies")):
-            raise errors.InvalidRequestError(f"invalid request body: {names[0]}: only for reject")
+        options = self.given("known", "copies")
+        if options and self.verdict != "reject":
+            raise errors.InvalidRequestError(f"invalid request body: {options[0]}: only for reject")
         if self.statement and self.verdict not in ("approve", "reject"):
             raise errors.InvalidRequestError(
                 "invalid request body: statement: only for approve and reject"
@@ -132,7 +134,8 @@ async def review_photo(request: web.Request) -> web.Response:
     body = await read_body(request, ReviewBody, limit=BODY_BYTES)
     body.check()
     services = request.app[SERVICES]
-    by = _reviewer(caller_of(request), body.by)
+    caller = caller_of(request)
+    by = _reviewer(caller, body.by)
     photo = await services.stores.photos.get(request.match_info["id"])
     # If its owner has just deleted the photo, the evidence matters more than the verdict.
     if body.preserves and (body.verdict is None or photo.trash):
@@ -146,7 +149,7 @@ async def review_photo(request: web.Request) -> web.Response:
     await _update_blocklist(photo, body, by, services, may_add=not unseen)
     job = None
     if body.copies and not unseen:
-        job = await start_rejecting_copies(photo, services.all_stores, caller_of(request).actor, by)
+        job = await start_rejecting_copies(photo, services.all_stores, caller.actor, by)
     return _response(request, photo, job=job, ignored=dict.fromkeys(unseen, _UNSEEN_FILE))
 
 
@@ -208,9 +211,11 @@ def _response(
 async def _detach_old_entry(photo: Photo, services: Services) -> None:
     """Give the blocklist entry of a replaced picture its own id, so that no verdict changes it."""
     blocklist = services.stores.blocklist
-    entry = (await blocklist.entries([photo.id])).get(photo.id)
+    entries = await blocklist.entries([photo.id])
+    entry = entries.get(photo.id)
     if entry and entry.sha256 != photo.sha256:
-        detached = entry.model_copy(update={"id": f"{photo.id}-{entry.sort_key[-12:]}"})
+        own_id = f"{photo.id}-{entry.sort_key[-12:]}"
+        detached = entry.model_copy(update={"id": own_id})
         await blocklist.put([detached])
         await try_to_record([blocking_of(detached)], services.blobs)
         await blocklist.remove(photo.id)
@@ -222,7 +227,8 @@ async def _change(
     """Return the change that applies the verdict in *body*, or None if nothing would change."""
     if body.verdict != "reject":
         _require_verdict(photo)
-    moderation, at = photo.moderation or Moderation(gate=Gate.OFF), decision_time(photo)
+    moderation = photo.moderation or Moderation(gate=Gate.OFF)
+    at = decision_time(photo)
     if body.verdict == UNDECIDED:
         if moderation.verdict not in BY_A_PERSON:
             return None
@@ -232,8 +238,9 @@ async def _change(
     verdict = decided(
         moderation, approve=approve, by=by, reason=body.reason, statement=body.statement, at=at
     )
-    is_repeated = (verdict.verdict, verdict.statement) == (moderation.verdict, moderation.statement)
-    if is_repeated and not photo.report_count:
+    same_verdict = verdict.verdict == moderation.verdict
+    same_statement = verdict.statement == moderation.statement
+    if same_verdict and same_statement and not photo.report_count:
         return None
     return photo_judged(photo, verdict, at=at)
 
@@ -255,7 +262,8 @@ def _require_seen(request: web.Request, photo: Photo, body: ReviewBody) -> None:
 
 
 def _has_seen_file(request: web.Request, photo: Photo) -> bool:
-    return names_revision(request, range(file_since(photo), photo.revision + 1))
+    revisions_with_this_file = range(file_since(photo), photo.revision + 1)
+    return names_revision(request, revisions_with_this_file)
 
 
 def _latest_revision(photo: Photo, types: Collection[EventType]) -> int:
@@ -270,7 +278,9 @@ def _reviewer(caller: Caller, by: str | None) -> str:
         if by is None:
             raise errors.InvalidRequestError("invalid request body: by: is missing")
         return by
-    return caller.name if by is None or caller.person else f"{by} ({caller.name})"
+    if by is None or caller.person:
+        return caller.name
+    return f"{by} ({caller.name})"
 
 
 def _require_verdict(photo: Photo) -> None:

@@ -56,7 +56,8 @@ class DecisionPage(BaseModel):
 @Endpoint("GET /review/decisions", REVIEW, PHOTOS)
 async def list_decisions(request: web.Request) -> web.Response:
     """List decisions of moderators."""
-    query, services = read_query(request, DecisionQuery), request.app[SERVICES]
+    query = read_query(request, DecisionQuery)
+    services = request.app[SERVICES]
     selection = DecisionSelection(
         verdicts=tuple(map(Verdict, query.verdict)) or BY_A_PERSON,
         by=query.by,
@@ -67,15 +68,15 @@ async def list_decisions(request: web.Request) -> web.Response:
     read = partial(services.all_stores.photos.decided, selection)
     shown, cursor = await paging.read_page(read, query.limit, _cursor)
     items = await review_items(request, shown)
-    page = DecisionPage(
-        items=[Decision(**dict(item.moderation), photo=item) for item in items], next_cursor=cursor
-    )
+    decisions = [Decision(**dict(item.moderation), photo=item) for item in items]
+    page = DecisionPage(items=decisions, next_cursor=cursor)
     return paging.page_response(request, "/review/decisions", page, cursor)
 
 
 def _cursor(photo: Photo) -> str | None:
-    at = photo.moderation.at if photo.moderation else None
-    return paging.time_cursor(at, photo.id) if at else None
+    if photo.moderation is None or photo.moderation.at is None:
+        return None
+    return paging.time_cursor(photo.moderation.at, photo.id)
 
 
 API_DOCS[list_decisions] = EndpointDoc(
