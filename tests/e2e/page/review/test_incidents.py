@@ -29,6 +29,10 @@ REASON = "<img src=x onerror=alert(1)> is my cat"
 STATEMENT = "<b>Somebody else</b> took this photo."
 LAST_DAY = "2099-01-31"
 PRESERVED = "Preserved until"
+IS_UNCOVERED = """node => {
+  const { x, y, width, height } = node.getBoundingClientRect();
+  return node.contains(document.elementFromPoint(x + width / 2, y + height / 2));
+}"""
 LAPTOP = {"width": 1280, "height": 850}
 PHONE = {"width": 360, "height": 740}
 WIDTH = 900
@@ -331,6 +335,20 @@ async def test_buttons_of_the_rejection_form_are_in_view(desk: Desk, page: Page,
     await page.set_viewport_size(LAPTOP | {"height": 600})
     await form.get_by_label("Add to the blocklist").check()
     await expect(desk.button("Reject and block")).to_be_in_viewport(ratio=0.9)
+
+
+async def test_options_of_a_rejection_are_in_view_on_a_phone(desk: Desk, page: Page) -> None:
+    photo_id = await desk.upload("phone.jpg")
+    await desk.report(photo_id, reason="A long story. " * 30)
+    await page.set_viewport_size({"width": 390, "height": 800})
+    await desk.open(f"review/{photo_id}")
+    await desk.button("Show the picture").click()
+    await desk.look_at("phone.jpg")
+    await desk.button("Reject").click()
+    await expect(page.get_by_text("None found")).to_be_visible()
+    await expect(desk.button("Nudity")).to_be_focused()
+    for control in (page.get_by_label("Add to the blocklist"), desk.button("Nudity")):
+        assert await control.evaluate(IS_UNCOVERED)
 
 
 async def test_report_on_a_similar_photo_links_to_the_rejected_one(desk: Desk, page: Page) -> None:

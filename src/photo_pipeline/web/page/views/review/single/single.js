@@ -70,7 +70,10 @@ export function singleView(query, id) {
     state.form = form;
     renderer.draw();
     form.node.scrollIntoView({ block: "end" });
-    renderer.focus(selector);
+    // On a phone, the top matters more: its options must be set before a reason sends the rejection.
+    form.node.firstElementChild.scrollIntoView({ block: "nearest" });
+    renderer.focus(selector, { preventScroll: true });
+    document.activeElement.scrollIntoView({ block: "nearest" });
   }
 
   /** Send the verdict about the shown photo, and show the next one. */
