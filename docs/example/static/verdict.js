@@ -1,8 +1,13 @@
 const APPEALABLE = ["rejected", "blocked"];
 
-/** Replaces the picture of a photo that is not served by the moderator's statement and an appeal form. */
+/** Shows the moderator's statement. If the photo is not served, the statement and an appeal form replace its picture. */
 export function showVerdict(figure, photo) {
-  if (photo.renditions.length) return;
+  if (photo.renditions.length) {
+    // An approval can have a statement too, such as the reply to an appeal.
+    const textContent = photo.moderation?.statement;
+    if (textContent) figure.append(Object.assign(document.createElement("p"), { textContent }));
+    return;
+  }
   const panel = document.querySelector("#verdict").content.firstElementChild.cloneNode(true);
   const isRejected = APPEALABLE.includes(photo.moderation.verdict);
   panel.querySelector("strong").textContent = `${photo.filename} ${isRejected ? "was rejected" : "waits for a moderator"}`;

@@ -177,8 +177,10 @@ async def appeal(site: Site, owner: Page, stranger: Page, photo_id: str) -> None
 
 
 async def leave_despite_preservation(site: Site, owner: Page, photo_id: str) -> None:
-    await site.moderator.decide(photo_id, "approve", preserve_until="2099-12-31")
+    await site.moderator.decide(photo_id, "approve", statement=MARKUP, preserve_until="2099-12-31")
     assert (await owner.request.get(f"/photos/{photo_id}")).ok
+    await owner.goto("/")
+    await expect(owner.locator("figure:has(img) p")).to_have_text(MARKUP)
     await leave(owner, PASSWORD)
     await expect(owner.get_by_role("button", name="Sign up")).to_be_visible()
 
