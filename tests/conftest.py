@@ -4,6 +4,7 @@ import gc
 import os
 import socket
 from collections.abc import Iterator
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import psutil
@@ -15,6 +16,7 @@ from photo_pipeline.running.garbage import collect_seldom, keep_freed_memory
 from photo_pipeline.settings import WorkSettings
 from support.models import OPEN_NSFW, USUAL_NSFW_MODEL, change_model_settings, download_models
 from support.servers.template import end_templates
+from support.waiting import until
 
 pytest_plugins = ["support.cost"]
 
@@ -22,6 +24,7 @@ pytest_plugins = ["support.cost"]
 TESTS = Path(__file__).parent
 STORES = TESTS / "integration" / "stores"  # "make test" collects no other integration tests
 WITHOUT_SERVERS = {"unit", "released", "deploy"}
+MIDNIGHT_MARGIN = timedelta(minutes=3)  # longer than a test of daily limits takes
 
 
 def pytest_configure():
@@ -110,6 +113,17 @@ def closed_port() -> Iterator[int]:
     with socket.socket() as bound:
         bound.bind(("127.0.0.1", 0))
         yield bound.getsockname()[1]
+
+
+@pytest.fixture
+async def same_utc_day() -> None:
+    """Wait for the next day if midnight is near, because daily limits start again at 00:00 UTC."""
+
+    def day_is_long_enough() -> bool:
+        now = datetime.now(UTC)
+        return (now + MIDNIGHT_MARGIN).date() == now.date()
+
+    await until(day_is_long_enough, within_s=2 * MIDNIGHT_MARGIN.total_seconds(), interval_s=1)
 
 
 @pytest.fixture(autouse=True)

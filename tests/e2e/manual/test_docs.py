@@ -93,6 +93,7 @@ async def test_build_an_app(reader: Reader, page: Page) -> None:
         assert response.status == 401
 
 
+@pytest.mark.usefixtures("same_utc_day")
 async def test_javascript(reader: Reader, page: Page, tmp_path: Path) -> None:
     (tmp_path / "node_modules").symlink_to(ROOT / "node_modules")
     setup = PAGES["docs/guides/build-an-app.md"].partition("## The Python client")[0]
@@ -261,10 +262,13 @@ async def test_handle_incidents(servers: EmbeddedServers, tmp_path: Path) -> Non
         assert [each async for each in moderator.review_queue()] == []
         jobs = (await site.call("GET", "jobs"))["items"]
         assert [job["state"] for job in jobs if job["begins_at"]] == ["stopped"]
-        assert [each.id async for each in site.photos()] == [reader.variables["ID"]]
-        banned = Client(reader.url, (await site.create_token("bob")).token)
+        restored = [reader.variables["ID"], reader.variables["COPY"]]
+        assert [each.id async for each in site.photos()] == restored
+        bob = Client(reader.url, (await site.create_token("bob")).token)
+        await bob.upload(CAT)  # the ban is lifted
+        await site.set_owner("bob", max_per_day=0)
         with pytest.raises(RefusedError, match="limit"):
-            await banned.upload(CAT)
+            await bob.upload(CAT)
 
 
 async def test_troubleshooting(reader: Reader, space: Space, tmp_path: Path) -> None:

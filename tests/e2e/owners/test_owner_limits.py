@@ -208,6 +208,7 @@ async def repeat(request: Callable[[int], Awaitable[int]]) -> Counter[int]:
 
 @pytest.mark.long  # over 30,000 requests
 @pytest.mark.timeout(3600)
+@pytest.mark.usefixtures("same_utc_day")
 async def test_repeated_requests_stay_within_the_limits(space: Space, tmp_path: Path) -> None:
     presets, archive = tmp_path / "presets.toml", tmp_path / "archive"
     presets.write_text(PRESETS)

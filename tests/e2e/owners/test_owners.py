@@ -189,6 +189,7 @@ async def test_change_of_owner_moves_usage_and_access(apis: Apis, owner: str) ->
     assert await token.status(path) == 404
 
 
+@pytest.mark.usefixtures("same_utc_day")
 async def test_token_has_at_most_the_rights_of_its_key(apis: Apis, owner: str) -> None:
     guest = replace(apis.one, secret=GUEST)
     for fields, status in (

@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import pytest
 from playwright.async_api import Page, expect
 
 from photo_pipeline.api.access.api_keys.key_limits import KeyLimits
@@ -48,6 +49,18 @@ async def test_sign_in_shows_only_what_the_scopes_allow(
     assert [text for text in seen.complaints if "401" not in text and "404" not in text] == []
 
 
+async def test_sign_in_does_not_claim_to_reconnect(fleet: Fleet, page: Page) -> None:
+    """A revoked key loses its stream, and only another key can open a new stream."""
+    api = await fleet.start_api()
+    await page.route_web_socket("**/ws?*", lambda socket: socket.close())
+    await page.goto(api.url)
+    await expect(page.get_by_text("Reconnecting")).to_be_visible()
+    await page.goto(f"{api.url}/#/sign-in")
+    await expect(page.get_by_label("API key")).to_be_visible()
+    await expect(page.get_by_text("Reconnecting")).to_be_hidden()
+
+
+@pytest.mark.usefixtures("same_utc_day")
 async def test_uploads_within_the_limits_of_a_key(fleet: Fleet, page: Page) -> None:
     key = make_key()
     limits = KeyLimits(preset="web", max_per_day=1)

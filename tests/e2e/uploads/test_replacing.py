@@ -44,6 +44,7 @@ async def refusal(client: Client, photo_id: str, data: bytes) -> str:
     return refused.value.problem_code
 
 
+@pytest.mark.usefixtures("same_utc_day")
 async def test_a_photo_from_its_replacement_to_its_erasure(
     fleet: Fleet, space: Space, database: Database, environment: dict[str, str], tmp_path: Path
 ) -> None:

@@ -401,6 +401,7 @@ async def test_refused_file_reports_no_offset(tus: TusClient) -> None:
     assert not any("Upload-Offset" in response.headers for response in responses)
 
 
+@pytest.mark.usefixtures("same_utc_day")
 async def test_daily_limit_counts_photos_and_bounds_unfinished_uploads(site: Site) -> None:
     owner, tus = await site.user(max_per_day=1)
     path = await tus.create(len(CAT))
@@ -413,6 +414,7 @@ async def test_daily_limit_counts_photos_and_bounds_unfinished_uploads(site: Sit
     assert await problem(await tus.post(len(CAT))) == (429, "daily_limit")
 
 
+@pytest.mark.usefixtures("same_utc_day")
 async def test_last_byte_above_the_daily_limit_does_not_copy_the_file(site: Site) -> None:
     _, tus = await site.user(max_per_day=1)
     path = await tus.create(len(CAT), CAT[:-1])
