@@ -18,7 +18,7 @@ from support.search_indexes import (
     until_finds,
     until_reports,
 )
-from support.servers.postgres import PASSWORD, execute, fetch_value, postgres_servers
+from support.servers.postgres import execute, fetch_value, postgres_servers
 from support.vectors import vector
 from support.waiting import until
 
@@ -27,7 +27,7 @@ WALKS_THROUGH_THE_GRAPH = """
     SELECT idx_scan FROM pg_stat_user_indexes WHERE indexrelname = 'photo_vectors_vector_idx'
 """
 MANUAL = (ROOT / "docs/operations/pgvector.md").read_text()
-*_, ON_EACH_SHARD, ON_THE_FRONT, ADD_SHARD = re.findall(r"```sql\n(.*?)```", MANUAL, re.DOTALL)
+SET_UP, ON_EACH_SHARD, ON_THE_FRONT, ADD_SHARD = re.findall(r"```sql\n(.*?)```", MANUAL, re.DOTALL)
 
 
 @pytest.fixture
@@ -35,6 +35,21 @@ async def starter(monkeypatch):
     monkeypatch.setattr(pgvector_index, "MAX_EXACT", 10)  # so that searches use the graph
     async with postgres_servers() as starter:
         yield starter
+
+
+async def start_as_in_the_manual(starter):
+    """Start a server with the database "photos", whose owner is no superuser."""
+    server = await starter.start()
+    anywhere, _, in_the_database = SET_UP.partition("\\connect photos")
+    for statement in anywhere.strip().splitlines():
+        await execute(server.url(), statement)
+    await execute(server.url("photos"), in_the_database)
+    return server
+
+
+def url_of(*servers):
+    hosts = ",".join(f"127.0.0.1:{server.port}" for server in servers)
+    return f"postgresql://photos:secret@{hosts}/photos"
 
 
 async def until_replicated(primary, replica):
@@ -72,39 +87,36 @@ async def fail_over(index, database, primary, replica):
 
 
 async def test_searches_continue_on_a_replica(starter, database):
-    primary = await starter.start()
+    primary = await start_as_in_the_manual(starter)
     replica = await starter.start(replica_of=primary)
-    url = primary.url().replace(f":{primary.port}/", f":{primary.port},127.0.0.1:{replica.port}/")
     await store_all(database, VECTORS)
-    async with index_in_postgres(database, url) as index:
+    async with index_in_postgres(database, url_of(primary, replica)) as index:
         await fail_over(index, database, primary, replica)
 
 
 async def test_searches_continue_on_two_shards_with_replicas(starter, database):
-    front, *primaries = await asyncio.gather(*(starter.start() for _ in range(3)))
-    await execute(front.url(), ON_THE_FRONT)
+    front, *primaries = await asyncio.gather(*(start_as_in_the_manual(starter) for _ in range(3)))
+    await execute(front.url("photos"), ON_THE_FRONT)
     replicas = []
     for number, primary in enumerate(primaries):
-        await execute(primary.url(), ON_EACH_SHARD)
+        await execute(primary.url("photos"), ON_EACH_SHARD)
         replica = await starter.start(replica_of=primary)
         replicas.append(replica)
         replacements = {
             "primary,replica": "127.0.0.1,127.0.0.1",
             "5432,5432": f"{primary.port},{replica.port}",
-            "dbname 'photos'": "dbname 'postgres'",
-            "secret": PASSWORD,
             "_0": f"_{number}",
             "REMAINDER 0": f"REMAINDER {number}",
         }
         statements = ADD_SHARD
         for example, value in replacements.items():
             statements = statements.replace(example, value)
-        await execute(front.url(), statements)
+        await execute(front.url("photos"), statements)
     await store_all(database, VECTORS)
-    async with index_in_postgres(database, front.url()) as index:
+    async with index_in_postgres(database, url_of(front)) as index:
         await until_finds(index, VECTORS)
         await assert_finds_the_best(index)
         for primary in primaries:
-            assert await fetch_value(primary.url(), "SELECT count(*) FROM photo_vectors") > 200
-            await until(partial(fetch_value, primary.url(), WALKS_THROUGH_THE_GRAPH))
+            assert await fetch_value(url_of(primary), "SELECT count(*) FROM photo_vectors") > 200
+            await until(partial(fetch_value, url_of(primary), WALKS_THROUGH_THE_GRAPH))
         await fail_over(index, database, primaries[0], replicas[0])

@@ -150,6 +150,11 @@ def _has_host(url: str) -> bool:
         return False
 
 
+def _has_valid_query(url: str) -> bool:
+    query = urlsplit(url).query
+    return not query or all("=" in parameter for parameter in query.split("&"))
+
+
 _WITH_HOST: Final = _check(
     lambda url: all(map(_has_host, each_host(url))),
     "must be a valid URL with a host; special characters need percent-encoding",
@@ -167,7 +172,11 @@ MongoUrl = Annotated[
     ),
 ]
 PostgresUrl = Annotated[
-    str, _with_scheme("postgresql", "postgres"), AfterValidator(_join_hosts), _WITH_HOST
+    str,
+    _with_scheme("postgresql", "postgres"),
+    AfterValidator(_join_hosts),
+    _WITH_HOST,
+    _check(_has_valid_query, "must have parameters of the form ?name=value&name=value"),
 ]
 WebhookUrls = Annotated[
     tuple[

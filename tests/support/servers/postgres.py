@@ -19,7 +19,7 @@ from support.programs import postgres
 from support.servers.ports import own_ports
 from support.waiting import until
 
-USER = "photos"
+USER = "postgres"
 PASSWORD = "correct-horse"  # noqa: S105
 SETTINGS = ("listen_addresses=127.0.0.1", "unix_socket_directories=", "fsync=off")
 IS_ROOT = os.geteuid() == 0
@@ -122,7 +122,7 @@ class PostgresServers:
         server = Postgres(self.programs, data, next(own_ports()), settings)
         self.started.append(server)
         if replica_of is None:
-            password_file = self.folder / "password"
+            password_file = data.with_suffix(".password")
             password_file.write_text(PASSWORD)
             password_file.chmod(0o644)
             account = (f"--username={USER}", f"--pwfile={password_file}", "--auth=scram-sha-256")

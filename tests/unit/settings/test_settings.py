@@ -472,3 +472,17 @@ def test_url_is_reloaded_from_its_file(tmp_path: Path) -> None:
     file.unlink()
     assert latest(url) == "amqp://photo:two@a,b/"
     assert latest(settings.store.mongo_url) == "mongodb://a/b"
+
+
+@pytest.mark.parametrize(
+    "url", ["mysql://h/photos", "postgresql:///photos", "postgresql://u:topsecret@h/photos?sslmode"]
+)
+def test_unusable_search_url_is_refused_without_showing_it(url):
+    with pytest.raises(SettingsError, match="PHOTO_SEARCH_URL") as refused:
+        read_settings({"PHOTO_SEARCH_URL": url})
+    assert "topsecret" not in refused.value.message
+
+
+def test_search_url_may_list_hosts():
+    settings = read_settings({"PHOTO_SEARCH_URL": "postgres://u:p@a, b:2/photos?sslmode=require"})
+    assert settings.search.search_url == "postgres://u:p@a,b:2/photos?sslmode=require"

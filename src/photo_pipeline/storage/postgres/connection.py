@@ -5,6 +5,7 @@ takes a connection back, and its time limit ends before it tries the other hosts
 """
 
 import asyncio
+import ssl
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager, suppress
 from typing import Final, TypeAlias
@@ -24,6 +25,25 @@ _DRIVER_ERRORS: Final = (
     asyncpg.PostgresError,
     asyncpg.InterfaceError,
     asyncpg.InternalClientError,
+)
+
+# The first match counts. Clients read these texts, so they name no host or user.
+_MEANINGS: Final = (
+    ((TimeoutError, asyncpg.QueryCanceledError), "does not respond in time"),
+    (asyncpg.TargetServerAttributeNotMatched, "has no primary"),
+    (
+        asyncpg.InvalidAuthorizationSpecificationError,
+        "refuses the user or the password in PHOTO_SEARCH_URL",
+    ),
+    (asyncpg.InvalidCatalogNameError, "lacks the database that PHOTO_SEARCH_URL names"),
+    (
+        (ssl.SSLError, FileNotFoundError),
+        "cannot be verified; correct the host or sslrootcert in PHOTO_SEARCH_URL",
+    ),
+    (
+        (OSError, asyncpg.PostgresConnectionError, asyncpg.CannotConnectNowError),
+        "is unavailable; start it, or correct PHOTO_SEARCH_URL",
+    ),
 )
 
 
@@ -94,18 +114,8 @@ class PostgresSession:
 
 
 def _describe(error: BaseException) -> str:
-    """Return what an error of the driver means. Clients read this, so it names no host or user."""
-    match error:
-        case TimeoutError() | asyncpg.QueryCanceledError():
-            return "does not respond in time"
-        case asyncpg.TargetServerAttributeNotMatched():
-            return "has no primary"
-        case asyncpg.InvalidAuthorizationSpecificationError():
-            return "refuses the user or the password in PHOTO_SEARCH_URL"
-        case asyncpg.InvalidCatalogNameError():
-            return "lacks the database that PHOTO_SEARCH_URL names"
-        case OSError() | asyncpg.PostgresConnectionError() | asyncpg.CannotConnectNowError():
-            return "is unavailable; start it, or correct PHOTO_SEARCH_URL"
-        case _:
-            first_line, _, _ = str(error).partition("\n")
-            return f"reports: {first_line}"
+    for error_classes, meaning in _MEANINGS:
+        if isinstance(error, error_classes):
+            return meaning
+    first_line, _, _ = str(error).partition("\n")
+    return f"reports: {first_line}"

@@ -1,17 +1,19 @@
 """Query the search index. A replica will do for that."""
 
 from collections.abc import Collection, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Final
 
 from photo_pipeline.domain.search.messages import SCORE_DIGITS, Hit
+from photo_pipeline.errors import SearchUnavailableError
 from photo_pipeline.storage.postgres.connection import PostgresSession
 from photo_pipeline.storage.postgres.state import IndexState, read_state
 
 TIMEOUT_S: Final = 5.0  # half of what the API waits for a search
 MAX_GRAPH_HITS: Final = 10_000  # each page walks the graph from its best hit again
-MAX_SAMPLE: Final = 200_000  # comparing these takes a third of a second
+MAX_SAMPLE: Final = 200_000  # comparing these takes a fraction of a second
 
 SETTINGS: Final = {
     "hnsw.ef_search": "1000",  # the maximum; with 400, text queries miss 7 % of their best 50 hits
@@ -104,6 +106,10 @@ class VectorReader:
         self._session.close()
 
     async def state(self) -> IndexState | None:
+        # The connection's host may have just failed. A new connection tries the other hosts too.
+        with suppress(SearchUnavailableError):
+            async with self._session.use() as connection:
+                return await read_state(connection)
         async with self._session.use() as connection:
             return await read_state(connection)
 

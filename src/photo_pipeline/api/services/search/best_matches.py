@@ -48,7 +48,7 @@ HITS_PER_ROUND: Final = (1000, *[MAX_HITS] * 4)
 search terms filter out most of the best hits."""
 SPARE_HITS: Final = 100  # a cheap first round suffices if only hidden photos are filtered out
 MAX_OWNER_PHOTOS: Final = 50_000
-"""An owner's photos are ranked exactly up to this number. That takes up to a second of CPU time."""
+"""An owner's photos are ranked exactly up to this number. Each page lists all their ids."""
 MAX_COUNTED: Final = 500  # low, because counting reads the status document of each match
 MAX_SELECTING_S: Final = 1.0  # the time limit for listing the ids that the terms select
 _IDS_PER_QUERY: Final = 1000
