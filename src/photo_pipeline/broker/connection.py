@@ -178,10 +178,12 @@ class Link:
         tries = 1
         while True:
             try:
-                tries = 1 if await self._connect_once() else tries + 1
+                was_up = await self._connect_once()
+                tries = 1 if was_up else tries + 1
             except asyncio.CancelledError:
                 # As in amqp_errors(): a dropped connection may cancel this task's wait.
-                if (task := asyncio.current_task()) is not None and task.cancelling():
+                task = asyncio.current_task()
+                if task is not None and task.cancelling():
                     raise
                 tries += 1
             except Exception as error:
@@ -204,8 +206,9 @@ class Link:
         self._host = url.host_port_subcomponent or ""
         # Fail over quickly at first. After a failure, wait longer: the whole cluster may be slow.
         fail_fast = len(self._hosts) > 1 and not self._failure
+        timeout_s = NODE_CONNECT_TIMEOUT_S if fail_fast else CONNECT_TIMEOUT_S
         try:
-            async with asyncio.timeout(NODE_CONNECT_TIMEOUT_S if fail_fast else CONNECT_TIMEOUT_S):
+            async with asyncio.timeout(timeout_s):
                 connection = await aio_pika.connect(
                     url,
                     client_properties={"connection_name": self._name},
@@ -224,11 +227,13 @@ class Link:
         try:
             with amqp_errors():
                 async with asyncio.timeout(SET_UP_TIMEOUT_S):
-                    self._channel = self._no_confirms = await self._set_up(connection)
+                    self._channel = await self._set_up(connection)
+                    self._no_confirms = self._channel
                     if self._confirms:
                         self._no_confirms = await connection.channel(publisher_confirms=False)
             self._connection = connection
-            self._failure = self._warned_of = ""
+            self._failure = ""
+            self._warned_of = ""
             self.is_starting = False
             self._up.set()
             log.debug("broker.connected", connection=self._name)
@@ -240,7 +245,9 @@ class Link:
             return False
         finally:
             self._up.clear()
-            self._channel = self._no_confirms = self._connection = None
+            self._channel = None
+            self._no_confirms = None
+            self._connection = None
             with suppress(*AMQP_ERRORS):
                 async with asyncio.timeout(CLOSE_TIMEOUT_S):
                     await connection.close()
@@ -274,17 +281,21 @@ class Link:
 
     def _is_normal(self, error: BaseException) -> bool:
         """Return whether a failed set-up may be part of a healthy start."""
-        self._first_failure_at = self._first_failure_at or time.monotonic()
-        is_early = self.is_starting and time.monotonic() - self._first_failure_at < START_GRACE_S
+        now = time.monotonic()
+        if self._first_failure_at is None:
+            self._first_failure_at = now
+        is_early = self.is_starting and now - self._first_failure_at < START_GRACE_S
         return is_early and not isinstance(error.__cause__, _REFUSALS)
 
     def _note_failure(self, event: str, error: BaseException, *, quietly: bool = False) -> None:
         """Keep the reason for operators, and log a warning only if the reason is new."""
         reason = _reason(error)
         self._failure = f"{self._host}: {reason}"
-        log_at_level = log.debug if quietly or reason == self._warned_of else log.warning
+        is_repeated = reason == self._warned_of
+        log_at_level = log.debug if quietly or is_repeated else log.warning
         if not quietly:
-            self._warned_of, self.is_starting = reason, False
+            self._warned_of = reason
+            self.is_starting = False
         log_at_level(event, connection=self._name, host=self._host, error=reason)
 
 

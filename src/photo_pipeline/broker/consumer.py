@@ -114,7 +114,9 @@ class Consumer:
         """
         while True:
             await asyncio.sleep(CHECK_INTERVAL_S)
-            reason = await self._unusable() or await _failure(writable(PAUSE_AFTER_S))
+            reason = await self._unusable()
+            if reason is None:
+                reason = await _failure(writable(PAUSE_AFTER_S))
             try:
                 channel = await link.channel(timeout_s=0)
             except BrokerUnavailableError:
@@ -122,13 +124,18 @@ class Consumer:
             self._note(reason)
             try:
                 with amqp_errors():
-                    await (self._cancel() if reason else self._consume(channel))
+                    if reason:
+                        await self._cancel()
+                    else:
+                        await self._consume(channel)
             except BrokerUnavailableError as error:
                 log.warning("consumer.not_switched", queue=self._queue, error=error.message)
                 link.rebuild()  # it is unknown whether the channel still consumes
 
     async def _unusable(self) -> RetryableError | None:
-        return None if self._usable is None else await _failure(self._usable())
+        if self._usable is None:
+            return None
+        return await _failure(self._usable())
 
     def _note(self, reason: RetryableError | None) -> None:
         """Record the *reason* to pause, or None to resume, and log a change."""

@@ -50,7 +50,10 @@ class DeadLetterQueues:
         queue = await channel.get_queue(self._names.dead_queue(key), ensure=False)
         wanted = len(missing)
         for _ in range(MAX_MESSAGES):
-            if not missing or (message := await queue.get(fail=False)) is None:
+            if not missing:
+                break
+            message = await queue.get(fail=False)
+            if message is None:
                 break
             id_ = case_id(key, message.message_id, message.body)
             if id_ in missing:

@@ -129,7 +129,8 @@ class InFlight:
             if settlement is Settlement.ACK or loop.time() > deadline:
                 return settlement
             pause_s = backoff_s(attempt, first_s=FIRST_PAUSE_S, longest_s=MAX_PAUSE_S)
-            if await wait_for_stop(self.stopping, pause_s) or channel.is_closed:
+            is_stopping = await wait_for_stop(self.stopping, pause_s)
+            if is_stopping or channel.is_closed:
                 break
             # The handler takes ``redelivered`` as a sign of a crash, but this is only a retry.
             delivery = replace(delivery, redelivered=False)

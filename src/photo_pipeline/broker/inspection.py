@@ -29,10 +29,7 @@ async def inspect_broker(url: str, topology: Topology) -> BrokerState:
             exchanges = [each for each in topology.exchanges if await _exists(connection, each)]
             queues = [each for each in topology.queues if await _exists(connection, each)]
             existing = {exchange.name for exchange in exchanges}
-            bindable = (  # the queues without their bindings to missing exchanges
-                replace(queue, bindings=tuple(b for b in queue.bindings if b.exchange in existing))
-                for queue in queues
-            )
+            bindable = [_bound_only_to(existing, queue) for queue in queues]
             channel = await connection.channel()
             await declare(channel, Topology(tuple(exchanges), tuple(bindable)))
             if missing := len(topology.queues) - len(queues):
@@ -42,6 +39,12 @@ async def inspect_broker(url: str, topology: Topology) -> BrokerState:
             assert connection.transport is not None  # noqa: S101  # it is connected
             properties = connection.transport.connection.server_properties
             return BrokerState(str(properties.get("version", "")), missing)
+
+
+def _bound_only_to(exchanges: set[str], queue: Queue) -> Queue:
+    """Return *queue* without its bindings to other exchanges."""
+    bindings = tuple(binding for binding in queue.bindings if binding.exchange in exchanges)
+    return replace(queue, bindings=bindings)
 
 
 async def _exists(connection: AbstractConnection, wanted: Exchange | Queue) -> bool:

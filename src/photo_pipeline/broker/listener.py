@@ -23,7 +23,8 @@ async def listening(
     Messages published while the link is down are lost. Each connection has a new exclusive queue:
     if a connection dies unnoticed, its queue stays locked until RabbitMQ misses the heartbeats.
     """
-    queue_name, arrived = "", 0
+    queue_name = ""
+    arrived = 0
 
     async def on_up(_: Link, channel: AbstractChannel) -> None:
         nonlocal queue_name

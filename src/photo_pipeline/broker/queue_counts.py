@@ -36,17 +36,17 @@ async def count_messages(link: Link, queues: Iterable[str]) -> dict[str, QueueCo
     memory alarm. A missing queue closes the link's channel, and the link then declares the
     topology again. Raises BrokerUnavailableError.
     """
+    counts = {}
     with amqp_errors():
         channel = await link.channel(timeout_s=0)
         async with asyncio.timeout(TIMEOUT_S):
-            results = {
-                name: (await channel.declare_queue(name, passive=True)).declaration_result
-                for name in queues
-            }
-    return {
-        name: QueueCount(ready=result.message_count or 0, consumers=result.consumer_count or 0)
-        for name, result in results.items()
-    }
+            for name in queues:
+                queue = await channel.declare_queue(name, passive=True)
+                result = queue.declaration_result
+                counts[name] = QueueCount(
+                    ready=result.message_count or 0, consumers=result.consumer_count or 0
+                )
+    return counts
 
 
 async def count_stranded(

@@ -67,7 +67,9 @@ def diagnosis(observations: Sequence[Observation]) -> str | None:
     has_received = recent[0].own.arrived != recent[-1].own.arrived
     if len(counts) < OBSERVATIONS or has_received:
         return None
-    if all(count.ready for count in counts) and all(each.own.free for each in recent):
+    has_messages = all(count.ready for count in counts)
+    has_room = all(each.own.free for each in recent)
+    if has_messages and has_room:
         return "messages are waiting but none arrives"
     return None
 
@@ -112,10 +114,12 @@ class Watchdog:
         if own.in_progress or own.arrived != self._arrived:
             self._last_busy_at = now
         if own.arrived != self._arrived:
-            self._arrived, self._rebuilds = own.arrived, 0
+            self._arrived = own.arrived
+            self._rebuilds = 0
         counted = None
         try:
-            counted = (await count_messages(self._link, [own.queue]))[own.queue]
+            counts = await count_messages(self._link, [own.queue])
+            counted = counts[own.queue]
         except BrokerUnavailableError as error:
             log.debug("consumer.not_seen", queue=own.queue, error=error.message)
         self._observations.append(Observation(own, counted))

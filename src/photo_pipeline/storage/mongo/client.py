@@ -83,7 +83,8 @@ def mongo_errors() -> Iterator[None]:
 
 def _one_line(error: PyMongoError) -> str:
     # The driver appends a dump of the topology or of the response; the text before it is the cause.
-    text = _DETAILS.sub("", re.split(", (?:Timeout|full error):", str(error), maxsplit=1)[0])
+    cause, *_ = re.split(", (?:Timeout|full error):", str(error), maxsplit=1)
+    text = _DETAILS.sub("", cause)
     before_hosts, *parts = _HOST.split(text)  # parts: host, reason, host, reason, …
     if before_hosts or not parts:
         return plain_reason(text)[:300]
@@ -120,7 +121,8 @@ async def update_one(
 ) -> bool:
     """Update a *matching* document; return whether there was one."""
     with mongo_errors():
-        return (await collection.update_one(matching, update, upsert=upsert)).matched_count == 1
+        result = await collection.update_one(matching, update, upsert=upsert)
+    return result.matched_count == 1
 
 
 async def insert(collection: Collection, document: Document) -> bool:
@@ -237,7 +239,8 @@ def _connect(url: str) -> AsyncIOMotorClient[Document]:
 
 async def _follow(url: UrlInFile, database: Database) -> Never:
     """Log in again whenever the file with *url* changes, for example to a new password."""
-    used_url, logged_error = str(url), ""
+    used_url = str(url)
+    logged_error = ""
     while True:
         await asyncio.sleep(READ_URL_INTERVAL_S)
         if (current := url.latest()) == used_url:
@@ -254,7 +257,8 @@ async def _follow(url: UrlInFile, database: Database) -> Never:
         previous = database.delegate.client
         database.delegate._client = client.delegate  # noqa: SLF001
         await asyncio.to_thread(previous.close)
-        used_url, logged_error = current, ""
+        used_url = current
+        logged_error = ""
         log.info("mongodb.new_url_used")
 
 

@@ -109,7 +109,8 @@ class ServedPhotos:
     def note_change(self, photo_id: str, revision: int) -> None:
         """Record that the photo has reached *revision*, so that no older one is served."""
         self._revisions[photo_id] = max(revision, self._revisions.get(photo_id, 0))
-        if (entry := self._cache.get(photo_id)) and entry.revision < revision:
+        entry = self._cache.get(photo_id)
+        if entry and entry.revision < revision:
             self._cache.pop(photo_id, None)
 
     async def close(self) -> None:
@@ -134,14 +135,16 @@ class ServedPhotos:
         """Return the latest revision that is available, unless a later one is known to exist."""
         with suppress(StoreUnavailableError):
             if record := await self._secondary.get(photo_id):
-                photo, entry = self._decoded(photo_id, record), self._cache.get(photo_id)
+                photo = self._decoded(photo_id, record)
+                entry = self._cache.get(photo_id)
                 if entry is None or entry.revision <= photo.revision:
                     self._remember(photo, record)
         entry = self._cache.get(photo_id)
         if entry is None or entry.revision < self._revisions.get(photo_id, 0):
             return None
-        is_recent = self._clock() - entry.read_at <= MAX_KEPT_AGE_S
-        return self._decoded(photo_id, entry.record) if is_recent else None
+        if self._clock() - entry.read_at > MAX_KEPT_AGE_S:
+            return None
+        return self._decoded(photo_id, entry.record)
 
     def _decoded(self, photo_id: str, record: bytes) -> Photo:
         entry = self._cache.get(photo_id)

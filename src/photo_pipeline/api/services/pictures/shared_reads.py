@@ -61,7 +61,8 @@ class SharedReads:
     async def _run(self) -> None:
         while self._waiting:
             await self._let_others_join()
-            batch = {key: self._waiting.pop(key) for key in [*islice(self._waiting, MAX_BATCH)]}
+            keys = list(islice(self._waiting, MAX_BATCH))
+            batch = {key: self._waiting.pop(key) for key in keys}
             try:
                 records = await self._read(batch.keys())
             except StoreUnavailableError as error:
@@ -93,7 +94,8 @@ class SharedReads:
         """Repeat the failed read until it succeeds; a ping would not notice one failed shard."""
         log.warning("pictures.store_unavailable", member=self._name, error=error.message)
         now = asyncio.get_running_loop().time
-        self._failure, self._asked_at = error.message, now()
+        self._failure = error.message
+        self._asked_at = now()
         try:
             while now() < self._asked_at + MAX_IDLE_S:
                 with suppress(StoreUnavailableError):

@@ -31,7 +31,8 @@ class SizesInUse:
     def note(self, key: str, store: MongoSizeUses, background: BackgroundTasks) -> None:
         now = self._clock()
         if now - self._since > REPORT_INTERVAL_S or len(self._reported) > MAX_REMEMBERED:
-            self._since, self._reported = now, set()
+            self._since = now
+            self._reported = set()
         if key in self._reported or len(self._pending) > MAX_REMEMBERED:
             return
         self._pending.add(key)
