@@ -189,8 +189,8 @@ servers: $(VENV)/.python ## Install RabbitMQ if it is missing (Debian, Ubuntu)
 	@sh .ci/install-packages rabbitmq-server
 
 system-test-programs: servers $(NODE_TOOLS)
-	@sh .ci/install-packages awscli chromium-headless-shell curl faketime git jq libfribidi-bin \
-		libimage-exiftool-perl nginx openssl rsync varnish
+	@sh .ci/install-packages awscli chromium-headless-shell curl faketime git iproute2 jq \
+		libfribidi-bin libimage-exiftool-perl nftables nginx openssl rsync varnish
 
 clean: ## Delete the virtual environments, caches and build results, but keep the photos
 	rm -rf $(VENV) $(VENV)-$(NEWEST_PYTHON) htmlcov .coverage*

@@ -15,11 +15,10 @@ import pytest
 from photo_pipeline.broker.topology import Names
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.settings.field_types import each_host
-from photo_pipeline.tools.embedded.conda_forge import install_program
 from photo_pipeline.tools.embedded.rabbitmq import RabbitMQ
 from support.outcome_watcher import watching_outcomes
 from support.paths import SAMPLES
-from support.servers.cluster import HOSTS, EmbeddedCluster, embedded_cluster
+from support.servers.cluster import HOSTS, EmbeddedCluster, embedded_cluster, find_rabbitmq_4
 from support.servers.processes import Fleet, Served, Space
 from support.servers.replica_set import primary_of
 from support.waiting import until
@@ -118,9 +117,7 @@ async def test_losing_queue_leader_and_primary_loses_no_photo(
 
 @pytest.fixture
 async def cluster_4(data_folder: Path) -> AsyncIterator[EmbeddedCluster]:
-    """RabbitMQ 3 cannot declare a queue while a node is frozen."""
-    program = await install_program("rabbitmq-server", "rabbitmq-server=4.2")
-    async with embedded_cluster(data_folder, program.parent) as cluster:
+    async with embedded_cluster(data_folder, await find_rabbitmq_4()) as cluster:
         assert any(cluster.rabbitmq[0].launch.database.iterdir()), "the data is in another folder"
         yield cluster
         await asyncio.gather(*(node.kill() for node in cluster.rabbitmq))

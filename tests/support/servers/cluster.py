@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from photo_pipeline.tools.embedded import mongod, rabbitmq_node
+from photo_pipeline.tools.embedded.conda_forge import install_program
 from photo_pipeline.tools.embedded.launch import Launch
 from photo_pipeline.tools.embedded.ports import LOOPBACK, free_ports
 from photo_pipeline.tools.embedded.process import Server, start_on_free_ports
@@ -54,10 +55,9 @@ async def embedded_cluster(
             nodes, members = await asyncio.gather(
                 _start_nodes(binaries, folder, running), _start_members(binaries, folder, running)
             )
-            first, *others = (node.url.rstrip("/") for node in nodes)
             hosts = ",".join(_address(member) for member in members)
             yield EmbeddedCluster(
-                amqp_url=",".join([first, *(url.rpartition("@")[2] for url in others)]) + "/",
+                amqp_url=cluster_url([node.url for node in nodes]),
                 mongo_url=f"mongodb://{hosts}/{mongod.DATABASE}?replicaSet={REPLICA_SET}",
                 rabbitmq=nodes,
                 mongod=members,
@@ -67,13 +67,25 @@ async def embedded_cluster(
 @asynccontextmanager
 async def lone_member(folder: Path) -> AsyncIterator[str]:
     """Run a replica set that has only one member, and yield its URL."""
-    plan = functools.partial(_member, await mongod.find_mongod(), folder)
+    plan = functools.partial(plan_member, await mongod.find_mongod(), folder)
     member = await start_on_free_ports(Server, 1, plan)
     try:
         await initiate(REPLICA_SET, [_address(member)])
         yield f"mongodb://{_address(member)}/photos?replicaSet={REPLICA_SET}"
     finally:
         await member.kill()
+
+
+async def find_rabbitmq_4() -> Path:
+    """Return the scripts' folder. RabbitMQ 3 cannot declare a queue while a node is silent."""
+    program = await install_program("rabbitmq-server", "rabbitmq-server=4.2")
+    return program.parent
+
+
+def cluster_url(node_urls: Sequence[str]) -> str:
+    """Return the URL that names all these nodes."""
+    first, *others = (url.rstrip("/") for url in node_urls)
+    return ",".join([first, *(url.rpartition("@")[2] for url in others)]) + "/"
 
 
 async def _stop(running: Iterable[Server]) -> None:
@@ -87,30 +99,30 @@ async def _start_nodes(
     secret = secrets.token_hex(16)
     nodes = []
     for number, host in enumerate(HOSTS, start=1):
-        launch = _node(binaries.rabbitmq, folder / f"rabbitmq-{number}", ports, host, secret)
+        launch = plan_node(binaries.rabbitmq, folder / f"rabbitmq-{number}", ports, host, secret)
         node = RabbitMQ(launch)
         nodes.append(node)
         running.append(node)
     await asyncio.gather(*(node.start() for node in nodes))
     for node in nodes[1:]:  # the peer discovery of RabbitMQ 4 needs epmd
         await node.rabbitmqctl("stop_app")
-        await node.rabbitmqctl("join_cluster", _name(HOSTS[0]))
+        await node.rabbitmqctl("join_cluster", node_name(HOSTS[0]))
         await node.rabbitmqctl("start_app")
     return nodes
 
 
-def _name(host: str) -> str:
-    return f"photo-pipeline-{HOSTS.index(host) + 1}@{host}"
+def node_name(host: str) -> str:
+    return f"photo-pipeline-{host.rpartition('.')[2]}@{host}"
 
 
-def _node(scripts: Path, folder: Path, ports: Sequence[int], host: str, secret: str) -> Launch:
+def plan_node(scripts: Path, folder: Path, ports: Sequence[int], host: str, secret: str) -> Launch:
     """Return how to start the cluster's node at *host*.
 
     *secret* is the password and the Erlang cookie of all nodes.
     """
     # An embedded node creates these files only where they are missing.
     for file, text in {
-        "node": _name(host),
+        "node": node_name(host),
         "password": secret,
         "home/.erlang.cookie": secret,
     }.items():
@@ -140,7 +152,7 @@ async def _start_members(
     binaries: Binaries, folder: Path, running: list[Server]
 ) -> Sequence[Server]:
     async def start(number: int) -> Server:
-        plan = functools.partial(_member, binaries.mongod, folder / f"mongod-{number}")
+        plan = functools.partial(plan_member, binaries.mongod, folder / f"mongod-{number}")
         member = await start_on_free_ports(Server, 1, plan)
         running.append(member)
         return member
@@ -150,7 +162,7 @@ async def _start_members(
     return members
 
 
-def _member(binary: Path, folder: Path, ports: Sequence[int]) -> Launch:
+def plan_member(binary: Path, folder: Path, ports: Sequence[int]) -> Launch:
     """Return how to start a member of the replica set, which ``initiate`` creates later."""
     launch = mongod.plan(binary, folder, ports)
     options = ("--replSet", REPLICA_SET, "--oplogSize", str(OPLOG_MB))

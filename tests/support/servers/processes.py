@@ -20,11 +20,14 @@ import psutil
 from obstore.store import S3Store
 
 from photo_pipeline.storage.blobs import IDENTITIES, TAKEDOWNS
+from photo_pipeline.tools.embedded.ports import LOOPBACK
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.http_contract import checking, http_contract
 from support.models import USUAL_NSFW_MODEL
 from support.paths import ROOT
 from support.servers.cluster import EmbeddedCluster
+from support.servers.hosted_cluster import HostedCluster
+from support.servers.network import Host
 from support.servers.ports import own_ports
 from support.servers.stored_files import StoredObject, files_in, objects_in
 from support.servers.template import ForkedProcess, fork_command
@@ -50,7 +53,9 @@ class Space:
     objects: S3Store | None = None
 
     @classmethod
-    def on(cls, servers: EmbeddedServers | EmbeddedCluster, *, name: str, storage: Path) -> "Space":
+    def on(
+        cls, servers: EmbeddedServers | EmbeddedCluster | HostedCluster, *, name: str, storage: Path
+    ) -> "Space":
         base_url, _, query = servers.mongo_url.partition("?")
         database = f"{base_url.rsplit('/', 1)[0]}/{name}"
         return cls(
@@ -120,6 +125,10 @@ class RoleProcess:
         return await asyncio.wait_for(self.process.wait(), 60)
 
 
+def _url(host: Host | None, port: int) -> str:
+    return f"http://{host.address if host else LOOPBACK}:{port}"
+
+
 class Served(Protocol):
     """Anything with the URL of an API."""
 
@@ -165,16 +174,19 @@ class Fleet:
         folder: Path | None = None,
         ready: bool = True,
         forked: bool = True,
+        host: Host | None = None,
     ) -> RoleProcess:
         """Start a process with *roles* and wait until it is ready.
 
         *folder* is its home, temporary and working folder. Only a process that is not *forked* is
-        the parent of its sandbox.
+        the parent of its sandbox. A process on another *host* is never forked.
         """
         port = next(self._ports)
         log = self._space.storage.parent / f"{roles.replace(',', '-')}-{port}.log"
         log.parent.mkdir(parents=True, exist_ok=True)
         changes = {**self._space.environment, **(environment or {})}
+        if host:
+            changes |= {"PHOTO_HEALTH_HOST": host.address, "PHOTO_HTTP_HOST": host.address}
         knows_open_nsfw = (source / "photo_pipeline/detectors/inference/nsfw_files.py").exists()
         variables = {
             **{k: v for k, v in os.environ.items() if not k.startswith("PHOTO_")},
@@ -187,22 +199,22 @@ class Fleet:
             **({"HOME": str(folder), "TMPDIR": str(folder)} if folder else {}),
             **changes,
         }
-        as_usual = forked and source == ROOT / "src"
+        as_usual = forked and source == ROOT / "src" and host is None
         with log.open("wb") as output:
             if as_usual and all(name.startswith(READ_AFTER_IMPORTS) for name in changes):
                 command, file = ("--role", roles), output.fileno()
                 process = await fork_command(command, variables, file, file, folder=folder)
             else:  # what the process imports, or how, may differ
+                command = (sys.executable, "-m", "photo_pipeline", "--role", roles)
                 process = await asyncio.create_subprocess_exec(
-                    sys.executable,
-                    *("-m", "photo_pipeline", "--role", roles),
+                    *(host.command(*command) if host else command),
                     env=variables,
                     cwd=folder,
                     stdin=DEVNULL,
                     stdout=output,
                     stderr=output,
                 )
-        role = RoleProcess(process, f"http://127.0.0.1:{port}", log)
+        role = RoleProcess(process, _url(host, port), log)
         self._processes.append(role)
         if ready:
             await self.until_ready(role)
@@ -219,9 +231,11 @@ class Fleet:
         if more.get("ready", True):
             with suppress(AssertionError):  # RabbitMQ may be down on purpose
                 await self.until_connected(role, within_s=10)
-        return RoleProcess(role.process, f"http://127.0.0.1:{port}", role.log)
+        return RoleProcess(role.process, _url(more.get("host"), port), role.log)
 
-    async def until_ready(self, role: RoleProcess, *, ready: bool = True) -> None:
+    async def until_ready(
+        self, role: RoleProcess, *, ready: bool = True, within_s: float = DEADLINE_S
+    ) -> None:
         """Wait until the readiness probe returns the expected status."""
 
         async def asked() -> bool:
@@ -234,7 +248,7 @@ class Fleet:
                     return (response.status == 200) is ready
             return not ready
 
-        await until(asked, interval_s=PROBE_INTERVAL_S)
+        await until(asked, within_s=within_s, interval_s=PROBE_INTERVAL_S)
 
     async def until_connected(
         self, role: RoleProcess, *, connected: bool = True, within_s: float = DEADLINE_S

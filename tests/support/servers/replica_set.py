@@ -16,7 +16,9 @@ PRIMARY_TIMEOUT_S: Final = 60.0  # takes about ELECTION_TIMEOUT_MS, more on a bu
 POLL_S: Final = 0.1
 
 
-async def initiate(name: str, members: Sequence[str]) -> None:
+async def initiate(
+    name: str, members: Sequence[str], election_timeout_ms: int = ELECTION_TIMEOUT_MS
+) -> None:
     """Create a replica set of *members* (host:port) and wait until it has a primary.
 
     Raises StoreUnavailableError.
@@ -24,7 +26,7 @@ async def initiate(name: str, members: Sequence[str]) -> None:
     configuration = {
         "_id": name,
         "members": [{"_id": number, "host": host} for number, host in enumerate(members)],
-        "settings": {"electionTimeoutMillis": ELECTION_TIMEOUT_MS},
+        "settings": {"electionTimeoutMillis": election_timeout_ms},
     }
     # Without directConnection the driver would look for the set, which does not exist yet.
     client: AsyncIOMotorClient[dict[str, Any]] = AsyncIOMotorClient(

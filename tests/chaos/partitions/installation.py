@@ -1,0 +1,69 @@
+"""Run the service and its servers on eleven hosts."""
+
+import asyncio
+import time
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Final
+
+from support.outcome_watcher import watching_outcomes
+from support.servers.hosted_cluster import HostedCluster, hosted_cluster
+from support.servers.network import Host, open_network
+from support.servers.processes import Fleet, RoleProcess, Space
+from support.servers.quick_presets import QUICK_PRESETS
+
+RABBITMQ: Final = ("rabbitmq-1", "rabbitmq-2", "rabbitmq-3")
+MONGO: Final = ("mongo-1", "mongo-2", "mongo-3")
+APIS: Final = ("api-1", "api-2")
+WORKERS: Final = {"worker-1": "workers", "worker-2": "resize", "worker-3": "watermark,detect"}
+"""Each stage runs on two hosts. One worker has all stages, and the others forward photos."""
+PICTURE: Final = "160"  # the rendition of the preset
+PATIENCE_S: Final = 300.0  # for any step; a lost message alone takes 90 s to be noticed
+
+
+@dataclass(frozen=True, slots=True)
+class Installation:
+    """The running service; *processes* are keyed by the names of their *hosts*."""
+
+    hosts: Mapping[str, Host]
+    cluster: HostedCluster
+    space: Space
+    fleet: Fleet
+    processes: Mapping[str, RoleProcess]
+
+    def url(self, api: str) -> str:
+        return self.processes[api].url
+
+
+@asynccontextmanager
+async def open_installation(data: Path, folder: Path) -> AsyncIterator[Installation]:
+    """Keep the servers' files in *data*, and the photos and the service's logs in *folder*."""
+    async with open_network([*RABBITMQ, *MONGO, *APIS, *WORKERS]) as hosts:
+        rabbitmq_hosts = [hosts[name] for name in RABBITMQ]
+        mongo_hosts = [hosts[name] for name in MONGO]
+        async with hosted_cluster(data, rabbitmq_hosts, mongo_hosts) as cluster:
+            space = Space.on(cluster, name="partitions", storage=folder / "photos")
+            settings = {**QUICK_PRESETS, "PHOTO_OPEN_TO_EVERYBODY": "true"}
+            space = replace(space, environment={**space.environment, **settings})
+            async with watching_outcomes(space):
+                pass  # its queue stays
+            async with Fleet(space) as fleet:
+                started = await _start_roles(fleet, hosts)
+                processes = dict(zip((*APIS, *WORKERS), started, strict=True))
+                yield Installation(hosts, cluster, space, fleet, processes)
+
+
+async def _start_roles(fleet: Fleet, hosts: Mapping[str, Host]) -> Sequence[RoleProcess]:
+    apis = [fleet.start_api("api,reconcile", host=hosts[name], ready=False) for name in APIS]
+    workers = [fleet.start(roles, host=hosts[name], ready=False) for name, roles in WORKERS.items()]
+    processes = await asyncio.gather(*apis, *workers)
+    for process in processes:
+        await fleet.until_ready(process, within_s=PATIENCE_S)
+    return processes
+
+
+def report(text: str) -> None:
+    """Print a step of a scenario, with the time in UTC as the logs have it."""
+    print(time.strftime("%H:%M:%S", time.gmtime()), text)  # noqa: T201

@@ -1,0 +1,134 @@
+"""Run each RabbitMQ node and each member of a MongoDB replica set on a host of its own."""
+
+import asyncio
+import secrets
+from asyncio.subprocess import Process
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager, suppress
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Final
+
+from photo_pipeline.tools.embedded import mongod
+from photo_pipeline.tools.embedded.launch import Launch, exit_problem
+from photo_pipeline.tools.embedded.ports import LOOPBACK
+from photo_pipeline.tools.embedded.process import MAX_START_S, Server
+from photo_pipeline.tools.embedded.rabbitmq import RabbitMQ
+from support.servers.cluster import (
+    REPLICA_SET,
+    cluster_url,
+    find_rabbitmq_4,
+    node_name,
+    plan_member,
+    plan_node,
+)
+from support.servers.network import Host
+from support.servers.replica_set import initiate, primary_of
+from support.waiting import until
+
+RABBITMQ_PORTS: Final = (5672, 25672, 4369)
+MONGO_PORT: Final = 27017
+ELECTION_TIMEOUT_MS: Final = 10_000  # MongoDB's default, on which the manual's figures depend
+NO_SPINNING: Final = {"ERL_ZFLAGS": "+sbwt none +sbwtdcpu none +sbwtdio none +S 1:1 +SDio 2"}
+
+# Ask the queue's members, because RabbitMQ's own record of the leader may be outdated.
+LEADER: Final = """
+    {{ok, Queue}} = rabbit_amqqueue:lookup(rabbit_misc:r(<<"/">>, queue, <<"{queue}">>)),
+    {{ok, [_, _, _], {{_, Node}}}} = ra:members(amqqueue:get_pid(Queue), 50000),
+    Node.
+"""
+
+
+class HostedServer(Server):
+    """A server on another host, whose listening sockets this process cannot see."""
+
+    def __init__(self, launch: Launch, host: Host) -> None:
+        super().__init__(replace(launch, command=host.command(*launch.command)))
+        self._address = host.address
+
+    async def _wait_for_start(self, process: Process) -> str | None:
+        async def listens_or_has_ended() -> bool:
+            with suppress(ConnectionRefusedError):
+                _, writer = await asyncio.open_connection(self._address, self.launch.ports[0])
+                writer.close()
+                return True
+            return process.returncode is not None
+
+        await until(listens_or_has_ended, within_s=MAX_START_S, interval_s=0.2)
+        status = process.returncode
+        return None if status is None else exit_problem(self.launch, status)
+
+
+@dataclass(frozen=True, slots=True)
+class HostedCluster:
+    """The running members; each URL names all of its kind."""
+
+    amqp_url: str
+    mongo_url: str
+    rabbitmq_hosts: Sequence[Host]
+    mongo_hosts: Sequence[Host]
+    control: RabbitMQ  # only for rabbitmqctl
+
+    async def leader(self, queue: str) -> Host:
+        """Return the host of the leader of *queue*, which must have three members."""
+        node = await self.control.rabbitmqctl("eval", LEADER.format(queue=queue))
+        (host,) = [host for host in self.rabbitmq_hosts if node_name(host.address) in node]
+        return host
+
+    async def primary(self) -> Host:
+        address = await primary_of(self.mongo_url)
+        (host,) = [host for host in self.mongo_hosts if _member_address(host) == address]
+        return host
+
+
+@asynccontextmanager
+async def hosted_cluster(
+    folder: Path, rabbitmq_hosts: Sequence[Host], mongo_hosts: Sequence[Host]
+) -> AsyncIterator[HostedCluster]:
+    """Run RabbitMQ 4 and MongoDB on these hosts, with all their files below *folder*."""
+    scripts = await find_rabbitmq_4()
+    binary = await mongod.find_mongod()
+    secret = secrets.token_hex(16)
+    launches = [_plan_node(scripts, folder, host, secret) for host in rabbitmq_hosts]
+    controls = [RabbitMQ(launch) for launch in launches]
+    nodes = list(map(HostedServer, launches, rabbitmq_hosts))
+    members = [HostedServer(_plan_member(binary, folder, host), host) for host in mongo_hosts]
+    addresses = [_member_address(host) for host in mongo_hosts]
+
+    async def start_rabbitmq() -> None:
+        await asyncio.gather(*(node.start() for node in nodes))
+        for control in controls[1:]:
+            await control.rabbitmqctl("join_cluster", node_name(rabbitmq_hosts[0].address))
+
+    async def start_mongo() -> None:
+        await asyncio.gather(*(member.start() for member in members))
+        await initiate(REPLICA_SET, addresses, ELECTION_TIMEOUT_MS)
+
+    try:
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(start_rabbitmq())
+            tasks.create_task(start_mongo())
+        yield HostedCluster(
+            amqp_url=cluster_url([launch.url for launch in launches]),
+            mongo_url=f"mongodb://{','.join(addresses)}/{mongod.DATABASE}?replicaSet={REPLICA_SET}",
+            rabbitmq_hosts=rabbitmq_hosts,
+            mongo_hosts=mongo_hosts,
+            control=controls[0],
+        )
+    finally:
+        await asyncio.gather(*(server.kill() for server in (*nodes, *members)))
+
+
+def _plan_node(scripts: Path, folder: Path, host: Host, secret: str) -> Launch:
+    launch = plan_node(scripts, folder / host.name, RABBITMQ_PORTS, host.address, secret)
+    return replace(launch, environment={**launch.environment, **NO_SPINNING})
+
+
+def _plan_member(binary: Path, folder: Path, host: Host) -> Launch:
+    launch = plan_member(binary, folder / host.name, [MONGO_PORT])
+    command = [host.address if part == LOOPBACK else part for part in launch.command]
+    return replace(launch, command=command)
+
+
+def _member_address(host: Host) -> str:
+    return f"{host.address}:{MONGO_PORT}"
