@@ -8,6 +8,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
+import aiohttp
+
 from support.outcome_watcher import watching_outcomes
 from support.servers.hosted_cluster import HostedCluster, hosted_cluster
 from support.servers.network import Host, open_network
@@ -31,6 +33,7 @@ class Installation:
     cluster: HostedCluster
     space: Space
     fleet: Fleet
+    http: aiohttp.ClientSession
     processes: Mapping[str, RoleProcess]
 
     def url(self, api: str) -> str:
@@ -38,21 +41,22 @@ class Installation:
 
 
 @asynccontextmanager
-async def open_installation(data: Path, folder: Path) -> AsyncIterator[Installation]:
-    """Keep the servers' files in *data*, and the photos and the service's logs in *folder*."""
+async def open_installation(folder: Path) -> AsyncIterator[Installation]:
+    """Keep all data and logs in *folder*."""
     async with open_network([*RABBITMQ, *MONGO, *APIS, *WORKERS]) as hosts:
         rabbitmq_hosts = [hosts[name] for name in RABBITMQ]
         mongo_hosts = [hosts[name] for name in MONGO]
-        async with hosted_cluster(data, rabbitmq_hosts, mongo_hosts) as cluster:
+        async with hosted_cluster(folder, rabbitmq_hosts, mongo_hosts) as cluster:
             space = Space.on(cluster, name="partitions", storage=folder / "photos")
             settings = {**QUICK_PRESETS, "PHOTO_OPEN_TO_EVERYBODY": "true"}
             space = replace(space, environment={**space.environment, **settings})
             async with watching_outcomes(space):
                 pass  # its queue stays
-            async with Fleet(space) as fleet:
+            # The fleet's own client checks each response, which takes more CPU than the API.
+            async with Fleet(space) as fleet, aiohttp.ClientSession() as http:
                 started = await _start_roles(fleet, hosts)
                 processes = dict(zip((*APIS, *WORKERS), started, strict=True))
-                yield Installation(hosts, cluster, space, fleet, processes)
+                yield Installation(hosts, cluster, space, fleet, http, processes)
 
 
 async def _start_roles(fleet: Fleet, hosts: Mapping[str, Host]) -> Sequence[RoleProcess]:

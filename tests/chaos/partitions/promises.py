@@ -39,7 +39,7 @@ class Subscriber:
 
 
 async def broken_promise(
-    installation: Installation, traffic: Traffic, subscriber: Subscriber, upload: Upload
+    upload: Upload, traffic: Traffic, subscriber: Subscriber, files: list[str]
 ) -> str | None:
     """Return what is wrong with *upload*, which may only be late, or None."""
     async with traffic.apis[upload.api].request("GET", f"/status/{upload.id}") as response:
@@ -54,17 +54,17 @@ async def broken_promise(
         return f"{lost} was undone"
     if unpublished := happened - set(events):
         return f"{unpublished} was not published"
-    return await _wrong_picture(installation, traffic, upload, happened)
+    return await _wrong_picture(upload, traffic, happened, files)
 
 
 async def _wrong_picture(
-    installation: Installation, traffic: Traffic, upload: Upload, happened: set[str]
+    upload: Upload, traffic: Traffic, happened: set[str], files: list[str]
 ) -> str | None:
     expected = 200
     if Takedown.DELETION in happened:
         expected = 410
-        if files := [file for file in installation.space.files() if upload.id in str(file)]:
-            return f"its files remain: {files}"
+        if left := [file for file in files if upload.id in file]:
+            return f"its files remain: {left}"
     elif Takedown.REJECTION in happened:
         expected = 403
     for api in APIS:

@@ -1,6 +1,6 @@
 """Partition a running service. The tests run this module in a network namespace of its own.
 
-Usage: python -m chaos.partitions.scenarios DATA FOLDER all-at-once|minority|SEED...
+Usage: python -m chaos.partitions.scenarios FOLDER all-at-once|minority|SEED...
 """
 
 import asyncio
@@ -82,7 +82,8 @@ async def run_partition(
     traffic = Traffic(installation, partition.seed)
     (majority_api,) = set(APIS) - {partition.api}
     islands = await _find_islands(installation, partition)
-    targets = [await traffic.process_photo(api) for api in APIS for _ in Takedown]
+    count = len(APIS) * len(Takedown)
+    targets = await asyncio.gather(*(traffic.process_photo(majority_api) for _ in range(count)))
     async with traffic.running(), asyncio.TaskGroup() as tasks:
         await asyncio.gather(*(traffic.upload(api) for api in APIS * BURST))
         with cut_off(*islands):
@@ -94,9 +95,9 @@ async def run_partition(
                     tasks.create_task(traffic.take_down(api, targets.pop(), takedown))
             duration = tasks.create_task(asyncio.sleep(partition.min_duration_s))
             if partition.until_resumed:
-                for takedown in Takedown:
-                    upload = await traffic.process_photo(majority_api)
-                    await _repeat(traffic.take_down, majority_api, upload, takedown)
+                await asyncio.gather(
+                    *(_process_and_take_down(traffic, majority_api, each) for each in Takedown)
+                )
                 report("the majority side has processed, rejected and deleted new photos")
             await duration
         report("healed")
@@ -125,6 +126,11 @@ async def _repeat(request: Callable[..., Awaitable[object]], *arguments: object)
     await until(lambda: request(*arguments), within_s=PATIENCE_S, interval_s=1)
 
 
+async def _process_and_take_down(traffic: Traffic, api: str, takedown: Takedown) -> None:
+    upload = await traffic.process_photo(api)
+    await _repeat(traffic.take_down, api, upload, takedown)
+
+
 async def check_promises(
     installation: Installation, traffic: Traffic, subscriber: Subscriber
 ) -> None:
@@ -136,10 +142,11 @@ async def check_promises(
     async def are_kept() -> bool:
         nonlocal pending, problems
         await subscriber.read()
+        files = [str(file) for file in installation.space.files()]
         found = [
             (upload, problem)
             for upload in pending
-            if (problem := await broken_promise(installation, traffic, subscriber, upload))
+            if (problem := await broken_promise(upload, traffic, subscriber, files))
         ]
         pending = [upload for upload, _ in found]
         problems = [f"{upload}: {problem}" for upload, problem in found]
@@ -163,9 +170,9 @@ async def run_partitions(installation: Installation, partitions: Sequence[Partit
     report(f"{len(partitions)} partitions, {len(uploads)} uploads, {takedowns} takedowns")
 
 
-async def main(data: str, folder: str, *arguments: str) -> None:
+async def main(folder: str, *arguments: str) -> None:
     report("starting")
-    async with open_installation(Path(data), Path(folder)) as installation:
+    async with open_installation(Path(folder)) as installation:
         match arguments:
             case ["minority"]:
                 await observe_minority(installation)

@@ -14,14 +14,14 @@ Scenario = Callable[..., Awaitable[int]]
 
 
 @pytest.fixture
-async def scenario(data_folder: Path, tmp_path: Path) -> Scenario:
+async def scenario(data_folder: Path) -> Scenario:
     if reason := why_no_network():
         pytest.skip(f"needs root, and network namespaces with a bridge and nftables: {reason}")
     # Install the servers now, because the scenario reaches no other network.
     await find_rabbitmq_4()
     await find_mongod()
     module = "chaos.partitions.scenarios"
-    return partial(run_in_own_network, module, str(data_folder), str(tmp_path))
+    return partial(run_in_own_network, module, str(data_folder))
 
 
 async def test_partition_loses_no_upload_and_no_takedown(scenario: Scenario) -> None:

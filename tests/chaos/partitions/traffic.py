@@ -45,8 +45,9 @@ class Traffic:
         self.uploads: list[Upload] = []
         self.responses: Counter[str] = Counter()
         self.violations: list[str] = []
-        self.apis = {api: Caller(installation.fleet.http, installation.url(api)) for api in APIS}
+        self.apis = {api: Caller(installation.http, installation.url(api)) for api in APIS}
         self._seed = seed
+        self._targets: list[Upload] = []  # the uploads that the clients may take down
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
@@ -67,10 +68,10 @@ class Traffic:
                 return
             takedown = choices.choice([None, None, None, *Takedown])
             age = choices.choice([1, 1, 2, 4, 8])  # the newest photos are still in progress
-            if takedown and age <= len(self.uploads):
-                await self.take_down(api, self.uploads[-age], takedown)
-            else:
-                await self.upload(api)
+            if takedown and age <= len(self._targets):
+                await self.take_down(api, self._targets[-age], takedown)
+            elif upload := await self.upload(api):
+                self._targets.append(upload)
 
     async def upload(self, api: str) -> Upload | None:
         """Upload a photo; return None if the API is unavailable."""
@@ -84,19 +85,15 @@ class Traffic:
         return upload
 
     async def process_photo(self, api: str) -> Upload:
-        """Upload photos until the picture of one of them is served, and return that one."""
-        uploads: list[Upload] = []
+        """Upload a photo, and wait until its picture is served."""
+        upload = await until(lambda: self.upload(api), within_s=PATIENCE_S, interval_s=1)
 
-        async def find_served() -> Upload | None:
-            for upload in uploads:
-                status, _ = await self.view(api, upload)
-                if status == 200:
-                    return upload
-            if all(upload.requested for upload in uploads) and (upload := await self.upload(api)):
-                uploads.append(upload)
-            return None
+        async def is_served() -> bool:
+            status, _ = await self.view(api, upload)
+            return status == 200
 
-        return await until(find_served, within_s=PATIENCE_S, interval_s=0.3)
+        await until(is_served, within_s=PATIENCE_S, interval_s=0.5)
+        return upload
 
     async def take_down(self, api: str, upload: Upload, takedown: Takedown) -> bool:
         """Return whether the API has acknowledged the takedown."""

@@ -13,7 +13,6 @@ from photo_pipeline.tools.embedded import mongod
 from photo_pipeline.tools.embedded.launch import Launch, exit_problem
 from photo_pipeline.tools.embedded.ports import LOOPBACK
 from photo_pipeline.tools.embedded.process import MAX_START_S, Server
-from photo_pipeline.tools.embedded.rabbitmq import RabbitMQ
 from support.servers.cluster import (
     REPLICA_SET,
     cluster_url,
@@ -23,6 +22,7 @@ from support.servers.cluster import (
     plan_node,
 )
 from support.servers.network import Host
+from support.servers.rabbitmq import call_node
 from support.servers.replica_set import initiate, primary_of
 from support.waiting import until
 
@@ -35,8 +35,9 @@ NO_SPINNING: Final = {"ERL_ZFLAGS": "+sbwt none +sbwtdcpu none +sbwtdio none +S 
 LEADER: Final = """
     {{ok, Queue}} = rabbit_amqqueue:lookup(rabbit_misc:r(<<"/">>, queue, <<"{queue}">>)),
     {{ok, [_, _, _], {{_, Node}}}} = ra:members(amqqueue:get_pid(Queue), 50000),
-    Node.
+    Node
 """
+JOIN: Final = "ok = rabbit:await_startup(), rabbit_db_cluster:join('{node}', disc)"
 
 
 class HostedServer(Server):
@@ -67,13 +68,13 @@ class HostedCluster:
     mongo_url: str
     rabbitmq_hosts: Sequence[Host]
     mongo_hosts: Sequence[Host]
-    control: RabbitMQ  # only for rabbitmqctl
+    first_node: Launch
 
     async def leader(self, queue: str) -> Host:
         """Return the host of the leader of *queue*, which must have three members."""
-        node = await self.control.rabbitmqctl("eval", LEADER.format(queue=queue))
-        (host,) = [host for host in self.rabbitmq_hosts if node_name(host.address) in node]
-        return host
+        result = await call_node(self.first_node, LEADER.format(queue=queue))
+        hosts = {f"{{ok, '{node_name(host.address)}'}}": host for host in self.rabbitmq_hosts}
+        return hosts[result]
 
     async def primary(self) -> Host:
         address = await primary_of(self.mongo_url)
@@ -90,15 +91,15 @@ async def hosted_cluster(
     binary = await mongod.find_mongod()
     secret = secrets.token_hex(16)
     launches = [_plan_node(scripts, folder, host, secret) for host in rabbitmq_hosts]
-    controls = [RabbitMQ(launch) for launch in launches]
     nodes = list(map(HostedServer, launches, rabbitmq_hosts))
     members = [HostedServer(_plan_member(binary, folder, host), host) for host in mongo_hosts]
     addresses = [_member_address(host) for host in mongo_hosts]
 
     async def start_rabbitmq() -> None:
         await asyncio.gather(*(node.start() for node in nodes))
-        for control in controls[1:]:
-            await control.rabbitmqctl("join_cluster", node_name(rabbitmq_hosts[0].address))
+        for launch in launches[1:]:
+            result = await call_node(launch, JOIN.format(node=node_name(rabbitmq_hosts[0].address)))
+            assert result == "{ok, ok}", result
 
     async def start_mongo() -> None:
         await asyncio.gather(*(member.start() for member in members))
@@ -113,7 +114,7 @@ async def hosted_cluster(
             mongo_url=f"mongodb://{','.join(addresses)}/{mongod.DATABASE}?replicaSet={REPLICA_SET}",
             rabbitmq_hosts=rabbitmq_hosts,
             mongo_hosts=mongo_hosts,
-            control=controls[0],
+            first_node=launches[0],
         )
     finally:
         await asyncio.gather(*(server.kill() for server in (*nodes, *members)))

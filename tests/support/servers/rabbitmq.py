@@ -16,6 +16,7 @@ from photo_pipeline.broker.publisher import Publisher, open_publisher
 from photo_pipeline.broker.topology import Names, Topology, build_topology
 from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.settings import Settings
+from photo_pipeline.tools.embedded.launch import Launch
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.waiting import until
 
@@ -95,17 +96,24 @@ def consuming_first(
 
 
 async def evaluate(servers: EmbeddedServers, expression: str) -> None:
-    """Evaluate Erlang code in RabbitMQ, without the VM that ``rabbitmqctl eval`` would start."""
-    environment = servers.rabbitmq.launch.environment  # its HOME has the cookie
+    """Evaluate Erlang code in RabbitMQ, which must return ``ok``."""
+    result = await call_node(servers.rabbitmq.launch, expression)
+    assert result == "{ok, ok}", result
+
+
+async def call_node(node: Launch, expression: str) -> str:
+    """Return the result of Erlang code, without the VM that ``rabbitmqctl eval`` would start."""
+    environment = node.environment  # its HOME has the cookie
+    address = f"{environment['RABBITMQ_NODE_IP_ADDRESS']}:{environment['RABBITMQ_DIST_PORT']}"
     tool = await asyncio.create_subprocess_exec(
-        *("erl_call", "-address", f"127.0.0.1:{environment['RABBITMQ_DIST_PORT']}", "-R", "-e"),
+        *("erl_call", "-address", address, "-R", "-e"),
         env=environment,
         stdin=PIPE,
         stdout=PIPE,
         stderr=STDOUT,
     )
     output, _ = await tool.communicate(f"{expression}.\n".encode())
-    assert output.strip() == b"{ok, ok}", output
+    return output.decode().strip()
 
 
 @asynccontextmanager
