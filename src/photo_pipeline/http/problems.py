@@ -2,7 +2,9 @@
 
 import http
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
 from typing import Final
 
 import structlog
@@ -24,13 +26,15 @@ _CONFIDENTIAL: Final = (
     errors.MissingBlobError,
 )
 """The messages of these errors name servers and files, so clients get a generic text instead."""
-_MODEL: Final = web.ResponseKey("model", BaseModel)
 ERROR_DETAIL: Final[web.RequestKey[Callable[[errors.PhotoPipelineError], str]]] = web.RequestKey(
     "error_detail"
 )
 """Holds a function that words an error's ``detail`` for callers who may not see every message."""
 
 Headers = Mapping[str, str] | Mapping[istr, str]
+ModelFilter = Callable[[BaseModel], BaseModel]
+
+_MODEL_FILTER: Final = ContextVar[ModelFilter | None]("model_filter", default=None)
 
 
 class Problem(BaseModel):
@@ -116,27 +120,26 @@ def json_response(
 ) -> web.Response:
     match body:
         case BaseModel():
-            text = body.model_dump_json()
+            model_filter = _MODEL_FILTER.get()
+            model = model_filter(body) if model_filter else body
+            text = model.model_dump_json()
         case str():
             text = body
         case _:
             text = json.dumps(body)
-    response = web.Response(
+    return web.Response(
         status=status, text=_with_line_end(text), content_type="application/json", headers=headers
     )
-    if isinstance(body, BaseModel):
-        response[_MODEL] = body
-    return response
 
 
-def map_json(
-    response: web.StreamResponse, change: Callable[[BaseModel], BaseModel]
-) -> web.StreamResponse:
-    """Rewrite the body with *change*, if ``json_response`` has built *response* from a model."""
-    if isinstance(response, web.Response) and _MODEL in response:
-        changed = change(response[_MODEL])
-        response.text = _with_line_end(changed.model_dump_json())
-    return response
+@contextmanager
+def filtering_json(model_filter: ModelFilter) -> Iterator[None]:
+    """Make ``json_response`` apply *model_filter*, in the block and in the tasks that it starts."""
+    previous = _MODEL_FILTER.set(model_filter)
+    try:
+        yield
+    finally:
+        _MODEL_FILTER.reset(previous)
 
 
 def _with_line_end(text: str) -> str:

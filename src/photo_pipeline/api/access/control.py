@@ -13,11 +13,11 @@ from aiohttp.typedefs import Handler
 from photo_pipeline.api.access.api_keys.keys import Keyring, digest_of
 from photo_pipeline.api.access.browser_sessions import key_of_session
 from photo_pipeline.api.access.caller import ANYBODY, UNKNOWN, Caller, Scope
-from photo_pipeline.api.access.end_users.owner_scope import acting_for, current_owner, shown
+from photo_pipeline.api.access.end_users.owner_scope import acting_for, current_owner
 from photo_pipeline.api.access.end_users.owner_tokens import TOKEN_PREFIX, TOKENS, token_caller
 from photo_pipeline.api.access.end_users.permissions import EndUser
 from photo_pipeline.api.access.end_users.upload_tokens import TOKEN, upload_url_user
-from photo_pipeline.api.access.end_users.visible_fields import visible_message
+from photo_pipeline.api.access.end_users.visible_fields import visible, visible_message
 from photo_pipeline.api.access.keyless import KeylessAccess
 from photo_pipeline.api.access.proxies import TrustedProxies
 from photo_pipeline.api.access.request_log import log_actor
@@ -33,7 +33,7 @@ from photo_pipeline.errors import (
     StoreUnavailableError,
 )
 from photo_pipeline.http.path_prefix import PUBLIC_URL
-from photo_pipeline.http.problems import ERROR_DETAIL, map_json
+from photo_pipeline.http.problems import ERROR_DETAIL, filtering_json
 from photo_pipeline.storage.mongo.access.credentials import MongoSessions
 from photo_pipeline.urls.signed_urls import SIGNATURE
 
@@ -226,9 +226,8 @@ async def authorize_by(rule: Rule, request: web.Request, handler: Handler) -> we
 async def call_for(user: EndUser, request: web.Request, handler: Handler) -> web.StreamResponse:
     """Call *handler* for *user*, and reduce its response or its error to what *user* may see."""
     request[ERROR_DETAIL] = lambda error: visible_message(error, user)
-    with acting_for(user):
-        response = await handler(request)
-        return map_json(response, shown)
+    with acting_for(user), filtering_json(lambda model: visible(model, user)):
+        return await handler(request)
 
 
 def _refusal(caller: Caller, needed: frozenset[Scope]) -> AccessError:

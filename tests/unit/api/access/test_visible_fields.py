@@ -5,9 +5,12 @@ from collections.abc import Iterator
 from typing import Any, get_args
 
 import pytest
-from pydantic import BaseModel
+from aiohttp import web
+from aiohttp.test_utils import make_mocked_request
+from pydantic import BaseModel, field_serializer
 
 from photo_pipeline import errors
+from photo_pipeline.api.access.control import call_for
 from photo_pipeline.api.access.end_users.permissions import EndUser
 from photo_pipeline.api.access.end_users.visible_fields import (
     FACTS,
@@ -17,11 +20,14 @@ from photo_pipeline.api.access.end_users.visible_fields import (
 )
 from photo_pipeline.api.contract.parts import EXAMPLES
 from photo_pipeline.api.endpoints import all_endpoints
+from photo_pipeline.api.endpoints.photos.listing import PhotoPage
 from photo_pipeline.api.streaming.frames import Snapshot, SnapshotOfAll
 from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.messages import StatusEvent, StatusHint
 from photo_pipeline.domain.photo import StageSlot
 from photo_pipeline.domain.views.detection import Detection
+from photo_pipeline.http.problems import json_response
+from support.call_count import at_most_calls
 from support.pipeline import make_photo
 
 OWNER, UPLOADER = EndUser("ada"), EndUser(None, {"preset": "web"})
@@ -124,6 +130,60 @@ def test_unlisted_model_shows_nothing() -> None:
         note: str | None = None
 
     assert visible(Invoice(lines=["a"], note="b"), OWNER) == Invoice(lines=[])
+
+
+def test_unlisted_field_is_hidden_below_fully_listed_models(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    class Line(BaseModel):
+        text: str
+        new: str | None = None
+
+    class Sheet(BaseModel):
+        lines: list[Line] | None
+
+    class Binder(BaseModel):
+        sheet: Sheet
+        anything: Any
+
+    for name, listed in {"Line": "text", "Sheet": "lines", "Binder": "sheet anything"}.items():
+        monkeypatch.setitem(FIELDS, name, listed)
+
+    def binder(new: str | None) -> Binder:
+        line = Line(text="a", new=new)
+        return Binder(sheet=Sheet(lines=[line]), anything=[line])
+
+    assert visible(binder("secret"), OWNER) == binder(None)
+
+
+def test_filter_of_a_list_does_not_examine_every_field() -> None:
+    document = {**EXAMPLES["listPhotos 200"]["items"][0], "moderation": None}
+    page = PhotoPage(items=[document] * 50, next_cursor=None)
+    assert page.items[0].renditions
+    visible(page, OWNER)  # the first call reads the models
+    with at_most_calls(50 * 30):
+        seen = visible(page, OWNER)
+    assert seen == page
+
+
+async def test_response_is_serialized_once_and_only_filtered() -> None:
+    serialized = []
+
+    class Secret(BaseModel):
+        text: str | None
+
+        @field_serializer("text")
+        def record(self, text: str | None) -> str | None:
+            serialized.append(text)
+            return text
+
+    async def handler(_: web.Request) -> web.Response:
+        return json_response(Secret(text="secret"))
+
+    request = make_mocked_request("GET", "/")
+    response = await call_for(OWNER, request, handler)
+    assert (response.text, serialized) == ('{"text":null}\n', [None])
+    assert "secret" in (await handler(request)).text  # the filter ends with the request
 
 
 @pytest.mark.parametrize(

@@ -47,7 +47,7 @@ def acting_for(user: EndUser | None) -> Iterator[None]:
 def shown(model: Model) -> Model:
     """Return *model* without the values that the current end user, if any, may not see.
 
-    Every JSON response passes through this filter. A stream must call it for each frame.
+    A stream must call this for each frame. ``call_for`` filters JSON responses in the same way.
     """
     user = _END_USER.get()
     view: Model = model if user is None else visible(model, user)

@@ -5,9 +5,11 @@ do they see the scores and rules of moderation, which would help to tune a pictu
 """
 
 from collections.abc import Mapping
+from datetime import datetime
 from functools import cache
 from http import HTTPStatus
-from typing import Any, Final
+from types import NoneType
+from typing import Any, Final, Literal, NamedTuple, get_args, get_origin
 
 from pydantic import BaseModel
 
@@ -109,6 +111,15 @@ FACTS: Final[Mapping[str, str]] = {
 third-party stages are all visible."""
 
 _ERRORS_WITH_SAFE_MESSAGES: Final = (errors.OverloadedError, errors.StorageReserveError)
+_ERROR_MODELS: Final = (PhotoError, StageError)
+_SCALARS: Final = (str, int, float, bool, datetime, NoneType)
+
+
+class _FieldRules(NamedTuple):
+    """The fields of a model that need work. An end user sees all others as they are."""
+
+    hidden: list[str]
+    partly_hidden: list[str]  # their values may have hidden fields
 
 
 def visible(value: Any, user: EndUser) -> Any:
@@ -117,22 +128,18 @@ def visible(value: Any, user: EndUser) -> Any:
         return type(value)(visible(each, user) for each in value)
     if not isinstance(value, BaseModel):
         return value
-    listed = _names(FIELDS.get(type(value).__name__, ""))
-    listed = listed if user.owner else listed - FOR_OWNERS_ONLY
-    update = {}
-    if isinstance(value, StatusDocument):
-        update["detection"] = _facts(value.detection, "detect", user)
-        update["facts"] = {
-            stage: _facts(facts, stage, user) if stage in FACTS else facts
-            for stage, facts in value.facts.items()
-        }
-    for name, actual in vars(value).items():
-        shown = visible(actual, user) if name in listed else _blank(value, name)
-        if shown is not actual:
+    rules = _field_rules(type(value), is_owner=bool(user.owner))
+    fields = vars(value)
+    update = _visible_facts(value, user) if isinstance(value, StatusDocument) else {}
+    for name in rules.hidden:
+        update[name] = _blank(value, name)
+    for name in rules.partly_hidden:
+        shown = visible(fields[name], user)
+        if shown is not fields[name]:
             update[name] = shown
-    if getattr(value, "type", None) is EventType.PHOTO_REPORTED:
+    if fields.get("type") is EventType.PHOTO_REPORTED:
         update["type"] = EventType.PHOTO_EDITED  # a stream cannot leave out a revision
-    if isinstance(value, PhotoError | StageError):  # its message may name servers and files
+    if isinstance(value, _ERROR_MODELS):  # the message may name servers and files
         error = errors.error_class(value.code)
         update["message"] = error.meaning() if error else "The photo could not be processed."
     return value.model_copy(update=update) if update else value
@@ -140,9 +147,9 @@ def visible(value: Any, user: EndUser) -> Any:
 
 def visible_message(error: errors.PhotoPipelineError, user: EndUser | None) -> str:
     """Return the message of *error*, or a generic one if it would reveal internals to *user*."""
-    is_internal = error.http_status >= HTTPStatus.INTERNAL_SERVER_ERROR
     if user is None or isinstance(error, _ERRORS_WITH_SAFE_MESSAGES):
         return error.message
+    is_internal = error.http_status >= HTTPStatus.INTERNAL_SERVER_ERROR
     reveals_presets = isinstance(error, errors.UnknownPresetError) and not user.may_write("preset")
     reveals_files = isinstance(error, errors.MissingBlobError)
     return error.meaning() if is_internal or reveals_presets or reveals_files else error.message
@@ -153,11 +160,48 @@ def _names(text: str) -> frozenset[str]:
     return frozenset(text.split())
 
 
+@cache
+def _field_rules(model: type[BaseModel], *, is_owner: bool) -> _FieldRules:
+    """Apply FIELDS to *model* once, so that a list need not examine every field of every item."""
+    listed = _names(FIELDS.get(model.__name__, ""))
+    if not is_owner:
+        listed -= FOR_OWNERS_ONLY
+    rules = _FieldRules(hidden=[], partly_hidden=[])
+    for name, field in model.model_fields.items():
+        if name not in listed:
+            rules.hidden.append(name)
+        elif not _is_fully_visible(field.annotation, is_owner=is_owner):
+            rules.partly_hidden.append(name)
+    return rules
+
+
+def _is_fully_visible(annotation: Any, *, is_owner: bool) -> bool:
+    """Return whether no value of this type has anything to hide; False if that is uncertain."""
+    if annotation in _SCALARS or get_origin(annotation) is Literal:
+        return True
+    if arguments := get_args(annotation):  # a union or a container
+        return all(_is_fully_visible(each, is_owner=is_owner) for each in arguments)
+    if isinstance(annotation, type) and issubclass(annotation, BaseModel):
+        rules = _field_rules(annotation, is_owner=is_owner)
+        return not (rules.hidden or rules.partly_hidden)
+    return False
+
+
 def _blank(model: BaseModel, name: str) -> Any:
-    field, value = type(model).model_fields[name], getattr(model, name)
+    field = type(model).model_fields[name]
     if not field.is_required():
         return field.get_default(call_default_factory=True)
+    value = getattr(model, name)
     return type(value)() if isinstance(value, list | tuple | dict) else None
+
+
+def _visible_facts(document: StatusDocument, user: EndUser) -> dict[str, Any]:
+    """Return the fields ``detection`` and ``facts`` of *document*, as *user* may see them."""
+    facts = {
+        stage: _facts(stage_facts, stage, user) if stage in FACTS else stage_facts
+        for stage, stage_facts in document.facts.items()
+    }
+    return {"detection": _facts(document.detection, "detect", user), "facts": facts}
 
 
 def _facts(value: Any, path: str, user: EndUser) -> Any:
