@@ -33,7 +33,7 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench.load import CONNECTIONS, Cost, Load, View
 from bench.ours import BROWSER, create_indexes, fetch, in_space, outcome, processed
-from bench.peers.picture_servers import BARE, download, picture_server
+from bench.peers.picture_servers import BARE, picture_server
 from bench.photos import photo_files
 from bench.processes import SOURCE, Role, running
 from bench.turns import Database, open_database
@@ -43,7 +43,8 @@ from photo_pipeline.tools.embedded.servers import embedded_servers
 
 CASES: Final = ("rendition", "304", "size", "signed", "gated", "list", "pages", "library")
 """``list`` repeats one page, and ``pages`` lists more photos than the API keeps summaries of.
-The last two cases add photos to the database."""
+``pages`` also measures a second API, which gets an owner's token. The last two cases add photos to
+the database."""
 
 PHOTOS: Final = 24
 LISTED: Final = 50
@@ -56,6 +57,7 @@ LIST_SHARE: Final = 20  # a list costs about as much as this many pictures
 WARM_UP: Final = 200  # requests
 ROUNDS: Final = 5
 BATCH_SIZE: Final = 1000
+OWNER: Final = "ada"
 PRESETS: Final = '[default]\n[signed]\nserve = "signed"\n[gated]\ngate = "hold"\n'
 
 Document = Mapping[str, Any]
@@ -82,16 +84,25 @@ class Library:
             return [View(v.url, b"", {"If-None-Match": f'"{_sha256(v.body)}"'}, 304) for v in views]
         return views
 
-    async def pages(self, api: Role, count: int) -> list[View]:
-        """Return the first *count* pages of the list of photos."""
+    async def pages(self, api: Role, count: int, token: str = "") -> list[View]:
+        """Return the first *count* pages of the list of photos, or of those of a *token*."""
+        headers = {"Authorization": f"Bearer {token}"} if token else {}
         views, cursor = [], ""
         for _ in range(count):
             url = f"{api.url}/photos?limit={LISTED}{cursor}"
-            views.append(View(url, await download(url, self.http)))
+            async with self.http.get(url, headers=headers, raise_for_status=True) as response:
+                views.append(View(url, await response.read(), headers))
             page = json.loads(views[-1].body)
             assert len(page["items"]) == LISTED
             cursor = f"&cursor={page['next_cursor']}"
         return views
+
+    async def token_for_all(self, api: Role) -> str:
+        """Give all photos to one owner, and return that owner's token."""
+        await self.database["photos"].update_many({}, {"$set": {"owner": OWNER}})
+        body = {"owner": OWNER, "scopes": ["read"]}
+        async with self.http.post(f"{api.url}/tokens", json=body, raise_for_status=True) as created:
+            return str((await created.json())["token"])
 
     async def _rendition(self, photo_id: str, api: Role) -> View:
         document = await outcome(api, photo_id, self.http)
@@ -167,9 +178,10 @@ async def compare(case: str, loads: Mapping[str, Load], requests: int, rounds: i
             flush=True,
         )
     if "before" in costs:  # neighbouring turns suffer alike from other load on the machine
-        pairs = zip(costs["ours"][1:], costs["before"][1:], strict=True)
-        ratio = statistics.median(ours.cpu_ms / before.cpu_ms for ours, before in pairs)
-        print(f"{case:10}ours / before {ratio:7.3f}", flush=True)
+        for name in sorted(costs.keys() & {"ours", "token"}):
+            pairs = zip(costs[name][1:], costs["before"][1:], strict=True)
+            ratio = statistics.median(ours.cpu_ms / before.cpu_ms for ours, before in pairs)
+            print(f"{case:10}{name} / before {ratio:7.3f}", flush=True)
     return found
 
 
@@ -212,6 +224,7 @@ async def measure(arguments: argparse.Namespace, folder: Path) -> Document:
         for case in cases:
             if case == "pages":
                 await library.multiply(PAGED, 0)
+                token = await library.token_for_all(apis["ours"])
                 for name, api in apis.items():
                     views[case, name] = await library.pages(api, PAGED // LISTED)
             if case == "library":
@@ -224,6 +237,10 @@ async def measure(arguments: argparse.Namespace, folder: Path) -> Document:
                 name: Load([api.process.pid], views[case, name], [servers.mongod.pid])
                 for name, api in apis.items()
             }
+            if case == "pages":  # another process, so that it reuses no summaries of "ours"
+                other = await enter(running("api", space, http))
+                pages = await library.pages(other, PAGED // LISTED, token)
+                loads["token"] = Load([other.process.pid], pages, [servers.mongod.pid])
             found[case] = await compare(case, loads, arguments.requests, arguments.rounds)
     return {
         "cases": found,

@@ -21,7 +21,7 @@ from photo_pipeline.domain.pictures.content_credentials import Credentials, Edit
 from photo_pipeline.domain.pictures.edit import LastEdit, PhotoEdit
 from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.presets.preset import Preset, Serve
-from photo_pipeline.domain.presets.visibility import Access, Restriction
+from photo_pipeline.domain.presets.visibility import FOR_NOBODY, Access, Restriction
 from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.search.terms import SearchTerms
@@ -437,7 +437,7 @@ class Photo(OriginalFile):
 
     def withholds(self, name: str, stage: str | None = None) -> bool:
         """Return whether nobody gets the picture *name*, which *stage* made."""
-        return self.access(name, stage) in (Access.WITHHELD, Access.HELD, Access.PENDING)
+        return self.access(name, stage) in FOR_NOBODY
 
     def holds(self, name: str) -> bool:
         """Return whether moderation holds the picture *name*."""

@@ -55,7 +55,8 @@ class Signer:
 
         Raises InvalidSignatureError or SignatureExpiredError.
         """
-        expiry, sent = query.get(EXPIRY, ""), query.get(SIGNATURE, "")
+        expiry = query.get(EXPIRY, "")
+        sent = query.get(SIGNATURE, "")
         if not (_UNIX_TIME.fullmatch(expiry) and sent.isascii()):
             raise InvalidSignatureError
         if not any(compare_digest(signature(each, path, expiry), sent) for each in self.secrets):

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Annotated, Final, TypeVar
 from urllib.parse import urlencode
@@ -45,16 +46,16 @@ _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 
 def time_cursor(at: datetime, entry_id: str) -> str:
     """Return ``<Unix milliseconds>-<id>``, the cursor of an entry in a list sorted by time."""
-    return f"{(at - _EPOCH) // timedelta(milliseconds=1)}-{entry_id}"
+    unix_ms = (at - _EPOCH) // timedelta(milliseconds=1)
+    return f"{unix_ms}-{entry_id}"
 
 
 def _parse_time_cursor(value: str) -> tuple[datetime, str]:
     found = re.fullmatch("([0-9]{1,15})-([0-9a-f-]{32,36})", value)
-    try:
-        if found is not None:
-            return _EPOCH + timedelta(milliseconds=int(found[1])), found[2]
-    except OverflowError:
-        pass
+    if found:
+        unix_ms, entry_id = found.groups()
+        with suppress(OverflowError):  # after the year 9999
+            return _EPOCH + timedelta(milliseconds=int(unix_ms)), entry_id
     raise ValueError(f"must be {EXPECTED_CURSOR}")
 
 

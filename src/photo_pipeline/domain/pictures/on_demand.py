@@ -350,7 +350,8 @@ def _closest(sources: Sequence[Rendition], size: Size) -> list[Rendition]:
     """Return the smallest of *sources* that is large enough, in each format that it exists in."""
     # Among equal sizes prefer the latest stage, whose rendition is the watermarked one.
     sources = sources[::-1]
-    large = [r for r in sources if r.width >= (size.width or 0) and r.height >= (size.height or 0)]
+    min_width, min_height = size.width or 0, size.height or 0
+    large = [r for r in sources if r.width >= min_width and r.height >= min_height]
     source = min(large, key=_pixels) if large else max(sources, key=_pixels)
     stage, pixels = source.stage, _pixels(source)
     return [r for r in sources if r.stage == stage and _pixels(r) == pixels]

@@ -106,10 +106,13 @@ class Preset(BaseModel, frozen=True):
 
     def restriction(self, picture: str, stage: str | None = None) -> visibility.Restriction:
         """Return who gets *picture*, which *stage* made."""
+        inherited = visibility.inherited_by_name(picture, stage, self.stages)
+        if not (self.withheld or self.withheld_stages or self.reserved or self.reserved_stages):
+            return inherited  # the usual case, which a list meets hundreds of times
         return max(
             visibility.stored_restriction(picture, self.withheld, self.reserved),
             visibility.stored_restriction(stage, self.withheld_stages, self.reserved_stages),
-            visibility.inherited_by_name(picture, stage, self.stages),
+            inherited,
         )
 
     def withholds(self, picture: str, stage: str | None = None) -> bool:

@@ -32,6 +32,10 @@ class Access(Enum):
     PENDING = auto()  #: nobody, until detection has passed the photo
 
 
+FOR_NOBODY: Final = (Access.WITHHELD, Access.HELD, Access.PENDING)
+SIGNED_ONLY: Final = (Access.SIGNED, Access.RESERVED)
+
+
 class Restriction(IntEnum):
     """How the stages of a preset restrict a picture; a higher value is stricter."""
 

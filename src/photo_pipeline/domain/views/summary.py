@@ -88,7 +88,8 @@ class Listed(NamedTuple):
 
 def summary(photo: Photo, public_url: PublicUrl = UNKNOWN) -> PhotoSummary:
     renditions = document.rendition_documents(photo, public_url)
-    detection = DetectFacts(shown_facts(photo.facts(DETECT)))
+    facts = shown_facts(photo.facts(DETECT))
+    detection = DetectFacts(facts)
     fields = {
         **vars(photo),
         "stage": photo.position.stage if photo.position else None,
@@ -104,4 +105,4 @@ def summary(photo: Photo, public_url: PublicUrl = UNKNOWN) -> PhotoSummary:
         "placeholder": document.placeholder(photo),
         "links": document.links(photo, public_url),
     }
-    return PhotoSummary(**fields)
+    return PhotoSummary.model_validate(fields)

@@ -2,11 +2,13 @@
 
 import time
 from dataclasses import replace
+from enum import Enum, auto
 from operator import attrgetter, not_
-from typing import Annotated, Any, Final
+from typing import Annotated, Final, Literal
 
 from aiohttp import web
-from pydantic import BaseModel, Field, SerializerFunctionWrapHandler, model_serializer
+from pydantic import BaseModel, Field
+from pydantic.json_schema import SkipJsonSchema
 
 from photo_pipeline.api.access.rules import READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint
@@ -54,6 +56,10 @@ class ListQuery(PhotoTerms, OrderedPageQuery):
     count: bool = Field(default=False, description="`true`: add the `total` of all pages.")
 
 
+class _Total(Enum):
+    NOT_REQUESTED = auto()  # unlike None, which says that there are too many photos to count
+
+
 class PhotoPage(BaseModel):
     """A page of photos."""
 
@@ -71,18 +77,12 @@ class PhotoPage(BaseModel):
         description="The labels in `label` or `q` that match no photo because they are withheld; "
         "see `PHOTO_ALLOWED_LABELS`. Missing if there are none.",
     )
-    total: int | None = Field(
-        None,
+    total: int | SkipJsonSchema[Literal[_Total.NOT_REQUESTED]] | None = Field(
+        default_factory=lambda: _Total.NOT_REQUESTED,
+        exclude_if=lambda total: total is _Total.NOT_REQUESTED,
         description="How many photos all pages have together. Only with `count=true`; null if "
         "there are too many to count quickly.",
     )
-
-    @model_serializer(mode="wrap")
-    def _without_total(self, serialize: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        fields: dict[str, Any] = serialize(self)
-        if "total" not in self.model_fields_set:
-            del fields["total"]
-        return fields
 
 
 @Endpoint("GET /photos", for_owners(READ), PHOTOS)
@@ -116,24 +116,26 @@ async def _search(
 
     Each step ends at a horizon: the position up to which MongoDB can search quickly.
     """
-    deadline, limit, steps = query.deadline(), query.limit, 0
+    deadline = query.deadline()
+    limit = query.limit
+    steps = 0
     cursor_of = _taken_cursor if selection.by_taken else attrgetter("sort_key")
     found: list[Listed] = []
     while True:
         until = await photos.horizon(selection)
-        # Read one extra photo, to find out whether there is a next page.
-        found += await photos.summaries(
-            replace(selection, until=until), limit + 1 - len(found), url
-        )
+        missing = limit + 1 - len(found)  # the extra photo shows whether there is a next page
+        found += await photos.summaries(replace(selection, until=until), missing, url)
         items = [listed.item for listed in found[:limit]]
         if len(found) > limit:
             return PhotoPage(items=items, next_cursor=cursor_of(found[limit - 1]))
         if until is None:
             return PhotoPage(items=items, next_cursor=None)
         if isinstance(until, TakenKey):
-            cursor, selection = until.cursor, replace(selection, after_taken=until)
+            cursor = until.cursor
+            selection = replace(selection, after_taken=until)
         else:
-            cursor, selection = until, replace(selection, before=until)
+            cursor = until
+            selection = replace(selection, before=until)
         steps += 1
         if time.monotonic() >= deadline and (items or steps >= MAX_HORIZONS):
             return PhotoPage(items=items, next_cursor=cursor, incomplete=True)

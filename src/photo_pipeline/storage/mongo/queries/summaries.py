@@ -14,13 +14,14 @@ from photo_pipeline.domain.presets.preset import VERSION
 from photo_pipeline.domain.views.summary import Listed, summary
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.long_values import LongValues
+from photo_pipeline.storage.mongo.queries.photo_indexes import SHORT_SORT_KEY
 from photo_pipeline.urls.public_url import PublicUrl
 
 MAX_KEPT: Final = 500  # summaries, of about 15 kB each
 
 _UNUSED_FIELDS: Final = (
     *("timeline", "found", "found_by", "embedded", "text_layers", "texts", "candidate"),
-    *("camera", "details", "trash.fields.stages"),
+    *("camera", "details", "uploaded_by", "tracestate", "trash.fields.stages", SHORT_SORT_KEY),
 )
 _UNUSED_STAGE_FIELDS: Final = (
     *("status", "attempts", "unended", "queued_at", "started_at", "finished_at", "worker", "error"),
@@ -78,13 +79,16 @@ class Summaries:
 
     async def _listed(self, encoded: bytes, public_url: PublicUrl) -> Listed | None:
         digest = sha256(encoded).digest()
-        if (listed := self._cache.get(digest)) is None:
-            document = bson.decode(encoded, self._options)
-            if VERSION not in document.get("preset", ()):
-                # Computing the version needs the whole preset, but its logos are stored apart.
-                await self._long_values.attach([document])
-            if (photo := self._validate(document | {"timeline": ()})) is None:
-                return None
-            listed = Listed(photo.sort_key, summary(photo, public_url))
-            self._cache[digest] = listed
+        if cached := self._cache.get(digest):
+            return cached
+        document = bson.decode(encoded, self._options)
+        if VERSION not in document.get("preset", ()):
+            # Computing the version needs the whole preset, but its logos are stored apart.
+            await self._long_values.attach([document])
+        document["timeline"] = ()  # required, but not read
+        photo = self._validate(document)
+        if photo is None:
+            return None
+        listed = Listed(photo.sort_key, summary(photo, public_url))
+        self._cache[digest] = listed
         return listed

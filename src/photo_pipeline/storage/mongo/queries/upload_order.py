@@ -67,6 +67,8 @@ class UploadOrder:
             bounds = {**bounds, comparison: direct[-1][_LISTED]}
         by_id = {**matching, _LISTED: None}  # also matches a missing field
         others = await self._sorted(_ID, by_id, bounds, limit, fields, direction)
+        if not direct:
+            return others  # already in order; reading the sort keys would decode raw documents
         return sorted([*direct, *others], key=sort_key_of, reverse=direction == DESCENDING)[:limit]
 
     @staticmethod
