@@ -24,6 +24,7 @@ from support.deployment.containers import (
     CONTAINERFILE,
     copy_deployment,
     image_environment,
+    pgvector_services,
     read_compose,
     role_services,
 )
@@ -128,9 +129,9 @@ def test_a_stage_may_reach_its_own_memory_limit_first(name: str) -> None:
     assert room >= 2 * _settings("api").http.max_upload_bytes
 
 
-@pytest.mark.parametrize("name", SERVICES)
+@pytest.mark.parametrize("name", [*SERVICES, "pgvector"])
 def test_every_container_is_bounded_and_confined(name: str) -> None:
-    service = SERVICES[name]
+    service = SERVICES.get(name) or pgvector_services()[name]
     assert int(service["mem_limit"]) > 0
     assert 0 < service["cpus"] <= 1, "a machine with one CPU refuses more"
     assert service["pids_limit"] > 0
@@ -141,7 +142,7 @@ def test_every_container_is_bounded_and_confined(name: str) -> None:
     assert service["user"] not in ("", "0", "root")
     assert any(mount.startswith("/tmp:") for mount in service["tmpfs"])  # noqa: S108
     assert service["restart"] == ("no" if name == ONE_SHOT else "unless-stopped")
-    if name in SERVERS:
+    if name in {*SERVERS, "pgvector"}:
         assert service["healthcheck"]["test"]
     elif name != ONE_SHOT:
         assert "healthcheck" not in service, "the image's own"
@@ -383,9 +384,22 @@ def test_make_env_creates_all_passwords_once(tmp_path: Path) -> None:
     assert f"{MAKE_ENV} >> .env" in text
     assert ".env" in (ROOT / ".gitignore").read_text().split()
     defaults = dict(re.findall(r"\$\{(\w*PASSWORD):-(.*?)\}", text))
-    assert set(defaults) == set(passwords)
+    assert {*defaults, "PGVECTOR_PASSWORD"} == set(passwords)
     compose = str(read_compose(ROOT / "compose.yml", COMPOSE_PROFILES="s3", **passwords))
     assert not [default for default in defaults.values() if default in compose]
+
+
+@pytest.mark.parametrize("line_end", ["\n", ""])
+def test_make_env_adds_the_password_of_pgvector_once(tmp_path: Path, line_end: str) -> None:
+    existing = f"RABBITMQ_PASSWORD=kept{line_end}"
+    (tmp_path / ".env").write_text(existing)
+    run = _make_env(tmp_path, engine="26.1.5")
+    assert run.returncode == 0
+    completed = existing + run.stdout
+    assert re.fullmatch("RABBITMQ_PASSWORD=kept\nPGVECTOR_PASSWORD=[0-9a-f]{48}\n", completed)
+    (tmp_path / ".env").write_text(completed)
+    again = _make_env(tmp_path)
+    assert (again.returncode, again.stdout) == (1, "")
 
 
 @pytest.mark.parametrize(

@@ -177,7 +177,15 @@ spec:
           annotations:
             summary: "The search index has dropped {{ $value }} photos"
             description: Search by description and similar photos miss the oldest photos.
-            action: Raise PHOTO_SEARCH_MAX_PHOTOS and the memory limit of deployment/search, as in docs/reference/search.md.
+            action: Raise PHOTO_SEARCH_MAX_PHOTOS and the memory limit of deployment/search, as in docs/reference/search.md, or switch to pgvector.
+        - alert: PhotoSearchIndexLags
+          expr: max(photo_search_lag_seconds) > 300
+          for: 15m
+          labels: {severity: warning}
+          annotations:
+            summary: "The search index is {{ $value | humanizeDuration }} behind MongoDB"
+            description: Search by description and similar photos miss new photos, and the vectors of erased photos stay in the index. This is expected while pgvector is first being filled.
+            action: Read the log of deployment/search, and see whether MongoDB and PostgreSQL are available, as in docs/operations/pgvector.md.
         - alert: PhotoSearchUnavailable
           expr: sum(rate(photo_search_seconds_count{result="unavailable"}[10m])) > 0
           for: 30m

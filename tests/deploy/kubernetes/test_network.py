@@ -8,6 +8,7 @@ from support.deployment.manifests import (
     ENCRYPTED,
     IN_S3,
     NAME,
+    ON_PGVECTOR,
     OVERLAYS,
     PIPELINE_POD,
     PRODUCTION,
@@ -173,6 +174,17 @@ def test_with_s3_every_role_reaches_the_agent_with_its_credentials() -> None:
         for ip in ("169.254.170.23", "fd00:ec2::23"):  # of EKS Pod Identity
             assert _allowed(IN_S3, _role(role), address(ip), 80)
             assert not _allowed(IN_S3, _role(role), address(ip), 443)
+
+
+def test_only_search_and_commands_reach_pgvector() -> None:
+    (server,) = (Peer(w.labels) for w in workloads(ON_PGVECTOR) if w.name == "pgvector")
+    assert _allowed(ON_PGVECTOR, Peer(commands(ON_PGVECTOR).labels), server, 5432)
+    for role in ROLES:
+        assert _allowed(ON_PGVECTOR, _role(role), server, 5432) is (role == "search")
+    for other in (STRANGER, NEIGHBOUR, PROMETHEUS, MONGODB, address(WEB[0])):
+        assert not _allowed(ON_PGVECTOR, other, server, 5432)
+        assert not _allowed(ON_PGVECTOR, _role("search"), other, 5432)
+    assert not _allowed(ON_PGVECTOR, server, MONGODB, 27017)
 
 
 @pytest.mark.parametrize("overlay", OVERLAYS)

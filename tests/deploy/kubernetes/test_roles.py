@@ -250,7 +250,8 @@ def test_commands_have_what_archive_has_and_the_api_keys(folder: str) -> None:
     trash = {"configMapRef": {"name": "photo-trash", "optional": True}}
     assert [trash, *job.main["envFrom"]] == api.main["envFrom"]
     assert all(variable in job.main["env"] for variable in archive.main["env"])
-    assert _volumes(job) == _volumes(archive) | {"api-keys": _volumes(api)["api-keys"]}
+    api_keys = {"api-keys": _volumes(api)["api-keys"]}
+    assert _volumes(job) == _volumes(roles(folder)["search"]) | _volumes(archive) | api_keys
     assert not {"ports", "startupProbe", "livenessProbe", "readinessProbe"} & set(job.main)
     detect = roles(folder)["detect"].main
     assert job.main["resources"]["limits"] == detect["resources"]["limits"]

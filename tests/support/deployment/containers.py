@@ -5,6 +5,7 @@ import re
 import shutil
 import subprocess
 import sysconfig
+from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
@@ -29,6 +30,15 @@ def read_compose(*files: Path, **environment: str) -> dict[str, Any]:
     assert not process.stderr
     result: dict[str, Any] = json.loads(process.stdout)
     return result
+
+
+@cache
+def pgvector_services(**environment: str) -> dict[str, Any]:
+    """Return the services of compose.yml together with pgvector.yml."""
+    files = (ROOT / "compose.yml", ROOT / "deploy/compose/pgvector.yml")
+    compose = read_compose(*files, **{"PGVECTOR_PASSWORD": "word", **environment})
+    services: dict[str, Any] = compose["services"]
+    return services
 
 
 def copy_deployment(checkout: Path) -> None:

@@ -26,7 +26,8 @@ OWN_SERVERS: Final = "base + autoscaling + monitoring + tls"
 IN_S3: Final = "overlays/production + s3"
 SIGNED: Final = "overlays/production + credentials + trust-list + check"
 OWN_PRESETS: Final = "overlays/production + presets"
-VARIANTS: Final = (ENCRYPTED, OWN_SERVERS, IN_S3, SIGNED, OWN_PRESETS)
+ON_PGVECTOR: Final = "overlays/production + pgvector"
+VARIANTS: Final = (ENCRYPTED, OWN_SERVERS, IN_S3, SIGNED, OWN_PRESETS, ON_PGVECTOR)
 """The same with optional components, as somebody would combine them."""
 S3_SETTINGS: Final = (
     "PHOTO_STORAGE_URL=s3://my-bucket/photos?region=eu-central-1",
