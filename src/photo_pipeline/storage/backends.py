@@ -20,7 +20,8 @@ def open_blobs(url: str) -> Blobs:
     Raises SettingsError if S3 cannot be used because a package or the credentials are missing.
     """
     if not url.startswith(_S3):
-        return FileBlobs(Path(unquote(urlsplit(url).path)))
+        folder = unquote(urlsplit(url).path)
+        return FileBlobs(Path(folder))
     with _needing_s3():
         from photo_pipeline.storage.s3.blobs import S3Blobs  # noqa: PLC0415
     return S3Blobs(S3Url.parse(url))

@@ -206,7 +206,8 @@ def size_key(picture: SizedPicture) -> str:
 def is_size(key: str) -> bool:
     """Return whether *key* is an on-demand size. Only its folder counts, never the file's name."""
     parts = key.split("/")  # <kind>/<shard>/<photo id>/<recipe>/<name>
-    return parts[0] == RENDITIONS and len(parts) > _RECIPE + 1 and parts[_RECIPE].startswith(_SIZES)
+    is_in_recipe_folder = parts[0] == RENDITIONS and len(parts) > _RECIPE + 1
+    return is_in_recipe_folder and parts[_RECIPE].startswith(_SIZES)
 
 
 def archived_folder(photo: Photo) -> str:
@@ -228,7 +229,8 @@ def archived_original_key(photo: Photo, file: OriginalFile | None = None) -> str
 
 
 def _stored_name(filename: str, format_: str) -> str:
-    return _INSIDE_S3_ERROR_CODE.sub("_", safe_name(with_extension(filename, format_)))
+    name = safe_name(with_extension(filename, format_))
+    return _INSIDE_S3_ERROR_CODE.sub("_", name)
 
 
 def shard_of(photo_id: str) -> str:

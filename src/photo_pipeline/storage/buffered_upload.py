@@ -61,12 +61,12 @@ class BufferedUpload:
         self._buffer_bytes += len(chunk)
         if self._buffer_bytes >= BUFFER_BYTES or len(self._buffer) == BUFFER_CHUNKS:
             await self._finish_thread_call()
-            self._start_thread_call(lambda _: None)  # only write the buffer
+            self._start_thread_call(_do_nothing)  # only write the buffer, in the background
 
     async def written(self) -> Written:
         await self._finish_thread_call()
         if self._buffer:
-            await self.use(lambda _: None)  # only write the buffer
+            await self._flush()
         return Written(size=self._size, sha256=self._hash.hexdigest())
 
     async def examine(self, look: Callable[[BinaryIO], T]) -> T:
@@ -82,6 +82,9 @@ class BufferedUpload:
         result: T = await self._finish_thread_call()
         return result
 
+    async def _flush(self) -> None:
+        await self.use(_do_nothing)
+
     async def _end(self) -> None:
         """Discard the file, unless the commit has closed it."""
         if self._thread_call is not None:  # still running after an error or a disconnect
@@ -92,7 +95,9 @@ class BufferedUpload:
 
     def _start_thread_call(self, then: Callable[[FileIO], Any]) -> None:
         """Write the buffer in a thread, and call *then* there."""
-        chunks, self._buffer, self._buffer_bytes = self._buffer, [], 0
+        chunks = self._buffer
+        self._buffer = []
+        self._buffer_bytes = 0
         loop = asyncio.get_running_loop()
         self._thread_call = loop.run_in_executor(None, self._append, chunks, then)
 
@@ -112,6 +117,10 @@ class BufferedUpload:
                 self._size += len(chunk)
             write(self._file.fileno(), chunks)
         return then(self._file)
+
+
+def _do_nothing(_: FileIO) -> None:
+    pass
 
 
 def _examine(look: Callable[[BinaryIO], T], file: FileIO) -> T:

@@ -13,7 +13,7 @@ from photo_pipeline.errors import DamagedRecordError
 from photo_pipeline.storage.blobs import Blobs, photo_prefixes
 
 _FOLDER: Final = "edits"
-_NAME: Final = re.compile(r"(\d{13})\.json")  # the time of the edit, in Unix milliseconds
+_NAME: Final = re.compile(r"(?P<edited_ms>\d{13})\.json")  # Unix milliseconds
 
 
 class StoredEdit(NamedTuple):
@@ -27,22 +27,25 @@ def edit_files(photo: Photo) -> dict[str, bytes]:
     """Return ``{key: content}`` for the photo's latest edit, or ``{}`` if it was never edited."""
     if photo.last_edit is None:
         return {}
-    key = f"{_folder(photo.id)}/{round(photo.last_edit.at.timestamp() * 1000)}.json"
-    return {key: (photo.edit or UNEDITED).model_dump_json().encode()}
+    edited_ms = round(photo.last_edit.at.timestamp() * 1000)
+    key = f"{_folder(photo.id)}/{edited_ms}.json"
+    edit = photo.edit or UNEDITED
+    return {key: edit.model_dump_json().encode()}
 
 
 async def read_edit(photo_id: str, blobs: Blobs) -> StoredEdit | None:
     """Return a photo's latest stored edit, or None; raise DamagedRecordError if it is damaged."""
     names = await blobs.names(_folder(photo_id))
-    latest = max((int(found[1]) for name in names if (found := _NAME.fullmatch(name))), default=0)
-    if not latest:
+    matches = filter(None, map(_NAME.fullmatch, names))
+    latest_ms = max((int(match["edited_ms"]) for match in matches), default=0)
+    if not latest_ms:
         return None
-    key = f"{_folder(photo_id)}/{latest}.json"
+    key = f"{_folder(photo_id)}/{latest_ms}.json"
     try:
         edit = PhotoEdit.model_validate_json(await blobs.read(key))
     except ValueError as error:
         raise DamagedRecordError(f"the edit in {key} is damaged") from error
-    return StoredEdit(edit.or_none(), datetime.fromtimestamp(latest / 1000, UTC))
+    return StoredEdit(edit.or_none(), datetime.fromtimestamp(latest_ms / 1000, UTC))
 
 
 def _folder(photo_id: str) -> str:

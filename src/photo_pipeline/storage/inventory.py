@@ -75,7 +75,8 @@ async def unknown_photos(
                 originals = [key for key in keys if key.startswith(f"{ORIGINALS}/")]
                 if originals and photo_id not in in_database and is_photo_id(photo_id):
                     # Prefer the upload, because a replacement counts only with its record.
-                    yield photo_id, min(reversed(originals), key=lambda key: key.count("/"))
+                    least_nested = min(reversed(originals), key=lambda key: key.count("/"))
+                    yield photo_id, least_nested
 
 
 async def aged_pages(

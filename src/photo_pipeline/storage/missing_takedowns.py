@@ -36,12 +36,14 @@ class MissingTakedowns:
         """Return the missing erasures of owners, oldest first."""
         missing = []
         storage_id = await self.stores.erasures.storage_id()
-        for owner_hash, records in (await list_takedowns(OWNERS, self.blobs)).items():
+        by_owner = await list_takedowns(OWNERS, self.blobs)
+        for owner_hash, records in by_owner.items():
             erased_at = await self.stores.erasures.remembered_owner(owner_hash)
             newer = (each for each in records if erased_at is None or erased_at < each.at)
             missing += [await with_details(each, self.blobs) for each in newer]
-        own = (each for each in missing if not self.shared or each.details.storage_id == storage_id)
-        return sorted(own, key=lambda record: record.at)
+        if self.shared:
+            missing = [each for each in missing if each.details.storage_id == storage_id]
+        return sorted(missing, key=lambda record: record.at)
 
     async def of_photos(self) -> list[Takedown]:
         missing = []
@@ -66,17 +68,20 @@ class MissingTakedowns:
 
         The result lists each photo's records in the order in which they must be reapplied.
         """
-        missing, photo_ids = [], sorted(records)
+        missing = []
+        photo_ids = sorted(records)
         for start in range(0, len(photo_ids), PAGE):
             page = photo_ids[start : start + PAGE]
             photos = {photo.id: photo for photo in await self.stores.photos.get_all(page)}
             entries = await self.stores.blocklist.entries(page)
-            for id_ in page:
-                if id_ in photos or not self.shared:
-                    history = list(records[id_])
-                    if id_ in self.assumed:
-                        history.append(self.assumed[id_])
-                    missing += await self._lacking(history, photos.get(id_), entries.get(id_))
+            for photo_id in page:
+                photo = photos.get(photo_id)
+                if photo is None and self.shared:
+                    continue
+                history = list(records[photo_id])
+                if photo_id in self.assumed:
+                    history.append(self.assumed[photo_id])
+                missing += await self._lacking(history, photo, entries.get(photo_id))
         return missing
 
     async def _lacking(

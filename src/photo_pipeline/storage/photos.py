@@ -1,7 +1,6 @@
 """The interface of the store of status documents."""
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Final, Protocol
@@ -352,9 +351,12 @@ class Photos(ScopedPhotos, Protocol):
 
 
 async def find_photo(photos: ScopedPhotos, photo_id: str | None) -> Photo | None:
-    with suppress(UnknownPhotoError):
-        return await photos.get(photo_id) if photo_id else None
-    return None
+    if not photo_id:
+        return None
+    try:
+        return await photos.get(photo_id)
+    except UnknownPhotoError:
+        return None
 
 
 async def update_photo(
@@ -366,7 +368,10 @@ async def update_photo(
     Raises UnknownPhotoError, and the errors of *decide*.
     """
     result = Applied(await photos.get(photo_id), applied=False)
-    while not result.applied and (changes := await decide(result.photo)):
+    while not result.applied:
+        changes = await decide(result.photo)
+        if not changes:
+            break
         result = await photos.apply(photo_id, result.photo.run, *changes)
     return result
 
@@ -382,6 +387,7 @@ async def mark_deleted(
     async def decide(photo: Photo) -> list[Change]:
         if photo.status is PhotoStatus.DELETED:
             return []
-        return [photo_trashed(photo, trash, at=decision_time(photo)).made_by(actor)]
+        deletion = photo_trashed(photo, trash, at=decision_time(photo))
+        return [deletion.made_by(actor)]
 
     return await update_photo(photos, photo_id, decide)

@@ -48,7 +48,8 @@ async def make_room(
 
 
 async def remove_sizes(photo_id: str, blobs: Blobs, uses: MongoSizeUses | None) -> None:
-    await _remove(list(await stored_sizes(photo_id, blobs)), blobs, uses)
+    sizes = await stored_sizes(photo_id, blobs)
+    await _remove(list(sizes), blobs, uses)
 
 
 async def stored_sizes(photo_id: str, blobs: Blobs) -> dict[str, int]:

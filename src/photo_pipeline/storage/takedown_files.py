@@ -17,22 +17,28 @@ from photo_pipeline.storage.blobs import TAKEDOWNS, Blobs, shard_of
 OWNERS: Final = "owners"
 """The shard with the erasures of owners. The shard of a photo's records follows from its id."""
 
-_NAME: Final = re.compile(rf"([0-9a-f-]+)\.(\d{{13}})\.({'|'.join(TakedownKind)})\.json")
+_KINDS: Final = "|".join(TakedownKind)
+_NAME: Final = re.compile(
+    rf"(?P<subject>[0-9a-f-]+)\.(?P<at_ms>\d{{13}})\.(?P<kind>{_KINDS})\.json"
+)
 _EPOCH: Final = datetime.fromtimestamp(0, UTC)
 _MILLISECOND: Final = timedelta(milliseconds=1)
 
 
 def _key(record: Takedown) -> str:
     shard = OWNERS if record.kind is TakedownKind.OWNER_ERASED else shard_of(record.subject)
-    name = f"{record.subject}.{(record.at - _EPOCH) // _MILLISECOND}.{record.kind}.json"
+    at_ms = (record.at - _EPOCH) // _MILLISECOND
+    name = f"{record.subject}.{at_ms}.{record.kind}.json"
     return f"{TAKEDOWNS}/{shard}/{name}"
 
 
 async def write_takedown(record: Takedown, blobs: Blobs) -> bool:
     """Store *record* durably; return False if it was stored already."""
-    if await blobs.size(_key(record)) is not None:
+    key = _key(record)
+    if await blobs.size(key) is not None:
         return False
-    await blobs.write(_key(record), record.details.model_dump_json(exclude_defaults=True).encode())
+    details = record.details.model_dump_json(exclude_defaults=True)
+    await blobs.write(key, details.encode())
     return True
 
 
@@ -41,8 +47,12 @@ async def list_takedowns(shard: str, blobs: Blobs) -> dict[str, list[Takedown]]:
     records = defaultdict(list)
     for name in await blobs.names(f"{TAKEDOWNS}/{shard}"):
         if found := _NAME.fullmatch(name):
-            subject, at = found[1], _EPOCH + int(found[2]) * _MILLISECOND
-            records[subject].append(Takedown(subject=subject, kind=TakedownKind(found[3]), at=at))
+            record = Takedown(
+                subject=found["subject"],
+                kind=TakedownKind(found["kind"]),
+                at=_EPOCH + int(found["at_ms"]) * _MILLISECOND,
+            )
+            records[record.subject].append(record)
     return dict(records)
 
 

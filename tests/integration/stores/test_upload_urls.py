@@ -6,7 +6,7 @@ import pytest
 
 from photo_pipeline.domain.photo import new_photo_id, utc_now
 from photo_pipeline.storage.mongo.access.credentials import (
-    FOLLOWED,
+    EXPIRED_URL_RETENTION,
     MongoUploadUrls,
     StoredUploadUrl,
 )
@@ -32,7 +32,7 @@ def new_upload_url(age: timedelta = timedelta()) -> StoredUploadUrl:
 
 
 async def test_upload_url_is_found_while_its_photo_needs_it(store: MongoUploadUrls) -> None:
-    valid, old = new_upload_url(), new_upload_url(FOLLOWED)
+    valid, old = new_upload_url(), new_upload_url(EXPIRED_URL_RETENTION)
     for upload_url in (valid, old):
         assert await store.find(upload_url.photo_id) is None
         await store.add(upload_url)
@@ -43,4 +43,4 @@ async def test_upload_url_is_found_while_its_photo_needs_it(store: MongoUploadUr
 async def test_mongodb_expires_upload_urls(database: Database) -> None:
     await MongoUploadUrls(database).ensure_indexes()
     indexes = await database["upload_addresses"].index_information()
-    assert indexes["expires_at_1"]["expireAfterSeconds"] == FOLLOWED.total_seconds()
+    assert indexes["expires_at_1"]["expireAfterSeconds"] == EXPIRED_URL_RETENTION.total_seconds()

@@ -14,7 +14,7 @@ from photo_pipeline.domain.removal.fingerprint import Fingerprint
 from photo_pipeline.domain.uploads.batch import Batch
 from photo_pipeline.errors import KeyReusedError
 from photo_pipeline.storage.mongo.access.credentials import (
-    FOLLOWED,
+    EXPIRED_URL_RETENTION,
     MAX_DOWNLOADS_PER_OWNER,
     MAX_SESSIONS_PER_TOKEN,
     Download,
@@ -88,7 +88,11 @@ class FakeUploadUrls:
 
     async def find(self, photo_id: str) -> StoredUploadUrl | None:
         upload_url = self.urls.get(photo_id)
-        return upload_url if upload_url and upload_url.expires_at > utc_now() - FOLLOWED else None
+        return (
+            upload_url
+            if upload_url and upload_url.expires_at > utc_now() - EXPIRED_URL_RETENTION
+            else None
+        )
 
 
 class FakeDownloads:

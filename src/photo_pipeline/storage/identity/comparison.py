@@ -143,7 +143,9 @@ class StorageIdentity:
                     self._last_error = error
                 else:
                     self._log_change(problem)
-                    self._problem, self._has_result, self._last_error = problem, True, None
+                    self._problem = problem
+                    self._has_result = True
+                    self._last_error = None
                 self._compared_at = started_at
         if self._last_error is not None:
             raise self._last_error
@@ -203,7 +205,7 @@ class StorageIdentity:
         If the storage *has_photos*, it was restored without its marker and keeps the recorded id.
         """
         keeps_id = record is not None and has_photos
-        storage_id = record.id if record is not None and keeps_id else self._new_id
+        storage_id = record.id if record is not None and has_photos else self._new_id
         await self._write_note(storage_id)
         stored = await self.records.put(self._record(storage_id), instead_of=record)
         if stored is not None and stored.id == storage_id:
@@ -225,11 +227,10 @@ class StorageIdentity:
         return StorageRecord(id=storage_id, url=self.url, host=self.host, used_at=utc_now())
 
     def _describe_lost(self, record: StorageRecord | None) -> Mismatch:
-        return Mismatch(
-            f"{self.url} on {self.host} has none of the latest photos"
-            + (f"; they are in {_describe(record)}" if record else ""),
-            self.purpose.remedy + self.purpose.if_lost,
-        )
+        reason = f"{self.url} on {self.host} has none of the latest photos"
+        if record:
+            reason += f"; they are in {_describe(record)}"
+        return Mismatch(reason, self.purpose.remedy + self.purpose.if_lost)
 
     def _describe_other(self, record: StorageRecord) -> Mismatch:
         return Mismatch(

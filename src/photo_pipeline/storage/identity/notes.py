@@ -36,5 +36,6 @@ async def other_databases(blobs: Blobs, record: StorageRecord | None) -> list[st
 
 
 async def _name(blobs: Blobs, key: str) -> str:
-    text = (await blobs.read(key)).decode(errors="replace")
-    return text.partition(_DATABASE_LABEL)[2].strip() or f"one without a name, see {key}"
+    data = await blobs.read(key)
+    _, _, name = data.decode(errors="replace").partition(_DATABASE_LABEL)
+    return name.strip() or f"one without a name, see {key}"

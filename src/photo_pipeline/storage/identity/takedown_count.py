@@ -43,9 +43,11 @@ class TakedownCount:
 
         After the first comparison, the storage is listed only if the database's number has fallen.
         """
-        if self._confirmed is not None and (count := await self._in_database()) >= self._confirmed:
-            self._confirmed = count
-            return False
+        if self._confirmed is not None:
+            count = await self._in_database()
+            if count >= self._confirmed:
+                self._confirmed = count
+                return False
         stored = await self._in_storage()  # first, because a takedown reaches the storage last
         count = await self._in_database()
         self._confirmed = count if count >= stored else None
@@ -62,8 +64,12 @@ class TakedownCount:
 
     async def _in_storage(self) -> int:
         names = await self._blobs.names(FOLDER)
-        if not names or (record := await self._records.find()) is None:
+        if not names:
+            return 0
+        record = await self._records.find()
+        if record is None:
             return 0
         # Installations may share a storage, so each name begins with the id of its database.
-        own = (re.fullmatch(rf"{re.escape(record.id)}\.(\d+)", name) for name in names)
-        return max((int(found[1]) for found in own if found), default=0)
+        own_name = re.compile(rf"{re.escape(record.id)}\.(?P<count>\d+)")
+        matches = filter(None, map(own_name.fullmatch, names))
+        return max((int(match["count"]) for match in matches), default=0)

@@ -22,7 +22,8 @@ _SYNC_FILE_RANGE_WRITE: Final = 2
 def write(descriptor: int, chunks: Sequence[bytes]) -> None:
     """Write all *chunks* with one system call, because each call has to reacquire the GIL."""
     total = sum(map(len, chunks))
-    left = total - os.writev(descriptor, chunks) if total else 0
+    written = os.writev(descriptor, chunks) if total else 0
+    left = total - written
     if left:  # a partial write, because of a full disk or a signal
         data = memoryview(b"".join(chunks))
         while left:

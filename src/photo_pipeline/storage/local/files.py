@@ -102,7 +102,8 @@ class FileBlobs:
 
     async def size(self, key: str) -> int | None:
         with os_errors(key), suppress(FileNotFoundError):
-            return (await aiofiles.os.stat(self._path(key))).st_size
+            stat = await aiofiles.os.stat(self._path(key))
+            return stat.st_size
         return None
 
     def _path(self, key: str) -> Path:
@@ -255,8 +256,10 @@ def _written(root: Path, top: Path) -> Iterator[tuple[float, str, int]]:
 
 
 def _drop_stale(folder: Path, before: datetime) -> int:
+    if not folder.exists():
+        return 0
     dropped = 0
-    for path in folder.iterdir() if folder.exists() else ():
+    for path in folder.iterdir():
         with suppress(FileNotFoundError):
             if path.stat().st_mtime < before.timestamp():
                 path.unlink()

@@ -26,7 +26,8 @@ class ThreadBatches(Generic[T]):
             self._results = asyncio.create_task(self._run(self._calls))  # runs next iteration
         index = len(self._calls)
         self._calls.append(function)
-        result = (await asyncio.shield(self._results))[index]
+        results = await asyncio.shield(self._results)
+        result = results[index]
         if isinstance(result, Exception):
             raise result
         return result

@@ -37,8 +37,13 @@ class MongoBlocklist:
 
     async def ensure_indexes(self) -> None:
         by_label = IndexModel([("label", ASCENDING), ("place", DESCENDING)])
-        indexes = [_BY_KEY, IndexModel(_UNEDITED_KEYS, sparse=True), IndexModel("place"), by_label]
-        indexes.append(IndexModel(_CROP_KEYS, sparse=True))
+        indexes = [
+            _BY_KEY,
+            IndexModel(_UNEDITED_KEYS, sparse=True),
+            IndexModel("place"),
+            by_label,
+            IndexModel(_CROP_KEYS, sparse=True),
+        ]
         await client.create_indexes(self._collection, indexes)
 
     async def label_of(
@@ -60,7 +65,8 @@ class MongoBlocklist:
             Likeness(each["sha256"], each["hash"])
             async for each in self._collection.find(similar, _HASHES).batch_size(_BATCH)
         ]
-        return await self._read(similar, [each._asdict() for each in _nearest(variants, hashes)])
+        nearest = [each._asdict() for each in _nearest(variants, hashes)]
+        return await self._read(similar, nearest)
 
     async def _find_by_unedited_hash(
         self, variants: Sequence[Likeness], among: Document

@@ -29,7 +29,7 @@ class MongoBookmark:
                 )
         except DuplicateKeyError:  # the bookmark exists, but is not due
             return None
-        return str((previous or {}).get("position", ""))
+        return str(previous.get("position", "")) if previous else ""
 
     async def move(self, position: str) -> None:
         """Let the next round begin at *position*."""

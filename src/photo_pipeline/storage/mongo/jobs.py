@@ -110,7 +110,8 @@ class MongoJobs:
         return _job(await self._read(job_id, _WITHOUT_PLAN))
 
     async def _read(self, job_id: int, fields: client.Document) -> client.Document:
-        if (document := await client.find_one(self._jobs, {"_id": job_id}, fields)) is None:
+        document = await client.find_one(self._jobs, {"_id": job_id}, fields)
+        if document is None:
             raise UnknownJobError(f"no job {job_id}")
         return document
 
@@ -138,7 +139,8 @@ class MongoJobs:
         now = utc_now()
         due = {"waiting": True, "state": JobState.RUNNING, "begins_at": {"$lte": now}}
         with client.mongo_errors():
-            jobs = [_job(each) for each in await self._jobs.find(due, _WITHOUT_PLAN).to_list(None)]
+            found = await self._jobs.find(due, _WITHOUT_PLAN).to_list(None)
+            jobs = [_job(document) for document in found]
             for job in jobs:
                 await self._lists.update_many(
                     {"_id": {"$in": _list_ids(job)}}, {"$rename": {_PHOTOS_FOR_LATER: _PHOTOS}}
@@ -189,7 +191,8 @@ class MongoJobs:
         with client.mongo_errors():
             needed = await self._jobs.distinct("_id", resumable)
             old = {"job": {"$nin": needed}, "at": {"$lt": utc_now() - LIST_AGE}}
-            return (await self._lists.delete_many(old)).deleted_count
+            result = await self._lists.delete_many(old)
+        return result.deleted_count
 
 
 def listing_any(photo_ids: Sequence[str]) -> client.Document:
@@ -198,7 +201,8 @@ def listing_any(photo_ids: Sequence[str]) -> client.Document:
 
 
 def _list_ids(job: StoredJob) -> list[str]:
-    return [f"{job.id}/{n}" for n in range(ceil(job.total / PHOTOS_PER_LIST))]
+    list_count = ceil(job.total / PHOTOS_PER_LIST)
+    return [f"{job.id}/{number}" for number in range(list_count)]
 
 
 def _state(job: StoredJob) -> client.Document:

@@ -37,7 +37,8 @@ class LongValues:
 
     async def attach(self, documents: Iterable[Document]) -> None:
         """Put the long values back into the presets of *documents*."""
-        presets = [d["preset"] for d in documents if d.get("preset", {}).get(HASHES)]
+        all_presets = (document.get("preset", {}) for document in documents)
+        presets = [preset for preset in all_presets if preset.get(HASHES)]
         wanted = {digest for preset in presets for digest in preset[HASHES]}
         if not wanted:
             return

@@ -73,10 +73,10 @@ def update_for(changes: Sequence[Change], photo: Photo | None = None) -> Documen
     sets |= changed_keys(sets) | stored_moderation(sets)
     entries = [change.entry.model_dump(mode="python", exclude_none=True) for change in changes]
     pending_since = [change.entry.at for change in changes if change.fills_outbox]
-    return {
-        "$set": sets,
+    update: Document = {"$set": sets}
+    if pending_since:
         # ``owed_since`` is the time of the oldest unpublished change, so keep an earlier value.
-        **({"$min": {"owed_since": min(pending_since)}} if pending_since else {}),
-        "$inc": dict(increments),
-        "$push": {"timeline": {"$each": entries}},
-    }
+        update["$min"] = {"owed_since": min(pending_since)}
+    update["$inc"] = dict(increments)
+    update["$push"] = {"timeline": {"$each": entries}}
+    return update

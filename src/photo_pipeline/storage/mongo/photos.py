@@ -103,9 +103,11 @@ _COUNT_ACTIVE_BY_STAGE: Final[Sequence[Document]] = (
 def _picture_keys(document: Document) -> set[str]:
     if document.get("status") == PhotoStatus.DELETED:
         return set()
-    stages = document.get("keys") or ()  # for each stage: [rendition keys, credential keys]
-    lists = [keys or () for stage in stages for keys in stage]
-    return {document.get("original", ""), *(key for keys in lists for key in keys if key)}
+    picture_keys = {document.get("original", "")}
+    for stage in document.get("keys") or ():  # [rendition keys, credential keys]
+        for keys in stage:
+            picture_keys.update(filter(None, keys or ()))
+    return picture_keys
 
 
 T = TypeVar("T")
@@ -209,7 +211,8 @@ class MongoPhotos:
             # Retry only if the update may have missed because it assumed outdated texts.
             if not has_texts or (seen and seen.revision == photo.revision):
                 return Applied(photo, applied=False)
-            seen, expected = photo, {"revision": photo.revision}
+            seen = photo
+            expected = {"revision": photo.revision}
 
     async def page(self, selection: Selection, limit: int) -> list[Photo]:
         reading = _Reading(self._collection, self._order, fields=None, convert=self._readable)
@@ -298,7 +301,8 @@ class MongoPhotos:
             photos += [by_id[photo_id] for photo_id in ids if photo_id in by_id]
             if len(photos) >= limit:
                 break
-        return Incomplete(photos[:limit]) if isinstance(similar, Incomplete) else photos[:limit]
+        nearest = photos[:limit]
+        return Incomplete(nearest) if isinstance(similar, Incomplete) else nearest
 
     def changed_since(
         self, since: datetime, *, owners: tuple[str, ...] | None = None
@@ -388,7 +392,8 @@ class MongoPhotos:
         for field in (review.MODERATION, review.MODERATION_IN_TRASH):
             latest_first = [(f"{field}.at", DESCENDING), ("_id", DESCENDING)]
             found += await self._find(review.decisions(selection, field), latest_first, limit)
-        return sorted(map(undeleted, found), key=_decision_order, reverse=True)[:limit]
+        latest = sorted(map(undeleted, found), key=_decision_order, reverse=True)
+        return latest[:limit]
 
     async def note_refusal(self, photo: Photo, refusal: Replacement) -> None:
         idle = {"_id": photo.id, "run": photo.run, "status": {"$nin": list(UNFINISHED)}}
@@ -449,7 +454,8 @@ class MongoPhotos:
             photos += await reading.convert(documents)
             if len(documents) < missing:
                 break
-            after = TakenKey(documents[-1].get("taken_at") or "", documents[-1]["_id"])
+            last = documents[-1]
+            after = TakenKey(last.get("taken_at") or "", last["_id"])
         return photos
 
     async def _find(self, matching: Document, sort: client.Order, limit: int) -> list[Photo]:

@@ -93,10 +93,15 @@ class MongoPictureRecords:
             reasons = ",".join(str(server.error) for server in servers if server.error)
             with mongo_errors():  # fail at once, with the error that the driver would raise later
                 raise ServerSelectionTimeoutError(reasons or "no primary")
-        read_primary = partial(_read_unless_silent if has_secondary else _read, self._primary)
-        return await asyncio.get_running_loop().run_in_executor(
-            self._threads, self._read_secondary if secondary else read_primary, list(photo_ids)
-        )
+        read: Callable[[list[str]], dict[str, bytes]]
+        if secondary:
+            read = self._read_secondary
+        elif has_secondary:
+            read = partial(_read_unless_silent, self._primary)
+        else:
+            read = partial(_read, self._primary)
+        loop = asyncio.get_running_loop()
+        return await loop.run_in_executor(self._threads, read, list(photo_ids))
 
     def _read_secondary(self, photo_ids: list[str]) -> dict[str, bytes]:
         with self._database.client.start_session(causal_consistency=False) as session:

@@ -67,14 +67,18 @@ class MongoSearchKeys:
     async def add_missing(self) -> int:
         """Update at most BATCH_SIZE photos with missing or outdated keys; return their number."""
         documents = await self._find(WITHOUT_KEYS, BY_KEY, BATCH_SIZE)
-        documents = documents or await self._find(WITH_OLD_KEYS, OLD_KEYS, BATCH_SIZE)
+        if not documents:
+            documents = await self._find(WITH_OLD_KEYS, OLD_KEYS, BATCH_SIZE)
         return await self._correct(documents or [])
 
     async def correct_since(self, since: datetime) -> int:
         """Correct the keys of photos that have changed since *since*; return their number."""
-        changed, order = {"updated_at": {"$gte": since}}, [("updated_at", ASCENDING)]
-        pages = read_pages(self._collection, changed, order, _FIELDS, size=BATCH_SIZE)
-        return sum([await self._correct(page) async for page in pages])
+        changed = {"updated_at": {"$gte": since}}
+        order = [("updated_at", ASCENDING)]
+        corrected = 0
+        async for page in read_pages(self._collection, changed, order, _FIELDS, size=BATCH_SIZE):
+            corrected += await self._correct(page)
+        return corrected
 
     async def apply_allowed_labels(self) -> int | None:
         """Check the next BATCH_SIZE photos after the allowed labels have changed.
@@ -145,7 +149,8 @@ def _computed_keys(document: Document, *, unlimited: bool) -> set[str]:
 def _keys_and_version(document: Document) -> dict[str, Any]:
     try:
         preset = Preset.model_validate(document["preset"]).document()
-        current, sets = {**document, "preset": preset}, {"preset.version": preset["version"]}
+        current = {**document, "preset": preset}
+        sets = {"preset.version": preset["version"]}
         facts = document.get("stages", {}).get(DETECT, {}).get("facts")
         if facts and document.get("found"):  # earlier releases indexed labels that are now withheld
             sets["found.tags"] = SearchTerms.of(facts).tags

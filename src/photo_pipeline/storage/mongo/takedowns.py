@@ -40,7 +40,8 @@ class MongoTakedownSources:
 
         Each page has the photo ids, and the time of the latest change that was scanned.
         """
-        photos, order = self._database["photos"], [("updated_at", ASCENDING)]
+        photos = self._database["photos"]
+        order = [("updated_at", ASCENDING)]
         changed = {"updated_at": {"$gte": since}}
         # In two steps, because a query for rare takedowns would run into MongoDB's time limit.
         async for page in read_pages(photos, changed, order, [], size=_PAGE_SIZE):
@@ -86,7 +87,8 @@ class MongoTakedownSources:
         """Return the ids of the owners with these *hashes* that the database knows."""
         found: dict[str, str] = {}
         for name, field in (("owners", "_id"), ("tokens", "owner"), ("upload_addresses", "owner")):
-            owned, order = {field: {"$gt": ""}}, [("_id", ASCENDING)]
+            owned = {field: {"$gt": ""}}
+            order = [("_id", ASCENDING)]
             async for page in read_pages(self._database[name], owned, order, [field]):
                 owners = {owner_hash(each[field]): each[field] for each in page}
                 found |= {digest: owners[digest] for digest in hashes & owners.keys()}

@@ -80,19 +80,21 @@ class OwnerPhotos:
         return await self._photos.insert(self._own(photo))
 
     async def remove(self, photo_id: str) -> bool:
-        return bool(await self.get_all([photo_id])) and await self._photos.remove(photo_id)
+        is_own = bool(await self.get_all([photo_id]))
+        return is_own and await self._photos.remove(photo_id)
 
     async def get(self, photo_id: str) -> Photo:
         return self._own(await self._photos.get(photo_id))
 
     async def get_all(self, photo_ids: Sequence[str]) -> list[Photo]:
-        return [p for p in await self._photos.get_all(photo_ids) if p.owner in self._owners]
+        photos = await self._photos.get_all(photo_ids)
+        return [photo for photo in photos if photo.owner in self._owners]
 
     async def apply(self, photo_id: str, run: int, *changes: Change) -> Applied:
         first, *others = changes
-        owner = (await self.get(photo_id)).owner
+        photo = await self.get(photo_id)
         # The update requires this owner, because an operator may transfer the photo meanwhile.
-        first = replace(first, expects={**first.expects, "owner": owner})
+        first = replace(first, expects={**first.expects, "owner": photo.owner})
         result = await self._photos.apply(photo_id, run, first, *others)
         self._own(result.photo)  # raises if the photo has another owner now
         return result

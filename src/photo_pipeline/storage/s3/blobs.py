@@ -9,7 +9,7 @@ from contextlib import contextmanager, suppress
 from datetime import datetime, timedelta
 from io import FileIO
 from pathlib import Path
-from typing import BinaryIO, Final
+from typing import BinaryIO, Final, NamedTuple
 
 import obstore
 import structlog
@@ -57,6 +57,11 @@ upload, and obstore would mistake the words for errors. Only earlier releases ma
 _PAST_THE_END: Final = re.compile(r"status code: 416|<Code>InvalidRange<")
 _WANTS_CHECKSUMS: Final = re.compile(r"(?:Content-MD5|x-amz-checksum).* required", re.IGNORECASE)
 """The error of S3 for writes without a checksum if the bucket has Object Lock."""
+
+
+class _ListedBlob(NamedTuple):
+    photo_id: str
+    key: str
 
 
 class S3Blobs:
@@ -147,9 +152,7 @@ class S3Blobs:
     async def fetch(self, key: str, start: int = 0, stop: int | None = None) -> Fetched:
         found = None
         if stop is None or start < stop:
-            options: obstore.GetOptions = {}
-            if start or stop:
-                options = {"range": (start, stop) if stop else {"offset": start}}
+            options = _range_options(start, stop)
             with s3_errors(key):
                 try:
                     found = await obstore.get_async(self._store, checked_key(key), options=options)
@@ -182,7 +185,8 @@ class S3Blobs:
     async def size(self, key: str) -> int | None:
         try:
             with s3_errors(key):
-                return (await obstore.head_async(self._store, checked_key(key)))["size"]
+                found = await obstore.head_async(self._store, checked_key(key))
+                return found["size"]
         except MissingBlobError:
             return None
 
@@ -250,7 +254,8 @@ class S3Blobs:
     async def names(self, folder: str) -> list[str]:
         with s3_errors(folder):
             pages = obstore.list(self._store, checked_key(folder), chunk_size=PAGE)
-            return [found["path"].rpartition("/")[2] async for page in pages for found in page]
+            keys = [found["path"] async for page in pages for found in page]
+        return [key.rsplit("/", 1)[-1] for key in keys]
 
     async def keys_under(self, prefix: str) -> list[str]:
         return list(await self.bytes_under(prefix))
@@ -269,37 +274,44 @@ class S3Blobs:
         listings = [
             self._aged(f"{kind}/{shard}", before, after) for kind in (ORIGINALS, RENDITIONS)
         ]
-        heads = [await anext(listing, None) for listing in listings]  # each is (photo id, key)
+        heads = [await anext(listing, None) for listing in listings]
         while any(heads):
-            photo_id = min(head[0] for head in heads if head)
+            photo_id = min(head.photo_id for head in heads if head)
             keys = []
             for index, listing in enumerate(listings):
-                while (head := heads[index]) and head[0] == photo_id:
-                    keys.append(head[1])
+                while (head := heads[index]) and head.photo_id == photo_id:
+                    keys.append(head.key)
                     heads[index] = await anext(listing, None)
             yield photo_id, keys
 
-    async def _aged(
-        self, folder: str, before: datetime, after: str
-    ) -> AsyncIterator[tuple[str, str]]:
+    async def _aged(self, folder: str, before: datetime, after: str) -> AsyncIterator[_ListedBlob]:
         offset = f"{folder}/{after}0" if after else None  # sorts after all keys in "<after>/"
         with s3_errors(folder):
             async for page in obstore.list(self._store, folder, offset=offset, chunk_size=PAGE):
                 for found in page:
                     if found["last_modified"] < before:
                         key = found["path"]  # <kind>/<shard>/<photo id>/…
-                        yield key.split("/")[SHARED_FOLDERS], key
+                        yield _ListedBlob(photo_id=key.split("/")[SHARED_FOLDERS], key=key)
 
     async def drop_stale(self, before: datetime) -> int:
         # Temporary files are unnamed, and a lifecycle rule removes unfinished multipart uploads.
         with s3_errors(UPLOAD_PARTS):
             found = await obstore.list(self._store, durable.TEMPORARY).collect_async()
         old = (each["path"] for each in found if each["last_modified"] < before)
-        parts = (key for key in old if key.startswith(UPLOAD_PARTS))
-        return len(await asyncio.gather(*map(self.delete, parts)))
+        parts = [key for key in old if key.startswith(UPLOAD_PARTS)]
+        await asyncio.gather(*map(self.delete, parts))
+        return len(parts)
 
     async def free_bytes(self) -> int:
         return UNLIMITED
+
+
+def _range_options(start: int, stop: int | None) -> "obstore.GetOptions":
+    if stop:
+        return {"range": (start, stop)}
+    if start:
+        return {"range": {"offset": start}}
+    return {}
 
 
 def _temporary_file() -> FileIO:

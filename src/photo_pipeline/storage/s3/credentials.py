@@ -52,7 +52,8 @@ class S3Credentials:
 
 
 def fixed_credentials(environment: Mapping[str, str]) -> S3Credentials | None:
-    key_id, secret = environment.get("AWS_ACCESS_KEY_ID"), environment.get("AWS_SECRET_ACCESS_KEY")
+    key_id = environment.get("AWS_ACCESS_KEY_ID")
+    secret = environment.get("AWS_SECRET_ACCESS_KEY")
     if not key_id or not secret:
         return None
     token = environment.get("AWS_SESSION_TOKEN") or None
@@ -95,10 +96,13 @@ async def _assume_role(
     }
     async with http.post(url, data=form, raise_for_status=True) as response:
         document = ET.fromstring(await response.text())  # noqa: S314  # from Amazon
-    found = document.find(".//{*}Credentials")
-    fields = {each.tag.rpartition("}")[2]: each.text for each in found or ()}  # drop "{namespace}"
+    fields = {}
+    for element in document.find(".//{*}Credentials") or ():
+        _, _, name = element.tag.rpartition("}")  # drop "{namespace}"
+        fields[name] = element.text
     return S3Credentials.read(fields)
 
 
 async def _read(path: str) -> str:
-    return (await asyncio.to_thread(Path(path).read_text)).strip()
+    text = await asyncio.to_thread(Path(path).read_text)
+    return text.strip()

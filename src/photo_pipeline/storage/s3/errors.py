@@ -15,12 +15,13 @@ from photo_pipeline.errors import (
 )
 
 _REASONS: Final = (
-    re.compile(r"<Code>([\w.]+)</Code>"),  # from the server, such as NoSuchBucket or AccessDenied
-    re.compile(r"status code: (\d+ [A-Z][\w ]+)"),
-    re.compile(r'message: "([\w ]+)"'),  # from the OS, such as Connection refused
-    re.compile(r"InvalidCertificate\(\s*([A-Z][a-zA-Z]+?)(?:Context)?\b"),
-    re.compile(r'"(dns error)"'),
-    re.compile(r"\b(BareRedirect|IncompleteMessage|TimedOut|Timeout|Connect)\b"),
+    # from the server, such as NoSuchBucket or AccessDenied
+    re.compile(r"<Code>(?P<reason>[\w.]+)</Code>"),
+    re.compile(r"status code: (?P<reason>\d+ [A-Z][\w ]+)"),
+    re.compile(r'message: "(?P<reason>[\w ]+)"'),  # from the OS, such as Connection refused
+    re.compile(r"InvalidCertificate\(\s*(?P<reason>[A-Z][a-zA-Z]+?)(?:Context)?\b"),
+    re.compile(r'"(?P<reason>dns error)"'),
+    re.compile(r"\b(?P<reason>BareRedirect|IncompleteMessage|TimedOut|Timeout|Connect)\b"),
 )
 _PLAIN_WORDS: Final = {
     "BareRedirect": "wrong region",
@@ -66,6 +67,8 @@ def s3_errors(what: str) -> Iterator[None]:
 
 def reason_in(text: str) -> str:
     """Return the reason in an error of the client, or in a response of the server."""
-    found = (pattern.search(text) for pattern in _REASONS)
-    reason = next((match[1] for match in found if match), "invalid response")
-    return _PLAIN_WORDS.get(reason, reason)
+    for pattern in _REASONS:
+        if match := pattern.search(text):
+            reason = match["reason"]
+            return _PLAIN_WORDS.get(reason, reason)
+    return "invalid response"

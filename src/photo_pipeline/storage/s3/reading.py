@@ -49,7 +49,10 @@ class S3Bucket:
             with ThreadPoolExecutor(1) as thread:  # the caller may have a running event loop
                 page = thread.submit(asyncio.run, self._page(folder, query)).result()
             keys = (key.text or "" for key in page.iterfind("{*}Contents/{*}Key"))
-            yield from map(unquote_plus, keys) if page.findtext("{*}EncodingType") else keys
+            if page.findtext("{*}EncodingType"):
+                yield from map(unquote_plus, keys)
+            else:
+                yield from keys
             if not (token := page.findtext(_NEXT)):
                 return
             query["continuation-token"] = token
@@ -57,7 +60,8 @@ class S3Bucket:
     async def _page(self, folder: str, query: Mapping[str, str]) -> ET.Element:
         """Return a page of the listing; retry for as long as the S3 client would."""
         what = f"the folder {folder!r}"
-        deadline, tries = time.monotonic() + RETRY_TIME.total_seconds(), count(1)
+        deadline = time.monotonic() + RETRY_TIME.total_seconds()
+        tries = count(1)
         while True:
             try:
                 async with self._get("", query, what) as response:

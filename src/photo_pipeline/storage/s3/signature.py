@@ -42,7 +42,8 @@ def sign(
     method: str = "GET",
 ) -> str:
     """Return the URL of *key* in the bucket with *parameters*; an empty key means the bucket."""
-    day, moment = f"{validity.signed_at:%Y%m%d}", f"{validity.signed_at:%Y%m%dT%H%M%SZ}"
+    day = f"{validity.signed_at:%Y%m%d}"
+    moment = f"{validity.signed_at:%Y%m%dT%H%M%SZ}"
     scope = (day, folder.region, "s3", "aws4_request")
     query = {
         **parameters,
@@ -57,10 +58,13 @@ def sign(
     canonical_query = urlencode(sorted(query.items()), quote_via=quote, safe="")
     base = urlsplit(folder.bucket_url)
     path = f"{base.path}/{quote(key)}"
-    request = (method, path, canonical_query, f"host:{base.netloc}", "", "host")
-    digest = hashlib.sha256("\n".join((*request, "UNSIGNED-PAYLOAD")).encode()).hexdigest()
+    canonical_request = "\n".join(
+        (method, path, canonical_query, f"host:{base.netloc}", "", "host", "UNSIGNED-PAYLOAD")
+    )
+    digest = hashlib.sha256(canonical_request.encode()).hexdigest()
+    string_to_sign = "\n".join((_ALGORITHM, moment, "/".join(scope), digest))
     signing_key = reduce(_mac, scope, f"AWS4{credentials.secret}".encode())
-    signature = _mac(signing_key, "\n".join((_ALGORITHM, moment, "/".join(scope), digest)))
+    signature = _mac(signing_key, string_to_sign)
     return f"{folder.origin}{path}?{canonical_query}&X-Amz-Signature={signature.hex()}"
 
 

@@ -47,11 +47,13 @@ class Versions:
             raise StorageDownError(f"S3: {type(error).__name__} on versions of {path}") from None
 
     async def _delete(self, http: ClientSession, path: str) -> str | None:
-        prefix, why_kept = self._folder.key(path), None
+        prefix = self._folder.key(path)
+        why_kept = None
         after: dict[str, str] = {}
         while True:
             query = {"versions": "", "prefix": prefix, **after}
-            page = ET.fromstring(await self._send(http, "GET", "", query))  # noqa: S314
+            listing = await self._send(http, "GET", "", query)
+            page = ET.fromstring(listing)  # noqa: S314
             deletions = (
                 self._send(http, "DELETE", key, {"versionId": version})
                 for key, version in _versions(page)

@@ -13,7 +13,7 @@ from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.errors import StoreUnavailableError
-from photo_pipeline.storage.mongo.access.credentials import FOLLOWED, StoredUploadUrl
+from photo_pipeline.storage.mongo.access.credentials import EXPIRED_URL_RETENTION, StoredUploadUrl
 from support.api import PHOTO, Client, api_over
 from support.fakes.stores import FakeSessions, FakeUploadUrls
 from support.pipeline import World
@@ -147,7 +147,7 @@ async def test_upload_url_expires(client: Client, world: World) -> None:
     async with client.get(used["links"]["self"]) as response:  # its photo may still be in progress
         assert response.status == 200
     for photo_id, created in store.urls.items():
-        earlier = created.expires_at - FOLLOWED
+        earlier = created.expires_at - EXPIRED_URL_RETENTION
         store.urls[photo_id] = created.model_copy(update={"expires_at": earlier})
     async with client.get(used["links"]["self"]) as response:
         assert response.status == 401

@@ -51,7 +51,7 @@ from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.settings.field_types import Bytes, Seconds
-from photo_pipeline.storage.mongo.access.credentials import FOLLOWED, StoredUploadUrl
+from photo_pipeline.storage.mongo.access.credentials import EXPIRED_URL_RETENTION, StoredUploadUrl
 from photo_pipeline.storage.photos import find_photo
 from photo_pipeline.urls.public_url import PublicUrl
 
@@ -201,8 +201,8 @@ _QUERY: Final = f"?{TOKEN}=Vb3…"
 API_DOCS[create_upload_address] = EndpointDoc(
     "Return a URL to which a web page can upload one photo without a key. The photo will "
     "have the returned `id`. Pass `url` and `links` to the page. With `links`, it can read the "
-    f"photo's status document and streams without a key, until {FOLLOWED // timedelta(hours=1)} "
-    "hours after the URL has expired.",
+    "photo's status document and streams without a key, until "
+    f"{EXPIRED_URL_RETENTION // timedelta(hours=1)} hours after the URL has expired.",
     body=json_body(
         UploadAddressBody,
         CREATE_BODY_BYTES,

@@ -16,7 +16,7 @@ MAX_SESSIONS_PER_TOKEN: Final = 100
 
 MAX_DOWNLOADS_PER_OWNER: Final = 100
 
-FOLLOWED: Final = timedelta(days=1)
+EXPIRED_URL_RETENTION: Final = timedelta(days=1)
 """An expired upload URL is kept for this long. Its token still gives access to the photo's status,
 and a late upload gets the error that the URL has expired."""
 
@@ -120,13 +120,13 @@ class MongoSessions:
 
 
 class MongoUploadUrls:
-    """The upload URLs, which are kept for a day (FOLLOWED) after they expire."""
+    """The upload URLs, which are kept for EXPIRED_URL_RETENTION after they expire."""
 
     def __init__(self, database: client.Database) -> None:
         self._collection = database["upload_addresses"]
 
     async def ensure_indexes(self) -> None:
-        await client.expire(self._collection, "expires_at", FOLLOWED)
+        await client.expire(self._collection, "expires_at", EXPIRED_URL_RETENTION)
         by_owner = IndexModel("owner", partialFilterExpression={"owner": {"$gt": ""}})
         await client.create_indexes(self._collection, [by_owner])
 
@@ -136,7 +136,9 @@ class MongoUploadUrls:
 
     async def find(self, photo_id: str) -> StoredUploadUrl | None:
         """Return the upload URL for the photo *photo_id*, or None if it is unknown or removed."""
-        found = await _find_unexpired(self._collection, photo_id, "expires_at", FOLLOWED)
+        found = await _find_unexpired(
+            self._collection, photo_id, "expires_at", EXPIRED_URL_RETENTION
+        )
         return None if found is None else StoredUploadUrl.model_validate(found)
 
 

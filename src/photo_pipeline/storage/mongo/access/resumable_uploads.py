@@ -99,7 +99,8 @@ class MongoResumableUploads:
     async def change(self, upload: ResumableUpload, **values: Any) -> bool:
         """Set *values*, unless the upload has ended or changed. A new writer replaces any other."""
         unchanged = {"_id": upload.id, "parts": upload.parts, "finished": False}
-        unchanged |= {} if values.get("writer") else {"writer": upload.writer}
+        if not values.get("writer"):
+            unchanged["writer"] = upload.writer
         unchanged |= _held_by(upload.holder)
         return await client.update_one(self._uploads, unchanged, {"$set": values})
 
@@ -117,10 +118,14 @@ class MongoResumableUploads:
 
     async def discard_expired(self, blobs: Blobs, stop: asyncio.Event) -> int:
         """Remove the expired uploads, the latest first. Return 0, because no photo is repaired."""
-        expired, order = {"expires_at": {"$lte": utc_now()}}, [("expires_at", -1)]
+        expired = {"expires_at": {"$lte": utc_now()}}
+        order = [("expires_at", -1)]
         with client.mongo_errors():
-            while not stop.is_set() and (each := await self._uploads.find_one(expired, sort=order)):
-                await self.discard(each["_id"], blobs)
+            while not stop.is_set():
+                upload = await self._uploads.find_one(expired, sort=order)
+                if upload is None:
+                    break
+                await self.discard(upload["_id"], blobs)
         return 0
 
 

@@ -47,4 +47,5 @@ class MongoUploadCounts:
 
 
 def _id(sender: str, days_ago: int = 0) -> str:
-    return f"{utc_now() - timedelta(days=days_ago):%Y-%m-%d} {sender}"
+    day = utc_now() - timedelta(days=days_ago)
+    return f"{day:%Y-%m-%d} {sender}"

@@ -93,7 +93,8 @@ class MongoDeadLetters:
 
     async def groups(self, selection: CaseSelection) -> list[CaseGroup]:
         """Group the cases by fingerprint; return at most GROUPS groups, largest first."""
-        matching, limit = _filter(selection), estimates.EXACT_UP_TO
+        matching = _filter(selection)
+        limit = estimates.EXACT_UP_TO
         # Group the newest cases by fingerprint and uploader, and then by fingerprint alone.
         pipeline: list[Document] = [
             {"$match": matching},
@@ -210,11 +211,10 @@ def _closing(entry: CaseEntry) -> Document:
 
 
 def _filter(selection: CaseSelection) -> Document:
-    matching: Document = {
-        name: client.one_or_any(value)
-        for name in ("state", "stage", "fingerprint", "photo_id")
-        if (value := getattr(selection, name)) is not None
-    }
+    matching: Document = {}
+    for name in ("state", "stage", "fingerprint", "photo_id"):
+        if (value := getattr(selection, name)) is not None:
+            matching[name] = client.one_or_any(value)
     if selection.erased_since is not None:
         matching["erased_at"] = {"$gte": selection.erased_since}
     if selection.before is not None:

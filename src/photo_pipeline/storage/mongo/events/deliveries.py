@@ -57,10 +57,11 @@ class MongoRetries:
         """Count the waiting events by subscriber; a subscriber without any may be missing."""
         # MongoDB removes expired documents only about once a minute.
         unexpired = {"until": {"$gt": utc_now()}}
+        counts = {}
         with client.mongo_errors():
-            return {
-                name: await self._collection.count_documents(
-                    {"subscriber": name, **unexpired}, limit=estimates.EXACT_UP_TO
+            for subscriber in await self._collection.distinct("subscriber"):
+                waiting = {"subscriber": subscriber, **unexpired}
+                counts[subscriber] = await self._collection.count_documents(
+                    waiting, limit=estimates.EXACT_UP_TO
                 )
-                for name in await self._collection.distinct("subscriber")
-            }
+        return counts

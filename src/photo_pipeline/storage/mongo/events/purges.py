@@ -144,11 +144,13 @@ class MongoPurges:
 
     async def backlog(self) -> PurgeBacklog:
         lease = await client.find_one(self._installation, _LEASE)
-        oldest = await self._find(_OWED, 1, [("purge.at", ASCENDING)]) if lease else []
-        if lease is None or not oldest:
+        if lease is None:
+            return PurgeBacklog()
+        oldest = await self._find(_OWED, 1, [("purge.at", ASCENDING)])
+        if not oldest:
             return PurgeBacklog()
         error = next(iter(lease["errors"].values()), None)
-        return PurgeBacklog(await self._count(_OWED), oldest[0].at, error)
+        return PurgeBacklog(owed=await self._count(_OWED), oldest=oldest[0].at, error=error)
 
     async def owed_by(self, erasure: StoredJob) -> int:
         """Count the pending purges of *erasure*, and of other erasures of the same owner."""

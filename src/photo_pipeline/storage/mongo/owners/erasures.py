@@ -89,9 +89,12 @@ class MongoErasures:
                 await self._erase_terms(job)
 
     async def _erase_terms(self, job: client.Document) -> None:
-        terms = json.dumps(erased_terms(json.loads(job["photos"])))
+        terms = erased_terms(json.loads(job["photos"]))
         # Increment the revision, so that a running job cannot write ``last_error`` back.
-        update = {"$set": {"photos": terms, "last_error": None}, "$inc": {"revision": 1}}
+        update = {
+            "$set": {"photos": json.dumps(terms), "last_error": None},
+            "$inc": {"revision": 1},
+        }
         await self._jobs.update_one({"_id": job["_id"]}, update)
 
     async def erase_photo(self, tombstone: Photo, erasure: Erasure) -> None:
@@ -151,7 +154,9 @@ class MongoErasures:
 
     async def record_archive(self, photo: Photo, error: str | None) -> None:
         """Record that the archive has erased *photo*, or the *error* that says what remains."""
-        result = {"erasure.in_archive": False, **({"erasure.error": error} if error else {})}
+        result: client.Document = {"erasure.in_archive": False}
+        if error:
+            result["erasure.error"] = error
         await client.update_one(self._photos, {"_id": photo.id, **_IN_ARCHIVE}, {"$set": result})
 
     async def finish(self, photo: Photo, *, complete: bool) -> None:

@@ -24,7 +24,8 @@ class MongoOwners:
         self._credentials = database["tokens"], database["upload_addresses"]
         self._former_logos = FormerLogos(database)
         self._usage = OwnerUsage(database)
-        self.reserve, self.hold = self._usage.reserve, self._usage.hold
+        self.reserve = self._usage.reserve
+        self.hold = self._usage.hold
 
     async def ensure_indexes(self) -> None:
         await client.expire(self._revocations, "at", REVOCATION_LIFETIME)
@@ -39,7 +40,8 @@ class MongoOwners:
         """Return an owner with verified usage, or None. Any logo is replaced by ``b""``."""
         if (found := await self._usage.read(owner)) is None:
             return None
-        return StoredOwner.model_validate(await self._usage.verify(found, recount_old=True))
+        verified = await self._usage.verify(found, recount_old=True)
+        return StoredOwner.model_validate(verified)
 
     async def page(self, after: str | None, limit: int) -> list[StoredOwner]:
         """Return at most *limit* owners as ``describe`` does, sorted by id."""
@@ -78,7 +80,8 @@ class MongoOwners:
 
     async def max_per_day(self, owner: str) -> int | None:
         """Return the daily limit that was set for *owner*, or None."""
-        return (await self._usage.read(owner) or {}).get("max_per_day")
+        found = await self._usage.read(owner)
+        return found.get("max_per_day") if found else None
 
     async def check_quota(self, owner: str, size: int, added: int = 1) -> None:
         """Raise QuotaExceededError if the owner has no room for *added* photos and *size* bytes.

@@ -77,7 +77,8 @@ class OwnerUsage:
 
     async def verify(self, document: Document, *, recount_old: bool = False) -> Document:
         """Return *document*, recounted if its counters are in doubt and no write is in progress."""
-        now, counted_at = utc_now(), document["counted_at"]
+        now = utc_now()
+        counted_at = document["counted_at"]
         may_expire = recount_old and document["usage"]["photos"] <= estimates.EXACT_UP_TO
         has_expired = may_expire and counted_at and counted_at < now - RECOUNT_INTERVAL
         in_doubt = document["pending"] or not counted_at or has_expired
@@ -131,7 +132,8 @@ class OwnerUsage:
             await self._make_room(document, Usage(1, size), photo_id)
             with mongo_errors():
                 has_room = {"_id": owner, **_has_room(photo_id, Usage(1, size))}
-                if (await self._owners.update_one(has_room, push)).matched_count:
+                result = await self._owners.update_one(has_room, push)
+                if result.matched_count:
                     return
 
     @asynccontextmanager
@@ -171,11 +173,13 @@ class OwnerUsage:
     async def _add(self, matching: Document, entry: Document) -> bool:
         update = {"$push": {"pending": {**entry, "at": utc_now()}}, "$inc": {"version": 1}}
         with mongo_errors():
-            return (await self._owners.update_one(matching, update)).matched_count == 1
+            result = await self._owners.update_one(matching, update)
+        return result.matched_count == 1
 
     async def _settle(self, owner: str, entry: Document, applied: Usage | None) -> None:
         """Replace *entry* with the *applied* change. If this fails, a recount corrects it."""
-        counts = {f"usage.{name}": value for name, value in asdict(applied or Usage()).items()}
+        change = asdict(applied or Usage())
+        counts = {f"usage.{name}": value for name, value in change.items()}
         # A photo counts once, so an applied change also removes concurrent entries for that photo.
         settled = {"photo": entry["photo"]} if applied else {"id": entry["id"]}
         update = {"$pull": {"pending": settled, "holds": settled}, "$inc": {"version": 1, **counts}}

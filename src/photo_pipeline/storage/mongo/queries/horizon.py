@@ -53,7 +53,9 @@ async def upload_horizon(
     if await _any_rare(photos, [term for term in terms if term not in ordered]):
         return None
     direction = ASCENDING if oldest_first else DESCENDING
-    times = await asyncio.gather(*(_reach(photos, term, bounds, direction) for term in ordered))
+    times = await asyncio.gather(
+        *(_horizon_time(photos, term, bounds, direction) for term in ordered)
+    )
     if None in times:  # a term has few enough photos, or its index is not built yet
         return None
     farthest = max if oldest_first else min  # the rarest term reaches farthest
@@ -74,7 +76,8 @@ async def taken_horizon(
     photos: Collection, matching: Document, bounds: Document, after: TakenKey | None
 ) -> TakenKey | None:
     """Return the position at which a search by date taken stops, or None if it need not stop."""
-    indexed = {name: matching[name] for name in matching if name in {"owner", "status", TAKEN_AT}}
+    indexed_fields = {"owner", "status", TAKEN_AT}
+    indexed = {name: wanted for name, wanted in matching.items() if name in indexed_fields}
     others = [term for term in _terms(matching) if not term.keys() <= indexed.keys()]
     if bounds:
         others.append({"_id": bounds})
@@ -98,9 +101,12 @@ def _terms(matching: Document) -> Iterator[Document]:
         *matching.get("$and", ()),
     ]
     for condition in conditions:
-        if condition.keys() <= _INDEXED:
-            with_status = any(field in condition for field in (*_WITH_STATUS, TAKEN_AT))
-            yield {**condition, "status": matching["status"]} if with_status else condition
+        if not condition.keys() <= _INDEXED:
+            continue
+        if any(field in condition for field in (*_WITH_STATUS, TAKEN_AT)):
+            yield {**condition, "status": matching["status"]}
+        else:
+            yield condition
 
 
 async def _any_rare(photos: Collection, terms: list[Document]) -> bool:
@@ -111,7 +117,7 @@ async def _any_rare(photos: Collection, terms: list[Document]) -> bool:
     return any(not count or count[0]["photos"] < MAX_CANDIDATES for count in counts)
 
 
-async def _reach(
+async def _horizon_time(
     photos: Collection, term: Document, bounds: Document, direction: int
 ) -> str | None:
     """Return the time, in hex, at which *term* reaches MAX_CANDIDATES photos, or None."""
@@ -124,7 +130,8 @@ async def _reach(
         index = [*((name, ASCENDING) for name in term), (field, DESCENDING)]
         query = {**term, field: within} if within else term
         if last := await _last_candidate(photos, query, [(field, direction)], index):
-            times.append(str(last[field]).replace("-", "")[:_TIME_DIGITS])
+            hex_digits = str(last[field]).replace("-", "")
+            times.append(hex_digits[:_TIME_DIGITS])
     nearest = min if direction == ASCENDING else max
     return nearest(times, default=None)
 

@@ -30,11 +30,13 @@ class Library:
         self._owners = database["owners"]
         self._size = 0
         self._sample: list[Document] = []
-        self._size_until = self._sample_until = 0.0  # when the cached values expire
+        self._size_until = 0.0  # when the cached size expires
+        self._sample_until = 0.0  # when the cached sample expires
 
     async def is_large(self) -> bool:
         if time.monotonic() >= self._size_until:
-            self._size, self._size_until = await self.size(), time.monotonic() + CACHE_S
+            self._size = await self.size()
+            self._size_until = time.monotonic() + CACHE_S
         return self._size > estimates.EXACT_UP_TO
 
     async def size(self, owners: tuple[str, ...] | None = None) -> int:

@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import Sequence
-from operator import itemgetter
 from typing import Final
 
 from pymongo import ASCENDING, DESCENDING
@@ -33,14 +32,15 @@ async def near_ids(
         if count < MAX_COMPARED:
             return _ranked(await _distances(photos, hash_, candidates))
         limit = MAX_COMPARED // (2 * BANDS)  # for each band, above and below the hash
-        sides = await asyncio.gather(
-            *(
-                _distances(photos, hash_, {"found.bands": band, _HASH: {side: hash_}}, order, limit)
-                for band in bands
-                for side, order in (("$gte", ASCENDING), ("$lt", DESCENDING))
-            )
-        )
-    return Incomplete(_ranked({id_: bits for side in sides for id_, bits in side.items()}))
+        searches = []
+        for band in bands:
+            for comparison, order in (("$gte", ASCENDING), ("$lt", DESCENDING)):
+                neighbours = {"found.bands": band, _HASH: {comparison: hash_}}
+                searches.append(_distances(photos, hash_, neighbours, order, limit))
+        distances: dict[str, int] = {}
+        for found in await asyncio.gather(*searches):
+            distances |= found
+    return Incomplete(_ranked(distances))
 
 
 async def _distances(
@@ -49,13 +49,14 @@ async def _distances(
     """Return the Hamming distance of each similar photo in *query*, reading only the index."""
     sort = [(_HASH, order)] if order else None
     found = photos.find(query, [_HASH], sort=sort, limit=limit, batch_size=_BATCH)
-    return {
-        other["_id"]: bits
-        async for other in found
-        if (bits := hamming(other["found"]["hash"], hash_)) <= NEAR
-    }
+    distances = {}
+    async for other in found:
+        distance = hamming(other["found"]["hash"], hash_)
+        if distance <= NEAR:
+            distances[other["_id"]] = distance
+    return distances
 
 
 def _ranked(distances: dict[str, int]) -> list[str]:
-    newest_first = sorted(distances.items(), reverse=True)
-    return [photo_id for photo_id, _ in sorted(newest_first, key=itemgetter(1))]  # by distance
+    newest_first = sorted(distances, reverse=True)
+    return sorted(newest_first, key=distances.__getitem__)  # the sort is stable

@@ -43,11 +43,13 @@ async def read_pages(
         for document in page:
             value = reduce(getitem, field.split("."), document)  # follow the dotted path
             if value != last:
-                last, tied = value, []
+                last = value
+                tied = []
             tied.append(document["_id"])
         if page:
             yield page
         if len(page) < size:
             return
-        from_last = {field: {"$gte" if direction == ASCENDING else "$lte": last}}
+        comparison = "$gte" if direction == ASCENDING else "$lte"
+        from_last = {field: {comparison: last}}
         remaining = {"$and": [query, from_last], "$nor": [{field: last, "_id": {"$in": tied}}]}

@@ -80,7 +80,8 @@ class MongoPhotoCounts:
             shares = Counter(capped)  # start at 1, so that no share is zero
             shares.update(photo["status"] for photo in sample if photo["status"] in capped)
             for status in capped:
-                counts[status] = Estimate(max(limit, rest * shares[status] // shares.total()))
+                estimate = rest * shares[status] // shares.total()
+                counts[status] = Estimate(max(limit, estimate))
         return {status: counts[status] for status in NOT_DELETED}
 
     async def between(self, begin: str, end: str) -> int | None:
@@ -88,7 +89,8 @@ class MongoPhotoCounts:
         return await _in_time(self._order.count_between(wanted, begin, end))
 
     async def selected(self, selection: Selection) -> int | None:
-        matching, bounds = await query_for(selection, self._collection), page_bounds(selection)
+        matching = await query_for(selection, self._collection)
+        bounds = page_bounds(selection)
         without: Document | None = None
         has_search_terms = "$and" in matching
         if selection.statuses == NOT_DELETED and has_search_terms:
@@ -104,7 +106,9 @@ class MongoPhotoCounts:
     ) -> int:
         with mongo_errors():
             count = await self._count(matching, bounds)
-            return count - (await self._count(without, bounds) if without else 0)
+            if without:
+                count -= await self._count(without, bounds)
+        return count
 
     async def _count(self, matching: Document, bounds: Document) -> int:
         queries = self._order.queries(matching, bounds)
@@ -139,7 +143,8 @@ class MongoPhotoCounts:
             ]
             with mongo_errors():
                 async for each in self._collection.aggregate(pipeline):
-                    batch, photo_id = each["_id"], each["photo"]
+                    batch = each["_id"]
+                    photo_id = each["photo"]
                     first[batch] = min(photo_id, first.get(batch, photo_id))
         return first
 
@@ -151,15 +156,16 @@ class MongoPhotoCounts:
         latest = self._for_counting.find({**done, "run": 1}, times, sort=_LATEST, hint=BY_END)
         with mongo_errors():
             try:
-                count = self._for_counting.count_documents
-                counts = await count(done, hint=BY_END), await count(failed, hint=BY_END)
+                done_count = await self._for_counting.count_documents(done, hint=BY_END)
+                failed_count = await self._for_counting.count_documents(failed, hint=BY_END)
                 sample = await latest.limit(DURATION_SAMPLE).to_list(DURATION_SAMPLE)
             except OperationFailure as error:
                 if error.code == BAD_HINT:
                     return None
                 raise
-        took = [(each["finished_at"] - each["created_at"]).total_seconds() for each in sample]
-        return Ended(*counts, typical_s=median_low(took) if took else None)
+        durations = [each["finished_at"] - each["created_at"] for each in sample]
+        typical_s = median_low(durations).total_seconds() if durations else None
+        return Ended(done_count, failed_count, typical_s)
 
     async def under_review(self) -> int:
         counts = await self._count_or_estimate(
@@ -180,14 +186,16 @@ class MongoPhotoCounts:
         tombstones = {"owner": owner, **WAS_REJECTED}  # rejected photos still count after deletion
         with mongo_errors():
             deleted = await self._collection.count_documents(tombstones, limit=MAX_COUNTED)
-        return {**counts, Verdict.REJECTED: min(counts[Verdict.REJECTED] + deleted, MAX_COUNTED)}
+        rejected = min(counts[Verdict.REJECTED] + deleted, MAX_COUNTED)
+        return {**counts, Verdict.REJECTED: rejected}
 
     async def _held(self, matching: Document) -> Mapping[Verdict, int]:
-        verdicts = (*WAITING, Verdict.REJECTED)
-        queries = [{**matching, "moderation.verdict": verdict} for verdict in verdicts]
+        counts = {}
         with mongo_errors():
-            counts = [await self._collection.count_documents(q, limit=MAX_COUNTED) for q in queries]
-        return dict(zip(verdicts, counts, strict=True))
+            for verdict in (*WAITING, Verdict.REJECTED):
+                query = {**matching, "moderation.verdict": verdict}
+                counts[verdict] = await self._collection.count_documents(query, limit=MAX_COUNTED)
+        return counts
 
     async def by_tag(
         self, prefix: str, others: Sequence[str] = (), *, owners: tuple[str, ...] | None = None
@@ -198,7 +206,9 @@ class MongoPhotoCounts:
         tags |= dict.fromkeys(others)
         queries = {name: {TAGS: name, **owned_by(owners)} for name in list(tags)[:MAX_TAGS]}
         limit = MAX_TAG_KEYS // (len(queries) or 1)
-        counts = await self._count_or_estimate(queries, limit, owners, lambda p: p.get("tags", ()))
+        counts = await self._count_or_estimate(
+            queries, limit, owners, matched_by=lambda photo: photo.get("tags", ())
+        )
         return {name: photos for name, photos in counts.items() if photos}
 
     async def _by_tag_of(
@@ -234,10 +244,12 @@ class MongoPhotoCounts:
             return await self._count_each(queries, None)
         counts = await self._count_each(queries, limit)
         if capped := [key for key, count in counts.items() if count == limit]:
-            size, sample = await self._library.size(owners), await self._library.sample(owners)
+            size = await self._library.size(owners)
+            sample = await self._library.sample(owners)
             hits = Counter(key for photo in sample for key in matched_by(photo))
             for key in capped:
-                counts[key] = Estimate(max(limit, size * hits[key] // (len(sample) or 1)))
+                estimate = size * hits[key] // (len(sample) or 1)
+                counts[key] = Estimate(max(limit, estimate))
         return counts
 
     async def _count_each(self, queries: Mapping[K, Document], limit: int | None) -> dict[K, int]:

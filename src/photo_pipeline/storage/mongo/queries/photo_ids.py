@@ -52,7 +52,9 @@ class MongoPhotoIds:
         if await self._is_indexed(sources):
             async for page in self._pages(selection, (), IDS_PER_PAGE):
                 ids = [document["_id"] for document in page]
-                yield await self._check_long_texts(selection, ids) if selection.excluded else ids
+                if selection.excluded:
+                    ids = await self._check_long_texts(selection, ids)
+                yield ids
             if not await self._is_indexed(sources):
                 raise StoreUnavailableError("an older process has just changed photos; try again")
             return
@@ -63,17 +65,19 @@ class MongoPhotoIds:
     async def _matching(self, selection: Selection, documents: list[Document]) -> list[str]:
         """Return the ids of the *documents* whose texts match *selection*."""
         keys = await self._keys.compute(documents, unlimited=bool(selection.excluded))
-        return [
-            document["_id"]
-            for document, photo_keys in zip(documents, keys, strict=True)
-            if _matches(selection, photo_keys, (document.get("found") or {}).get("tags", ()))
-        ]
+        ids = []
+        for document, photo_keys in zip(documents, keys, strict=True):
+            search_terms = document.get("found") or {}
+            if _matches(selection, photo_keys, search_terms.get("tags", ())):
+                ids.append(document["_id"])
+        return ids
 
     async def _check_long_texts(self, selection: Selection, ids: list[str]) -> list[str]:
         """Return *ids* without the photos that have an excluded word beyond the indexed words."""
         query = {"_id": {"$in": ids}, f"{KEYS}.{MAX_KEYS}": {"$exists": True}}
-        long = await find_all(self._collection, query, list(_sources(selection)))
-        unwanted = {each["_id"] for each in long} - set(await self._matching(selection, long))
+        with_long_texts = await find_all(self._collection, query, list(_sources(selection)))
+        wanted = await self._matching(selection, with_long_texts)
+        unwanted = {each["_id"] for each in with_long_texts}.difference(wanted)
         return [each for each in ids if each not in unwanted]
 
     async def _is_indexed(self, sources: Collection[str]) -> bool:
@@ -88,21 +92,24 @@ class MongoPhotoIds:
         # Filter by folder here: MongoDB would compare each photo with thousands of folders.
         folders = frozenset(selection.folders)
         matching = await query_for(replace(selection, folders=()), self._collection)
-        fields = sorted({*fields, "folder"}) if folders else fields
+        if folders:
+            fields = sorted({*fields, "folder"})
         async for bounds in self._ranges(matching, page_bounds(selection)):
             for query, field in UploadOrder.queries(matching, bounds):
                 order = [(field, DESCENDING)]
                 async for page in read_pages(
                     self._collection, query, order, fields, size=size, timeout_s=PAGE_TIMEOUT_S
                 ):
-                    if found := [each for each in page if not folders or _is_in(each, folders)]:
+                    found = [each for each in page if not folders or _is_in(each, folders)]
+                    if found:
                         yield found
 
     async def _ranges(self, matching: Document, bounds: Document) -> AsyncIterator[Document]:
         """Split *bounds* into ranges of upload time, each short enough for a quick query."""
-        while await self._library.is_large() and (
-            until := await upload_horizon(self._collection, matching, bounds, oldest_first=False)
-        ):
+        while await self._library.is_large():
+            until = await upload_horizon(self._collection, matching, bounds, oldest_first=False)
+            if not until:
+                break
             yield up_to(bounds, until, oldest_first=False)
             bounds = {**bounds, "$lt": until}
         yield bounds

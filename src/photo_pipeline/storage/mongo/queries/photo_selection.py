@@ -41,11 +41,7 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
         ("error.fingerprint", selection.fingerprint),
     )
     matching |= {field: one_or_any(value) for field, value in optional if value is not None}
-    if selection.taken_from or selection.taken_to:
-        end = (selection.taken_to or "") + AFTER_PERIOD
-        matching[TAKEN_AT] = {"$gte": selection.taken_from or "", "$lt": end}
-    elif selection.undated:
-        matching[TAKEN_AT] = None
+    matching |= _taken(selection)
     matching |= _deleted(selection)
     if selection.ai:
         matching |= MADE_WITH_AI
@@ -62,8 +58,21 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
         conditions.append({KEYS: await _outdated(selection.outdated, photos)})
     if selection.ids is not None:  # in $and, because paging also filters by _id
         conditions.append({"_id": one_or_any(selection.ids)})
-    unwanted = [_excluded(words, selection) for words in selection.excluded]
-    return matching | {op: each for op, each in (("$and", conditions), ("$nor", unwanted)) if each}
+    if conditions:
+        matching["$and"] = conditions
+    if selection.excluded:
+        matching["$nor"] = [_excluded(words, selection) for words in selection.excluded]
+    return matching
+
+
+def _taken(selection: Selection) -> Document:
+    """Return the condition on the date taken."""
+    if selection.taken_from or selection.taken_to:
+        end = (selection.taken_to or "") + AFTER_PERIOD
+        return {TAKEN_AT: {"$gte": selection.taken_from or "", "$lt": end}}
+    if selection.undated:
+        return {TAKEN_AT: None}
+    return {}
 
 
 def _deleted(selection: Selection) -> Document:
@@ -113,9 +122,10 @@ async def _having(word: str, selection: Selection, photos: Collection) -> list[D
     singular_or_plural = _as_keys(other_numbers(word), picture_text=selection.picture_text)
     words = [key for keys in completions for key in keys]
     words += singular_or_plural
-    text = {
-        KEYS: _any_of(words if is_expanded else [*map(_starting, prefixes), *singular_or_plural])
-    }
+    if is_expanded:
+        text = {KEYS: _any_of(words)}
+    else:
+        text = {KEYS: _any_of([*map(_starting, prefixes), *singular_or_plural])}
     if not labels:
         return [text]
     label = {TAGS: one_or_any(tuple(labels))}

@@ -5,6 +5,7 @@ not part of ``taken_at``, because clients and earlier releases rely on its forma
 """
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 from itertools import groupby
 from typing import Final
 
@@ -29,41 +30,72 @@ async def page_by_taken(
     until: TakenKey | None = None,
 ) -> list[Document]:
     """Return at most *limit* matching documents that follow the position *after*, up to *until*."""
-    fields = fields and {name: shown for name, shown in fields.items() if name != EMBEDDED}
+    if fields:
+        fields = {name: shown for name, shown in fields.items() if name != EMBEDDED}
+    search = _TakenSearch(photos, matching, fields)
+    page: list[Document] = []
+    with mongo_errors():
+        if after:
+            page = await search.as_burst(after.taken_at, [], is_part=True)
+            if page:
+                page = _following(after.id, page)
+                after = TakenKey(after.taken_at, "")
+        rest = await search.read(after, until, limit - len(page))
+        for taken_at, group in groupby(rest, lambda document: document.get(TAKEN_AT) or ""):
+            tied = list(group)
+            is_first = after is not None and taken_at == after.taken_at
+            is_last = tied[-1] is rest[-1]
+            burst = await search.as_burst(taken_at, tied, is_part=is_first or is_last)
+            page += burst or tied
+    return page[:limit]
 
-    async def read(start: TakenKey | None, end: TakenKey | None, count: int) -> list[Document]:
+
+@dataclass(frozen=True, slots=True)
+class _TakenSearch:
+    """Reads the *fields* of the *matching* photos."""
+
+    photos: Collection
+    matching: Document
+    fields: Document | None
+
+    async def read(
+        self, start: TakenKey | None, end: TakenKey | None, count: int
+    ) -> list[Document]:
         documents: list[Document] = []
-        for query, order in taken_ranges(matching, start, end):
+        for query, order in taken_ranges(self.matching, start, end):
             if (missing := count - len(documents)) > 0:
-                found = photos.find(query, fields, sort=order, limit=missing)
+                found = self.photos.find(query, self.fields, sort=order, limit=missing)
                 documents += await found.to_list(missing)
         return documents
 
-    async def as_burst(taken_at: str, tied: list[Document], *, is_part: bool) -> list[Document]:
+    async def as_burst(
+        self, taken_at: str, tied: list[Document], *, is_part: bool
+    ) -> list[Document]:
         """Return the photos of one second, the latest first; [] if their ids decide the order."""
         if not taken_at or taken_at.endswith("T00:00:00"):  # a day without a time
             return []
-        same = {"status": matching["status"], TAKEN_AT: taken_at}
-        ids = await photos.find(same, ["_id"], limit=MAX_BURST + 1).to_list() if is_part else tied
-        if len(ids) > MAX_BURST:
+        whole_second = tied
+        if is_part:
+            same = {"status": self.matching["status"], TAKEN_AT: taken_at}
+            whole_second = await self.photos.find(same, ["_id"], limit=MAX_BURST + 1).to_list()
+        if len(whole_second) > MAX_BURST:
             return []
-        if len(ids) > len(tied):
-            tied = await read(TakenKey(taken_at), TakenKey(taken_at, ""), MAX_BURST)
-        return sorted(tied, key=_subsecond, reverse=True) if any(map(_subsecond, tied)) else []
+        if len(whole_second) > len(tied):
+            tied = await self.read(TakenKey(taken_at), TakenKey(taken_at, ""), MAX_BURST)
+        if not any(map(_subsecond, tied)):
+            return []
+        return sorted(tied, key=_subsecond, reverse=True)
 
-    page: list[Document] = []
-    with mongo_errors():
-        if after and (page := await as_burst(after.taken_at, [], is_part=True)):
-            ids = [document["_id"] for document in page]
-            # If the cursor's photo is gone, repeat the burst rather than skip a part of it.
-            page = page[ids.index(after.id) + 1 :] if after.id in ids else page
-            after = TakenKey(after.taken_at, "")
-        rest = await read(after, until, limit - len(page))
-        for taken_at, group in groupby(rest, lambda document: document.get(TAKEN_AT) or ""):
-            tied = list(group)
-            is_part = tied[-1] is rest[-1] or (after is not None and taken_at == after.taken_at)
-            page += await as_burst(taken_at, tied, is_part=is_part) or tied
-    return page[:limit]
+
+def _following(photo_id: str, burst: list[Document]) -> list[Document]:
+    """Return the photos of *burst* after *photo_id*.
+
+    If that photo is gone, repeat the burst rather than skip a part of it.
+    """
+    ids = [document["_id"] for document in burst]
+    if photo_id not in ids:
+        return burst
+    return burst[ids.index(photo_id) + 1 :]
 
 
 def _subsecond(document: Document) -> str:

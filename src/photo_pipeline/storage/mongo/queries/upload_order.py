@@ -69,7 +69,8 @@ class UploadOrder:
         others = await self._sorted(_ID, by_id, bounds, limit, fields, direction)
         if not direct:
             return others  # already in order; reading the sort keys would decode raw documents
-        return sorted([*direct, *others], key=sort_key_of, reverse=direction == DESCENDING)[:limit]
+        merged = sorted([*direct, *others], key=sort_key_of, reverse=direction == DESCENDING)
+        return merged[:limit]
 
     @staticmethod
     def queries(matching: Document, bounds: Document) -> list[tuple[Document, str]]:
