@@ -113,7 +113,8 @@ class Change:
         if self.of_file is None:
             return sets
         embedded = embedded_layer(self.of_file, photo.embedded if photo else None)
-        layers = (photo.layers if photo else TextLayers()).model_copy(update={"embedded": embedded})
+        earlier_layers = photo.layers if photo else TextLayers()
+        layers = earlier_layers.model_copy(update={"embedded": embedded})
         return {**sets, **layers.shown}
 
     def made_by(self, actor: Actor) -> Self:
@@ -240,10 +241,12 @@ def with_new_watermark(done: Change, photo: Photo, earlier_facts: Mapping[str, A
     if not shows_more(WatermarkFacts(earlier_facts), photo.watermarking, trusts_logo=trusts_logo):
         return done
     after = after_new_watermark(before, done.entry.at)
-    sets = {"moderation": after.model_dump(mode="python") if after else None}
+    sets = {**done.sets, "moderation": after.model_dump(mode="python") if after else None}
+    if photo.run > 1:
+        sets |= swapped(photo)
     return replace(
         done,
-        sets={**done.sets, **sets, **(swapped(photo) if photo.run > 1 else {})},
+        sets=sets,
         expects=same_verdict(before),
         purge=PurgeCause.TAKEDOWN if _begins_to_hold(before, after) else None,
     )
@@ -344,11 +347,13 @@ def photo_requeued(
     for name in pipeline[first:]:
         old = photo.stages.get(name, StageSlot())
         repeated[name] = StageSlot(recipe=old.recipe, renditions=old.renditions, facts=old.facts)
-    new_terms = {}
+    search_terms: dict[str, Any] = {}
+    if DETECT not in pipeline:
+        search_terms["found"] = None
     if DETECT in repeated and photo.detection.text and not stores_text(preset.stages):
         repeated[DETECT] = _without_text(repeated[DETECT])  # at once, because blurring may fail
         if photo.found:  # an edit has already removed the search terms
-            new_terms["found"] = photo.found.model_dump(exclude={"text"})
+            search_terms["found"] = photo.found.model_dump(exclude={"text"})
     repeated[from_stage] = repeated[from_stage].model_copy(update={"queued_at": at})
     moderation = awaiting(preset.gate, photo.moderation, known=blocklist_label, at=at)
     if moderation is not None:
@@ -362,22 +367,18 @@ def photo_requeued(
     drops_renditions = not rendition_names(photo.preset.stages) <= rendition_names(preset.stages)
     changes_access = drops_renditions or _access(preset) != _access(photo.preset)
     restricts = changes_access or _begins_to_hold(photo.moderation, moderation)
+    slots = reused | repeated
     return Change(
         photo_status=PhotoStatus.QUEUED,
         sets={
             "preset": preset.document(),
             "pipeline": list(pipeline),
-            "stages": {
-                name: slot.model_dump(mode="python") for name, slot in (reused | repeated).items()
-            },
+            "stages": {name: slot.model_dump(mode="python") for name, slot in slots.items()},
             "finished_at": None,
             "error": None,
             "moderation": moderation.model_dump(mode="python") if moderation else None,
-            **({} if DETECT in pipeline else {"found": None}),
-            **new_terms,
-            **({ALT_TEXT: alt_text} if alt_text else {}),
-            # An edited alt text is also stored in `texts`, so replace it there too.
-            **({f"texts.{ALT_TEXT}": alt_text} if alt_text and ALT_TEXT in photo.texts else {}),
+            **search_terms,
+            **_alt_text_fields(photo, alt_text),
             **_position(from_stage, StageStatus.PENDING, at),
         },
         increments={"run": 1},
@@ -386,6 +387,15 @@ def photo_requeued(
         purge=PurgeCause.TAKEDOWN if restricts else None,
         entry=TimelineEntry(at=at, type=EventType.PHOTO_QUEUED),
     )
+
+
+def _alt_text_fields(photo: Photo, alt_text: str | None) -> dict[str, str]:
+    if not alt_text:
+        return {}
+    fields = {ALT_TEXT: alt_text}
+    if ALT_TEXT in photo.texts:  # an edited alt text is also stored there
+        fields[f"texts.{ALT_TEXT}"] = alt_text
+    return fields
 
 
 def _without_text(slot: StageSlot) -> StageSlot:
@@ -430,6 +440,12 @@ def photo_deleted(photo: Photo, *, at: datetime) -> Change:
         cleared |= _slot(stage, recipe=None, renditions=[], facts={})
     if photo.last_edit:
         cleared |= {"last_edit.earlier_fingerprint": None, "last_edit.unedited_fingerprint": None}
+    if photo.replacement:
+        cleared |= {"candidate": None, "replacement": None}
+    if photo.former_originals:
+        cleared["former_originals"] = []
+    if photo.background:
+        cleared["background"] = False
     return Change(
         photo_status=PhotoStatus.DELETED,
         sets={
@@ -442,12 +458,9 @@ def photo_deleted(photo: Photo, *, at: datetime) -> Change:
             **NO_TEXTS,  # always, because a concurrent edit may add texts
             "moderation": None,
             "found": None,
-            **(dict.fromkeys(("candidate", "replacement")) if photo.replacement else {}),
-            **({"former_originals": []} if photo.former_originals else {}),
             **Reports().stored,
             "finished_at": at,
             "position": None,
-            **({"background": False} if photo.background else {}),
         },
         increments={"run": 1},
         fills_outbox=True,
@@ -507,7 +520,8 @@ def decision_withdrawn(
     open, it only undoes the decision, so the reports that the decision had closed are open again.
     """
     before = photo.moderation or Moderation(gate=Gate.OFF)
-    undecided, facts = Moderation(gate=before.gate), photo.facts(DETECT)
+    undecided = Moderation(gate=before.gate)
+    facts = photo.facts(DETECT)
     moderation = judged(undecided, facts, at, moves=photo.moves, known=blocklist_label)
     unflagged = blocklist_label is None and moderation.band in (None, "ok") and not moderation.flags
     had_other_findings = bool(before.flags) or before.band not in (None, moderation.band)

@@ -229,9 +229,12 @@ def after_detection(
     """
     decided_or_waiting = (*BY_A_PERSON, *WAITING)
     if before is None or (before.gate is Gate.OFF and before.verdict not in decided_or_waiting):
-        return None if known is None else judged(Moderation(gate=Gate.OFF), facts, at, known=known)
+        if known is None:
+            return None
+        return judged(Moderation(gate=Gate.OFF), facts, at, known=known)
     if isinstance(known, DoubtfulLabel) and _waits_for_another_reason(before):
-        return _held(after_detection(before, facts, at, moves=moves) or before, known, at)
+        without_blocklist = after_detection(before, facts, at, moves=moves)
+        return _held(without_blocklist or before, known, at)
     after = judged(before, facts, at, moves=moves, known=known)
     passed_or_unscored = after.released or after.band is None
     if before.verdict in WAITING and known is None and passed_or_unscored:
@@ -263,10 +266,12 @@ def judged(
     if before.verdict in BY_A_PERSON:
         return before.model_copy(update=update)
     if isinstance(known, DoubtfulLabel) and before.gate is not Gate.OFF:
-        return _held(judged(before, facts, at, moves=moves), known, at)  # the gate may block it
+        without_blocklist = judged(before, facts, at, moves=moves)  # the gate may block it
+        return _held(without_blocklist, known, at)
     if known is not None:
         return _held(before.model_copy(update=update), known, at)
-    verdict, reason = Verdict.REVIEW, None
+    verdict = Verdict.REVIEW
+    reason = None
     view = f" (view: {unsafe['view']})" if unsafe and "view" in unsafe else ""
     match band:
         case "ok" if moves:
@@ -305,9 +310,11 @@ def _flag_reasons(flags: Sequence[Flag], detection: DetectFacts) -> Iterator[str
 
 def _held(before: Moderation, known: str, at: datetime | None) -> Moderation:
     """Return the verdict on a photo that matches a blocklist entry with the label *known*."""
-    verdict, reason = Verdict.BLOCKED, f"{_KNOWN}{known}"
+    verdict = Verdict.BLOCKED
+    reason = f"{_KNOWN}{known}"
     if isinstance(known, DoubtfulLabel):
-        verdict, reason = Verdict.REVIEW, f"{_SIMILAR}{known}"
+        verdict = Verdict.REVIEW
+        reason = f"{_SIMILAR}{known}"
         if _waits_for_another_reason(before):
             # Only mention the entry, so that removing it does not release the photo.
             other_reason, _, _ = (before.reason or FLAGGED).partition(f"; {_SIMILAR}")

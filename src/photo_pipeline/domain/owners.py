@@ -87,7 +87,8 @@ class StoredOwner(BaseModel, frozen=True, extra="ignore", populate_by_name=True)
     ) -> QuotaExceededError | None:
         """Return the error if *added* photos and *size* bytes, after *pending*, exceed a quota."""
         pending = pending or Usage()
-        photos, used = self.usage.photos + pending.photos, self.usage.bytes + pending.bytes
+        photos = self.usage.photos + pending.photos
+        used = self.usage.bytes + pending.bytes
         note = f"; this includes unfinished uploads ({pending.photos})" if pending.photos else ""
         if added and self.max_photos is not None and photos >= self.max_photos:
             return QuotaExceededError(

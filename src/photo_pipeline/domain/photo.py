@@ -41,12 +41,14 @@ RESIZE: Final = "resize"
 DETECT: Final = "detect"
 FACES: Final = "faces"  # a fact of the stage `detect`
 
+_TIME_SHIFT: Final = 80  # the time is in the first 48 of the 128 bits of an id
+
 
 def new_photo_id() -> str:
     """Return a new id: a UUIDv7 (RFC 9562), so that ids sort by time."""
     # Shift the id instead of passing a time, to keep the order of ids within a millisecond.
     skew_ms = round(clock.skew_s() * 1000)
-    return str(UUID(int=uuid7().int - (skew_ms << 80)))
+    return str(UUID(int=uuid7().int - (skew_ms << _TIME_SHIFT)))
 
 
 def created_at(photo_id: str) -> datetime:
@@ -54,7 +56,7 @@ def created_at(photo_id: str) -> datetime:
     parsed = UUID(photo_id)
     if parsed.version != 7:  # noqa: PLR2004  # the version with a time (RFC 9562)
         raise ValueError(f"not a UUIDv7: {photo_id!r}")
-    unix_ms = parsed.int >> 80  # the first 48 of 128 bits
+    unix_ms = parsed.int >> _TIME_SHIFT
     return datetime.fromtimestamp(unix_ms / 1000, UTC)
 
 
@@ -244,7 +246,8 @@ class OriginalFile(_Facts):
     @property
     def subfolder(self) -> str:
         """The folder of a replacement below that of the photo's originals; "" for an upload."""
-        return "/".join(self.original.split("/")[3:-1])
+        parts = self.original.split("/")  # originals/<shard>/<photo id>/[<subfolder>/]<name>
+        return "/".join(parts[3:-1])
 
 
 class FormerOriginal(OriginalFile):
@@ -366,7 +369,7 @@ class Photo(OriginalFile):
     def pending_candidate(self) -> Candidate | None:
         """The new file that the current run processes, if any."""
         last = self.replacement
-        is_pending = last and (last.run, last.status) == (self.run, ReplacementStatus.PENDING)
+        is_pending = last and last.run == self.run and last.status == ReplacementStatus.PENDING
         return self.candidate if is_pending and self.finished_at is None else None
 
     @property
@@ -500,7 +503,8 @@ class Photo(OriginalFile):
         """The sources of the photo's texts, including texts that earlier releases have stored."""
         embedded = embedded_layer(self.facts(RESIZE), self.embedded)
         of_file = {"embedded": embedded, "filename": self.filename}
-        layers = (self.text_layers or TextLayers()).model_copy(update=of_file)
+        stored = self.text_layers or TextLayers()
+        layers = stored.model_copy(update=of_file)
         legacy = layers.unexplained(self.texts, self.alt_text)
         # If layers are stored, any other texts are edits that an earlier release made afterwards.
         if not legacy or self.text_layers is not None:
@@ -517,7 +521,9 @@ class Photo(OriginalFile):
     def subject(self) -> Subject:
         """The client's focal point and texts, and the faces that an earlier run detected."""
         layers = self.layers
-        texts = {k: v for k, v in layers.given.items() if k not in (ALT_TEXT, TAKEN_AT)}
+        texts = {
+            name: text for name, text in layers.given.items() if name not in (ALT_TEXT, TAKEN_AT)
+        }
         if ALT_TEXT in self.texts:  # only after an edit, or stored stage hashes would change
             texts[ALT_TEXT] = self.texts[ALT_TEXT]
         is_alt_text_of_file = self.alt_text == self.resizing.alt_text

@@ -27,7 +27,8 @@ _KNOWN_SOURCE_TYPES: Final = {
     )
 }
 _SOURCE_TYPE: Final = re.compile(
-    r"(https?://cv\.iptc\.org/newscodes/digitalsourcetype/|digsrctype:)?([a-z]{3,64})/?",
+    r"(?P<prefix>https?://cv\.iptc\.org/newscodes/digitalsourcetype/|digsrctype:)?"
+    r"(?P<code>[a-z]{3,64})/?",
     re.IGNORECASE,
 )
 _CHINESE_LABEL: Final = re.compile(r'"Label"\s*:\s*"?1\b')
@@ -51,7 +52,8 @@ _DATA_MINING_CODES: Final = {
 _DATA_MINING_WORDS: Final = {code: word for word, code in _DATA_MINING_CODES.items()}
 _KNOWN_DATA_MINING: Final = frozenset({"ALLOWED", "PROHIBITED", *_DATA_MINING_WORDS})
 _DATA_MINING: Final = re.compile(
-    r"(?:https?://ns\.useplus\.org/ldf/vocab/|plus:)?(DMI-)?([a-z-]{3,64})/?", re.IGNORECASE
+    r"(?:https?://ns\.useplus\.org/ldf/vocab/|plus:)?(?P<prefix>DMI-)?(?P<code>[a-z-]{3,64})/?",
+    re.IGNORECASE,
 )
 UNSPECIFIED: Final = "UNSPECIFIED"
 _USES: Final[Mapping[str, ReservedRight]] = {
@@ -105,8 +107,10 @@ def read_source_type(value: str) -> str:
     found = _SOURCE_TYPE.fullmatch(value.strip())
     if found is None:
         return ""
-    prefix, code = found.groups()
-    return _KNOWN_SOURCE_TYPES.get(code.casefold(), code if prefix else "")
+    code = found["code"]
+    if known := _KNOWN_SOURCE_TYPES.get(code.casefold()):
+        return known
+    return code if found["prefix"] else ""
 
 
 def read_data_mining(value: str) -> str:
@@ -114,8 +118,8 @@ def read_data_mining(value: str) -> str:
     found = _DATA_MINING.fullmatch(value.strip())
     if found is None:
         return ""
-    prefix, code = found[1], found[2].upper()
-    is_unknown_bare_word = not prefix and code not in _KNOWN_DATA_MINING
+    code = found["code"].upper()
+    is_unknown_bare_word = not found["prefix"] and code not in _KNOWN_DATA_MINING
     if code == UNSPECIFIED or is_unknown_bare_word:
         return ""
     return _DATA_MINING_WORDS.get(code, code.lower())
@@ -141,7 +145,9 @@ def is_reserved(data_mining: str | None) -> bool | None:
     """Return whether the right to mine a photo is reserved; None if nothing is known."""
     if data_mining == "allowed":
         return False
-    return True if (data_mining or "").startswith("prohibited") else None
+    if data_mining and data_mining.startswith("prohibited"):
+        return True
+    return None
 
 
 def tdm_headers(data_mining: str | None, policy_url: str | None) -> dict[str, str]:
@@ -152,5 +158,7 @@ def tdm_headers(data_mining: str | None, policy_url: str | None) -> dict[str, st
     reserved = is_reserved(data_mining)
     if reserved is None:
         return {}
-    policy = {TDM_POLICY: policy_url} if reserved and policy_url else {}
-    return {TDM_RESERVATION: "1" if reserved else "0", **policy}
+    headers = {TDM_RESERVATION: "1" if reserved else "0"}
+    if reserved and policy_url:
+        headers[TDM_POLICY] = policy_url
+    return headers

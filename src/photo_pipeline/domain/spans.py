@@ -40,11 +40,14 @@ def trace_request(event: OutcomeEvent, traceparent: str) -> Json | None:
     _, trace_id, parent, flags = traceparent.split("-")
     if not int(flags, 16) & _SAMPLED:
         return None
-    photo, run = event.photo, _latest_run(event)
-    root = _span_id(event, "photo")
+    photo = event.photo
+    run = _latest_run(event)
     earlier_types = {entry.type for entry in photo.timeline if entry.revision < event.revision}
     if parent == root_span_id(trace_id) and earlier_types.isdisjoint(OUTCOMES):
-        root, parent = parent, ""  # the trace began here, so this run is its root span
+        root = parent  # the trace began here, so this run is its root span
+        parent = ""
+    else:
+        root = _span_id(event, "photo")
     run_span = _span(root, "photo", run[0].at, event.at, parent=parent, kind=_CONSUMER)
     run_span["status"] = _status(photo.error)
     run_span["attributes"] = _attributes(
@@ -67,7 +70,8 @@ def _latest_run(event: OutcomeEvent) -> list[TimelineDocument]:
 
 def _steps(event: OutcomeEvent, run: list[TimelineDocument]) -> Iterator[Json]:
     """Yield a span for each wait, and one for each attempt of a stage."""
-    waits_since, started = run[0].at, None
+    waits_since = run[0].at
+    started = None
     for entry in run:
         if entry.type is EventType.STAGE_STARTED:
             if started is not None:  # the worker of the earlier attempt has died
@@ -79,7 +83,8 @@ def _steps(event: OutcomeEvent, run: list[TimelineDocument]) -> Iterator[Json]:
             started = entry
         elif entry.type in _ENDS and started is not None:
             yield _attempt(event, started, entry.at, entry.error)
-            waits_since, started = entry.at, None
+            waits_since = entry.at
+            started = None
 
 
 def _attempt(
@@ -116,12 +121,14 @@ def _status(error: StageError | PhotoError | None) -> Json:
 
 
 def _attributes(values: dict[str, str | int]) -> list[Json]:
-    return [
-        {"key": key, "value": {"intValue": str(v)} if isinstance(v, int) else {"stringValue": v}}
-        for key, v in values.items()
-    ]
+    return [{"key": key, "value": _any_value(value)} for key, value in values.items()]
+
+
+def _any_value(value: str | int) -> Json:
+    return {"intValue": str(value)} if isinstance(value, int) else {"stringValue": value}
 
 
 def _nanoseconds(at: datetime) -> str:
     since = at - datetime.fromtimestamp(0, at.tzinfo)
-    return str(since // timedelta(microseconds=1) * 1000)
+    microseconds = since // timedelta(microseconds=1)
+    return str(microseconds * 1000)

@@ -28,7 +28,9 @@ class Trace:
     def headers(self) -> dict[str, str]:
         """Return the headers that propagate the trace over HTTP or AMQP."""
         headers = {"traceparent": self.traceparent}
-        return headers | ({"tracestate": self.tracestate} if self.tracestate else {})
+        if self.tracestate:
+            headers["tracestate"] = self.tracestate
+        return headers
 
 
 def root_span_id(trace_id: str) -> str:
@@ -41,11 +43,14 @@ def root_span_id(trace_id: str) -> str:
 
 def trace_of(headers: Mapping[str, Any]) -> Trace:
     """Return the trace in *headers*, or a new one if they have none."""
-    parent, state = headers.get("traceparent"), headers.get("tracestate")
+    parent = headers.get("traceparent")
+    state = headers.get("tracestate")
     if not (isinstance(parent, str) and TRACEPARENT.fullmatch(parent)):
         trace_id = secrets.token_hex(16)
         return Trace(f"00-{trace_id}-{root_span_id(trace_id)}-01")  # version 00, flag "sampled"
-    members = (member.strip(" \t") for member in state.split(",")) if isinstance(state, str) else ()
+    if not isinstance(state, str):
+        return Trace(parent)
+    members = (member.strip(" \t") for member in state.split(","))
     state = ",".join(filter(None, members))
     return Trace(parent, state if TRACESTATE.fullmatch(state) else None)
 

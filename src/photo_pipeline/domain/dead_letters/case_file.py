@@ -124,8 +124,10 @@ def photo_id_of(body: bytes, correlation_id: str | None) -> str | None:
     """Return the photo id in a message, or its correlation id; the message may be malformed."""
     value = _json_field(body, "photo_id")
     photo_id = value if isinstance(value, str) else correlation_id
+    if not photo_id:
+        return None
     # JSON can contain half a surrogate pair, which UTF-8 cannot encode.
-    return photo_id[:_MAX_NAME].encode("utf-8", "replace").decode() if photo_id else None
+    return photo_id[:_MAX_NAME].encode("utf-8", "replace").decode()
 
 
 def _json_field(body: bytes, name: str) -> object:
@@ -177,8 +179,9 @@ def _error(stage: str, headers: Mapping[str, Any]) -> CaseError:
     code = _text(headers, "code")
     if code is None:
         return _broker_error(stage, headers)
-    frames = (_text(headers, "frames") or "").split("\n")
-    origin = bounded(Origin(_text(headers, "type") or "", tuple(filter(None, frames))))
+    lines = (_text(headers, "frames") or "").split("\n")
+    frames = tuple(filter(None, lines))
+    origin = bounded(Origin(_text(headers, "type") or "", frames))
     return CaseError(
         code=code,
         message=_text(headers, "message") or code,
@@ -191,7 +194,8 @@ def _error(stage: str, headers: Mapping[str, Any]) -> CaseError:
 def _broker_error(stage: str, headers: Mapping[str, Any]) -> CaseError:
     """Return the reason in the header x-death, for a message that RabbitMQ itself dead-lettered."""
     for death in _deaths(headers):
-        if (reason := str(death.get("reason", ""))) not in ("", _EXPIRED):
+        reason = str(death.get("reason", ""))
+        if reason not in ("", _EXPIRED):
             queue = str(death.get("queue", stage))[:_MAX_NAME]
             message = f"RabbitMQ dead-lettered the message in queue {queue}"
             return CaseError(code=reason[:_MAX_NAME], message=message)
@@ -200,7 +204,9 @@ def _broker_error(stage: str, headers: Mapping[str, Any]) -> CaseError:
 
 def _deaths(headers: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     deaths = headers.get("x-death")  # the latest first
-    return [d for d in deaths if isinstance(d, Mapping)] if isinstance(deaths, list) else []
+    if not isinstance(deaths, list):
+        return []
+    return [death for death in deaths if isinstance(death, Mapping)]
 
 
 def _died_at(headers: Mapping[str, Any]) -> datetime | None:

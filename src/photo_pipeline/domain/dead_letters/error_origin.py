@@ -45,8 +45,10 @@ def _frames(error: BaseException) -> Iterator[str]:
     """Yield the error's frames in this package, followed by the frames of its cause."""
     for frame, _ in walk_tb(error.__traceback__):
         module = str(frame.f_globals.get("__name__", ""))
-        if module.partition(".")[0] == _PACKAGE:
-            yield f"{module.removeprefix(f'{_PACKAGE}.')}.{frame.f_code.co_name}"
+        package, _, _ = module.partition(".")
+        if package == _PACKAGE:
+            relative_module = module.removeprefix(f"{_PACKAGE}.")
+            yield f"{relative_module}.{frame.f_code.co_name}"
     if error.__cause__ is not None:
         yield from origin_of(error.__cause__).frames
 
@@ -68,9 +70,12 @@ def _former(frame: str) -> str:
     if frame in _FORMER_NAMES:
         return _FORMER_NAMES[frame]
     module, _, function = frame.rpartition(".")
+    if not module:
+        return frame
     package, *inner_names = module.split(".")
     without_folders = ".".join([package, *inner_names[-1:]])  # "a.b.c.d" gives "a.d"
-    return f"{_FORMER_NAMES.get(module, without_folders)}.{function}" if module else frame
+    former_module = _FORMER_NAMES.get(module, without_folders)
+    return f"{former_module}.{function}"
 
 
 def fingerprint(stage: str, code: str, origin: Origin) -> str:

@@ -242,7 +242,9 @@ class DetectParameters(Parameters):
             "text": {},
             "rules": {"score": self.min_rule},
         }
-        names = [*self._chosen, "rules"] if self.rules else list(self._chosen)
+        names = list(self._chosen)
+        if self.rules:
+            names.append("rules")
         if self.blur_faces and not self.review_codes:  # a QR code could name a blurred person
             names = [name for name in names if name != "codes"]
         if self.checks_text or (self.read_text and not self.blur_faces):

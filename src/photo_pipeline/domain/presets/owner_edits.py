@@ -53,7 +53,11 @@ def _stricter(first: Preset, second: Preset) -> Iterator[bool]:
 def _detection(own: Preset, current: Preset) -> dict[str, Any]:
     """Return the *current* parameters of ``detect``, but with the picture parameters of *own*."""
     before = own.stages.get(_DETECT, {"rendition": ORIGINAL})
-    parameters = {k: v for k, v in current.stages[_DETECT].items() if k not in _PICTURE_PARAMETERS}
+    parameters = {
+        name: value
+        for name, value in current.stages[_DETECT].items()
+        if name not in _PICTURE_PARAMETERS
+    }
     parameters |= {name: before[name] for name in _PICTURE_PARAMETERS if name in before}
     if renditions_to_blur(own.stages):  # blurring needs `faces`, and min_face >= blur_score
         parameters["min_face"] = before["min_face"]

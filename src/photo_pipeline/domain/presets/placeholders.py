@@ -12,7 +12,7 @@ MAX_VALUE_LENGTH: Final = 200
 COPYRIGHT_SIGN: Final = re.compile(r"(?i)(?:^|copyright )\(c\)|(?:copyright )?©")
 
 _METADATA: Final = "metadata."
-_PLACEHOLDER: Final = re.compile(r"\{(year|creator|copyright|owner|metadata\.[^{}]+)\}")
+_PLACEHOLDER: Final = re.compile(r"\{(?P<name>year|creator|copyright|owner|metadata\.[^{}]+)\}")
 _INVISIBLE: Final = frozenset({"Cc", "Cf", "Cs"})  # control, format, surrogate
 _JOINERS: Final = "\u200c\u200d"  # kept, because they change the shape of adjacent letters
 _VARIATION_SELECTOR: Final = re.compile("[\ufe00-\ufe0f\U000e0100-\U000e01ef]")
@@ -25,7 +25,7 @@ def placeholders(text: str) -> list[str]:
 
 def fill(text: str, values: Mapping[str, str]) -> str:
     """Replace the placeholders in *text*. Placeholders inside the *values* are not expanded."""
-    return _PLACEHOLDER.sub(lambda found: values[found[1]], text)
+    return _PLACEHOLDER.sub(lambda found: values[found["name"]], text)
 
 
 def placeholder_values(names: Iterable[str], attribution: Attribution) -> dict[str, str]:
@@ -65,4 +65,6 @@ def _one_line(value: Any) -> str:
     spaced = " ".join(_VARIATION_SELECTOR.sub("", str(value)).split())
     kept = "".join(c for c in spaced if c in _JOINERS or unicodedata.category(c) not in _INVISIBLE)
     is_readable = any(unicodedata.category(c)[0] in "LNS" for c in kept)  # letter, number, symbol
-    return " ".join(kept.split()).strip(f" {_JOINERS}") if is_readable else ""
+    if not is_readable:
+        return ""
+    return " ".join(kept.split()).strip(f" {_JOINERS}")

@@ -37,17 +37,19 @@ class Plans:
 
     def draws_attribution(self, preset: Preset) -> bool:
         """Return whether a stage of *preset* uses each photo's creator, copyright or year."""
-        stages = ((self._stages.get(name), values) for name, values in preset.stages.items())
-        return any(
-            stage and stage.needs_attribution(stage.typed(values)) for stage, values in stages
-        )
+        for name, values in preset.stages.items():
+            stage = self._stages.get(name)
+            if stage and stage.needs_attribution(stage.typed(values)):
+                return True
+        return False
 
     def usable(self, preset: Preset) -> Preset:
         """Return *preset*; raise DetectionUnavailableError if its gate lacks a detector."""
         if preset.gate is Gate.OFF:
             return preset
         for stage, detector in self.judges(preset):
-            if (reason := stage.missing().get(detector)) is not None:
+            reason = stage.missing().get(detector)
+            if reason is not None:
                 raise DetectionUnavailableError(
                     f"the gate of preset {preset.name!r} needs the detector {detector}: {reason}"
                 )
@@ -57,7 +59,9 @@ class Plans:
         """Yield each stage that the gate of *preset* relies on, with its detector."""
         for name in self.stages_of(preset):
             stage = self._stages[name]
-            if (detector := stage.judge(stage.typed(preset.stages.get(name, {})))) is not None:
+            parameters = stage.typed(preset.stages.get(name, {}))
+            detector = stage.judge(parameters)
+            if detector is not None:
                 yield stage, detector
 
     def renditions(self, photo: Photo) -> Iterator[str]:
@@ -66,4 +70,5 @@ class Plans:
             if stage := self._stages.get(name):
                 # Other versions of the service may have stored parameters that are invalid now.
                 with suppress(ValidationError):
-                    yield from stage.writes(stage.typed(photo.preset.stages.get(name, {})))
+                    parameters = stage.typed(photo.preset.stages.get(name, {}))
+                    yield from stage.writes(parameters)

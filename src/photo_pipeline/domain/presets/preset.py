@@ -193,7 +193,8 @@ def _make_preset(
         errors.append(f"{name}.{DESCRIPTION}: must be text of at most {MAX_DESCRIPTION} characters")
     gate = _word(name, GATE, table.get(GATE, Gate.OFF), Gate, errors)
     serve = _word(name, SERVE, table.get(SERVE, Serve.PUBLIC), Serve, errors)
-    if not isinstance(on_demand := table.get(ON_DEMAND, True), bool):
+    on_demand = table.get(ON_DEMAND, True)
+    if not isinstance(on_demand, bool):
         errors.append(f"{name}.{ON_DEMAND}: must be true or false")
     chain = _chain_stages(name, table, stages, errors)
     if chain is None:
@@ -253,7 +254,8 @@ def _chain_stages(
     Return None after invalid parameters. Later stages then have only their parameters checked,
     because it is unknown which renditions they could read.
     """
-    chain, is_complete = _Chain(), True
+    chain = _Chain()
+    is_complete = True
     for stage_name, stage in stages.items():
         location = f"{name}.{stage_name}"
         raw = table.get(stage_name, is_usual(stage_name, stage))  # a table, True or False

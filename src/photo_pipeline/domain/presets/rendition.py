@@ -1,7 +1,7 @@
 """Parameters of a rendition: its name, size and encoding."""
 
 import re
-from typing import Annotated, Final, Literal, Self
+from typing import Annotated, Final, Literal, NamedTuple, Self
 
 from pydantic import AfterValidator, Field, model_validator
 
@@ -37,6 +37,13 @@ def _is_name(name: str) -> str:
 
 
 Name = Annotated[str, AfterValidator(_is_name)]
+
+
+class _Scale(NamedTuple):
+    """A scale factor, as two exact lengths."""
+
+    new: int
+    old: int
 
 
 class RenditionParameters(Encoding):
@@ -110,14 +117,19 @@ class RenditionParameters(Encoding):
             if is_narrower_than_box:
                 return scaled(box, photo_width, self.width)
             return scaled(box, photo_height, self.height)
-        # Each limit is a pair of a new and an old length. The smallest ratio wins.
-        limits = [(self.width, photo_width)] if self.width else []
-        limits += [(self.height, photo_height)] if self.height else []
+        limits = []
         if self.longest_side:
             capped_longest_side = min(max(displayed), MAX_PROPORTION * min(displayed))
-            limits = [(self.longest_side, capped_longest_side)]
-        new, old = min(limits, key=lambda limit: limit[0] / limit[1])
-        return displayed if new > old and not self.enlarge else scaled(displayed, new, old)
+            limits.append(_Scale(new=self.longest_side, old=capped_longest_side))
+        else:
+            if self.width:
+                limits.append(_Scale(new=self.width, old=photo_width))
+            if self.height:
+                limits.append(_Scale(new=self.height, old=photo_height))
+        scale = min(limits, key=lambda limit: limit.new / limit.old)
+        if scale.new > scale.old and not self.enlarge:
+            return displayed
+        return scaled(displayed, scale.new, scale.old)
 
 
 def scaled(size: tuple[int, int], new: int, old: int) -> tuple[int, int]:

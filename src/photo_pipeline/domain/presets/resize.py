@@ -73,7 +73,9 @@ class ResizeParameters(Parameters):
         if info.context != IN_PRESETS_FILE or not isinstance(given, Mapping):
             return given
         renditions = given.get("renditions")
-        for rendition in renditions if isinstance(renditions, list | tuple) else ():
+        if not isinstance(renditions, list | tuple):
+            return given
+        for rendition in renditions:
             if isinstance(rendition, Mapping) and rendition.get("animation") == "first":
                 return {**given, "first_frame": True}
         return given

@@ -17,8 +17,9 @@ def respell(value: Any, annotation: Any) -> Any:
     Unknown keys and values stay unchanged, so that validation reports them.
     """
     if get_origin(annotation) is tuple and Ellipsis in get_args(annotation):  # tuple[X, ...]
+        item_type = get_args(annotation)[0]
         items = split_list(value) if isinstance(value, str) else value
-        return [respell(item, get_args(annotation)[0]) for item in _as_list(items)]
+        return [respell(item, item_type) for item in _as_list(items)]
     match value:
         case Mapping() if get_origin(annotation) not in (dict, Mapping):  # a model with fixed keys
             fields = fields_of(annotation)

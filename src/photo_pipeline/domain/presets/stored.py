@@ -55,8 +55,10 @@ def rendition_names(stages: StoredStages) -> set[str]:
 
 def sets_quality(stages: StoredStages, name: str) -> bool:
     """Return whether the preset sets a quality for the rendition *name*, or for its source."""
-    resize, name = stages.get("resize", {}), name.removesuffix("-watermarked")
-    table = next((each for each in resize.get("renditions", ()) if each["name"] == name), resize)
+    resize = stages.get("resize", {})
+    name = name.removesuffix("-watermarked")
+    named = (each for each in resize.get("renditions", ()) if each["name"] == name)
+    table = next(named, resize)
     return table.get("quality") is not None
 
 
@@ -94,7 +96,8 @@ def extra_tags(stages: StoredStages) -> Sequence[str]:
 
 
 def checks_text(stages: StoredStages) -> bool:
-    return any(map(stages.get("detect", {}).get, _TEXT_CHECKS))
+    detect = stages.get("detect", {})
+    return any(detect.get(name) for name in _TEXT_CHECKS)
 
 
 def stores_text(stages: StoredStages) -> bool:

@@ -33,9 +33,12 @@ def validation_messages(
             key = str(each["loc"][-1])
             location.append(key)
             message = unknown_key(key, known_keys)
-        elif each["type"] == "literal_error" and (similar := _similar_word(each)):
-            message += f"; did you mean {similar}?"
-        yield f"{'.'.join((table, *location))}: {message}"
+        elif each["type"] == "literal_error":
+            similar = _similar_word(each)
+            if similar:
+                message += f"; did you mean {similar}?"
+        path = ".".join((table, *location))
+        yield f"{path}: {message}"
 
 
 def unknown_key(key: str, known: Sequence[str]) -> str:
@@ -54,7 +57,8 @@ def _location(model: type[BaseModel], loc: tuple[int | str, ...]) -> tuple[list[
 
     For a union, pydantic adds the name of the variant that it tried, which is not in the file.
     """
-    location, fields = [], fields_of(model)
+    location = []
+    fields = fields_of(model)
     for part in loc:
         if isinstance(part, int):
             location.append(str(part))

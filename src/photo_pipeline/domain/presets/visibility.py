@@ -93,7 +93,7 @@ def _sources(stage: str, rendition: str, reads: Sequence[str]) -> Sequence[str]:
 
     Only built-in stages are known to make a copy such as ``640-blurred`` from ``640`` alone.
     """
-    copied = rendition.rpartition("-")[0]
+    copied, _, _ = rendition.rpartition("-")
     return (copied,) if stage in PIPELINE and copied in reads else reads
 
 

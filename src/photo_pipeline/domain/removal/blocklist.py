@@ -77,8 +77,9 @@ class Likeness(NamedTuple):
     def _keys(self, xor_masks: list[int]) -> tuple[str, ...]:
         keys = [self.sha256] if self.sha256 else []
         if self.hash is not None:
+            bits = int(self.hash, 16)
             for number in range(HASH_BITS // BLOCK_BITS):
-                block = (int(self.hash, 16) >> (number * BLOCK_BITS)) % 2**BLOCK_BITS
+                block = (bits >> (number * BLOCK_BITS)) % 2**BLOCK_BITS
                 keys += (f"{number}:{block ^ mask:04x}" for mask in xor_masks)
         return tuple(keys)
 
@@ -186,7 +187,10 @@ def matching_label(picture: HashedPicture, entries: Iterable[BlocklistEntry]) ->
     if copies := [(distance, label) for distance, label in distances if distance is not None]:
         _, label = min(copies)
         return label
-    return next((DoubtfulLabel(label) for label, each in listed if picture.resembles(each)), None)
+    for label, each in listed:
+        if picture.resembles(each):
+            return DoubtfulLabel(label)
+    return None
 
 
 def picture_hashes(photo: Photo) -> tuple[str | None, str | None]:
@@ -234,8 +238,9 @@ def listed_picture(
     fingerprint: str | None = None,
 ) -> BlocklistEntry:
     """Return the entry for a picture of which at least one hash is known."""
-    # An entry with both hashes has another id, so that importing only one hash cannot replace it.
-    id_ = f"{hash_}-{sha256[:16]}" if hash_ and sha256 else (hash_ or sha256 or "")
+    id_ = hash_ or sha256 or ""
+    if hash_ and sha256:  # another id, so that importing only one hash cannot replace the entry
+        id_ = f"{hash_}-{sha256[:16]}"
     return BlocklistEntry(
         id=id_, label=label, sha256=sha256, hash=hash_, fingerprint=fingerprint, by=by, at=at
     )

@@ -21,7 +21,9 @@ NO_FILE: Final[Mapping[str, Any]] = {
 KEPT_FROM_OWNERS: Final = REVIEW_EVENTS | {EventType.PHOTO_DELETED, EventType.PHOTO_RESTORED}
 """The timeline entries that an owner cannot erase. They have nothing that the owner supplied."""
 
-_TEXT_TERM: Final = re.compile(r"(owner|q|folder|batch|creator|sha256|metadata)\b", re.IGNORECASE)
+_TEXT_TERM: Final = re.compile(
+    r"(?P<first_word>owner|q|folder|batch|creator|sha256|metadata)\b", re.IGNORECASE
+)
 """The search terms whose values may be personal data of a photo or its owner."""
 
 
@@ -46,12 +48,7 @@ def erased_photo(tombstone: Photo, erasure: Erasure) -> Photo:
         preset=Preset(name=ERASED, stages={}),
         pipeline=tombstone.pipeline,
         stages={name: StageSlot(status=slot.status) for name, slot in tombstone.stages.items()},
-        timeline=tuple(
-            entry
-            if erasure.by_owner and entry.type in KEPT_FROM_OWNERS
-            else TimelineEntry(at=entry.at, type=entry.type, stage=entry.stage)
-            for entry in tombstone.timeline
-        ),
+        timeline=tuple(_erased_entry(entry, erasure) for entry in tombstone.timeline),
         traceparent=trace_of({}).traceparent,  # a new, unrelated trace
         created_at=tombstone.created_at,
         updated_at=tombstone.updated_at,
@@ -59,12 +56,23 @@ def erased_photo(tombstone: Photo, erasure: Erasure) -> Photo:
     )
 
 
+def _erased_entry(entry: TimelineEntry, erasure: Erasure) -> TimelineEntry:
+    if erasure.by_owner and entry.type in KEPT_FROM_OWNERS:
+        return entry
+    return TimelineEntry(at=entry.at, type=entry.type, stage=entry.stage)
+
+
 def erased_terms(terms: Mapping[str, Any]) -> dict[str, Any]:
     """Return the search terms of a job without the values that may be personal data."""
-    # The name of a term may be personal too, so "metadata.email" becomes just "metadata".
-    first_words = {name: found[1] for name in terms if (found := _TEXT_TERM.match(name))}
-    others = {name: value for name, value in terms.items() if name not in first_words}
-    return others | dict.fromkeys(first_words.values(), ERASED)
+    kept = {}
+    erased = {}
+    for name, value in terms.items():
+        if found := _TEXT_TERM.match(name):
+            # The name of a term may be personal too, so "metadata.email" becomes just "metadata".
+            erased[found["first_word"]] = ERASED
+        else:
+            kept[name] = value
+    return kept | erased
 
 
 def mentions(terms: object, text: str) -> bool:

@@ -124,9 +124,13 @@ class Fingerprint:
 def _noise(tiles: Sequence[tuple[float, float]]) -> float:
     """Estimate the noise of compression from the size and the difference of each tile."""
     busy = [(size, difference) for size, difference in tiles if size > MAX_FLAT_SIZE]
-    if not busy or median(difference / size for size, difference in busy) > MAX_RELATIVE_NOISE:
+    if not busy:
         return 0
-    return min(median(difference for _, difference in busy), MAX_NOISE)
+    relative_noise = median(difference / size for size, difference in busy)
+    if relative_noise > MAX_RELATIVE_NOISE:
+        return 0
+    noise = median(difference for _, difference in busy)
+    return min(noise, MAX_NOISE)
 
 
 def _keys(crops: Sequence[HashedCrop]) -> set[int]:
@@ -154,7 +158,8 @@ def _overlap(ours: Sequence[HashedCrop], theirs: Sequence[HashedCrop]) -> bool:
 
 
 def _distance(pair: _Pair) -> int:
-    return (pair[0].hash ^ pair[1].hash).bit_count()
+    ours, theirs = pair
+    return (ours.hash ^ theirs.hash).bit_count()
 
 
 def _is_aligned(pair: _Pair, anchor: _Pair) -> bool:
@@ -162,11 +167,14 @@ def _is_aligned(pair: _Pair, anchor: _Pair) -> bool:
     ours, theirs = pair
     our_anchor, their_anchor = anchor
     scale = their_anchor.radius / our_anchor.radius
-    if abs(ours.radius * scale / theirs.radius - 1) > MAX_SCALE_ERROR:
+    expected_radius = ours.radius * scale
+    scale_error = abs(expected_radius / theirs.radius - 1)
+    if scale_error > MAX_SCALE_ERROR:
         return False
-    x = their_anchor.x + (ours.x - our_anchor.x) * scale
-    y = their_anchor.y + (ours.y - our_anchor.y) * scale
-    return math.dist((x, y), (theirs.x, theirs.y)) <= MAX_SHIFT * theirs.radius
+    expected_x = their_anchor.x + (ours.x - our_anchor.x) * scale
+    expected_y = their_anchor.y + (ours.y - our_anchor.y) * scale
+    shift = math.dist((expected_x, expected_y), (theirs.x, theirs.y))
+    return shift <= MAX_SHIFT * theirs.radius
 
 
 def _area(crops: Sequence[HashedCrop]) -> int:

@@ -90,7 +90,8 @@ def takedowns_of(photo: Photo, entry: BlocklistEntry | None = None) -> Iterator[
     verdicts = _verdicts(photo)
     only_approved_once = [verdict.type for verdict in verdicts] == [EventType.PHOTO_APPROVED]
     if verdicts and not only_approved_once:  # a lone approval neither is nor undoes a takedown
-        yield Takedown(subject=photo.id, kind=_KIND_BY_EVENT[verdicts[-1].type], at=verdicts[-1].at)
+        verdict = verdicts[-1]
+        yield Takedown(subject=photo.id, kind=_KIND_BY_EVENT[verdict.type], at=verdict.at)
     if entry is not None:
         yield blocking_of(entry)
     if preservation := photo.preservation:
@@ -123,8 +124,9 @@ def _restriction_of(photo: Photo, at: datetime) -> Takedown:
 
 
 def removal_kind(*, erased: bool, by_owner: bool) -> TakedownKind:
-    erasure = TakedownKind.ERASED_BY_OWNER if by_owner else TakedownKind.ERASED
-    return erasure if erased else TakedownKind.DELETED
+    if not erased:
+        return TakedownKind.DELETED
+    return TakedownKind.ERASED_BY_OWNER if by_owner else TakedownKind.ERASED
 
 
 def removal_of(tombstone: Photo, kind: TakedownKind | None = None) -> Takedown:
@@ -151,11 +153,17 @@ def decision_time(photo: Photo) -> datetime:
 
     Records are ordered by time, and the clocks of processes may differ by some milliseconds.
     """
-    earlier = [entry.at for entry in _verdicts(photo)[-1:]]
-    earlier += [photo.last_edit.at] if photo.last_edit else []
-    earlier += [photo.taken_down_at] if photo.taken_down_at else []
-    earlier += [photo.preservation.at] if photo.preservation else []
-    return max([utc_now(), *(at + timedelta(milliseconds=1) for at in earlier)])
+    earlier = []
+    if verdicts := _verdicts(photo):
+        earlier.append(verdicts[-1].at)
+    if photo.last_edit:
+        earlier.append(photo.last_edit.at)
+    if photo.taken_down_at:
+        earlier.append(photo.taken_down_at)
+    if photo.preservation:
+        earlier.append(photo.preservation.at)
+    just_after = [at + timedelta(milliseconds=1) for at in earlier]
+    return max([utc_now(), *just_after])
 
 
 def latest(records: Iterable[Takedown], *kinds: TakedownKind) -> Takedown | None:

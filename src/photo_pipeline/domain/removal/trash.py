@@ -100,7 +100,8 @@ def photo_restored(tombstone: Photo, blocklist_label: str | None, *, at: datetim
         return [restoration]
     # A run can start only from a finished photo.
     finished = replace(restoration, photo_status=PhotoStatus.DONE)
-    return [finished, replace(_resumed(photo, blocklist_label, at), expects={})]
+    new_run = replace(_resumed(photo, blocklist_label, at), expects={})
+    return [finished, new_run]
 
 
 def _blocked(photo: Photo, label: str | None, at: datetime) -> Moderation | None:

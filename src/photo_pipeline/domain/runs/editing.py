@@ -122,7 +122,8 @@ def run_edited(
             for name, slot in sets["stages"].items()
         }
         sets["stages"][pipeline[0]]["discarded"] += outdated
-        if (edited.edit or UNEDITED).shows_more_than(photo.edit or UNEDITED, photo.original_size):
+        new_edit = edited.edit or UNEDITED
+        if new_edit.shows_more_than(photo.edit or UNEDITED, photo.original_size):
             sets |= swapped(photo)  # a moderator may still be viewing the old picture
         change = replace(change, purge=PurgeCause.TAKEDOWN)
     return replace(change, sets=sets, expects=same_verdict(photo.moderation))

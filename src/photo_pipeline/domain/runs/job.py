@@ -151,7 +151,9 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
         if self.state is not JobState.RUNNING or not self.speed or self.waits_for_copies:
             return None
         seconds = self.left / self.speed
-        return now + timedelta(seconds=seconds) if seconds < timedelta.max.total_seconds() else None
+        if seconds >= timedelta.max.total_seconds():
+            return None
+        return now + timedelta(seconds=seconds)
 
     def changed(self, **changes: Any) -> Self:
         return self.model_copy(update=changes)
@@ -194,7 +196,8 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
             return self
         failed = ended.result is Result.FAILED
         streak = self.failed_in_a_row + 1 if failed else 0
-        sampled, sample_failed = self.sampled + 1, self.sample_failed + int(failed)
+        sampled = self.sampled + 1
+        sample_failed = self.sample_failed + int(failed)
         reason = None
         if streak >= FAILED_IN_A_ROW:
             reason = f"{streak} photos failed in a row, the last with: {ended.error}"

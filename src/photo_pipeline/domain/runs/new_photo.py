@@ -29,7 +29,9 @@ def new_photo(
     With a *blocklist_label*, moderation holds the photo. A *background* photo is not queued yet.
     """
     now = utc_now()
-    sent = {**(texts or {}), **({ALT_TEXT: alt_text} if alt_text else {})}
+    sent = dict(texts or {})
+    if alt_text:
+        sent[ALT_TEXT] = alt_text
     layers = TextLayers(filename=upload["filename"], sidecar=sidecar or {}, upload=sent)
     stages = {name: StageSlot() for name in pipeline}
     if not background:

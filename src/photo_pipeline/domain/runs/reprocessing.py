@@ -69,7 +69,8 @@ def rerun(
     """
     require_finished(photo)
     start = stage_named(from_stage or pipeline[0], pipeline)
-    for name in pipeline[: list(pipeline).index(start)]:
+    start_index = list(pipeline).index(start)
+    for name in pipeline[:start_index]:
         slot = photo.stages.get(name)
         if slot is None or slot.status is not StageStatus.DONE:
             raise StageNotReusableError(f"stage {name} is not done: start the run there")
@@ -100,7 +101,8 @@ def _keeping_legacy_text(preset: Preset, own: Preset, stage: str) -> Preset:
         return preset
     if preset.stages.get(stage) != {**before, "text": WATERMARK_TEXT}:
         return preset
-    return Preset.model_validate(preset.model_dump() | {"stages": {**preset.stages, stage: before}})
+    stages = {**preset.stages, stage: before}
+    return Preset.model_validate(preset.model_dump() | {"stages": stages})
 
 
 def _without_untraceable(photo: Photo, preset: Preset, pipeline: Sequence[str]) -> Photo:
@@ -111,7 +113,8 @@ def _without_untraceable(photo: Photo, preset: Preset, pipeline: Sequence[str]) 
     renditions then stay only if the stage has the strictest restriction in *preset*.
     """
     strictest = max(map(preset.restriction, preset.withheld), default=0)
-    stages, changed = dict(photo.stages), False
+    stages = dict(photo.stages)
+    changed = False
     from_packages = [name for name in pipeline if name not in PIPELINE and name in stages]
     for name in from_packages:
         changed |= preset.stages.get(name) != photo.preset.stages.get(name)

@@ -62,7 +62,8 @@ def repeated_edit(
     Unlike an edit through the API, this also replaces a run that was in progress at the time of the
     backup.
     """
-    edit, released = record.details.edit, record.details.original_released
+    edit = record.details.edit
+    released = record.details.original_released
     finished = photo.model_copy(update={"status": PhotoStatus.DONE})  # as `run_edited` requires
     point = moved_focal_point(photo, edit)
     edited = with_new_picture(finished, edit, point, original_released=released, at=record.at)
@@ -84,22 +85,23 @@ def repeated_restriction(
 
     *planned* is the recorded preset. If that is unknown, the photo keeps its own and is held.
     """
-    details, at = record.details, utc_now()
+    details = record.details
+    at = utc_now()
     own = PlannedPreset(preset=photo.preset, pipeline=photo.pipeline)
-    held_as, reason = details.held_as, HELD
+    held_as = details.held_as
+    reason = HELD
     if planned is None and details.preset_version != photo.preset.version:
-        held_as, reason = held_as or Verdict.REVIEW, UNKNOWN_PRESET.format(details.preset)
+        held_as = held_as or Verdict.REVIEW
+        reason = UNKNOWN_PRESET.format(details.preset)
     planned = planned or own
     moderation = photo.moderation
     is_held = moderation is not None and moderation.verdict in (*WAITING, Verdict.REJECTED)
     if held_as and not is_held:
         gate = moderation.gate if moderation else Gate.OFF
         moderation = Moderation(gate=gate, verdict=held_as, reason=reason, at=at)
-    has_preset = (photo.preset.name, photo.preset.version) == (
-        planned.preset.name,
-        planned.preset.version,
-    )
-    if has_preset and moderation == photo.moderation:
+    has_name = photo.preset.name == planned.preset.name
+    has_version = photo.preset.version == planned.preset.version
+    if has_name and has_version and moderation == photo.moderation:
         return None
     change = rerun(
         photo.model_copy(update={"status": PhotoStatus.DONE, "moderation": moderation}),
@@ -153,7 +155,8 @@ def repeated_replacement(
     """
     stages = {name: slot.model_copy(update={"facts": {}}) for name, slot in photo.stages.items()}
     unprocessed = {"stages": stages, "embedded": {}}
-    new = with_candidate(photo, Candidate(**vars(photo) | vars(file) | unprocessed))
+    candidate = Candidate(**vars(photo) | vars(file) | unprocessed)
+    new = with_candidate(photo, candidate)
     label = blocklist_label or blocklist_label_of(photo.moderation)  # a blocked photo stays held
     change = repeated_edit(new, record, label, at=at)
     sets = file_fields(new, record.at) | dict.fromkeys(("candidate", "replacement"))

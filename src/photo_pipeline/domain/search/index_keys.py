@@ -60,12 +60,14 @@ def search_keys(source: str, value: Any, *, unlimited: bool = False) -> list[str
     """
     exact: Iterable[str] = ()
     in_picture: Iterable[str] = ()
-    text, limit = "", MAX_KEYS
+    text = ""
+    limit = MAX_KEYS
     match source, value:
         case _, None:
             pass
         case "folder", _:
-            exact, text = _folder_keys(value), value
+            exact = _folder_keys(value)
+            text = value
         case "batch", _:
             exact = (batch_key(value),)
         case "preset", _:
@@ -78,14 +80,17 @@ def search_keys(source: str, value: Any, *, unlimited: bool = False) -> list[str
             text = " ".join(value.get("tags", ()))
             in_picture = map(picture_key, index_words(value.get("text", ""), None))
         case "keywords", _:
-            text, limit = " ".join(value), MAX_KEYWORD_KEYS
+            text = " ".join(value)
+            limit = MAX_KEYWORD_KEYS
         case "creator", _:  # may be a list of names; each name also gets a key
-            exact, text = map(creator_key, (value, *value.split(SEPARATOR))), value
+            exact = map(creator_key, (value, *value.split(SEPARATOR)))
+            text = value
         case "details", _:
             text = " ".join(value.get(name, "") for name in SEARCHED_DETAILS)
         case _:
             text = value
-    keys = [*dict.fromkeys(exact), *index_words(text, None if unlimited else limit), *in_picture]
+    words = index_words(text, None if unlimited else limit)
+    keys = [*dict.fromkeys(exact), *words, *in_picture]
     return [KEYS_VERSION, *keys] if keys else [""]
 
 
@@ -118,7 +123,9 @@ def batch_key(batch: str) -> str:
 
 def creator_key(name: str) -> str:
     """Return a creator's key. Accents count, unlike case, so that jobs do not confuse names."""
-    return _short(f"%{unicodedata.normalize('NFC', ' '.join(name.split()).casefold())}")
+    lower_case = " ".join(name.split()).casefold()
+    normalized = unicodedata.normalize("NFC", lower_case)
+    return _short(f"%{normalized}")
 
 
 def preset_key(name: str, version: str = "") -> str:
@@ -134,7 +141,8 @@ def _short(key: str) -> str:
     """Replace a long *key* by its hash, but keep the first character, which names its source."""
     if len(key) <= MAX_KEY_LENGTH:
         return key
-    return f"{key[0]}\0{sha256(key.encode(errors='surrogatepass')).hexdigest()}"
+    digest = sha256(key.encode(errors="surrogatepass")).hexdigest()
+    return f"{key[0]}\0{digest}"
 
 
 def _values(value: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[str, str]]:

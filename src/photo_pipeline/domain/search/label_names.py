@@ -78,10 +78,14 @@ class LabelNames:
         wanted = [word for word in query_words if word not in stop_words] or query_words
         words = self._significant[language]
         found = set.intersection(*(set(_with_prefix(words, word)) for word in wanted))
-        shown, start = self._displayed[language], " ".join(query_words)
-        return tuple(
-            sorted(found, key=lambda label: (not fold(shown[label]).startswith(start), label))
-        )
+        shown = self._displayed[language]
+        start = " ".join(query_words)
+
+        def best_first(label: str) -> tuple[bool, str]:
+            begins_with_text = fold(shown[label]).startswith(start)
+            return not begins_with_text, label
+
+        return tuple(sorted(found, key=best_first))
 
 
 _Words = list[tuple[str, str]]  # sorted pairs of a word and its label
@@ -103,7 +107,8 @@ def _frequent(words: _Words) -> set[str]:
 
 def _with_prefix(words: _Words, word: str) -> Iterator[str]:
     """Yield the labels of the *words* that begin with *word*, or that are its singular."""
-    start, end = bisect_left(words, (word,)), bisect_left(words, (word + _AFTER_ALL,))
+    start = bisect_left(words, (word,))
+    end = bisect_left(words, (word + _AFTER_ALL,))
     yield from (label for _, label in words[start:end])
     for suffix in ("s", "es"):  # as in Spanish, French and Portuguese
         if word.endswith(suffix):
@@ -112,5 +117,6 @@ def _with_prefix(words: _Words, word: str) -> Iterator[str]:
 
 def _with(words: _Words, word: str) -> Iterator[str]:
     """Yield the labels of exactly *word*. Appending NUL gives the next text in sort order."""
-    start, end = bisect_left(words, (word,)), bisect_left(words, (f"{word}\0",))
+    start = bisect_left(words, (word,))
+    end = bisect_left(words, (f"{word}\0",))
     yield from (label for _, label in words[start:end])

@@ -36,6 +36,10 @@ def other_numbers(word: str) -> tuple[str, ...]:
     """
     if word in _NO_PLURALS:
         return ()
-    if word in _COUNTERPART:
-        return () if _COUNTERPART[word].startswith(word) else (_COUNTERPART[word],)
-    return tuple(match.expand(other) for rule, other in _RULES if (match := rule.fullmatch(word)))
+    if counterpart := _COUNTERPART.get(word):
+        return () if counterpart.startswith(word) else (counterpart,)
+    forms = []
+    for rule, replacement in _RULES:
+        if match := rule.fullmatch(word):
+            forms.append(match.expand(replacement))
+    return tuple(forms)

@@ -41,8 +41,9 @@ def parse_period(text: str) -> str:
     """Return a day, month or year as the prefix of the times within it, or raise ValueError."""
     found = _PERIOD.fullmatch(text)
     parts = [part for part in found.groups() if part] if found else []
+    first_day = "-".join([*parts, "01", "01"][:3])  # a missing month or day is 01
     try:
-        date.fromisoformat("-".join((*parts, "01", "01")[:3]))  # validate the period's first day
+        date.fromisoformat(first_day)
     except ValueError:
         raise ValueError("must be a day, a month or a year, such as 2019-07-14 or 2019") from None
     return "-".join(parts)

@@ -72,7 +72,8 @@ def _words(facts: Mapping[str, Any]) -> set[str]:
     names += shown.object_names
     if shows_person(facts):  # also if the detector `tags` has not run
         names.append(PERSON)
-    return {word for name in names for part in name.split(",") if (word := as_tag(part))}
+    tags = (as_tag(synonym) for name in names for synonym in name.split(","))
+    return set(filter(None, tags))
 
 
 def as_tag(text: str) -> str:

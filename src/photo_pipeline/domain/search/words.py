@@ -57,7 +57,8 @@ _QUOTED: Final = re.compile(
 )
 _SIGNED: Final = rf"(?!\d{{4,}}(?![^\s{_COMMAS}]))\d"  # any number but a bare one such as a year
 _EXCLUSION_OR_QUOTED: Final = re.compile(
-    rf"{_LEADING_DASH}(?!{_SIGNED})(?:({_PHRASE})|({_WORD}))|(?P<quoted>{_QUOTED.pattern})",
+    rf"{_LEADING_DASH}(?!{_SIGNED})(?:(?P<phrase>{_PHRASE})|(?P<word>{_WORD}))"
+    rf"|(?P<quoted>{_QUOTED.pattern})",
     re.MULTILINE,
 )
 """An exclusion is a dash at the start of a word, and then a quoted phrase or the word. A dash
@@ -97,8 +98,11 @@ def split_exclusions(query: str) -> tuple[str, list[str]]:
     """
     query = unicodedata.normalize("NFKC", _INVISIBLE.sub("", query))
     excluded = list[str]()
-    for phrase, word, _ in _EXCLUSION_OR_QUOTED.findall(query):
-        excluded += [phrase] if phrase else re.findall(rf"[^{_COMMAS}]+", word)
+    for found in _EXCLUSION_OR_QUOTED.finditer(query):
+        if found["phrase"]:
+            excluded.append(found["phrase"])
+        elif found["word"]:
+            excluded += re.findall(rf"[^{_COMMAS}]+", found["word"])
     wanted = _EXCLUSION_OR_QUOTED.sub(lambda match: match["quoted"] or " ", query)
     return wanted, _unique(excluded)
 
@@ -160,7 +164,8 @@ def _words_with_keys(text: str) -> Iterator[tuple[str, ...]]:
         for word in _dictionary_words(run):
             # A key begins at the start of the word, and beside each Chinese character in it.
             offsets = (0, *(match.start() for match in _AT_HAN.finditer(word)))
-            texts = (run[start + n : start + n + MAX_UNSPACED_LENGTH] for n in offsets)
+            key_starts = (start + offset for offset in offsets)
+            texts = (run[at : at + MAX_UNSPACED_LENGTH] for at in key_starts)
             yield tuple(map(_unspaced_key, texts))
             start += len(word)
 
@@ -169,7 +174,8 @@ def _phrases(run: str) -> list[str]:
     """Split a query into words. Short words stay joined, as they may be parts of unknown names."""
     is_southeast_asian = run[0] < "\u3000"  # Han and kana come later in Unicode
     shortest = 3 if is_southeast_asian else 2  # these scripts need more characters for a word
-    phrases, previous = list[str](), ""
+    phrases = list[str]()
+    previous = ""
     for word in _dictionary_words(run):
         if phrases and min(len(previous), len(word)) < shortest:
             phrases[-1] += word

@@ -45,35 +45,57 @@ def parse_capture_time(text: str) -> str:
     found = _TIME.fullmatch(text.strip().rstrip(": "))
     if found is None:
         return ""
-    year = found["date"][:4]
-    month, day, *_ = [*takewhile(int, re.findall(r"\d\d?", found["date"][4:])), "1", "1"]
-    hour, minute, second, *_ = [*re.findall(r"\d\d?", found["time"] or ""), "0", "0", "0"]
-    local = f"{year}-{month:0>2}-{day:0>2}T{hour.replace('24', '0'):0>2}:{minute:0>2}:{second:0>2}"
+    day = _iso_day(found["date"])
+    time_of_day = _iso_time(found["time"] or "")
+    offset = (found["offset"] or "").upper().replace("UTC", "Z")
     try:
-        time = datetime.fromisoformat(local + (found["offset"] or "").upper().replace("UTC", "Z"))
+        time = datetime.fromisoformat(f"{day}T{time_of_day}{offset}")
     except ValueError:
         return ""
     is_valid = time.year >= MIN_YEAR and abs(time.utcoffset() or timedelta()) <= MAX_OFFSET
     return time.isoformat() if is_valid else ""
 
 
+def _iso_day(text: str) -> str:
+    """Return the day in *text* as ``2019-07-14``; a missing or unknown month or day is 01."""
+    year = text[:4]
+    numbers = re.findall(r"\d\d?", text[4:])
+    known = takewhile(lambda number: int(number) != 0, numbers)
+    month, day, *_ = [*known, "1", "1"]
+    return f"{year}-{month:0>2}-{day:0>2}"
+
+
+def _iso_time(text: str) -> str:
+    """Return the time of day in *text* as ``00:30:00``; a missing part is 00."""
+    numbers = re.findall(r"\d\d?", text)
+    hour, minute, second, *_ = [*numbers, "0", "0", "0"]
+    if hour == "24":
+        hour = "0"
+    return f"{hour:0>2}:{minute:0>2}:{second:0>2}"
+
+
 def parse_device_time(text: str) -> str:
     """Parse a time, unless it is in the future or from an unset clock; "1970" on a scan stays."""
-    if not (taken_at := parse_capture_time(text)):
+    taken_at = parse_capture_time(text)
+    if not taken_at:
         return ""
     local = local_time(taken_at)
     is_epoch = any(abs(local - local_time(epoch)) <= MAX_OFFSET for epoch in EPOCHS)
     is_future = local.replace(tzinfo=UTC) > datetime.now(UTC) + MAX_CLOCK_LEAD
-    return "" if is_future or (is_epoch and not _WITHOUT_DAY.match(text.strip())) else taken_at
+    is_unset = is_epoch and not _WITHOUT_DAY.match(text.strip())
+    return "" if is_future or is_unset else taken_at
 
 
 def time_in_file_name(name: str) -> str:
     """Return the time that a phone, a messenger or a screenshot tool has put into *name*, or ""."""
-    if (found := _IN_FILE_NAME.search(name)) is None:
+    found = _IN_FILE_NAME.search(name)
+    if found is None:
         return ""
     hour, minute, second = (int(found[part] or 0) for part in ("hour", "minute", "second"))
     if found["half"]:
-        hour = hour % 12 + (12 if found["half"] in "Pp" else 0)
+        hour %= 12
+        if found["half"] in "Pp":
+            hour += 12
     zone = "Z" if name.startswith("PXL_") else ""  # Pixel phones name their files in UTC
     date = found["date"].replace("_", "-")
     return parse_device_time(f"{date} {hour}:{minute:02}:{second:02}{zone}")
@@ -107,4 +129,6 @@ def local_time(taken_at: str) -> datetime:
 
 def as_exif(taken_at: str) -> tuple[str, str]:
     """Return the values of the EXIF tags DateTimeOriginal and OffsetTimeOriginal."""
-    return taken_at[:_LOCAL_LENGTH].replace("-", ":").replace("T", " "), taken_at[_LOCAL_LENGTH:]
+    local = taken_at[:_LOCAL_LENGTH]
+    offset = taken_at[_LOCAL_LENGTH:]
+    return local.replace("-", ":").replace("T", " "), offset

@@ -138,8 +138,11 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
 
         They fail on unknown fields, such as the title, and expect an alt text only after an edit.
         """
-        texts = {**self.sidecar, **self.given}
-        texts = {k: v for k, v in texts.items() if k in FIELDS and k not in (TITLE, ALT_TEXT)}
+        texts = {
+            name: text
+            for name, text in {**self.sidecar, **self.given}.items()
+            if name in FIELDS and name not in (TITLE, ALT_TEXT)
+        }
         if ALT_TEXT in self.edits:
             texts[ALT_TEXT] = " ".join(self.edits[ALT_TEXT].split())
         return texts
@@ -151,7 +154,8 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         return {"text_layers": None if is_empty else self.model_dump(), "texts": self.legacy_texts}
 
     def adding(self, *, upload: Texts | None = None, edits: Texts | None = None) -> "TextLayers":
-        upload, edits = {**self.upload, **(upload or {})}, {**self.edits, **(edits or {})}
+        upload = {**self.upload, **(upload or {})}
+        edits = {**self.edits, **(edits or {})}
         return self.model_copy(update={"upload": upload, "edits": edits})
 
     def with_new_file(self, filename: str, embedded: Texts) -> "TextLayers":
@@ -227,7 +231,9 @@ def with_texts(metadata: MetadataParameters, subject: Subject) -> MetadataParame
     """Return *metadata* with the texts of *subject* that renditions keep."""
     groups = with_implied(metadata.keep)
     kept = {name for name, group in GROUPS.items() if group in groups}
-    given = {**subject.texts, **({} if subject.taken_at is None else {TAKEN_AT: subject.taken_at})}
+    given = dict(subject.texts)
+    if subject.taken_at is not None:
+        given[TAKEN_AT] = subject.taken_at
     if metadata.data_mining:
         kept.add(DATA_MINING)
     overrides = {
@@ -245,7 +251,8 @@ def embedded_layer(facts: Mapping[str, Any], stored: Texts | None) -> dict[str, 
     Earlier releases read only a few texts from the file, and stored each as a separate fact.
     """
     default = {DATA_MINING: facts.get(DATA_MINING)}  # the preset's, if the file has none
-    if (texts := facts.get(EMBEDDED, stored)) is None:
+    texts = facts.get(EMBEDDED, stored)
+    if texts is None:
         origin = facts.get(ORIGIN) or {}
         texts = {
             **{name: facts.get(name) for name in (ALT_TEXT, HEADLINE, CAPTION)},

@@ -22,9 +22,11 @@ def plain_folder(path: str) -> str | None:
     Windows separators, drives, dot segments and control characters are normalized away. ``é``
     becomes one character, because macOS writes two.
     """
-    text = unicodedata.normalize("NFC", re.sub(r"^\s*[A-Za-z]:", "", path).replace("\\", "/"))
+    without_drive = re.sub(r"^\s*[A-Za-z]:", "", path)
+    text = unicodedata.normalize("NFC", without_drive.replace("\\", "/"))
     names = [name.strip() for name in printable(text).split("/")]
-    return posixpath.normpath("/" + "/".join(filter(None, names))).strip("/") or None
+    absolute = "/" + "/".join(filter(None, names))  # so that ".." cannot lead above the top
+    return posixpath.normpath(absolute).strip("/") or None
 
 
 def folder_of(path: str) -> str | None:
@@ -35,7 +37,8 @@ def folder_of(path: str) -> str | None:
     """
     if _BEGINS_AT_ROOT.match(path):
         return None
-    folder = plain_folder(path.replace("\\", "/").rpartition("/")[0])
+    parent, _, _ = path.replace("\\", "/").rpartition("/")
+    folder = plain_folder(parent)
     return folder if folder and len(folder) <= MAX_FOLDER_LENGTH else None
 
 
@@ -51,6 +54,8 @@ def with_extension(filename: str, format_: str) -> str:
     script that is hidden in it. Any usual extension of the format is kept.
     """
     image_format = FORMATS[format_]
-    if PurePath(filename).suffix[1:].lower() in image_format.suffixes:
+    extension = PurePath(filename).suffix.removeprefix(".")
+    if extension.lower() in image_format.suffixes:
         return filename
-    return f"{without_extension(filename).rstrip('. ') or 'photo'}.{image_format.extension}"
+    stem = without_extension(filename).rstrip(". ") or "photo"
+    return f"{stem}.{image_format.extension}"

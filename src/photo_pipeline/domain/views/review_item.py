@@ -207,7 +207,8 @@ def _thresholds(detection: DetectFacts) -> ReviewThresholds | None:
 
 def _others(moderation: Moderation, counts: Mapping[Verdict, int]) -> OtherPhotos:
     """Return *counts* without the photo under review."""
-    others = {**counts, moderation.verdict: max(0, counts.get(moderation.verdict, 0) - 1)}
+    others = dict(counts)
+    others[moderation.verdict] = max(0, counts.get(moderation.verdict, 0) - 1)
     return OtherPhotos(
         waiting=sum(others.get(verdict, 0) for verdict in WAITING),
         rejected=others.get(Verdict.REJECTED, 0),
