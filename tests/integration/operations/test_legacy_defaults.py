@@ -31,7 +31,7 @@ async def test_new_installation_is_strict_from_its_first_start(
         parts = [
             began_strict(database),
             MongoPhotos(database).ensure_indexes(),
-            storage_identity(tmp_path.as_uri(), PHOTOS, database).compare(),
+            storage_identity(tmp_path.as_uri(), PHOTOS, database).refresh(),
         ]
         await asyncio.gather(*(parts[(number + n) % 3] for n in range(3)))
         return await began_strict(database)

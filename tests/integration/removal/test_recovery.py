@@ -28,7 +28,7 @@ async def stored(
     """Store a photo in the right database, old enough to count as unknown to another one."""
     monkeypatch.setattr(inventory, "MIN_AGE", -timedelta(minutes=1))
     url = settings.store.storage_url
-    await storage_identity(url, PHOTOS, database).compare()
+    await storage_identity(url, PHOTOS, database).refresh()
     await finished_photo(MongoPhotos(database), open_blobs(url), small_photo(Random(1)))  # noqa: S311
 
 
@@ -85,6 +85,6 @@ async def test_a_storage_of_an_earlier_release_learns_the_name_of_its_database(
     (name,) = await blobs.names("storage-ids")
     await blobs.write(f"storage-ids/{name}", notes._TEXT)
     monkeypatch.setattr(comparison, "RENEW", timedelta(0))
-    await storage_identity(url, PHOTOS, database).compare()
+    await storage_identity(url, PHOTOS, database).refresh()
     (known,) = await notes.other_databases(blobs, None)
     assert known.startswith(f"{database.name}, recorded by")

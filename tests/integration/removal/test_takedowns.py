@@ -156,7 +156,7 @@ async def library(
     monkeypatch.setattr(inventory, "MIN_AGE", -timedelta(minutes=1))
     monkeypatch.setattr(takedowns, "OVERLAP", timedelta(0))
     url, stores = settings.store.storage_url, mongo_stores(database)
-    await storage_identity(url, PHOTOS, database).compare()
+    await storage_identity(url, PHOTOS, database).refresh()
     for name in ("photos", "jobs", "job_photos", "known_pictures"):
         await database.create_collection(name)
     return Library(settings, database, stores, open_blobs(url))

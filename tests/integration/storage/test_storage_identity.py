@@ -59,9 +59,9 @@ def _ids(folder: Path) -> list[Path]:
 async def test_roles_that_start_at_once_agree_on_one_folder(
     database: Database, tmp_path: Path
 ) -> None:
-    await asyncio.gather(*(_role(database, tmp_path).compare() for _ in range(10)))
+    await asyncio.gather(*(_role(database, tmp_path).refresh() for _ in range(10)))
     assert len(_ids(tmp_path)) == 1
-    await _role(database, tmp_path).compare()
+    await _role(database, tmp_path).refresh()
 
 
 async def test_only_one_of_two_concurrent_folders_is_accepted(
@@ -69,13 +69,13 @@ async def test_only_one_of_two_concurrent_folders_is_accepted(
 ) -> None:
     folders = [tmp_path / "a", tmp_path / "b"]
     roles = [_role(database, folder) for folder in folders for _ in range(5)]
-    results = await asyncio.gather(*(role.compare() for role in roles), return_exceptions=True)
+    results = await asyncio.gather(*(role.refresh() for role in roles), return_exceptions=True)
     wrong = [isinstance(result, WrongStorageError) for result in results]
     assert wrong in ([False] * 5 + [True] * 5, [True] * 5 + [False] * 5)
     right, other = folders if wrong[-1] else reversed(folders)
     assert (len(_ids(right)), len(_ids(other))) == (1, 0)
     with pytest.raises(WrongStorageError) as caught:
-        await roles[wrong.index(True)].check()
+        await roles[wrong.index(True)].raise_if_unconfirmed()
     assert right.as_uri() in caught.value.message
     assert other.as_uri() in caught.value.message
     assert "PHOTO_STORAGE_URL" in caught.value.message
@@ -85,22 +85,22 @@ async def test_without_photos_another_folder_takes_over_once_no_role_runs(
     database: Database, tmp_path: Path
 ) -> None:
     first, second = _role(database, tmp_path / "first"), _role(database, tmp_path / "second")
-    await first.compare()
+    await first.refresh()
     with pytest.raises(WrongStorageError):
-        await second.compare()
+        await second.refresh()
     await _unused(database)
-    await second.compare()
+    await second.refresh()
     with pytest.raises(WrongStorageError):
-        await first.compare()
+        await first.refresh()
 
 
 async def test_a_running_role_keeps_its_storage_in_use(database: Database, tmp_path: Path) -> None:
     role = _role(database, tmp_path / "first")
-    await role.compare()
+    await role.refresh()
     await _unused(database)
-    await role.compare()
+    await role.refresh()
     with pytest.raises(WrongStorageError):
-        await _role(database, tmp_path / "second").compare()
+        await _role(database, tmp_path / "second").refresh()
 
 
 async def test_an_older_installation_is_recorded_only_with_its_photos(
@@ -110,12 +110,12 @@ async def test_an_older_installation_is_recorded_only_with_its_photos(
     await _photo(database, photos)
     wrong = _role(database, empty)
     with pytest.raises(WrongStorageError):
-        await wrong.compare()
+        await wrong.refresh()
     assert not _ids(empty)
     assert await database["installation"].find_one() is None
-    await _role(database, photos).compare()
+    await _role(database, photos).refresh()
     with pytest.raises(WrongStorageError, match="none of the latest photos"):
-        await wrong.check()
+        await wrong.raise_if_unconfirmed()
 
 
 @pytest.mark.parametrize("with_id", [True, False])
@@ -123,10 +123,10 @@ async def test_copy_of_the_folder_is_accepted(
     database: Database, tmp_path: Path, *, with_id: bool
 ) -> None:
     await _photo(database, tmp_path / "old")
-    await _role(database, tmp_path / "old").compare()
+    await _role(database, tmp_path / "old").refresh()
     ignored = None if with_id else shutil.ignore_patterns("storage-ids")
     shutil.copytree(tmp_path / "old", tmp_path / "new", ignore=ignored)
-    await _role(database, tmp_path / "new").compare()
+    await _role(database, tmp_path / "new").refresh()
     assert [path.name for path in _ids(tmp_path / "new")] == [
         path.name for path in _ids(tmp_path / "old")
     ]
@@ -136,9 +136,9 @@ async def test_a_fresh_database_accepts_an_existing_storage(
     database: Database, tmp_path: Path
 ) -> None:
     await _photo(database, tmp_path)
-    await _role(database, tmp_path).compare()
+    await _role(database, tmp_path).refresh()
     await database.client.drop_database(database.name)
-    await _role(database, tmp_path).compare()
+    await _role(database, tmp_path).refresh()
 
 
 async def test_another_installation_in_the_same_folder_is_noticed(
@@ -146,7 +146,7 @@ async def test_another_installation_in_the_same_folder_is_noticed(
 ) -> None:
     other = database.client[f"{database.name}-other"]
     for each, shared in ((database, False), (database, False), (other, True), (database, True)):
-        await _role(each, tmp_path).compare()
+        await _role(each, tmp_path).refresh()
         assert await is_shared(FileBlobs(tmp_path)) is shared
     await database.client.drop_database(other)
 
@@ -217,13 +217,13 @@ async def test_an_empty_storage_can_be_accepted_on_purpose(
     settings: Settings, database: Database, tmp_path: Path
 ) -> None:
     await _photo(database, tmp_path / "lost")
-    await _role(database, tmp_path / "lost").compare()
+    await _role(database, tmp_path / "lost").refresh()
     role = _role(database, tmp_path / "new")
     with pytest.raises(WrongStorageError):
-        await role.compare()
+        await role.refresh()
     new = {"storage_url": (tmp_path / "new").as_uri()}
     await use_storage(settings.store.model_copy(update=new))
-    await role.compare()
+    await role.refresh()
 
 
 async def test_an_archive_of_an_earlier_release_is_adopted_and_a_new_url_begins_another(
@@ -232,7 +232,7 @@ async def test_an_archive_of_an_earlier_release_is_adopted_and_a_new_url_begins_
     photo = await _photo(database, tmp_path / "photos")
 
     async def compare(folder: Path) -> None:
-        await storage_identity(folder.as_uri(), ARCHIVE, database).compare()
+        await storage_identity(folder.as_uri(), ARCHIVE, database).refresh()
 
     mounted, earlier = tmp_path / "archive", tmp_path / "earlier"
     await FileBlobs(earlier).write(archived_original_key(photo), bytes(photo.bytes))
@@ -259,7 +259,7 @@ async def test_no_storage_is_rejected_without_a_database(
         role = _role(database, tmp_path)
         for _ in range(2):
             with pytest.raises(StoreUnavailableError):
-                await role.require()
+                await role.raise_if_wrong()
     assert not list(tmp_path.iterdir())
 
 
@@ -267,7 +267,7 @@ async def test_folders_in_s3_are_distinguished(
     database: Database, s3_credentials: S3Server
 ) -> None:
     first, second = s3_credentials.new_url(), s3_credentials.new_url()
-    await storage_identity(first, PHOTOS, database).compare()
-    await storage_identity(first, PHOTOS, database).compare()
+    await storage_identity(first, PHOTOS, database).refresh()
+    await storage_identity(first, PHOTOS, database).refresh()
     with pytest.raises(WrongStorageError):
-        await storage_identity(second, PHOTOS, database).compare()
+        await storage_identity(second, PHOTOS, database).refresh()

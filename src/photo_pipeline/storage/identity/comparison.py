@@ -89,10 +89,10 @@ class StorageIdentity:
     def is_wrong(self) -> bool:
         return self._problem is not None
 
-    async def require(self) -> None:
+    async def raise_if_wrong(self) -> None:
         """Raise WrongStorageError if this is the wrong storage; reuse the last result, if any."""
         if not self._has_result:
-            await self.compare()
+            await self.refresh()
         elif self._problem is not None:
             raise self._problem.error(self._problem.error.meaning())
 
@@ -100,11 +100,11 @@ class StorageIdentity:
         """Return whether the database is known to lack takedowns; wait for a first comparison."""
         if not self._has_result and not isinstance(self._last_error, BlobUnavailableError):
             with suppress(RetryableError):
-                await self.compare()
+                await self.refresh()
         return self._problem is RESTORED
 
-    async def require_usable(self) -> None:
-        """Like ``check``, but also raise the StorageDownError of the last comparison.
+    async def raise_if_unusable(self) -> None:
+        """Like ``raise_if_unconfirmed``, but also raise the last comparison's StorageDownError.
 
         Consumers then pause, instead of taking each photo only to postpone it. The first comparison
         has a time limit, because consumers call this while they connect to RabbitMQ.
@@ -112,12 +112,12 @@ class StorageIdentity:
         if not self._has_result and self._last_error is None:
             with suppress(TimeoutError):
                 async with asyncio.timeout(FIRST_COMPARISON_TIMEOUT_S):
-                    await self.compare()
+                    await self.refresh()
         if isinstance(self._last_error, StorageDownError):
             raise self._last_error
-        await self.check()
+        await self.raise_if_unconfirmed()
 
-    async def check(self) -> None:
+    async def raise_if_unconfirmed(self) -> None:
         """Raise the last comparison's error, with details for operators.
 
         This never compares, because a readiness probe has no time for that.
@@ -127,7 +127,7 @@ class StorageIdentity:
         if self._problem is not None:
             raise self._problem.error(str(self._problem))
 
-    async def compare(self) -> None:
+    async def refresh(self) -> None:
         """Compare now; raise WrongStorageError if this is another storage.
 
         Raises BlobUnavailableError or StoreUnavailableError if that cannot be found out.
@@ -149,13 +149,13 @@ class StorageIdentity:
                 self._compared_at = started_at
         if self._last_error is not None:
             raise self._last_error
-        await self.require()
+        await self.raise_if_wrong()
 
     async def watch(self) -> Never:
         """Compare periodically, to notice when the right volume appears or disappears."""
         while True:
             try:
-                await self.compare()
+                await self.refresh()
             except RetryableError as error:
                 log.debug("storage.not_confirmed", error=error.message)
             except Exception as error:

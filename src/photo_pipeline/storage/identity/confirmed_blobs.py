@@ -37,16 +37,16 @@ class ConfirmedBlobs:
 
     @asynccontextmanager
     async def _reading(self) -> AsyncIterator[None]:
-        await self._identity.require()
+        await self._identity.raise_if_wrong()
         try:
             yield
         except MissingBlobError:
-            await self._identity.compare()
+            await self._identity.refresh()
             raise
 
     @asynccontextmanager
     async def _writing(self) -> AsyncIterator[None]:
-        await self._identity.require()
+        await self._identity.raise_if_wrong()
         try:
             yield
         except BlobUnavailableError:
@@ -75,7 +75,7 @@ class ConfirmedBlobs:
 
     async def fetch(self, key: str, start: int = 0, stop: int | None = None) -> Fetched:
         """Unlike ``stream``, do not compare if the blob is missing: MongoDB may be down."""
-        await self._identity.require()
+        await self._identity.raise_if_wrong()
         async with aclosing(self._blobs.fetch(key, start, stop)) as chunks:
             async for chunk in chunks:
                 yield chunk
@@ -91,33 +91,33 @@ class ConfirmedBlobs:
             await self._blobs.write_all(blobs)
 
     async def size(self, key: str) -> int | None:
-        await self._identity.require()
+        await self._identity.raise_if_wrong()
         size = await self._blobs.size(key)
         if size is None:
-            await self._identity.compare()
+            await self._identity.refresh()
         return size
 
     async def delete(self, key: str) -> None:
-        await self._identity.require()
+        await self._identity.raise_if_wrong()
         await self._blobs.delete(key)
 
     async def delete_under(self, prefix: str) -> str | None:
-        await self._identity.require()
+        await self._identity.raise_if_wrong()
         return await self._blobs.delete_under(prefix)
 
     async def why_deleted_remain(self) -> str | None:
-        await self._identity.require()
+        await self._identity.raise_if_wrong()
         return await self._blobs.why_deleted_remain()
 
     async def check(self) -> None:
         # Test writing first, which fails fast in an outage. But never write to a wrong storage.
         if not self._identity.is_wrong:
             await self._blobs.check()
-        await self._identity.check()
+        await self._identity.raise_if_unconfirmed()
 
     async def require_usable(self) -> None:
         """Raise a RetryableError while photos could not be processed, so that consumers pause."""
-        await self._identity.require_usable()
+        await self._identity.raise_if_unusable()
         if self._may_refuse_writes:
             await self._blobs.check()
             await require_room(self._blobs)
@@ -128,28 +128,28 @@ class ConfirmedBlobs:
         return await self._identity.needs_recovery()
 
     async def names(self, folder: str) -> list[str]:
-        await self._identity.require()
+        await self._identity.raise_if_wrong()
         return await self._blobs.names(folder)
 
     async def keys_under(self, prefix: str) -> list[str]:
-        await self._identity.require()
+        await self._identity.raise_if_wrong()
         return await self._blobs.keys_under(prefix)
 
     async def bytes_under(self, prefix: str) -> dict[str, int]:
-        await self._identity.require()
+        await self._identity.raise_if_wrong()
         return await self._blobs.bytes_under(prefix)
 
     async def aged(
         self, shard: str, before: datetime, after: str = ""
     ) -> AsyncGenerator[tuple[str, list[str]], None]:
-        await self._identity.compare()
+        await self._identity.refresh()
         async for photo_id, keys in self._blobs.aged(shard, before, after):
             yield photo_id, keys
 
     async def drop_stale(self, before: datetime) -> int:
-        await self._identity.compare()
+        await self._identity.refresh()
         return await self._blobs.drop_stale(before)
 
     async def free_bytes(self) -> int:
-        await self._identity.require()
+        await self._identity.raise_if_wrong()
         return await self._blobs.free_bytes()
