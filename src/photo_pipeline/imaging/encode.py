@@ -136,8 +136,9 @@ def _quality_by_size(size: int, image: Image.Image, format_: str) -> int:
     size_ratio = len(jpeg.data) / size / JPEG_EXCESS[format_]  # predicted size to wanted size
     # A JPEG's quantization steps are proportional to 100 - quality, and its size is roughly
     # proportional to 1 / sqrt(step).
-    quality = max(MIN_QUALITY, 100 - (100 - QUALITY["jpeg"]) * size_ratio**2)
-    return round(quality * QUALITY[format_] / QUALITY["jpeg"])
+    step = (100 - QUALITY["jpeg"]) * size_ratio**2
+    jpeg_quality = max(MIN_QUALITY, 100 - step)
+    return round(jpeg_quality * QUALITY[format_] / QUALITY["jpeg"])
 
 
 def _first_table(image: JpegImageFile) -> tuple[int, ...]:
@@ -195,8 +196,9 @@ def no_larger_than(
     if encoding.format == AUTO and _jpeg_settings(source)["chroma"] == "4:4:4":
         settings["chroma"] = "4:4:4"
     trials = [{"quality": quality, "effort": OPTIMIZED_JPEG}]  # the same pixels in fewer bytes
-    if quality > (usual := QUALITY["jpeg"]):  # the pixels change anyway, so keep the fast encoding
-        trials, quality = [{"quality": usual - 2}], usual
+    if quality > QUALITY["jpeg"]:  # the pixels change anyway, so keep the fast encoding
+        quality = QUALITY["jpeg"]
+        trials = [{"quality": quality - 2}]
     trials += [{"quality": max(1, quality - less), "progressive": True} for less in (0, 2, 6)]
     encodings = (Encoding(format="jpeg", **settings | trial) for trial in trials)
     pictures = (encode(picture.name, image, each, fields) for each in encodings)

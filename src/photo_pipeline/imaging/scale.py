@@ -62,8 +62,9 @@ def shrink(
     so that transparent pixels do not bleed into their neighbours. Raises MemoryError.
     """
     left, top, right, bottom = region or (0, 0, *image.size)
-    is_plain_crop = (right - left, bottom - top) == size and left == int(left) and top == int(top)
-    if is_plain_crop:
+    keeps_scale = (right - left, bottom - top) == size
+    starts_at_pixel = left == int(left) and top == int(top)
+    if keeps_scale and starts_at_pixel:
         if image.size == size:
             return image
         return image.crop((int(left), int(top), int(right), int(bottom)))
@@ -75,7 +76,8 @@ def shrink(
         resized.info = {}  # the SIMD resampler copies no metadata either
         return resized
     crop_box = simd.CropBox(left, top, right - left, bottom - top)
-    options = simd.ResizeOptions(simd.ResizeAlg.convolution(FILTERS[by]), crop_box=crop_box)
+    algorithm = simd.ResizeAlg.convolution(FILTERS[by])
+    options = simd.ResizeOptions(algorithm, crop_box=crop_box)
     _check_memory(image, size)
     resized = Image.new(image.mode, size)
     _resizer().resize_pil(image, resized, options)

@@ -54,7 +54,8 @@ async def watermarked_crop(
     fields["unmarked"] = "withheld"  # so that even the smallest crop gets a watermark
     if shown_share:  # keep clear of the rest of the first watermark
         fields["position"] = "top-right" if "bottom" in style.position else "bottom-right"
-    step = Step(WATERMARK, preset.model_copy(update=fields).model_dump(mode="json"))
+    crop_preset = preset.model_copy(update=fields)
+    step = Step(WATERMARK, crop_preset.model_dump(mode="json"))
     watermarked = await run(step, {crop.name: crop.data})
     return watermarked.pictures[0].data
 
@@ -78,10 +79,11 @@ def _common_box(photo: Photo, box: Sequence[float]) -> Box:
 
 
 def _overlap(box: Sequence[float], other: Sequence[float]) -> bool:
-    return all(
-        box[axis] < other[axis] + other[axis + 2] and other[axis] < box[axis] + box[axis + 2]
-        for axis in (0, 1)
-    )
+    x, y, width, height = box
+    other_x, other_y, other_width, other_height = other
+    shares_columns = x < other_x + other_width and other_x < x + width
+    shares_rows = y < other_y + other_height and other_y < y + height
+    return shares_columns and shares_rows
 
 
 def _shows_whole_tiles(picture: SizedPicture, style: WatermarkStyle) -> bool:

@@ -36,7 +36,8 @@ SHARE: Final = 0.25
 """During uploads, the worker pauses so that sizes get only this share of a child's time."""
 CREDIT_S: Final = 3.0  # a size may start this long before a pause ends, divided by its cost
 QUIET_S: Final = 2.0  # the pauses end after this time without uploads
-FLOOD_S, FLOOD_SIZES = 10.0, 50
+FLOOD_S: Final = 10.0
+FLOOD_SIZES: Final = 50
 """It is a flood if the queue has not been empty for FLOOD_S, or has more than FLOOD_SIZES requests.
 In a flood, the pauses end only after FLOOD_S without uploads."""
 
@@ -63,28 +64,43 @@ class Sizes:
     async def __call__(self, delivery: Delivery) -> Settlement:
         with suppress(MalformedMessageError):
             request = SizeMessage.decode(delivery.body)
-            cost = max((Size.parse(request.size) or Size()).pixels / MIN_PIXELS, 1)
+            size = Size.parse(request.size) or Size()
+            cost = max(size.pixels / MIN_PIXELS, 1)
             self.waiting.setdefault(request, (time.monotonic(), cost))
             self._arrival.set()
         if len(self.waiting) > MAX_WAITING:
-            del self.waiting[max(self.waiting, key=lambda each: self.waiting[each][1])]
+            largest = max(self.waiting, key=self._cost)
+            del self.waiting[largest]
         return Settlement.ACK
 
+    def _cost(self, request: SizeMessage) -> float:
+        _, cost = self.waiting[request]
+        return cost
+
+    def _most_urgent(self, now: float) -> SizeMessage:
+        """Small sizes overtake large ones, but the waiting time keeps large ones from starving."""
+        urgency = {
+            request: (now - arrived_at) / cost**2
+            for request, (arrived_at, cost) in self.waiting.items()
+        }
+        return max(urgency, key=urgency.__getitem__)
+
     async def run(self) -> Never:
-        pool, resume_at = self.executor.pools[RESIZE], 0.0
+        pool = self.executor.pools[RESIZE]
+        resume_at = 0.0
         while True:
             await self._arrival.wait()
             busy_since = time.monotonic()
             while self.waiting:
-                # Small sizes overtake large ones, but the waiting time keeps those from starving.
-                now, worked_s = time.monotonic(), pool.other_work_s
-                urgency = {each: (now - at) / cost**2 for each, (at, cost) in self.waiting.items()}
-                request = max(urgency, key=urgency.__getitem__)
+                now = time.monotonic()
+                worked_s = pool.other_work_s
+                request = self._most_urgent(now)
                 is_flood = len(self.waiting) > FLOOD_SIZES or now - busy_since > FLOOD_S
                 quiet_s = FLOOD_S if is_flood else QUIET_S
                 if now - pool.last_upload_at > quiet_s or resume_at < now:
                     resume_at = now
-                if resume_at - now > CREDIT_S / self.waiting[request][1]:
+                credit_s = CREDIT_S / self._cost(request)
+                if resume_at - now > credit_s:
                     await asyncio.sleep(0.1)  # then choose again
                 else:
                     await self._try(request)
@@ -111,7 +127,8 @@ class Sizes:
         data = await self._render(picture)
         await make_room(photo, key, len(data), self.blobs, self.uses)
         await self.blobs.write(key, data)
-        current = _requested_picture(await self.photos.get(photo.id), request)
+        current_photo = await self.photos.get(photo.id)
+        current = _requested_picture(current_photo, request)
         if not current or size_key(current) != key or current.photo.last_edit != photo.last_edit:
             await self.blobs.delete(key)  # the cleanup after a deletion or edit may have missed it
         else:  # another worker may have stored a size meanwhile
@@ -129,7 +146,8 @@ class Sizes:
         cache_key = json.dumps([source.sha256, picture.recorded_framing, picture.photo.faces])
         if cache_key not in self._framings:
             step = Step(RESIZE, {**picture.parameters, "framing_only": True})
-            output = await self._run(step, {ORIGINAL: await self.blobs.read(source.key)})
+            data = await self.blobs.read(source.key)
+            output = await self._run(step, {ORIGINAL: data})
             self._framings[cache_key] = output.facts.get(FRAMING)
         return replace(picture, found_framing=self._framings[cache_key])
 

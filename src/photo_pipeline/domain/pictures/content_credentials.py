@@ -62,7 +62,8 @@ def actions(
     """
     edit = edit or UNEDITED
     done = ["c2pa.orientation"] if edit.flip or edit.rotate else []
-    (width, height), (photo_width, photo_height) = made, uploaded
+    width, height = made
+    photo_width, photo_height = uploaded
     scale = max(width / photo_width, height / photo_height)
     # Compare the aspect ratios by cross-multiplying, with a tolerance of one pixel for rounding.
     has_other_ratio = abs(width * photo_height - height * photo_width) > max(uploaded)

@@ -98,7 +98,8 @@ class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
 
     def unturned_area(self, area: Area) -> Area:
         """Map *area* of the flipped and rotated picture back to the original."""
-        (x1, y1), (x2, y2) = self._unturned(area[:2]), self._unturned(area[2:])
+        x1, y1 = self._unturned(area[:2])
+        x2, y2 = self._unturned(area[2:])
         return min(x1, x2), min(y1, y2), max(x1, x2), max(y1, y2)
 
     def to_edited(self, point: Point) -> Point:
@@ -124,10 +125,16 @@ class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
         """Return the crop's edges in the rotated picture; it keeps at least one pixel."""
         width, height = self.turned_size(original)
         x, y, crop_width, crop_height = self.crop or _WHOLE
-        left, top = min(round(x * width), width - 1), min(round(y * height), height - 1)
-        right = min(max(round((x + crop_width) * width), left + 1), width)
-        bottom = min(max(round((y + crop_height) * height), top + 1), height)
+        left, right = _pixel_span(x, crop_width, width)
+        top, bottom = _pixel_span(y, crop_height, height)
         return left, top, right, bottom
+
+
+def _pixel_span(start: float, length: float, side: int) -> tuple[int, int]:
+    """Convert fractions of *side* to the edges of at least one pixel within it."""
+    first = min(round(start * side), side - 1)
+    end = max(round((start + length) * side), first + 1)
+    return first, min(end, side)
 
 
 UNEDITED: Final = PhotoEdit()

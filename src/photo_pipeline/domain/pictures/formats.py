@@ -169,6 +169,7 @@ def recognise(head: bytes) -> str | None:
     """Return the format of a file that begins with *head*, or its name in OTHERS, or None."""
     if head[4:8] == b"ftyp":
         head = head[: int.from_bytes(head[:4], "big")]  # cut at the end of the `ftyp` box
-    return next(
-        (name for name, start in _SIGNATURES.items() if re.match(start, head, re.DOTALL)), None
-    )
+    for name, signature in _SIGNATURES.items():
+        if re.match(signature, head, re.DOTALL):
+            return name
+    return None

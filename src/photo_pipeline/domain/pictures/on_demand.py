@@ -44,7 +44,8 @@ MIN_ENLARGEMENT: Final = 1.5  # an AVIF from a JPEG that is this much larger equ
 MAX_PNG_BYTES: Final = 65_536  # a larger PNG is converted, unless it is a graphic
 
 _SIDE: Final = r"([1-9]\d{0,8})"
-_BOX, _EXTENSION = f"{_SIDE}x{_SIDE}", "|".join(EXTENSIONS)
+_BOX: Final = f"{_SIDE}x{_SIDE}"
+_EXTENSION: Final = "|".join(EXTENSIONS)
 _SIZE: Final = re.compile(rf"(?:w{_SIDE}(?:-{_BOX})?|h{_SIDE}|{_BOX})(?:\.({_EXTENSION}))?")
 _UNIVERSAL_FORMATS: Final = ("jpeg", "png")
 
@@ -68,10 +69,12 @@ class Size:
         if found is None:
             return None
         lone_width, across, down, lone_height, box_width, box_height, extension = found.groups()
-        width, height = int(lone_width or box_width or 0), int(lone_height or box_height or 0)
+        width = int(lone_width or box_width or 0)
+        height = int(lone_height or box_height or 0)
         if (longest := max(width, height)) > WIDTHS[-1]:
-            reduced = scaled((width, height), WIDTHS[-1], longest)
-            width, height = (reduced[0] if width else 0), (reduced[1] if height else 0)
+            reduced_width, reduced_height = scaled((width, height), WIDTHS[-1], longest)
+            width = reduced_width if width else 0
+            height = reduced_height if height else 0
         ratio = (int(across), int(down)) if across else None
         size = cls(width or None, height or None, EXTENSIONS.get(extension), ratio)
         return size.with_width(width) if ratio else size
@@ -90,13 +93,15 @@ class Size:
             width = max(rendition.width, at_full_height)
         else:
             width = min(rendition.width, at_full_height)
-        return max(1, min(width, MAX_SIDE * across // down))
+        at_max_height = MAX_SIDE * across // down
+        return max(1, min(width, at_max_height))
 
     def pads(self, photo: Photo) -> bool:
         """Return whether *photo* is padded to this size, and not cropped."""
         if not (self.width and self.height) or _focal_point(photo) or not _is_graphic(photo):
             return False
-        return can_be_padded((photo.width, photo.height), self.ratio or (self.width, self.height))
+        shape = self.ratio or (self.width, self.height)
+        return can_be_padded((photo.width, photo.height), shape)
 
     @property
     def name(self) -> str:
@@ -109,7 +114,9 @@ class Size:
     @property
     def pixels(self) -> int:
         """The estimated number of pixels. A size with only one side counts as a square."""
-        return (self.width or self.height or 0) * (self.height or self.width or 0)
+        width = self.width or self.height or 0
+        height = self.height or width
+        return width * height
 
     @property
     def step(self) -> int | None:
@@ -139,7 +146,8 @@ class SizedPicture:
     @property
     def source_suffices(self) -> bool:
         """Whether the source can be served as it is. Pictures are never enlarged."""
-        source, width, height = self.source, self.size.width, self.size.height
+        source = self.source
+        width, height = self.size.width, self.size.height
         crops = bool(width and height) and (source.width, source.height) != (width, height)
         small_enough = source.width <= (width or 0) or source.height <= (height or 0)
         return small_enough and not crops and source.format == self.format and not source.moving
@@ -156,7 +164,8 @@ class SizedPicture:
         if not (size.width and size.height):
             return False
         across, down = size.ratio or (size.width, size.height)
-        return abs(self.source.width * down - self.source.height * across) > max(across, down)
+        difference = abs(self.source.width * down - self.source.height * across)
+        return difference > max(across, down)
 
     @cached_property
     def is_graphic(self) -> bool:
@@ -224,10 +233,12 @@ class SizedPicture:
     @property
     def dimensions(self) -> tuple[int, int]:
         """Width and height. For a box, the requested size, which a small source may not fill."""
-        source, width, height = self.source, self.size.width, self.size.height
+        source = self.source
+        width, height = self.size.width, self.size.height
         if width and height:
             return width, height
-        wanted, available = (width, source.width) if width else (height or 0, source.height)
+        wanted = width or height or 0
+        available = source.width if width else source.height
         return scaled((source.width, source.height), min(wanted, available), available)
 
     @property
@@ -251,7 +262,9 @@ class SizedPicture:
     @cached_property
     def sha256(self) -> str:
         """A hash of all that the picture depends on; it also identifies the bytes."""
-        files = self.source.sha256 + (self.unwatermarked.sha256 if self.unwatermarked else "")
+        files = self.source.sha256
+        if self.unwatermarked:
+            files += self.unwatermarked.sha256
         inputs_json = f'["{files}", {self._parameters_json}]'
         if self.fills_box and self.framing_version:
             inputs_json += json.dumps(self._framing_inputs, sort_keys=True)
@@ -290,7 +303,9 @@ def sized_picture(photo: Photo, size: Size, format_: str) -> SizedPicture | None
     The picture's hash names its file, so APIs and workers of all releases must get the same result.
     """
     sources = whole_pictures(photo)
-    return _in_format(photo, size, _closest(sources, size), format_) if sources else None
+    if not sources:
+        return None
+    return _in_format(photo, size, _closest(sources, size), format_)
 
 
 def negotiated_picture(photo: Photo, size: Size, accepted: Sequence[str]) -> SizedPicture | None:
@@ -307,11 +322,13 @@ def negotiated_picture(photo: Photo, size: Size, accepted: Sequence[str]) -> Siz
         largest = max(size.max_width(source, padded=padded) for source in sources)
         size = size.with_width(min(size.width, largest))
     elif size.height and not size.width:
-        size = replace(size, height=min(size.height, max(r.height for r in sources)))
+        largest = max(source.height for source in sources)
+        size = replace(size, height=min(size.height, largest))
     closest = _closest(sources, size)
     if size.format:
         return _in_format(photo, size, closest, size.format)
-    plain = _in_format(photo, size, closest, _plain_format(photo, closest, accepted))  # JPEG or PNG
+    plain_format = _plain_format(photo, closest, accepted)
+    plain = _in_format(photo, size, closest, plain_format)  # JPEG or PNG
     if plain.format in accepted and _has_extras(plain):
         return plain
     if plain.is_graphic and "webp" in accepted:
@@ -320,11 +337,14 @@ def negotiated_picture(photo: Photo, size: Size, accepted: Sequence[str]) -> Siz
         formats = {r.format for r in sources if r.width >= plain.source.width}
         unsuitable = "webp" if formats == {"jpeg"} else "avif"
         accepted = [format_ for format_ in accepted if format_ != unsuitable]
-    longest, preferred = max(plain.dimensions), takewhile(lambda f: f != plain.format, accepted)
+    longest = max(plain.dimensions)
+    preferred = takewhile(lambda format_: format_ != plain.format, accepted)
     modern = (f for f in preferred if f in ("avif", "webp") and longest <= FORMATS[f].max_side)
     options = [*(_in_format(photo, size, closest, format_) for format_ in modern), plain]
     stored = next((p for p in options if p.source_suffices and p.format in accepted), None)
-    return stored if stored and _is_better_unconverted(stored) else options[0]
+    if stored and _is_better_unconverted(stored):
+        return stored
+    return options[0]
 
 
 def srcset_sizes(
@@ -339,7 +359,8 @@ def srcset_sizes(
     for step in SRCSET_WIDTHS:
         width = min(step, widest)
         if source is None or source.width < width:
-            source = _source(photo, _closest(sources, Size(width)), "avif")  # browsers prefer AVIF
+            closest = _closest(sources, Size(width))
+            source = _source(photo, closest, "avif")  # browsers prefer AVIF
         if (name := f"w{step}") not in taken:
             yield name, width, source
         if width == widest:
@@ -353,8 +374,8 @@ def _closest(sources: Sequence[Rendition], size: Size) -> list[Rendition]:
     min_width, min_height = size.width or 0, size.height or 0
     large = [r for r in sources if r.width >= min_width and r.height >= min_height]
     source = min(large, key=_pixels) if large else max(sources, key=_pixels)
-    stage, pixels = source.stage, _pixels(source)
-    return [r for r in sources if r.stage == stage and _pixels(r) == pixels]
+    pixels = _pixels(source)
+    return [r for r in sources if r.stage == source.stage and _pixels(r) == pixels]
 
 
 def _source(photo: Photo, closest: Sequence[Rendition], format_: str) -> Rendition:
@@ -380,9 +401,12 @@ def _plain_format(photo: Photo, closest: Sequence[Rendition], accepted: Sequence
     client that accepts only one of the two formats gets that format.
     """
     existing = next((r.format for r in closest if r.format in _UNIVERSAL_FORMATS), None)
-    format_ = existing or ("png" if _is_transparent(photo) else "jpeg")
     allowed = [each for each in accepted if each in _UNIVERSAL_FORMATS]
-    return allowed[0] if len(allowed) == 1 else format_
+    if len(allowed) == 1:
+        return allowed[0]
+    if existing:
+        return existing
+    return "png" if _is_transparent(photo) else "jpeg"
 
 
 def _has_extras(plain: SizedPicture) -> bool:
@@ -409,28 +433,42 @@ def _is_larger_copy(other: Rendition, picture: SizedPicture) -> bool:
 
     Only ``resize`` and ``watermark`` qualify: other stages may change more than the size.
     """
-    photo, source = picture.photo, picture.source
+    photo = picture.photo
+    source = picture.source
     is_larger = other.width > source.width and _pixels(other) <= MAX_SOURCE_PIXELS
     if other.stage != source.stage or not is_larger:
         return False
-    stages, formats = photo.preset.stages, {source.format, other.format}
+    stages = photo.preset.stages
     is_coarser = other.format in ("jpeg", "avif") and other.format != source.format
     is_coarser |= sets_quality(stages, other.name) and not sets_quality(stages, source.name)
-    if is_coarser or ("jpeg" in formats and _is_transparent(photo)):  # each JPEG has its background
+    if is_coarser:
         return False
-    if source.stage != WATERMARK:
-        return source.stage == RESIZE
-    facts = photo.watermarking
-    listed = stages.get(WATERMARK, {}).get("renditions")
-    small, large = (r.name.rpartition("-watermarked")[0] for r in (source, other))
-    texts = facts.drawn_texts  # lacks a watermark that was omitted as illegible
+    has_jpeg = "jpeg" in (source.format, other.format)
+    if has_jpeg and _is_transparent(photo):  # each JPEG has its own background
+        return False
+    if source.stage == WATERMARK:
+        return _has_same_watermark(photo, source, other)
+    return source.stage == RESIZE
+
+
+def _has_same_watermark(photo: Photo, smaller: Rendition, larger: Rendition) -> bool:
+    """Return whether two watermarked renditions show the same watermark at the same scale."""
+    listed = photo.preset.stages.get(WATERMARK, {}).get("renditions")
     has_own_styles = any(isinstance(each, Mapping) for each in listed or ())
-    if has_own_styles or not {small, large} <= texts.keys() or texts[small] != texts[large]:
+    if has_own_styles:
+        return False
+    facts = photo.watermarking
+    small, _, _ = smaller.name.rpartition("-watermarked")
+    large, _, _ = larger.name.rpartition("-watermarked")
+    texts = facts.drawn_texts  # lacks a watermark that was omitted as illegible
+    if not {small, large} <= texts.keys() or texts[small] != texts[large]:
         return False
     # A small watermark is enlarged to be legible. The box of a tiled one does not show that.
-    boxes = (facts.box(small), facts.box(large))
-    width, other_width = (box[2] if box else 1 for box in boxes)
-    return bool(width < 1 and width <= MAX_WATERMARK_GROWTH * other_width)
+    small_box = facts.box(small)
+    large_box = facts.box(large)
+    small_width = small_box[2] if small_box else 1
+    large_width = large_box[2] if large_box else 1
+    return bool(small_width < 1 and small_width <= MAX_WATERMARK_GROWTH * large_width)
 
 
 def _focal_point(photo: Photo) -> Sequence[float] | None:

@@ -16,7 +16,9 @@ forward_moved_names(__name__)
 WHOLE: Final[Region] = (0.0, 0.0, 1.0, 1.0)
 
 STEPS: Final = 200  # Number of crop positions to compare.
-HAIR, CHIN, EAR = 0.4, 0.1, 0.15
+HAIR: Final = 0.4
+CHIN: Final = 0.1
+EAR: Final = 0.15
 """The margins of a head above, below and beside its face, as shares of the face's sides: detectors
 return faces from the forehead to the chin."""
 MIN_FACE: Final = 0.001
@@ -67,7 +69,7 @@ def crop_region(
         start = _around(faces, extent, horizontal=horizontal)
     else:
         start = (1 - extent) / 2
-    start = min(max(start, 0.0), 1 - extent)
+    start = _clamped(start, 0.0, 1 - extent)
     return (start, 0.0, start + extent, 1.0) if horizontal else (0.0, start, 1.0, start + extent)
 
 
@@ -75,37 +77,60 @@ def without_cutting(box: Box, region: Region, faces: Sequence[Box]) -> Region:
     """Move *region* a little, so that *box* is wholly inside or outside, unless it costs a head."""
     axis = 0 if region[2] - region[0] < 1 else 1
     start, end = region[axis], region[axis + 2]
-    heads = [(x - EAR * w, y - HAIR * h, (1 + 2 * EAR) * w, (1 + HAIR) * h) for x, y, w, h in faces]
+    heads = [_with_hair_and_ears(face) for face in faces]
     heads += faces  # a head that does not fit must not trade its chin for its hair
-    edges = box[axis] - CLEARANCE, box[axis] + box[axis + 2] + CLEARANCE
-    shifts = [min(max(edge - side, -start), 1 - end) for edge in edges for side in (start, end)]
+    box_start = box[axis]
+    box_end = box_start + box[axis + 2]
+    edges = box_start - CLEARANCE, box_end + CLEARANCE
+    shifts = [_clamped(edge - side, -start, 1 - end) for edge in edges for side in (start, end)]
     for shift in sorted([0, *shifts], key=abs):
-        x, y = (0, shift) if axis else (shift, 0)
-        moved = region[0] + x, region[1] + y, min(region[2] + x, 1), min(region[3] + y, 1)
+        moved = _shifted(region, axis, shift)
         keeps_heads = all(shown_share(head, moved) >= shown_share(head, region) for head in heads)
         if keeps_heads and shown_share(box, moved) in (0, 1):
-            return moved if 0 < abs(shift) <= MAX_SHIFT * (end - start) else region
+            max_shift = MAX_SHIFT * (end - start)
+            return moved if 0 < abs(shift) <= max_shift else region
     return region
+
+
+def _with_hair_and_ears(face: Box) -> Box:
+    x, y, width, height = face
+    return x - EAR * width, y - HAIR * height, (1 + 2 * EAR) * width, (1 + HAIR) * height
+
+
+def _shifted(region: Region, axis: int, shift: float) -> Region:
+    left, top, right, bottom = region
+    x, y = (0, shift) if axis else (shift, 0)
+    return left + x, top + y, min(right + x, 1), min(bottom + y, 1)
+
+
+def _clamped(value: float, lowest: float, highest: float) -> float:
+    return min(max(value, lowest), highest)
 
 
 def shown_share(box: Box, region: Region) -> float:
     """Return the share of *box* that lies in *region*, rounded to hundredths."""
-    x, y, width, height = *box[:2], max(box[2], MIN_FACE), max(box[3], MIN_FACE)
-    across = max(0, min(x + width, region[2]) - max(x, region[0]))
-    down = max(0, min(y + height, region[3]) - max(y, region[1]))
+    left, top, right, bottom = region
+    x, y, width, height = box
+    width = max(width, MIN_FACE)
+    height = max(height, MIN_FACE)
+    across = max(0, min(x + width, right) - max(x, left))
+    down = max(0, min(y + height, bottom) - max(y, top))
     return round(across * down / (width * height), 2)
 
 
 def surrounding_region(size: tuple[int, int], shape: tuple[int, int]) -> Region:
     """Return the smallest region around a picture of *size* with the aspect ratio of *shape*."""
     width, height = _extent(shape, size)  # the picture's share of the region
-    x_margin, y_margin = (1 / width - 1) / 2, (1 / height - 1) / 2
+    x_margin = (1 / width - 1) / 2
+    y_margin = (1 / height - 1) / 2
     return -x_margin, -y_margin, 1 + x_margin, 1 + y_margin
 
 
 def _extent(size: tuple[int, int], shape: tuple[int, int]) -> tuple[float, float]:
     """Return the width and height of the largest region in fractions; one of them is 1."""
-    wanted, actual = shape[0] * size[1], shape[1] * size[0]  # aspect ratios, cross-multiplied
+    # The aspect ratios are cross-multiplied, so that they compare exactly.
+    wanted = shape[0] * size[1]
+    actual = shape[1] * size[0]
     return (wanted / actual, 1.0) if wanted < actual else (1.0, actual / wanted)
 
 
@@ -134,18 +159,22 @@ def _around(faces: Sequence[Box], extent: float, *, horizontal: bool) -> float:
     axis = 0 if horizontal else 1
     boxes[:, 2:] = np.maximum(boxes[:, 2:], MIN_FACE)
     before, after = (EAR, EAR) if horizontal else (HAIR, CHIN)
-    face_starts, face_sizes = boxes[:, axis], boxes[:, axis + 2]
+    face_starts = boxes[:, axis]
+    face_sizes = boxes[:, axis + 2]
     head_starts = np.maximum(face_starts - before * face_sizes, 0)
     head_ends = np.minimum(face_starts + (1 + after) * face_sizes, 1)
     if not horizontal:  # a head that does not fit loses its hair, and keeps its chin
-        head_starts = np.maximum(head_starts, np.minimum(head_ends - extent, face_starts))
+        fitting_starts = np.minimum(head_ends - extent, face_starts)
+        head_starts = np.maximum(head_starts, fitting_starts)
     starts = np.linspace(0, 1 - extent, STEPS + 1)
     crop_starts = starts[:, None]  # a column, to compare every position with every head
     inside = np.minimum(head_ends, crop_starts + extent) - np.maximum(head_starts, crop_starts)
     visible_shares = np.clip(inside / (head_ends - head_starts), 0, 1)
-    scores = visible_shares**4 @ (boxes[:, 2] * boxes[:, 3])
+    face_areas = boxes[:, 2] * boxes[:, 3]
+    scores = visible_shares**4 @ face_areas
     good = starts[scores >= NEARLY * scores.max()]
-    return float(good[int(len(good) * (0.5 if horizontal else UPPER))])
+    position = 0.5 if horizontal else UPPER
+    return float(good[int(len(good) * position)])
 
 
 def _at_subject(shares: Map, extent: float, *, horizontal: bool) -> float:

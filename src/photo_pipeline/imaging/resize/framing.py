@@ -52,11 +52,9 @@ class Framed:
         if not self.is_on_ground:
             return self
         left, top, right, bottom = self.region
-        size = (
-            max(1, round(self.size[0] / (right - left))),
-            max(1, round(self.size[1] / (bottom - top))),
-        )
-        return replace(self, size=size, region=WHOLE)
+        width = max(1, round(self.size[0] / (right - left)))
+        height = max(1, round(self.size[1] / (bottom - top)))
+        return replace(self, size=(width, height), region=WHOLE)
 
     @property
     def longest_side(self) -> float:
@@ -99,13 +97,16 @@ def framed(
             if centre is None:
                 region = surrounding_region(displayed, shape)
                 left, top, right, bottom = region
-                shown = round(displayed[0] * (right - left)), round(displayed[1] * (bottom - top))
+                padded_width = round(displayed[0] * (right - left))
+                padded_height = round(displayed[1] * (bottom - top))
+                shown = padded_width, padded_height
             else:
                 region = crop_region(displayed, shape, focal_point=centre)
         size = rendition.size(shown)
         if rendition.format != AUTO:
             size = fit(size, FORMATS[rendition.format].max_side)
-        final = rendition.model_copy(update={"background": best_background(rendition.background)})
+        background = best_background(rendition.background)
+        final = rendition.model_copy(update={"background": background})
         plans.append(Framed(rendition=final, size=size, region=region))
     return plans
 
@@ -131,9 +132,12 @@ def render(frames: Sequence[Image.Image], one: Framed) -> Image.Image:
     the first is used. Starting from a small frame halves the time, at no visible loss of quality.
     """
     if one.is_on_ground:
-        return on_ground([render(frames, one.photo)], one.size, frames[0])[0]
+        unpadded = render(frames, one.photo)
+        (padded,) = on_ground([unpadded], one.size, frames[0])
+        return padded
     needed = one.longest_side - 0.5  # because sizes are rounded to whole pixels
-    frame = next((frame for frame in reversed(frames) if max(frame.size) >= needed), frames[0])
+    large_enough = [frame for frame in frames if max(frame.size) >= needed]
+    frame = large_enough[-1] if large_enough else frames[0]
     width, height = frame.size
     left, top, right, bottom = one.region
     region = (left * width, top * height, right * width, bottom * height)

@@ -47,7 +47,9 @@ def on_ground(
 
 
 def _pasted(image: Image.Image, canvas: Image.Image) -> Image.Image:
-    canvas.paste(image, ((canvas.width - image.width) // 2, (canvas.height - image.height) // 2))
+    left = (canvas.width - image.width) // 2
+    top = (canvas.height - image.height) // 2
+    canvas.paste(image, (left, top))
     return canvas
 
 
@@ -57,6 +59,7 @@ def _difference(image: Image.Image, colour: str) -> float:
     A fully transparent picture gets 255, because no other colour would show more of it.
     """
     plain = Image.new("RGB", image.size, colour)
-    distance = ImageStat.Stat(ImageChops.difference(on_background(image, colour), plain)).mean
+    difference = ImageChops.difference(on_background(image, colour), plain)
+    distance = ImageStat.Stat(difference).mean
     visible = ImageStat.Stat(image.getchannel("A")).mean[0] / 255
     return max(distance) / visible if visible else 255.0

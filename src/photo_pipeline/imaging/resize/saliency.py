@@ -17,7 +17,8 @@ ROUNDS: Final = 2
 """How often ``_barriers`` sweeps in all four directions. A third round changes almost nothing."""
 COLOURFUL: Final = 0.4
 """Saturation (as in HSL) from which a part counts more, up to five times as much."""
-DARK, LIGHT = 0.05, 0.9  # Lightness outside of which colours are hardly seen.
+DARK: Final = 0.05  # Colours are hardly seen below this lightness, and above LIGHT.
+LIGHT: Final = 0.9
 BASE_WEIGHT: Final = 0.25  # the weight of a dull pixel; colourfulness adds at most 1
 
 Map = NDArray[np.float64]
@@ -81,17 +82,21 @@ def _mean_colour(small: Image.Image, opacity: Map) -> tuple[int, ...]:
     pixels = np.asarray(small.convert("RGB"), np.float64).reshape(-1, 3)
     weights = opacity.reshape(-1)
     total = weights.sum()
-    mean = (pixels * weights[:, None]).sum(axis=0) / total if total else pixels.mean(axis=0)
+    weighted_sum = (pixels * weights[:, None]).sum(axis=0)
+    mean = weighted_sum / total if total else pixels.mean(axis=0)
     return tuple(int(value) for value in mean)
 
 
 def _colourfulness(pixels: Levels) -> Map:
     """Return 0 for dull, very dark and very light pixels, and up to 1 for others."""
-    high, low = pixels.max(axis=2) / 255, pixels.min(axis=2) / 255
-    saturation = (high - low) / np.maximum(1 - np.abs(high + low - 1), 1 / 255)
+    high = pixels.max(axis=2) / 255
+    low = pixels.min(axis=2) / 255
+    max_chroma = np.maximum(1 - np.abs(high + low - 1), 1 / 255)
+    saturation = (high - low) / max_chroma
     lightness = pixels.mean(axis=2) / 255
     visible = (lightness > DARK) & (lightness < LIGHT)
-    return np.asarray(np.clip((saturation - COLOURFUL) / (1 - COLOURFUL), 0, 1) * visible)
+    colourfulness = np.clip((saturation - COLOURFUL) / (1 - COLOURFUL), 0, 1)
+    return np.asarray(colourfulness * visible)
 
 
 def _barriers(pixels: Levels) -> Levels:
@@ -103,12 +108,15 @@ def _barriers(pixels: Levels) -> Levels:
     # The axes are row, sign, column and channel. With the negated copy, np.maximum finds minima.
     levels = np.stack([pixels, -pixels], axis=1)
     bounds = levels.copy()  # the maximum and the negated minimum along each pixel's best path
-    bounds[1:-1, 0, 1:-1], bounds[1:-1, 1, 1:-1] = 255, 0  # inner pixels have no path yet
+    # Inner pixels have no path yet, so they get the widest range.
+    bounds[1:-1, 0, 1:-1] = 255
+    bounds[1:-1, 1, 1:-1] = 0
     ranges = bounds[:, 0] + bounds[:, 1]
     for _ in range(2 * ROUNDS):
         _propagate(bounds, ranges, levels)
         _propagate(bounds[::-1], ranges[::-1], levels[::-1])
-        levels, bounds = (np.ascontiguousarray(each.swapaxes(0, 2)) for each in (levels, bounds))
+        levels = np.ascontiguousarray(levels.swapaxes(0, 2))
+        bounds = np.ascontiguousarray(bounds.swapaxes(0, 2))
         ranges = np.ascontiguousarray(ranges.swapaxes(0, 1))
     return ranges
 

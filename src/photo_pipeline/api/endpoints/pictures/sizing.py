@@ -80,7 +80,8 @@ def check_spelling(name: str) -> None:
 def check_ratio(size: Size, public: Sequence[str]) -> None:
     """Refuse an aspect ratio unless it is *public*, as the operator wrote it or in lowest terms."""
     listed = [tuple(map(int, ratio.split(":"))) for ratio in public]
-    if size.ratio not in (None, *listed, *(Fraction(*each).as_integer_ratio() for each in listed)):
+    in_lowest_terms = [Fraction(*ratio).as_integer_ratio() for ratio in listed]
+    if size.ratio not in (None, *listed, *in_lowest_terms):
         raise errors.UnknownRenditionError(f"unknown aspect ratio; {public_crops(public)}")
 
 
@@ -139,8 +140,10 @@ async def _file_or_stand_in(
         elif not (other and other.covers(picture)):
             timeout_s *= _LONG_WAIT_FACTOR
 
-    if making and (byte_count := await _wait_for(making, picture, services, timeout_s)):
-        return stored_file.sized_file(picture, byte_count, cache)
+    if making:
+        byte_count = await _wait_for(making, picture, services, timeout_s)
+        if byte_count:
+            return stored_file.sized_file(picture, byte_count, cache)
     if stand_in is None:
         raise errors.OverloadedError(f"no worker was free to make the size {picture.size.name}")
     return replace(stand_in, is_stand_in=True)
@@ -210,7 +213,8 @@ async def _request(picture: SizedPicture, app: web.Application) -> int | None:
                     waited_s += pause_s
                     if found := await stored_size(services.blobs, key):
                         return found
-                if (await services.served.get(photo.id)).photo.revision > photo.revision:
+                current = await services.served.get(photo.id)
+                if current.photo.revision > photo.revision:
                     break
     except errors.PhotoPipelineError as error:
         log.info("size.not_requested", photo_id=photo.id, size=message.size, error=str(error))

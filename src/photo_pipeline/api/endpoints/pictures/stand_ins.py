@@ -58,7 +58,8 @@ async def find_stored_size(
 ) -> StoredSize | None:
     """Return the smallest stored size that covers *picture*, else the largest, else None."""
     candidates = []
-    for key, byte_count in (await stored_sizes(picture.photo.id, blobs)).items():
+    stored = await stored_sizes(picture.photo.id, blobs)
+    for key, byte_count in stored.items():
         size = Size.parse(PurePosixPath(key).name)
         if size is None or size.format is None or size.format not in formats:
             continue
