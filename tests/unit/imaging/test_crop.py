@@ -181,6 +181,17 @@ def test_a_subject_that_fits_is_centred(colour: str, top: int, shape: tuple[int,
     assert (start + end) / 2 == pytest.approx((top + 150) / 1200, abs=0.015)
 
 
+@pytest.mark.parametrize("shape", [(4, 3), (16, 9)])
+def test_a_prominent_object_before_a_busy_background_stays_whole(shape: tuple[int, int]) -> None:
+    image = Image.new("RGB", (300, 400), "#6a8a70")
+    draw = ImageDraw.Draw(image)
+    draw.ellipse((30, 20, 270, 200), fill="#a8c0b0")  # a cloud
+    draw.rounded_rectangle((90, 220, 210, 360), 20, fill="#d02008")
+    _, top, _, bottom = crop_region(image.size, shape, interest=saliency_profile(image))
+    assert top < 220 / 400
+    assert bottom > 360 / 400
+
+
 @pytest.mark.parametrize(
     ("face_side", "object_colour", "shows_face"),
     [(0.03, "#d03020", False), (0.2, "#d03020", True), (0.03, "#78937c", True), (0.01, None, True)],

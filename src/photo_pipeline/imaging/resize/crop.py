@@ -33,6 +33,12 @@ SUBJECT_LEVELS: Final = (0.03, 0.15)
 """The subject reaches as far as the saliency exceeds this share of its peak. The first level keeps
 the faint parts of a product on a plain background, and the second ignores a busier background."""
 BLURRED_CELLS: Final = 1  # Blurring widens the subject by this many rows or columns on each side.
+OBJECT_LEVEL: Final = 0.4
+"""In front of a busy background, an object reaches as far as the saliency exceeds this share."""
+MIN_OBJECT_SALIENCY: Final = 0.03
+"""A crop moves only for an object that equals one of the highest contrast with this share of the
+picture. A fainter peak may be just the body of an animal, whose head the move would cut off."""
+OBJECT_MARGIN: Final = 0.08  # The space beside such an object, as a share of the crop.
 FACE_WEIGHT: Final = 10
 """A face counts as much as an object of the highest contrast that is this many times as large."""
 MIN_LOST_SALIENCY: Final = 0.01
@@ -140,6 +146,7 @@ def _at_faces_or_subject(
     """Return the start of the region that shows the faces, unless the subject outweighs them."""
     shares = shares_along(profile, horizontal=horizontal)
     at_subject = _at_subject(shares, extent, horizontal=horizontal)
+    at_subject = _with_whole_object(at_subject, shares, profile.strength, extent)
     if not faces:
         return at_subject
     at_faces = _around(faces, extent, horizontal=horizontal)
@@ -194,6 +201,25 @@ def _at_subject(shares: Map, extent: float, *, horizontal: bool) -> float:
     distances = starts + extent / 2 - USUAL[0 if horizontal else 1]
     scores = _inside(shares, starts, extent) - distances**2
     return float(starts[scores.argmax()])
+
+
+def _with_whole_object(start: float, shares: Map, strength: float, extent: float) -> float:
+    """Move the region at *start* if it cuts a single, prominent object that would fit into it."""
+    cells = np.flatnonzero(shares > OBJECT_LEVEL * shares.max())
+    is_single = len(cells) == cells[-1] - cells[0] + 1
+    is_prominent = strength * shares[cells].sum() >= MIN_OBJECT_SALIENCY
+    if not (is_single and is_prominent):
+        return start
+    cell = 1 / len(shares)
+    object_start = float(cells[0]) * cell
+    object_end = float(cells[-1] + 1) * cell
+    spare = extent - (object_end - object_start)
+    # The object's real edge may lie anywhere in the next cell.
+    is_whole = start <= object_start - cell and object_end + cell <= start + extent
+    if is_whole or spare < 0:
+        return start
+    margin = min(spare / 2, OBJECT_MARGIN * extent)
+    return _clamped(start, object_end + margin - extent, object_start - margin)
 
 
 def _inside(shares: Map, starts: Map, extent: float) -> Map:
