@@ -295,6 +295,7 @@ def _avif(encoding: Encoding) -> dict[str, Any]:
         "icc_profile": None,
         "subsampling": encoding.chroma,
         "max_threads": 1,  # one core for each photo: other photos use the others
+        "autotiling": False,  # tiles only help several threads, and cost 1 % more bytes
     }
 
 
