@@ -24,6 +24,7 @@ from photo_pipeline.detectors.inference.problems import ModelUnavailableError
 from photo_pipeline.detectors.inference.session import Array, Session, open_session, run
 from photo_pipeline.detectors.models import FACE_MODEL as MODEL
 from photo_pipeline.detectors.models import FACES_VERSION
+from photo_pipeline.domain.facts.detect import DOUBTFUL_FACES
 from photo_pipeline.imaging.scale import BICUBIC, BILINEAR, fit, shrink
 from photo_pipeline.moved_names import forward_moved_names
 
@@ -50,6 +51,7 @@ SMALLEST_PICTURE: Final = 64  # The picture is halved until its shorter side has
 STEEPNESS, MIDDLE = 18.0, 0.338
 """The sigmoid that maps the network's output to a score. Presets rely on its calibration: 0.9 is
 certainly a face, and 0.6 is likely enough to blur."""
+DOUBTFUL_SCORE: Final = 0.9  # The lowest score of a doubtful face, without the floor.
 LONG: Final = 2.5  # A picture with a larger aspect ratio is searched in pieces.
 MAX_PIECES: Final = 60
 
@@ -80,6 +82,13 @@ class Candidates(NamedTuple):
     points: Array
 
 
+class _Level(NamedTuple):
+    """The network's proposals at one scale, and their boxes' sides, in pixels of the largest."""
+
+    proposals: Candidates  # with the network's raw output as score
+    sides: Array
+
+
 def detect(
     cascade: Session, picture: Image.Image, thresholds: Thresholds, effort: Effort = USUAL
 ) -> Facts:
@@ -87,6 +96,9 @@ def detect(
 
     *cascade* is the YuNet session; its name is kept for compatibility. A long picture is searched
     in pieces, because as a whole it would be shrunk to a thin strip.
+
+    If there is no face, the same scan may yield ``doubtful_faces``, such as profiles and the heads
+    of pets. Only crops follow these boxes.
     """
     pieces = split(picture.size)
     left, top, right, bottom = pieces[0]  # all pieces have the same size
@@ -94,15 +106,35 @@ def detect(
     size = round(width * ZOOM), round(height * ZOOM)
     scale = size[0] / (right - left)
     kernel = BICUBIC if scale > 1 else BILINEAR
-    found = []
+    min_score = thresholds["score"]
+    scans = []
     for piece in pieces:
         image = shrink(picture, size, piece, by=kernel)
-        boxes, scores, points = _search(cascade, image, thresholds["score"], effort)
         corner = np.array(piece[:2], np.float32) * scale
+        scans.append((corner, _scan_levels(cascade, image, min_score)))
+    scaled = (picture.width * scale, picture.height * scale) if len(pieces) > 1 else size
+    faces = _faces(scans, scaled, min_score, effort)
+    if faces or effort.in_doubt:
+        return {"faces": faces}
+    doubtful = _faces(scans, scaled, DOUBTFUL_SCORE, effort._replace(in_doubt=True))
+    if not doubtful:
+        return {"faces": faces}
+    return {"faces": faces, DOUBTFUL_FACES: [face["box"] for face in doubtful]}
+
+
+def _faces(
+    scans: list[tuple[Array, list[_Level]]],
+    scaled: tuple[float, float],
+    min_score: float,
+    effort: Effort,
+) -> list[Facts]:
+    """Return the faces in a picture of the size *scaled*; *scans* has each piece's corner."""
+    found = []
+    for corner, levels in scans:
+        boxes, scores, points = _select(levels, min_score, effort)
         found.append((boxes + np.tile(corner, 2), scores, points + corner))
     boxes, scores, points = (np.concatenate(parts) for parts in zip(*found, strict=True))
-    scaled = (picture.width * scale, picture.height * scale) if len(pieces) > 1 else size
-    faces = []
+    faces: list[Facts] = []
     for i in non_max_suppression(boxes, scores, OVERLAP, most=effort.faces):
         fractions = np.clip(points[i] / scaled, 0, 1)
         landmarks = {
@@ -113,7 +145,7 @@ def detect(
         faces.append(
             {"box": as_fractions(boxes[i], scaled), "score": score, "landmarks": landmarks}
         )
-    return {"faces": faces}
+    return faces
 
 
 def split(size: tuple[int, int]) -> list[tuple[int, int, int, int]]:
@@ -134,27 +166,33 @@ def split(size: tuple[int, int]) -> list[tuple[int, int, int, int]]:
     return [(0, start, shorter, start + length) for start in starts]
 
 
-def _search(network: Session, image: Image.Image, min_score: float, effort: Effort) -> Candidates:
-    """Return the faces in *image*, searched at its size, half of it, a quarter, and so on."""
-    found = []
-    supporters = []
+def _scan_levels(network: Session, image: Image.Image, min_score: float) -> list[_Level]:
+    """Scan *image* at its size, half of it, a quarter, and so on."""
+    levels = []
     width, height = image.size
     while True:
         boxes, outputs, points = _scan(network, image, min_score)
         scale = np.array((width / image.width, height / image.height), np.float32)
         boxes *= np.tile(scale, 2)
         areas = (boxes[:, 2:] - boxes[:, :2]).prod(1)
-        sides = np.sqrt(areas)
+        levels.append(_Level(Candidates(boxes, outputs, points * scale), np.sqrt(areas)))
+        if min(image.size) < SMALLEST_PICTURE:
+            return levels
+        image = shrink(image, (image.width // 2, image.height // 2), by=BILINEAR)
+
+
+def _select(levels: list[_Level], min_score: float, effort: Effort) -> Candidates:
+    """Return the proposals of *levels* that count as faces."""
+    found = []
+    supporters = []
+    for (boxes, outputs, points), sides in levels:
         floor = 0 if effort.in_doubt else np.interp(sides, (SMALLEST, LARGEST), (0, MAX_FLOOR))
         scores = _scores(((outputs - floor) / (1 - floor)).astype(np.float32))
         kept = np.flatnonzero(scores >= min_score)
         kept = kept[non_max_suppression(boxes[kept], scores[kept], OVERLAP, most=effort.candidates)]
         accepted = sides[kept] < LARGEST  # small faces need no support
-        found.append((boxes[kept], scores[kept], points[kept] * scale, accepted))
+        found.append((boxes[kept], scores[kept], points[kept], accepted))
         supporters.append(boxes[(outputs >= MIN_SUPPORT) & (sides >= SAME * LARGEST)])
-        if min(image.size) < SMALLEST_PICTURE:
-            break
-        image = shrink(image, (image.width // 2, image.height // 2), by=BILINEAR)
     # Also accept the large faces that were found at full size (level 0), or that have support.
     for level, (boxes, _, _, accepted) in enumerate(found):
         no_boxes = boxes[:0]  # ``concatenate`` needs an array even if there is no other level

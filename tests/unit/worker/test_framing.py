@@ -12,6 +12,7 @@ from PIL import Image, ImageDraw
 
 from photo_pipeline.domain.changes import texts_replaced
 from photo_pipeline.domain.document import picture_version, status_document
+from photo_pipeline.domain.facts.detect import DOUBTFUL_FACES
 from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, StageSlot, utc_now
 from photo_pipeline.domain.pictures.edit import PhotoEdit
@@ -182,6 +183,19 @@ async def test_crop_follows_a_face(service: Service, has_detection: bool) -> Non
     else:
         service.faces = (TOP_FACE,)
     assert np.asarray(await service.view(photo, "w96-16x9")).min() > 200
+
+
+async def test_crop_follows_a_doubtful_face_that_documents_omit(service: Service) -> None:
+    faceless = detected(await service.upload(product(top=400)))
+    facts = {"faces": [], DOUBTFUL_FACES: [list(TOP_FACE)]}
+    photo = await service.store(with_slot(faceless, DETECT, facts=facts))
+    assert np.asarray(await service.view(photo, "w96-16x9")).min() > 200
+    assert service.searches == 0
+    assert picture_version(photo) != picture_version(faceless)
+    photo = photo.model_copy(update={"pipeline": (*photo.pipeline, DETECT)})
+    document = status_document(photo).model_dump_json()
+    assert '"faces":[]' in document
+    assert DOUBTFUL_FACES not in document
 
 
 async def test_crop_equals_the_rendition_if_detection_finds_other_faces(service: Service) -> None:

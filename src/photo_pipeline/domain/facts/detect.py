@@ -12,6 +12,7 @@ RULES: Final = "rules"
 CODES: Final = "codes"
 TEXT: Final = "text"
 
+DOUBTFUL_FACES: Final = "doubtful_faces"
 FINGERPRINTS: Final = "fingerprints"
 MAIN_VIEW: Final = "main"  # the ordinary picture, among the fingerprints
 FLAGS: Final = "flags"
@@ -133,6 +134,11 @@ class DetectFacts:
     @property
     def face_boxes(self) -> tuple[Box, ...]:
         return tuple(tuple(face["box"]) for face in self.stored.get("faces", ()))
+
+    @property
+    def doubtful_faces(self) -> tuple[Box, ...]:
+        """The boxes of profiles, pets and the like, which crops follow if there is no face."""
+        return tuple(tuple(box) for box in self.stored.get(DOUBTFUL_FACES, ()))
 
     @property
     def face_count(self) -> int | None:

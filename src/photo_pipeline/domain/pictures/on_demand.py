@@ -190,7 +190,7 @@ class SizedPicture:
             known = {"size": size, "graphic": self.is_graphic, "faces": photo.faces}
             return known if is_known else None
         if recorded.get("faces") is None and photo.detection.face_count is not None:
-            return {**recorded, "faces": photo.faces}
+            return {**recorded, "faces": photo.faces or photo.detection.doubtful_faces}
         return recorded
 
     @cached_property

@@ -246,6 +246,16 @@ def test_noise_costs_no_more_than_a_crowd() -> None:
     assert found.timings_ms["faces"] < 20_000
 
 
+def test_head_of_a_dog_is_recorded_only_as_a_doubtful_face() -> None:
+    inputs = {"1280": rendition("dogs-orientation-6.jpg")}
+    found = detect(inputs, DetectParameters(detectors=("faces",))).recorded
+    assert found["faces"] == []
+    for left, top, width, height in found["doubtful_faces"]:
+        assert 0.25 < left + width / 2 < 0.75
+        assert 0.2 < top + height / 2 < 0.7
+    assert found["doubtful_faces"]
+
+
 def shape(value: Any) -> Any:
     """Return the keys and types of a JSON value; a list is reduced to its first item."""
     if isinstance(value, dict):
