@@ -13,10 +13,13 @@ from photo_pipeline.storage.postgres.state import IndexState, read_state
 
 TIMEOUT_S: Final = 5.0  # half of what the API waits for a search
 MAX_GRAPH_HITS: Final = 10_000  # each page walks the graph from its best hit again
+SPARE_CANDIDATES: Final = 1000
+"""The graph gives its rows in rounds of ``ef_search``. A text lies far from all photos, so a second
+round still finds some of its best hits."""
 MAX_SAMPLE: Final = 200_000  # comparing these takes a fraction of a second
 
 SETTINGS: Final = {
-    "hnsw.ef_search": "1000",  # the maximum; with 400, text queries miss 7 % of their best 50 hits
+    "hnsw.ef_search": "1000",  # the maximum
     "hnsw.iterative_scan": "relaxed_order",  # otherwise a scan ends after ef_search rows
     # These two must suffice for MAX_GRAPH_HITS, because a scan that reaches them skips rows.
     "hnsw.max_scan_tuples": "1000000",
@@ -64,11 +67,13 @@ _QUERIES: Final = {
     Scan.EXACT: _exact_query("photo_vectors"),
     Scan.SAMPLE: _exact_query(f"(SELECT * FROM photo_vectors LIMIT {MAX_SAMPLE}) sample"),  # noqa: S608
     Scan.GRAPH: f"""
-        SELECT score, id FROM (
+        WITH nearest AS (
             SELECT id, {_SCORE} AS score FROM photo_vectors WHERE {_FILTERS}
             ORDER BY {_DISTANCE} LIMIT {MAX_GRAPH_HITS}
-        ) nearest
-        WHERE {_AFTER} LIMIT $8
+        ), candidates AS (
+            SELECT score, id FROM nearest WHERE {_AFTER} LIMIT $8::bigint + {SPARE_CANDIDATES}
+        )
+        SELECT score, id FROM candidates ORDER BY score DESC, id DESC LIMIT $8
     """,  # noqa: S608  # only constants
 }
 
@@ -132,7 +137,7 @@ class VectorReader:
                 after_id,
                 query.limit,
             )
-        return sorted(((score / _SCALE, photo_id) for score, photo_id in rows), reverse=True)
+        return [(score / _SCALE, photo_id) for score, photo_id in rows]
 
     async def graph_progress(self) -> int:
         """Return how many vectors the graph has while it is being built."""
