@@ -223,9 +223,10 @@ class TrialUnansweredError(RetryableError):
 
 
 class SearchUnavailableError(RetryableError):
-    """The role search is not running, or lacks its model.
+    """The role search is not running, or lacks its model or its index.
 
-    Remedy: Run the role and check `PHOTO_UNDERSTANDING`. `detail` says what is missing.
+    Remedy: Run the role, and check `PHOTO_UNDERSTANDING` and `PHOTO_SEARCH_URL`. `detail` says what
+    is missing.
     """
 
 

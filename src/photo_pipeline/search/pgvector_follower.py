@@ -121,12 +121,13 @@ class PgvectorFollower:
         """Remove the rows that have no vector in MongoDB, and count the others."""
         size = 0
         last_id = ""
+        await tables.record_size(size)
         while photo_ids := await tables.ids(last_id, _IDS_PER_QUERY):
             known = await self._vectors.recipes(photo_ids)
             await tables.replace([each for each in photo_ids if each not in known], [])
             size += len(known)
+            await tables.record_size(size)
             last_id = photo_ids[-1]
-        await tables.record_size(size)
 
     async def _apply_changes(self, tables: LockedTables, since: datetime | None) -> None:
         count = 0

@@ -122,11 +122,12 @@ def _is_current(state: IndexState) -> bool:
 
 def _choose_scan(query: Query, state: IndexState) -> Scan:
     # The graph misses most hits of a selection, because it knows nothing of the filter.
-    if query.among is not None or state.size <= MAX_EXACT:
+    if query.among is not None:
         return Scan.EXACT
-    if state.has_graph:
-        return Scan.GRAPH
-    return Scan.EXACT if state.size <= MAX_SAMPLE else Scan.SAMPLE
+    max_exact = MAX_EXACT if state.has_graph else MAX_SAMPLE
+    if state.is_filled and state.size <= max_exact:  # until then, the table may be larger
+        return Scan.EXACT
+    return Scan.GRAPH if state.has_graph else Scan.SAMPLE
 
 
 def _as_row_query(query: Query, mean: Vector) -> RowQuery:

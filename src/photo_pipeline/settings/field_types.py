@@ -155,6 +155,12 @@ def _has_valid_query(url: str) -> bool:
     return not query or all("=" in parameter for parameter in query.split("&"))
 
 
+def _has_encoded_password(url: str) -> bool:
+    """Return whether every parser finds the same end of the password, so that none shows it."""
+    has_one_separator = url.count("@") == urlsplit(url).netloc.count("@") <= 1
+    return has_one_separator and " " not in url
+
+
 _WITH_HOST: Final = _check(
     lambda url: all(map(_has_host, each_host(url))),
     "must be a valid URL with a host; special characters need percent-encoding",
@@ -176,6 +182,7 @@ PostgresUrl = Annotated[
     _with_scheme("postgresql", "postgres"),
     AfterValidator(_join_hosts),
     _WITH_HOST,
+    _check(_has_encoded_password, "must have special characters percent-encoded: %40 for @"),
     _check(_has_valid_query, "must have parameters of the form ?name=value&name=value"),
 ]
 WebhookUrls = Annotated[

@@ -212,7 +212,11 @@ async def test_maintenance_replaces_a_broken_graph_and_clears_removed_vectors(da
 
 @pytest.mark.parametrize(
     ("correct", "wrong", "problem"),
-    [(PASSWORD, "wrong", "refuses the user or the password"), ("/t", "/x", "lacks the database")],
+    [
+        (PASSWORD, "wrong", "refuses the user or the password"),
+        ("/t", "/x", "lacks the database"),
+        (PASSWORD, "a@b:c", "PHOTO_SEARCH_URL is invalid"),
+    ],
 )
 async def test_wrong_url_is_explained(database, url, correct, wrong, problem):
     async with index_in_postgres(database, url.replace(correct, wrong)) as index:

@@ -475,7 +475,15 @@ def test_url_is_reloaded_from_its_file(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    "url", ["mysql://h/photos", "postgresql:///photos", "postgresql://u:topsecret@h/photos?sslmode"]
+    "url",
+    [
+        "mysql://h/photos",
+        "postgresql:///photos",
+        "postgresql://u:topsecret@h/photos?sslmode",
+        "postgresql://u:a@b:topsecret@h/photos",
+        "postgresql://u:123/topsecret@h/photos",
+        "postgresql://u:a topsecret@h/photos",
+    ],
 )
 def test_unusable_search_url_is_refused_without_showing_it(url):
     with pytest.raises(SettingsError, match="PHOTO_SEARCH_URL") as refused:

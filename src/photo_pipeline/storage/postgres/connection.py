@@ -102,6 +102,14 @@ class PostgresSession:
         return await self._connect_to(last_url)
 
     async def _connect_to(self, url: str) -> Connection:
+        try:
+            return await self._open(url)
+        except _DRIVER_ERRORS:
+            raise
+        except ValueError:  # its text may have a part of the password
+            raise asyncpg.ClientConfigurationError("PHOTO_SEARCH_URL is invalid") from None
+
+    async def _open(self, url: str) -> Connection:
         return await asyncpg.connect(
             url,
             timeout=CONNECT_TIMEOUT_S,
