@@ -129,7 +129,7 @@ async def _consume(
                 await text_model.settled.wait()
                 consuming = consuming_queue(resources, SEARCH, queue, server, prefetch=PREFETCH)
                 await stack.enter_async_context(consuming)
-            await text_model.loading.wait()
+            await text_model.loading.wait()  # then stop consuming, until it is loaded again
 
 
 async def _still_loading() -> Never:

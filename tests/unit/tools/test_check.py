@@ -38,6 +38,14 @@ def test_urls_are_shown_without_secrets(url: str, shown: str | None) -> None:
     assert hide_secrets(url) == (shown or url.replace("hush", "****"))
 
 
+@pytest.mark.parametrize("end", ["/hush", "?token=hush", "#hush", "?to=hush@hush"])
+def test_purge_url_is_shown_with_only_its_host(end):
+    environment = {"PHOTO_PURGE_URLS": f"https://cdn.example{end}"}
+    listed = list_settings(read_settings(environment), setting_sources(environment))
+    values = {each.variable: each.value for each in listed}
+    assert values["PHOTO_PURGE_URLS"] == "https://cdn.example/****"
+
+
 def test_every_setting_is_listed_with_its_source() -> None:
     environment = {
         "PHOTO_CONCURRENCY": "1",

@@ -78,6 +78,6 @@ def _hide_parameter(found: re.Match[str]) -> str:
 def hosts_of(url: str) -> str:
     """Return the hosts and ports of *url*; unlike a URL parser, accept several hosts."""
     _, _, after_scheme = url.partition("://")
-    authority, _, _ = after_scheme.partition("/")
+    authority, *_ = re.split("[/?#]", after_scheme)
     _, _, hosts = authority.rpartition("@")
     return hosts
