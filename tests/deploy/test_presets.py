@@ -11,9 +11,8 @@ READERS = {"api", "archive"}
 
 
 def test_compose_mounts_the_folder_of_the_presets() -> None:
-    (files,) = re.findall(
-        r"^COMPOSE_FILE=(\S+)", (ROOT / "docs/operations/containers.md").read_text(), re.MULTILINE
-    )
+    manual = (ROOT / "docs/operations/containers.md").read_text()
+    (files,) = re.findall(r"^COMPOSE_FILE=(\S+presets\S+)", manual, re.MULTILINE)
     usual = role_services(read_compose(ROOT / "compose.yml")["services"])
     services = role_services(read_compose(*(ROOT / name for name in files.split(":")))["services"])
     assert {name for name in services if services[name] != usual[name]} == READERS

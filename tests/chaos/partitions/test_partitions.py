@@ -24,6 +24,7 @@ async def scenario(data_folder: Path) -> Scenario:
     return partial(run_in_own_network, module, str(data_folder))
 
 
+@pytest.mark.timeout(1200)  # it starts eleven servers and roles, which share the cores
 async def test_partition_loses_no_upload_and_no_takedown(scenario: Scenario) -> None:
     assert await scenario("all-at-once") == 0
 

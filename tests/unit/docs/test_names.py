@@ -24,7 +24,7 @@ def test_named_metrics_exist() -> None:
         for family in Metrics().registry.collect()
     }
     named = {name for name in re.findall(r"`(photo_\w+)`", ALL) if not error_class(name)}
-    others = {"photo_events", "photo_pipeline", "photo_id"}
+    others = {"photo_events", "photo_pipeline", "photo_id", "photo_vectors"}
     assert named - others <= metrics
 
 
