@@ -126,8 +126,9 @@ async def test_texts_are_saved_and_survive_changes_of_the_photo(open_photo: Open
 
             await until(same)
 
-        await page.keyboard.press("t")
         alt_text = page.get_by_role("textbox", name="Alt text")
+        await alt_text.wait_for()
+        await page.keyboard.press("t")
         await expect(alt_text).to_be_focused()
         await page.keyboard.type("Two cats")
         await page.keyboard.press("Enter")
@@ -155,6 +156,35 @@ async def test_texts_are_saved_and_survive_changes_of_the_photo(open_photo: Open
         await page.unroute("**/photos/*")
         await page.evaluate("dispatchEvent(new Event('online'))")
         await has("caption", "Noon")
+
+
+async def test_typing_and_a_pressed_button_survive_status_updates(open_photo: Open) -> None:
+    async with gallery(3) as service:
+        page = await open_photo(service, 1)
+        stored = service.world.photos
+
+        async def update(headline: str) -> None:
+            photo = await stored.get(service.ids[1])
+            change = photo_edited(photo, {"headline": headline}, by="ada", at=utc_now())
+            await stored.apply(photo.id, photo.run, change)
+            await page.evaluate("dispatchEvent(new Event('online'))")  # connect, and read again
+            await expect(page.get_by_role("textbox", name="Headline")).to_have_value(headline)
+
+        caption = page.get_by_role("textbox", name="Caption")
+        await caption.fill("Two !")
+        await page.keyboard.press("ArrowLeft")
+        for letter in "cats":
+            await page.keyboard.type(letter)
+            await update(f"After {letter}")
+        await expect(caption).to_have_value("Two cats!")
+
+        await page.get_by_role("button", name="Reprocess").hover()
+        await page.mouse.down()
+        await expect(page.get_by_text("Saved", exact=True)).to_be_visible()
+        for number in range(3):
+            await update(f"While pressed {number}")
+        await page.mouse.up()
+        await expect(page.get_by_role("dialog")).to_be_visible()
 
 
 async def test_credits_date_and_metadata_are_edited(open_photo: Open) -> None:

@@ -211,7 +211,7 @@ def test_stream_description_shows_valid_frames(document: dict[str, Any]) -> None
         assert [str(fault) for fault in validator.iter_errors(frame)] == []
 
 
-@pytest.mark.parametrize("library", ["swagger-ui", "tus-js-client"])
+@pytest.mark.parametrize("library", ["preact", "swagger-ui", "tus-js-client"])
 def test_vendored_files_match_their_readme(library: str) -> None:
     folder = files("photo_pipeline").joinpath("web", "vendor", library)
     readme = folder.joinpath("README.md").read_text()

@@ -38,7 +38,7 @@ def _normalised(code: str, language: str) -> list[str]:
 def test_minifying_does_not_change_the_script() -> None:
     sources = {str(file.relative_to(PAGE)): file.read_text("utf-8") for file in PAGE.rglob("*.js")}
     sources["parts/languages.js"] = f"export const LANGUAGES = {web_ui._languages()};\n"
-    unminified = join_modules("app.js", sources)
+    unminified = web_ui._preact() + join_modules("app.js", sources)
     assert _normalised(_served("app.js"), "js") == _normalised(unminified, "js")
 
 

@@ -40,6 +40,7 @@ _SCRIPT: Final = "app.js"
 _STYLE: Final = "app.css"
 _FIRST_SHEET: Final = "style/base.css"  # the other style sheets override it
 _LANGUAGES: Final = "parts/languages.js"
+_PREACT: Final = ("vendor/preact/preact.umd.js", "vendor/preact/hooks.umd.js")
 _TYPES: Final = {".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
 
 
@@ -86,10 +87,18 @@ def _files() -> Mapping[str, bytes]:
     scripts[_LANGUAGES] = f"export const LANGUAGES = {_languages()};\n"
     sheets = [path for path in sources if path.endswith(".css") and path != _FIRST_SHEET]
     found = {path: text for path, text in sources.items() if path.endswith(".svg")}
-    found[_SCRIPT] = join_modules(_SCRIPT, scripts)
+    found[_SCRIPT] = _preact() + join_modules(_SCRIPT, scripts)
     found["tus.js"] = read_file("vendor/tus-js-client/tus.min.js").decode()  # for large uploads
     found[_STYLE] = "".join(minify_style(sources[path]) for path in (_FIRST_SHEET, *sheets))
     return {path: text.encode() for path, text in found.items()}
+
+
+def _preact() -> str:
+    """Return Preact and its hooks, without the links to source maps that are not served."""
+    scripts = [read_file(path).decode() for path in _PREACT]
+    code = "".join(script.partition("//# sourceMappingURL=")[0] for script in scripts)
+    # The hooks find Preact through `this`, which is undefined in a module.
+    return f"(function () {{\n{code}}}).call(globalThis);\n"
 
 
 def _languages() -> str:

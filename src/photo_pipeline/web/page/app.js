@@ -2,10 +2,11 @@
 
 import { showFrame, showTrashLink } from "./parts/frame.js";
 import { handleKeys } from "./parts/keys.js";
+import { h, render } from "./parts/preact.js";
 import { sendingEach } from "./parts/send-each.js";
 import { t } from "./parts/text.js";
-import { setAlarms, setTitle } from "./parts/title.js";
-import { button, count, el, emptyView, exactClock, focusedIn, icon, linkButton } from "./parts/ui.js";
+import { setAlarms, useTitle } from "./parts/title.js";
+import { button, count, emptyView, exactClock, icon, linkButton } from "./parts/ui.js";
 import { showDeletions } from "./parts/undo.js";
 import { onKeyNeeded } from "./service/api.js";
 import { counts, followCounts, onCounts } from "./service/counts.js";
@@ -18,18 +19,18 @@ import { acceptDrops, choose, openMenu } from "./uploads/choose.js";
 import { showDock } from "./uploads/dock.js";
 import { resumeUploads } from "./uploads/missing.js";
 import { sending } from "./uploads/queue.js";
-import { galleryView } from "./views/gallery/gallery.js";
+import { GalleryView } from "./views/gallery/gallery.js";
 import { readFilters } from "./views/gallery/terms.js";
-import { operationsView } from "./views/operations/operations.js";
-import { photoView } from "./views/photo/photo.js";
-import { reviewView } from "./views/review/review.js";
+import { OperationsView } from "./views/operations/operations.js";
+import { lastViewedId, PhotoView } from "./views/photo/photo.js";
+import { ReviewView } from "./views/review/review.js";
 import { sendingVerdicts } from "./views/review/verdicts.js";
-import { signInView } from "./views/sign-in.js";
-import { trashView } from "./views/trash.js";
-import { uploadsView } from "./views/upload/uploads.js";
+import { SignInView } from "./views/sign-in.js";
+import { TrashView } from "./views/trash.js";
+import { UploadsView } from "./views/upload/uploads.js";
 
 const content = document.getElementById("content");
-/** @type {Partial<View> & {name?: string, id?: string}} */
+/** @type {{name?: string, id?: string}} */
 let view = {};
 let scrolled = 0; // in the gallery
 
@@ -37,12 +38,12 @@ let scrolled = 0; // in the gallery
    Filters follow a "?". */
 
 const VIEWS = {
-  photos: galleryView,
-  uploads: uploadsView,
-  operations: operationsView,
-  review: reviewView,
-  trash: trashView,
-  "sign-in": signInView,
+  photos: GalleryView,
+  uploads: UploadsView,
+  operations: OperationsView,
+  review: ReviewView,
+  trash: TrashView,
+  "sign-in": SignInView,
 };
 
 function parseRoute() {
@@ -55,35 +56,37 @@ function route() {
   const { section, id, query } = parseRoute();
   const name = section === "photos" && id ? "photo" : section;
   const isHidden = tokenOwner() && ["operations", "review"].includes(section);
-  const open = name === "photo" ? photoView : (!isHidden && VIEWS[section]) || missingView;
+  const SectionView = (!isHidden && VIEWS[section]) || MissingView;
+  const View = name === "photo" ? PhotoView : SectionView;
   if (view.name === "photos" && name !== "photos") scrolled = window.scrollY;
   const before = view;
-  view.left?.();
-  view = { ...open(query, id && decodeURIComponent(id)), name, id };
-  setTitle(view.title);
+  view = { name, id };
+  // Every route starts afresh, except that the photo view stays from one photo to the next, and so does its focus.
+  const isNextPhoto = name === "photo" && before.name === "photo" && id !== before.id;
+  if (!isNextPhoto) render(null, content);
   document.body.dataset.view = name;
   for (const link of document.querySelectorAll(".places a")) {
     if (link.getAttribute("data-place") === section) link.setAttribute("aria-current", "page");
     else link.removeAttribute("aria-current");
   }
-  content.replaceChildren(view.node);
-  view.shown?.();
+  render(h(View, { query, id: id && decodeURIComponent(id) }), content);
   // Restore the scroll position of the gallery.
   if (before.name !== name) window.scrollTo(0, name === "photos" ? scrolled : 0);
   dispatchEvent(new Event("scroll")); // render the tiles before one gets the focus
-  const focused = focusedIn(document);
+  const focused = /** @type {HTMLElement} */ (document.activeElement);
   // The link that led here may be hidden now.
   if (before.name && ([document.body, content].includes(focused) || !focused.checkVisibility())) {
+    const photoId = before.name === "photo" ? lastViewedId() : before.id;
     /** @type {HTMLElement} */
-    const tile = content.querySelector(`a.tile[href="#/photos/${before.near?.() ?? before.id}"]`);
+    const tile = content.querySelector(`a.tile[href="#/photos/${photoId}"]`);
     (tile ?? content).focus({ preventScroll: true });
   }
 }
 
-const missingView = () => ({
-  title: t("frame.noPage"),
-  node: emptyView("alert", t("frame.noPage"), t("frame.noPageHelp"), linkButton(t("common.allPhotos"), "#/photos")),
-});
+function MissingView() {
+  useTitle(t("frame.noPage"));
+  return emptyView("alert", t("frame.noPage"), t("frame.noPageHelp"), linkButton(t("common.allPhotos"), "#/photos"));
+}
 
 function showCounts() {
   const { dead_letters: dead, review } = counts();
@@ -94,7 +97,7 @@ function showCounts() {
     /** @type {HTMLElement} */
     const badge = document.querySelector(`[data-count=${name}]`);
     badge.hidden = !n;
-    badge.replaceChildren(count(n ?? 0), el("span", { class: "unseen" }, ` ${t(`frame.${unit}`)}`));
+    render([count(n ?? 0), h("span", { class: "unseen" }, ` ${t(`frame.${unit}`)}`)], badge);
   }
   setAlarms(dead ?? 0);
 }
@@ -103,19 +106,16 @@ function showCounts() {
 
 const line = document.getElementById("connection");
 const showDisconnected = (at) =>
-  line.replaceChildren(icon("wait"), el("span", {}, t("frame.reconnecting", { time: exactClock(at) })));
+  render([icon("wait"), h("span", {}, t("frame.reconnecting", { time: exactClock(at) }))], line);
 
 let connections = 0;
 async function showConnected() {
-  line.replaceChildren();
+  render(null, line);
   connections += 1;
   // The service may have been upgraded while the connection was down.
-  if (connections > 1 && (await isOutdated()))
-    line.replaceChildren(
-      icon("again"),
-      el("span", {}, t("frame.outdated")),
-      button(t("frame.reload"), { kind: "plain", onclick: () => location.reload() }),
-    );
+  if (connections === 1 || !(await isOutdated())) return;
+  const reload = button(t("frame.reload"), { kind: "plain", onClick: () => location.reload() });
+  render([icon("again"), h("span", {}, t("frame.outdated")), reload], line);
 }
 
 /** Fetch the data of the first view in parallel: on a slow network, sequential requests take seconds. */
@@ -133,7 +133,7 @@ async function start() {
     showCounts();
     reportBatch();
   });
-  handleKeys(() => view);
+  handleKeys();
   document.getElementById("upload").addEventListener("click", () => choose());
   more.addEventListener("click", () => openMenu(more));
   document.querySelector(".skip").addEventListener("click", (event) => {

@@ -51,16 +51,11 @@ interface Photo extends Partial<Pick<Api.PhotoSummary, KeptField>> {
   unkept?: boolean;
 }
 
-/** What a route shows. */
-interface View {
-  title: string;
-  node: HTMLElement;
-  /** Called once the node is in the document. */
-  shown?(): void;
-  /** Called before the next view is created. */
-  left?(): void;
-  /** The id of the photo that the gallery should focus afterwards. */
-  near?(): string;
-  /** The keyboard shortcuts; each returns whether it has handled the key. */
-  keys?: Record<string, (event: KeyboardEvent) => unknown>;
+/** Preact's own types declare the global `preact`. */
+declare const preactHooks: typeof import("preact/hooks");
+
+/** The props of a view: the query of its route, and the segment after the view's name. */
+interface Route {
+  query: URLSearchParams;
+  id?: string;
 }

@@ -3,8 +3,9 @@
 import { now } from "../service/clock.js";
 import { isDeletionUndoable, UNDO_WINDOW_S } from "../service/deletion.js";
 import { trashMs } from "../service/session.js";
+import { h } from "./preact.js";
 import { t } from "./text.js";
-import { button, dayAndTime, el, openDialog } from "./ui.js";
+import { button, dayAndTime, openDialog } from "./ui.js";
 
 const MAX_UNCONFIRMED = 5; // photos: few enough to see at a glance what has vanished
 
@@ -17,13 +18,13 @@ export function confirmDeletion(n, remove) {
   };
   const dialog = openDialog(
     { class: "ask", "aria-labelledby": "delete-title", "aria-describedby": "delete-help" },
-    el("h2", { id: "delete-title" }, n === null ? t("gallery.deleteAll") : t("gallery.deleteTitle", { n })),
-    el("p", { id: "delete-help" }, consequence()),
-    el(
+    h("h2", { id: "delete-title" }, n === null ? t("gallery.deleteAll") : t("gallery.deleteTitle", { n })),
+    h("p", { id: "delete-help" }, consequence()),
+    h(
       "p",
       { class: "row" },
-      button(t("gallery.keep"), { onclick: () => dialog.close() }),
-      button(t("photo.delete"), { kind: "risky", onclick: confirm }, "trash"),
+      button(t("gallery.keep"), { onClick: () => dialog.close() }),
+      button(t("photo.delete"), { kind: "risky", onClick: confirm }, "trash"),
     ),
   );
 }

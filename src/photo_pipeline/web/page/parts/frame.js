@@ -1,9 +1,9 @@
 // The top bar: its texts, the language and the theme.
 
 import { hasTrash } from "../service/trash.js";
+import { h, render } from "./preact.js";
 import { chooseLanguage, language, languages, t } from "./text.js";
 import { showTheme } from "./theme.js";
-import { el } from "./ui.js";
 
 const ATTRIBUTES = { label: "aria-label", title: "title" };
 
@@ -29,7 +29,8 @@ export async function showTrashLink() {
 export function showFrame(changed) {
   /** @type {HTMLSelectElement} */
   const select = document.querySelector("#language");
-  select.append(...Object.entries(languages).map(([code, name]) => el("option", { value: code, lang: code }, name)));
+  const options = Object.entries(languages).map(([code, name]) => h("option", { value: code, lang: code }, name));
+  render(options, select);
   select.value = language();
   select.addEventListener("change", () => {
     chooseLanguage(select.value);

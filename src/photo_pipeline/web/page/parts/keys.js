@@ -3,9 +3,10 @@
 import { isDeletionUndoable } from "../service/deletion.js";
 import { may, signOut, tokenOwner, userName } from "../service/session.js";
 import { choose } from "../uploads/choose.js";
+import { h, useLayoutEffect } from "./preact.js";
 import { remember, rememberedString } from "./storage.js";
 import { keyName, parts, t, textAt } from "./text.js";
-import { button, el, go, isTyping, openDialog } from "./ui.js";
+import { button, go, isTyping, openDialog } from "./ui.js";
 
 /** The locale sections with shortcuts: each has a `name`, and `keys` with descriptions. */
 const AREAS = ["frame", "gallery", "search", "photo", "uploads", "review"];
@@ -35,8 +36,23 @@ const showHints = () => document.body.classList.toggle("no-single-keys", !single
 const turned = () =>
   getComputedStyle(document.body).direction === "rtl" ? { ArrowLeft: "ArrowRight", ArrowRight: "ArrowLeft" } : {};
 
-/** Handle shortcuts; the `keys` of the *current* view come last. Those with Ctrl or ⌘ are named like "ctrl a". */
-export function handleKeys(current) {
+let viewKeys = {};
+
+/**
+ * Set the shortcuts of the current view. Those with Ctrl or ⌘ are named like "ctrl a".
+ * @param {Record<string, (event: KeyboardEvent) => unknown>} keys Each returns whether it has handled the key.
+ */
+export function useKeys(keys) {
+  useLayoutEffect(() => {
+    viewKeys = keys;
+    return () => {
+      viewKeys = {};
+    };
+  });
+}
+
+/** Handle shortcuts. The global ones take precedence over those of the view. */
+export function handleKeys() {
   let before = "";
   showHints();
   document.getElementById("help").addEventListener("click", help);
@@ -61,7 +77,7 @@ export function handleKeys(current) {
     else if (everywhere) everywhere();
     else {
       if (presses) return; // they belong to the focused element
-      if (!current().keys?.[name]?.(event)) return;
+      if (!viewKeys[name]?.(event)) return;
     }
     event.preventDefault();
   });
@@ -78,12 +94,12 @@ function search() {
 
 function help() {
   const row = ([keys, text]) => [
-    el(
+    h(
       "dt",
       {},
-      keys.split(" ").map((key) => el("kbd", {}, keyName(key))),
+      keys.split(" ").map((key) => h("kbd", {}, keyName(key))),
     ),
-    el("dd", {}, text),
+    h("dd", {}, text),
   ];
   const isAllowed = (keys) => (keys === "Ctrl z" && isDeletionUndoable()) || (SCOPES[keys]?.some(may) ?? true);
   const areas = AREAS.filter((name) => name !== "review" || may("review"))
@@ -91,21 +107,21 @@ function help() {
     .filter((area) => area?.keys);
   const dialog = openDialog(
     { class: "help", "aria-labelledby": "help-title" },
-    el(
+    h(
       "header",
       {},
-      el("h2", { id: "help-title" }, t("frame.keysTitle")),
-      button(null, { kind: "quiet square", "aria-label": t("common.close"), onclick: () => dialog.close() }, "cross"),
+      h("h2", { id: "help-title" }, t("frame.keysTitle")),
+      button(null, { kind: "quiet square", "aria-label": t("common.close"), onClick: () => dialog.close() }, "cross"),
     ),
-    el(
+    h(
       "div",
       {},
       areas.map(({ name, keys }) =>
-        el(
+        h(
           "section",
           {},
-          el("h3", {}, name),
-          el(
+          h("h3", {}, name),
+          h(
             "dl",
             {},
             Object.entries(keys)
@@ -115,23 +131,23 @@ function help() {
         ),
       ),
     ),
-    el(
+    h(
       "label",
       { class: "choice" },
-      el("input", {
+      h("input", {
         type: "checkbox",
         checked: singleKeys(),
-        onchange: ({ currentTarget }) => setSingleKeys(currentTarget.checked),
+        onChange: ({ currentTarget }) => setSingleKeys(currentTarget.checked),
       }),
-      el("span", {}, el("b", {}, t("frame.singleKeys")), el("small", {}, t("frame.singleKeysHelp"))),
+      h("span", {}, h("b", {}, t("frame.singleKeys")), h("small", {}, t("frame.singleKeysHelp"))),
     ),
-    el("p", {}, parts("frame.dropHelp", { api: el("a", { href: "docs" }, t("frame.api")) })),
+    h("p", {}, parts("frame.dropHelp", { api: h("a", { href: "docs" }, t("frame.api")) })),
     userName() &&
-      el(
+      h(
         "p",
         { class: "row" },
         t("frame.signedIn", { name: tokenOwner() ?? userName() }),
-        button(t("frame.signOut"), { onclick: signOut }),
+        button(t("frame.signOut"), { onClick: signOut }),
       ),
   );
 }

@@ -1,8 +1,9 @@
 // The dialog that asks for the preset to reprocess photos with.
 
 import { presets } from "../service/presets.js";
+import { h } from "./preact.js";
 import { t } from "./text.js";
-import { button, el, openDialog } from "./ui.js";
+import { button, openDialog } from "./ui.js";
 
 const written = ({ name, description = "" }) =>
   description ? `${name}: ${description}` : name || t("gallery.ownPreset");
@@ -11,25 +12,26 @@ const written = ({ name, description = "" }) =>
 export function openPresetDialog(title, present, begin) {
   const all = presets();
   const options = all.some(({ name }) => name === present) ? all : [{ name: present }, ...all];
-  const preset = el(
+  const preset = h(
     "select",
-    { id: "again-preset" },
-    options.map((one) => el("option", { value: one.name, selected: one.name === present }, written(one))),
+    { id: "again-preset", name: "preset" },
+    options.map((one) => h("option", { value: one.name, selected: one.name === present }, written(one))),
   );
   const submit = (event) => {
     event.preventDefault();
+    const { value } = event.currentTarget.elements.preset;
     dialog.close();
-    begin(preset.value === present ? "" : preset.value);
+    begin(value === present ? "" : value);
   };
   const dialog = openDialog(
     { class: "ask", "aria-labelledby": "again-title" },
-    el("h2", { id: "again-title" }, title),
-    el("p", {}, t("photo.againHelp")),
-    el(
+    h("h2", { id: "again-title" }, title),
+    h("p", {}, t("photo.againHelp")),
+    h(
       "form",
-      { onsubmit: submit },
-      el("p", { class: "field" }, el("label", { for: "again-preset" }, t("photo.preset")), preset),
-      el("p", { class: "row" }, button(t("photo.again"), { kind: "main", type: "submit", autofocus: true })),
+      { onSubmit: submit },
+      h("p", { class: "field" }, h("label", { for: "again-preset" }, t("photo.preset")), preset),
+      h("p", { class: "row" }, button(t("photo.again"), { kind: "main", type: "submit", autofocus: true })),
     ),
   );
 }

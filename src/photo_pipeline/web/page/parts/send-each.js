@@ -1,7 +1,6 @@
 // Send one request for each of many photos, and show the progress.
 
-import { t } from "./text.js";
-import { button, el } from "./ui.js";
+import { ProgressToast } from "./progress-toast.js";
 
 const REQUESTS_AT_ONCE = 4;
 
@@ -14,11 +13,13 @@ export const sendingEach = () => running > 0;
  * that stops. Resolve to the results, the errors by photo, and the photos that were skipped after a stop.
  */
 export async function sendEach(photos, label, send) {
-  const [left, done, errors, skipped] = [[...photos], [], new Map(), []];
-  const progress = el("progress", { max: photos.length, value: 0, "aria-label": label });
-  const stop = button(t("operations.stop"), { kind: "plain", onclick: () => skipped.push(...left.splice(0)) });
-  const node = el("p", { class: "toast work" }, progress, el("span", {}, label), stop);
-  if (photos.length > REQUESTS_AT_ONCE) document.getElementById("toast").before(node);
+  const left = [...photos];
+  const done = [];
+  const errors = new Map();
+  const skipped = [];
+  const stop = () => skipped.push(...left.splice(0));
+  const progress = photos.length > REQUESTS_AT_ONCE ? new ProgressToast(label, photos.length, stop) : null;
+  progress?.show(0);
   async function work() {
     for (let photo = left.shift(); photo; photo = left.shift()) {
       try {
@@ -26,12 +27,12 @@ export async function sendEach(photos, label, send) {
       } catch (error) {
         errors.set(photo, error);
       }
-      progress.value += 1;
+      progress?.show(done.length + errors.size);
     }
   }
   running += 1;
   await Promise.all(Array.from({ length: REQUESTS_AT_ONCE }, work));
   running -= 1;
-  node.remove();
+  progress?.remove();
   return { done, errors, skipped };
 }

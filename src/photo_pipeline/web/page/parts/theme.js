@@ -2,7 +2,6 @@
 
 import { remember, rememberedString } from "./storage.js";
 import { t } from "./text.js";
-import { icon } from "./ui.js";
 
 const THEMES = ["system", "light", "dark"];
 const STORED = "theme";
@@ -13,7 +12,7 @@ export function showTheme(button, name = rememberedString(STORED)) {
   const next = THEMES[(THEMES.indexOf(chosen) + 1) % THEMES.length];
   const now = t(`frame.themes.${chosen}`);
   document.documentElement.dataset.theme = chosen;
-  button.replaceChildren(icon(chosen));
+  button.querySelector("use").setAttribute("href", `#i-${chosen}`);
   button.title = t("frame.colours", { now });
   button.setAttribute("aria-label", t("frame.changeColours", { now, next: t(`frame.themes.${next}`) }));
   button.onclick = () => {

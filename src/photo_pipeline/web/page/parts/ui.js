@@ -1,88 +1,54 @@
-// DOM helpers, and formatting of numbers, times and sizes.
+// Buttons, icons, toasts and dialogs, and the formatting of numbers, times and sizes.
 
+import { createRef, h, render } from "./preact.js";
 import { format, t } from "./text.js";
 
-/**
- * Make an element. `on…` are listeners, `size` sets styles, the rest are attributes; null and false are left out.
- * @template {keyof HTMLElementTagNameMap} Tag
- * @param {Tag} tag
- * @param {Record<string, any>} [props]
- */
-export function el(tag, props, ...children) {
-  const node = document.createElement(tag);
-  for (const [name, value] of Object.entries(props ?? {})) {
-    if (value === null || value === undefined || value === false) continue;
-    if (name.startsWith("on")) node.addEventListener(name.slice(2), value);
-    else if (name === "size") Object.assign(node.style, value);
-    else node.setAttribute(name, value === true ? "" : value);
-  }
-  node.append(...present(children));
-  return node;
-}
-
-/** The focused element if it is within *node*, else null. */
-export const focusedIn = (node) =>
-  node.contains(document.activeElement) ? /** @type {HTMLElement} */ (document.activeElement) : null;
-
-/** Flatten children, and drop null, undefined and false. */
-export const present = (children) =>
-  [children].flat(9).filter((child) => child !== null && child !== undefined && child !== false);
-
-/** Replace the children of *parent*, except those that are unchanged or have the focus. */
-export function update(parent, ...children) {
-  const fresh = present(children);
-  fresh.forEach((child, n) => {
-    const old = parent.childNodes[n];
-    if (!old) parent.append(child);
-    else if (!child.isEqualNode?.(old) && old.textContent !== child && !old.contains(document.activeElement))
-      old.replaceWith(child);
-  });
-  while (parent.childNodes.length > fresh.length) parent.lastChild.remove();
-}
-
-/** Replace the children of *parent*, and move the focus to the new button with the same `data-press`. */
-export function renew(parent, ...children) {
-  const pressed = focusedIn(parent)?.dataset.press;
-  if (!pressed) return update(parent, ...children);
-  parent.replaceChildren(...present(children));
-  parent.querySelector(`[data-press="${CSS.escape(pressed)}"]`)?.focus();
-}
-
-const SVG = "http://www.w3.org/2000/svg";
-
-export function svg(tag, attributes, ...children) {
-  const node = document.createElementNS(SVG, tag);
-  for (const [name, value] of Object.entries(attributes)) node.setAttribute(name, value);
-  node.append(...children);
-  return node;
-}
-
 /** An icon of the sprite in index.html. It is decorative, so it needs a text beside it. */
-export const icon = (name) => svg("svg", { class: "icon", "aria-hidden": "true" }, svg("use", { href: `#i-${name}` }));
+export const icon = (name) => h("svg", { class: "icon", "aria-hidden": "true" }, h("use", { href: `#i-${name}` }));
 
 export function button(text, props = {}, iconName = null) {
   const { kind = null, ...rest } = props;
-  return el(
-    "button",
-    { type: "button", class: kind, ...rest },
-    iconName && icon(iconName),
-    text && el("span", {}, text),
-  );
+  return h("button", { type: "button", class: kind, ...rest }, iconName && icon(iconName), text && h("span", {}, text));
 }
 
 export const linkButton = (text, href, props = {}, iconName = null) =>
-  el("a", { class: "button", href, ...props }, iconName && icon(iconName), el("span", {}, text));
+  h("a", { class: "button", href, ...props }, iconName && icon(iconName), h("span", {}, text));
 
-/** The empty state of a view, with an *action* to take. */
-export const emptyView = (iconName, title, text, action) =>
-  el(
+/** The empty state of a view, with an *action* to take, and optional *details* below. */
+export const emptyView = (iconName, title, text, action, details = null) =>
+  h(
     "div",
-    { class: "empty" },
+    { key: "empty", class: "empty" },
     icon(iconName),
-    el("h1", {}, title),
-    el("p", {}, text),
-    el("p", { class: "row" }, action),
+    h("h1", {}, title),
+    h("p", {}, text),
+    h("p", { class: "row" }, action),
+    details,
   );
+
+/** Join those class names that are not false. */
+export const classes = (...names) => names.filter(Boolean).join(" ");
+
+/** The outline of a *box* in a picture; its left, top, width and height are shares of the picture. */
+export function outline(box) {
+  const [left, top, width, height] = box.map((share) => `${share * 100}%`);
+  return h("i", { class: "box", style: { left, top, width, height } });
+}
+
+/** The hint at a shortcut within a button. */
+export const keyHint = (key) => h("kbd", { "aria-hidden": "true" }, key);
+
+/** Render *content* at the end of *parent*, outside of the current view. Return a function that removes it. */
+export function mount(content, parent) {
+  const container = document.createElement("div");
+  container.style.display = "contents";
+  parent.append(container);
+  render(content, container);
+  return () => {
+    render(null, container);
+    container.remove();
+  };
+}
 
 export const count = (n) => format("NumberFormat").format(n);
 const decimal = (n) => format("NumberFormat", { minimumFractionDigits: 1, maximumFractionDigits: 1 }).format(n);
@@ -129,16 +95,15 @@ let hiding;
 /** Show a message for a few seconds, with an optional action, which may ask for more `ms`. */
 export function toast(text, action) {
   const container = document.getElementById("toast");
-  clearTimeout(hiding);
+  const hide = () => render(null, container);
   const run = () => {
-    container.replaceChildren();
+    hide();
     action.run();
   };
-  container.replaceChildren(
-    el("span", {}, text),
-    ...(action ? [button(action.text, { kind: "plain", onclick: run })] : []),
-  );
-  hiding = setTimeout(() => container.replaceChildren(), action?.ms ?? 8000);
+  clearTimeout(hiding);
+  hide(); // a press on the previous action must not run the new one
+  render([h("span", {}, text), action && button(action.text, { kind: "plain", onClick: run })], container);
+  hiding = setTimeout(hide, action?.ms ?? 8000);
 }
 
 /** Copy a text to the clipboard; *what* names it in the message, such as "3 links". */
@@ -153,26 +118,29 @@ export async function copy(text, what) {
 }
 
 function copySelected(text) {
-  const before = focusedIn(document);
-  const field = el("textarea", { class: "unseen", readonly: true, "aria-hidden": "true" }, text);
+  const before = /** @type {HTMLElement} */ (document.activeElement);
+  const field = createRef();
   // A modal dialog lets nothing outside of it have the focus.
-  (document.querySelector("dialog[open]") ?? document.body).append(field);
-  field.select();
+  const parent = document.querySelector("dialog[open]") ?? document.body;
+  const remove = mount(
+    h("textarea", { ref: field, class: "unseen", readOnly: true, "aria-hidden": "true", value: text }),
+    parent,
+  );
+  field.current.select();
   const done = document.execCommand("copy");
-  field.remove();
+  remove();
   before?.focus({ preventScroll: true });
   return done;
 }
 
 function askToCopy(text) {
-  const field = el("textarea", { readonly: true, rows: 6, "aria-labelledby": "copy-title" }, text);
-  openDialog(
+  const dialog = openDialog(
     { class: "ask", "aria-labelledby": "copy-title" },
-    el("h2", { id: "copy-title" }, t("common.copyYourself")),
-    el("p", {}, t("common.copyYourselfHelp")),
-    field,
+    h("h2", { id: "copy-title" }, t("common.copyYourself")),
+    h("p", {}, t("common.copyYourselfHelp")),
+    h("textarea", { readOnly: true, rows: 6, "aria-labelledby": "copy-title", value: text }),
   );
-  field.select();
+  dialog.querySelector("textarea").select();
 }
 
 /** Whether *node* takes keyboard input, so that keys are not shortcuts. */
@@ -186,11 +154,13 @@ export function go(hash) {
 
 /** Open a modal dialog that Escape or a click on the backdrop closes. */
 export function openDialog(props, ...children) {
-  const { onclose, ...rest } = props;
-  const dialog = el("dialog", rest, ...children);
+  const { onClose, ...rest } = props;
+  const ref = createRef();
+  const remove = mount(h("dialog", { ...rest, ref }, ...children), document.getElementById("layer"));
+  const dialog = ref.current;
   dialog.addEventListener("close", () => {
-    dialog.remove();
-    onclose?.();
+    remove();
+    onClose?.();
   });
   dialog.addEventListener("click", (event) => {
     if (event.target === dialog) dialog.close();
@@ -198,7 +168,18 @@ export function openDialog(props, ...children) {
   // The second click of a double click was not meant for the dialog, except within `data-repeats`.
   const isStray = ({ detail, target }) => detail > 1 && !target.closest("[data-repeats]");
   dialog.addEventListener("click", (event) => isStray(event) && event.stopImmediatePropagation(), true);
-  document.getElementById("layer").append(dialog);
   dialog.showModal();
   return dialog;
+}
+
+/** Call back once, when *node* is within *rootMargin* of the viewport. Return a function that stops waiting. */
+export function whenVisible(node, callback, rootMargin = "0px") {
+  function check(entries) {
+    if (!entries.some(({ isIntersecting }) => isIntersecting)) return;
+    observer.disconnect();
+    callback();
+  }
+  const observer = new IntersectionObserver(check, { rootMargin });
+  observer.observe(node);
+  return () => observer.disconnect();
 }

@@ -2,27 +2,28 @@
 
 import { now } from "../service/clock.js";
 import { latestDeletion, onDeletion, undoDeletion } from "../service/deletion.js";
+import { h, render } from "./preact.js";
 import { restoreEach } from "./restore.js";
 import { t } from "./text.js";
-import { button, el, isTyping, toast } from "./ui.js";
+import { button, isTyping, toast } from "./ui.js";
 
 let hiding = 0;
 
 function draw(container) {
   const deletion = latestDeletion();
   clearTimeout(hiding);
-  if (!deletion) return container.replaceChildren();
-  container.replaceChildren(
-    el("span", {}, t("gallery.deleted", { n: deletion.n })),
-    button(t("common.undo"), { kind: "plain", "aria-keyshortcuts": "Control+Z", onclick: undoDeletion }),
-  );
+  if (!deletion) return render(null, container);
+  const content = [
+    h("span", {}, t("gallery.deleted", { n: deletion.n })),
+    button(t("common.undo"), { kind: "plain", "aria-keyshortcuts": "Control+Z", onClick: undoDeletion }),
+  ];
+  render(content, container);
   hiding = setTimeout(draw, Math.max(0, deletion.until - now()), container);
 }
 
 /** Show deletions in every view; Ctrl Z undoes them. */
 export function showDeletions() {
-  const container = el("p", { class: "toast undo", role: "status" });
-  document.getElementById("toast").before(container);
+  const container = document.getElementById("undo");
   onDeletion((name, ...details) => {
     if (name === "done") toast(t("gallery.deleted", { n: details[0] }));
     if (name === "restore") restoreEach(details[0]);

@@ -1,8 +1,9 @@
 // The dialog that copies an `<img>` element for one photo: uncropped or in a public aspect ratio, and in which width.
 
+import { h, useState } from "../parts/preact.js";
 import { remember, remembered } from "../parts/storage.js";
 import { t } from "../parts/text.js";
-import { button, copy, el, openDialog, present } from "../parts/ui.js";
+import { button, copy, openDialog } from "../parts/ui.js";
 import { apiUrl } from "../service/api.js";
 import { aspectRatios } from "../service/presets.js";
 import { imageTag, isSigned, onDemandSizes, renditionSizes } from "./forms.js";
@@ -29,68 +30,69 @@ function whyNoCrops({ srcset_auto: srcset = null }) {
 
 /** @param {Api.StatusDocument} photo It is not held, and has renditions. */
 export function openEmbed(photo) {
+  const close = () => dialog.close();
+  const dialog = openDialog({ class: "links embed", "aria-labelledby": "embed-title" }, h(EmbedForm, { photo, close }));
+}
+
+function EmbedForm({ photo, close }) {
+  const [choice, setChoice] = useState(() => ({ ratio: "", width: USUAL_WIDTH, ...remembered(STORED, {}) }));
   const ratios = whyNoCrops(photo) ? [""] : ["", ...aspectRatios()];
-  const choice = { ratio: "", width: USUAL_WIDTH, ...remembered(STORED, {}) };
-  if (!ratios.includes(choice.ratio)) choice.ratio = "";
-  const options = ratios.map((ratio) =>
-    el(
-      "label",
-      {},
-      el("input", { type: "radio", name: "ratio", checked: ratio === choice.ratio, onchange: () => choose({ ratio }) }),
-      el("span", {}, ratio || t("sharing.embed.uncropped")),
-    ),
-  );
-  const width = el("select", { id: "embed-width", onchange: () => choose({ width: Number(width.value) }) });
-  const preview = el("div", { class: "preview" });
-  const code = el("pre", { tabindex: "0", role: "region", dir: "ltr", "aria-label": t("sharing.embed.code") });
-  const notes = el("div", { class: "notes" });
-  const dialog = openDialog(
-    { class: "links embed", "aria-labelledby": "embed-title" },
-    el(
-      "form",
-      { onsubmit: submit },
-      el("h2", { id: "embed-title" }, t("sharing.embed.open")),
-      preview,
-      ratios.length > 1 &&
-        el("fieldset", {}, el("legend", {}, t("sharing.embed.ratio")), el("span", { class: "segments" }, options)),
-      el("p", {}, el("label", { for: width.id }, t("sharing.embed.width")), width),
-      code,
-      notes,
-      el(
-        "p",
-        { class: "row" },
-        button(t("editor.cancel"), { onclick: () => dialog.close() }),
-        button(t("sharing.embed.copy"), { kind: "main", type: "submit", autofocus: true }, "copy"),
-      ),
-    ),
-  );
+  const ratio = ratios.includes(choice.ratio) ? choice.ratio : "";
+  const sizes = sizesOf(photo, ratio);
+  const picture = atLeast(sizes, choice.width);
+  const previewUrl = apiUrl(atLeast(sizes, PREVIEW_WIDTH).url);
+  const code = imageTag(photo, picture, sizes);
+  const warnings = [
+    !photo.alt_text && t("sharing.embed.noAltText"),
+    whyNoCrops(photo),
+    ...linkWarnings([[photo, picture]]),
+  ];
 
   function choose(change) {
-    remember(STORED, Object.assign(choice, change));
-    draw();
+    const next = { ...choice, ratio, ...change };
+    remember(STORED, next);
+    setChoice(next);
   }
 
-  function submit(event) {
+  function onSubmit(event) {
     event.preventDefault();
-    dialog.close();
-    copy(code.textContent, t("sharing.embed.code"));
+    close();
+    copy(code, t("sharing.embed.code"));
   }
 
-  function draw() {
-    const sizes = sizesOf(photo, choice.ratio);
-    const picture = atLeast(sizes, choice.width);
-    const option = (one) =>
-      el("option", { value: one.width, selected: one === picture }, `${one.width} × ${one.height}`);
-    width.replaceChildren(...sizes.map(option));
-    preview.replaceChildren(el("img", { src: apiUrl(atLeast(sizes, PREVIEW_WIDTH).url), alt: "" }));
-    code.textContent = imageTag(photo, picture, sizes);
-    const warnings = [
-      !photo.alt_text && t("sharing.embed.noAltText"),
-      whyNoCrops(photo),
-      linkWarnings([[photo, picture]]),
-    ];
-    notes.replaceChildren(...present(warnings).map((text) => el("p", {}, text)));
-  }
-
-  draw();
+  const ratioOptions = ratios.map((one) =>
+    h(
+      "label",
+      {},
+      h("input", { type: "radio", name: "ratio", checked: one === ratio, onChange: () => choose({ ratio: one }) }),
+      h("span", {}, one || t("sharing.embed.uncropped")),
+    ),
+  );
+  const chooseWidth = ({ currentTarget }) => choose({ width: Number(currentTarget.value) });
+  const widthSelect = h(
+    "select",
+    { id: "embed-width", value: String(picture.width), onChange: chooseWidth },
+    sizes.map(({ width, height }) => h("option", { value: width }, `${width} × ${height}`)),
+  );
+  return h(
+    "form",
+    { onSubmit },
+    h("h2", { id: "embed-title" }, t("sharing.embed.open")),
+    h("div", { class: "preview" }, h("img", { key: previewUrl, src: previewUrl, alt: "" })),
+    ratios.length > 1 &&
+      h("fieldset", {}, h("legend", {}, t("sharing.embed.ratio")), h("span", { class: "segments" }, ratioOptions)),
+    h("p", {}, h("label", { for: "embed-width" }, t("sharing.embed.width")), widthSelect),
+    h("pre", { tabindex: 0, role: "region", dir: "ltr", "aria-label": t("sharing.embed.code") }, code),
+    h(
+      "div",
+      { class: "notes" },
+      warnings.map((text) => text && h("p", {}, text)),
+    ),
+    h(
+      "p",
+      { class: "row" },
+      button(t("editor.cancel"), { onClick: close }),
+      button(t("sharing.embed.copy"), { kind: "main", type: "submit", autofocus: true }, "copy"),
+    ),
+  );
 }

@@ -1,7 +1,8 @@
 // Choosing a rendition: the user picks one for all photos, although presets name them differently.
 
+import { h } from "../parts/preact.js";
 import { t } from "../parts/text.js";
-import { clock, day, el } from "../parts/ui.js";
+import { clock, day } from "../parts/ui.js";
 import { now } from "../service/clock.js";
 import { held } from "../service/photos.js";
 
@@ -30,11 +31,11 @@ const isReserved = (photos, name) =>
   photos.some(({ renditions }) => renditions.some((one) => one.name === name && one.reserved));
 
 /** The options of a picture menu; reserved renditions are labelled. */
-export const pictureOptions = (photos, selected) =>
+export const pictureOptions = (photos) =>
   pictureNames(photos).map((name) =>
-    el(
+    h(
       "option",
-      { value: name, selected: name === selected },
+      { key: name, value: name },
       isReserved(photos, name) ? `${pictureName(name)}, ${t("sharing.reserved")}` : pictureName(name),
     ),
   );

@@ -1,7 +1,8 @@
 // Sources of files: the file chooser, drag and drop, folders and the clipboard.
 
+import { h, render } from "../parts/preact.js";
 import { t } from "../parts/text.js";
-import { button, el, go, linkButton, openDialog, toast } from "../parts/ui.js";
+import { button, go, linkButton, openDialog, toast } from "../parts/ui.js";
 import { presets } from "../service/presets.js";
 import { newBatch } from "./batches.js";
 import { recall } from "./missing.js";
@@ -34,10 +35,10 @@ export const choose = (folder = false) =>
 
 /** Open the browser's file dialog, and call *picked* with the files. */
 export function pickFiles({ folder = false, multiple = false }, picked) {
-  const input = el("input", {
+  const input = Object.assign(document.createElement("input"), {
     type: "file",
     multiple,
-    accept: folder ? null : "image/*,.heic,.heif,.avif,.jp2,.tif,.tiff,.jxl,.dng",
+    accept: folder ? "" : "image/*,.heic,.heif,.avif,.jp2,.tif,.tiff,.jxl,.dng",
     webkitdirectory: folder,
     hidden: true,
   });
@@ -83,19 +84,19 @@ async function accept(files) {
 
 export function openMenu(near) {
   const option = ({ name, description }) =>
-    el(
+    h(
       "label",
       {},
-      el("input", {
+      h("input", {
         type: "radio",
         name: "preset",
         value: name,
         checked: name === preset(),
-        onchange: () => {
+        onChange: () => {
           picked = name;
         },
       }),
-      el("span", {}, el("b", {}, name), el("small", {}, description)),
+      h("span", {}, h("b", {}, name), h("small", {}, description)),
     );
   const act = (folder) => () => {
     menu.close();
@@ -105,26 +106,30 @@ export function openMenu(near) {
     {
       class: "menu",
       "aria-label": t("frame.upload"),
-      onclose: () => {
+      onClose: () => {
         near.setAttribute("aria-expanded", "false");
         near.focus();
       },
     },
-    button(t("uploads.choosePhotos"), { kind: "quiet wide", onclick: act(false) }, "upload"),
-    button(t("uploads.chooseFolder"), { kind: "quiet wide", onclick: act(true) }, "folder"),
-    linkButton(t("uploads.latest"), "#/uploads", { class: "button quiet wide", onclick: () => menu.close() }, "photos"),
-    el("fieldset", {}, el("legend", {}, t("uploads.preset")), presets().map(option)),
+    button(t("uploads.choosePhotos"), { kind: "quiet wide", onClick: act(false) }, "upload"),
+    button(t("uploads.chooseFolder"), { kind: "quiet wide", onClick: act(true) }, "folder"),
+    linkButton(t("uploads.latest"), "#/uploads", { class: "button quiet wide", onClick: () => menu.close() }, "photos"),
+    h("fieldset", {}, h("legend", {}, t("uploads.preset")), presets().map(option)),
   );
   near.setAttribute("aria-expanded", "true");
 }
 
 /* Files can be dropped or pasted anywhere. */
 
+/** The hint that covers the page while *n* files are dragged over it. */
+function dropHint(n) {
+  const text = t("uploads.drop", { n });
+  const hint = t("uploads.withPreset", { name: preset() });
+  return h("section", { class: "drop", "aria-label": text }, h("p", {}, h("b", {}, text), h("span", {}, hint)));
+}
+
 export function acceptDrops() {
-  const text = el("b");
-  const hint = el("span");
-  const layer = el("section", { class: "drop", hidden: true }, el("p", {}, text, hint));
-  document.body.append(layer);
+  const layer = document.getElementById("drop");
   let depth = 0; // the browser reports every element that is entered and left
   const on = (name, act) =>
     addEventListener(name, (event) => {
@@ -132,20 +137,17 @@ export function acceptDrops() {
     });
   on("dragenter", ({ dataTransfer }) => {
     depth += 1;
-    text.textContent = t("uploads.drop", { n: dataTransfer.items.length });
-    layer.setAttribute("aria-label", text.textContent);
-    hint.textContent = t("uploads.withPreset", { name: preset() });
-    layer.hidden = false;
+    render(dropHint(dataTransfer.items.length), layer);
   });
   on("dragover", (event) => event.preventDefault());
   on("dragleave", () => {
     depth -= 1;
-    layer.hidden = depth <= 0;
+    if (depth <= 0) render(null, layer);
   });
   on("drop", async (event) => {
     event.preventDefault();
     depth = 0;
-    layer.hidden = true;
+    render(null, layer);
     const files = await everyFile(event.dataTransfer);
     if (files.length) accept(files);
     else toast(t("uploads.noPhoto"));

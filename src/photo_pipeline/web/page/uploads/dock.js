@@ -1,18 +1,15 @@
 // The dock: the progress of the active batches, with a link to the upload view.
 
+import { useMount, useRedraw } from "../parts/hooks.js";
+import { h, render } from "../parts/preact.js";
 import { t } from "../parts/text.js";
-import { button, el, icon } from "../parts/ui.js";
+import { button, icon } from "../parts/ui.js";
 import { listen } from "../service/photos.js";
 import { cannotRead } from "../service/session.js";
 import { active, onBatch } from "./batches.js";
 import { timeLeft } from "./messages.js";
 
-let drawn = "";
-
-export function showDock() {
-  onBatch(draw);
-  listen(() => active.size && draw()); // a token can fix `batch`, so a photo's own value says nothing
-}
+export const showDock = () => render(h(Dock, {}), document.getElementById("dock"));
 
 /** The totals of all active batches. */
 function state() {
@@ -33,14 +30,13 @@ function state() {
   return sum;
 }
 
-function draw() {
-  const dock = document.getElementById("dock");
+function Dock() {
+  const redraw = useRedraw();
+  useMount(() => onBatch(redraw));
+  useMount(() => listen(() => active.size && redraw())); // a token can fix `batch`, so a photo's own value says nothing
   const { total, over, bad, missing, unkept, left, cut, latest } = state();
-  if (!total) return dock.replaceChildren();
+  if (!total) return null;
   const time = over < total && !cut ? timeLeft(left) : "";
-  const key = JSON.stringify([total, over, bad, missing, unkept, time, cut, latest.id, t("uploads.name")]);
-  if (key === drawn && dock.firstChild) return; // upload progress changes nothing here
-  drawn = key;
   const ended = over === total;
   const ready = over - bad;
   const result = t(cannotRead() ? "uploads.photosUploaded" : "uploads.photosReady", { n: ready });
@@ -52,33 +48,29 @@ function draw() {
   ].filter(Boolean);
   const close = () => {
     active.clear();
-    draw();
+    redraw();
   };
-  const focused = dock.contains(document.activeElement) && document.activeElement.className;
-  dock.replaceChildren(
-    el(
-      "section",
-      { class: "dock", "aria-label": t("uploads.name") },
-      el("progress", { max: total, value: over, "aria-label": t("uploads.progress") }),
-      el(
-        "div",
-        { class: "line" },
-        el(
-          "a",
-          { class: "way", href: `#/uploads/${latest.id}` },
-          missing + bad > 0 && icon("alert"),
-          el("b", {}, ended ? result : t("uploads.ofAll", { n: ready, total })),
-          notes.map((note) => el("span", {}, note)),
-        ),
-        button(
-          null,
-          { kind: "quiet square", "aria-label": t(ended ? "common.close" : "uploads.hide"), onclick: close },
-          "cross",
-        ),
+  return h(
+    "section",
+    { class: "dock", "aria-label": t("uploads.name") },
+    h("progress", { max: total, value: over, "aria-label": t("uploads.progress") }),
+    h(
+      "div",
+      { class: "line" },
+      h(
+        "a",
+        { class: "way", href: `#/uploads/${latest.id}` },
+        missing + bad > 0 && icon("alert"),
+        h("b", {}, ended ? result : t("uploads.ofAll", { n: ready, total })),
+        notes.map((note) => h("span", {}, note)),
       ),
-      unkept > 0 && el("p", { class: "keep" }, t("uploads.keepOpen", { n: unkept })),
-      el("p", { class: "unseen", role: "status" }, ended && result),
+      button(
+        null,
+        { kind: "quiet square", "aria-label": t(ended ? "common.close" : "uploads.hide"), onClick: close },
+        "cross",
+      ),
     ),
+    unkept > 0 && h("p", { class: "keep" }, t("uploads.keepOpen", { n: unkept })),
+    h("p", { class: "unseen", role: "status" }, ended && result),
   );
-  if (focused) /** @type {HTMLElement} */ (dock.querySelector(`[class="${focused}"]`))?.focus();
 }

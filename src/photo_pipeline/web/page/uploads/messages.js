@@ -1,8 +1,9 @@
 // Texts about batches: titles, file names, problems and the time left.
 
 import { failure } from "../parts/messages.js";
+import { h } from "../parts/preact.js";
 import { format, parts, reason, t } from "../parts/text.js";
-import { clock, day, duration, el, shortDay } from "../parts/ui.js";
+import { clock, day, duration, shortDay } from "../parts/ui.js";
 import { now } from "../service/clock.js";
 import { ranges } from "./names.js";
 
@@ -27,7 +28,7 @@ export function title(n, at) {
 /** Names in bold, consecutive ones as "IMG_2077 to 2079"; *whole* keeps the extensions. */
 export function namesNode(names, whole) {
   const found = ranges(names, whole);
-  const bold = (text) => el("b", { dir: "auto" }, text);
+  const bold = (text) => h("b", { dir: "auto" }, text);
   const nodes = found
     .slice(0, LISTED)
     .map(([first, last]) => (last ? parts("uploads.range", { first: bold(first), last: bold(last) }) : [bold(first)]));

@@ -1,8 +1,11 @@
 // Signing in: the service exchanges an API key or a token for an HttpOnly cookie.
 
 import { showTrashLink } from "../parts/frame.js";
+import { useMount } from "../parts/hooks.js";
+import { h, useRef, useState } from "../parts/preact.js";
 import { t } from "../parts/text.js";
-import { el, go, icon } from "../parts/ui.js";
+import { useTitle } from "../parts/title.js";
+import { go, icon } from "../parts/ui.js";
 import { recount } from "../service/counts.js";
 import { forgetLists } from "../service/lists.js";
 import { readPresets } from "../service/presets.js";
@@ -11,26 +14,22 @@ import { reconnect } from "../service/stream.js";
 import { resumeUploads } from "../uploads/missing.js";
 import { resume } from "../uploads/queue.js";
 
-/** @returns {View} */
-export function signInView(query) {
-  const field = el("input", {
-    id: "key",
-    type: "password",
-    autocomplete: "current-password",
-    required: true,
-    "aria-describedby": "key-help",
-  });
-  const help = el("p", { id: "key-help", role: "status" }, t("frame.keyHelp"));
-  const open = el("button", { type: "submit", class: "main" }, t("frame.open"));
+/** @param {Route} route */
+export function SignInView({ query }) {
+  const field = useRef(null);
+  const [isBusy, setBusy] = useState(false);
+  const [problem, setProblem] = useState(null);
+  useTitle(t("frame.signIn"));
+  useMount(() => field.current.focus());
 
-  async function submit(event) {
+  async function onSubmit(event) {
     event.preventDefault();
-    open.disabled = true;
+    setBusy(true);
     const to = query.get("to");
     const next = to?.startsWith("#/") && !to.startsWith("#/sign-in") ? to : "#/photos";
     const before = { owner: tokenOwner(), hasData: may("read") || may("upload") };
     try {
-      await signIn(field.value.trim());
+      await signIn(field.current.value.trim());
       if (before.hasData && before.owner !== tokenOwner()) {
         // The loaded photos and the pending uploads are somebody else's.
         history.replaceState(null, "", next);
@@ -45,26 +44,29 @@ export function signInView(query) {
       showTrashLink();
       go(next);
     } catch (error) {
-      help.className = "wrong";
-      help.replaceChildren(
-        icon("alert"),
-        error.status === 401 ? t("frame.unknownKey") : t("frame.signInFailed", { reason: error.message }),
-      );
-      field.setAttribute("aria-invalid", "true");
-      field.select();
+      setProblem(error.status === 401 ? t("frame.unknownKey") : t("frame.signInFailed", { reason: error.message }));
+      field.current?.select();
     }
-    open.disabled = false;
+    setBusy(false);
   }
 
-  const node = el(
+  const help = problem ? [icon("alert"), problem] : t("frame.keyHelp");
+  return h(
     "form",
-    { class: "sign-in", onsubmit: submit },
+    { class: "sign-in", onSubmit },
     icon("mark"),
-    el("h1", {}, "Photo Pipeline"),
-    el("label", { for: "key" }, t("frame.key")),
-    field,
-    help,
-    open,
+    h("h1", {}, "Photo Pipeline"),
+    h("label", { for: "key" }, t("frame.key")),
+    h("input", {
+      ref: field,
+      id: "key",
+      type: "password",
+      autocomplete: "current-password",
+      required: true,
+      "aria-describedby": "key-help",
+      "aria-invalid": problem ? "true" : null,
+    }),
+    h("p", { id: "key-help", role: "status", class: problem ? "wrong" : null }, help),
+    h("button", { type: "submit", class: "main", disabled: isBusy }, t("frame.open")),
   );
-  return { title: t("frame.signIn"), node, shown: () => field.focus() };
 }

@@ -1,10 +1,13 @@
 // The trash view: deleted photos as a list, because their pictures are not served.
 
+import { useFocusFallback, useLoaded, useMount } from "../parts/hooks.js";
 import { deletedBy } from "../parts/messages.js";
+import { h, useRef, useState } from "../parts/preact.js";
 import { problemNode } from "../parts/problem.js";
 import { restoreAll, restoreEach } from "../parts/restore.js";
 import { t } from "../parts/text.js";
-import { button, dayAndTime, el, focusedIn, go, openDialog, present, size } from "../parts/ui.js";
+import { useTitle } from "../parts/title.js";
+import { button, dayAndTime, go, openDialog, size, whenVisible } from "../parts/ui.js";
 import { fetchJson } from "../service/api.js";
 import { listen } from "../service/photos.js";
 import { mayEdit, tokenOwner, trashMs } from "../service/session.js";
@@ -16,180 +19,154 @@ const MINUTE_MS = 60_000;
 /** The terms of a period, each with what it adds to the chosen minute: the last minute is included. */
 const PERIOD = { deleted_from: 0, deleted_to: MINUTE_MS - 1 };
 
-/** @returns {View} */
-export function trashView(query) {
+/** @param {Route} route */
+export function TrashView({ query }) {
   const terms = Object.fromEntries([...query].filter(([name, value]) => name in PERIOD && Date.parse(value)));
   const hasPeriod = Object.keys(terms).length > 0;
-  const heading = el("h1", { tabindex: "-1" }, t("frame.trash"));
-  const content = el("div", {});
-  const help = el("p", { class: "soft" }, t(trashMs() ? "trash.help" : "trash.off"));
-  const node = el("article", { class: "trash" }, heading, help, periodForm(terms), content);
-  const selected = new Set(); // ids
-  const deleters = new Deleters();
-  /** @type {Awaited<ReturnType<typeof readTrash>>} What is shown; null at first, and after an error. */
-  let found = null;
-  let limit = TRASH_PAGE;
-  let reads = 0;
-  let due = 0;
+  const [limit, setLimit] = useState(TRASH_PAGE);
+  const [reads, setReads] = useState(0);
+  const read = () => setReads((count) => count + 1);
+  const { found, error } = useLoaded(() => readOrFail(terms, limit), [limit, reads]) ?? {};
+  const heading = useRef(null);
 
-  async function read() {
-    reads += 1;
-    const own = reads;
-    try {
-      const result = await readTrash(terms, limit);
-      if (own !== reads) return; // a later read has begun
-      // Replacing a control while it is pressed would lose the click.
-      if (JSON.stringify(result) === JSON.stringify(found)) return;
-      found = result;
-      const listed = new Set(found.items.map(({ id }) => id));
-      for (const id of selected) if (!listed.has(id)) selected.delete(id);
-      draw();
-    } catch (error) {
-      if (own !== reads) return;
-      found = null;
-      content.replaceChildren(problemNode("photos", error, read));
-    }
+  useTitle(t("frame.trash"));
+  useMount(() => onTrashChanges(read));
+  useFocusFallback(() => heading.current.focus({ preventScroll: true }));
+
+  function content() {
+    if (error) return problemNode("photos", error, read);
+    if (!found) return null;
+    if (!found.items.length)
+      return h("p", { class: "none", role: "status" }, t(hasPeriod ? "trash.noneInPeriod" : "trash.none"));
+    return [
+      h(TrashList, { found, terms, read }),
+      found.hasMore && button(t("trash.more"), { onClick: () => setLimit(limit + TRASH_PAGE) }),
+    ];
   }
 
+  return h(
+    "article",
+    { class: "trash" },
+    h("h1", { ref: heading, tabindex: -1 }, t("frame.trash")),
+    h("p", { class: "soft" }, t(trashMs() ? "trash.help" : "trash.off")),
+    periodForm(terms),
+    h("div", {}, content()),
+  );
+}
+
+async function readOrFail(terms, limit) {
+  try {
+    return { found: await readTrash(terms, limit) };
+  } catch (error) {
+    return { error };
+  }
+}
+
+/** Call *read* soon after photos were deleted or restored; return a function that unsubscribes. */
+function onTrashChanges(read) {
+  let due = 0;
   function readSoon() {
     due ||= setTimeout(() => {
       due = 0;
       read();
     }, REFRESH_DELAY_MS);
   }
+  // Only loaded photos are reported as changed, and photos in the trash are never loaded.
+  const subscriptions = [
+    listen((changed) => [...changed].some(({ status }) => status === "deleted") && readSoon()),
+    onStream("unknown", ({ type }) => ["photo.deleted", "photo.restored"].includes(type) && readSoon()),
+  ];
+  return () => {
+    for (const unsubscribe of subscriptions) unsubscribe();
+    clearTimeout(due);
+  };
+}
 
-  function select(ids, on) {
-    for (const id of ids) selected[on ? "add" : "delete"](id);
-    draw();
+/** A photo that was restored and deleted again gets a new row, which is not selected. */
+const rowKey = ({ id, finished_at: deletedAt }) => `${id} ${deletedAt}`;
+
+/** @param {{found: Awaited<ReturnType<typeof readTrash>>, terms: object, read(): void}} props */
+function TrashList({ found: { items, total, hasMore }, terms, read }) {
+  const [checked, setChecked] = useState(new Set()); // keys of rows
+  const selected = items.filter((photo) => checked.has(rowKey(photo)));
+
+  function select(photos, on) {
+    const next = new Set(checked);
+    for (const key of photos.map(rowKey)) {
+      if (on) next.add(key);
+      else next.delete(key);
+    }
+    setChecked(next);
   }
 
-  function showMore() {
-    limit += TRASH_PAGE;
-    read();
-  }
+  const restore = (photos) => restoreEach(photos.map(({ id }) => id)).then(read);
 
-  function draw() {
-    const focused = focusedIn(content);
-    const { items, hasMore } = found;
-    const empty = el("p", { class: "none", role: "status" }, t(hasPeriod ? "trash.noneInPeriod" : "trash.none"));
-    const list = () => [
-      mayEdit() && toolbar(),
-      el("ul", {}, items.map(row)),
-      hasMore && button(t("trash.more"), { "data-name": "more", onclick: showMore }),
-    ];
-    content.replaceChildren(...present(items.length ? list() : empty));
-    if (!focused) return;
-    /** @type {HTMLElement} */
-    const same = content.querySelector(`[data-name="${focused.dataset.name}"]`);
-    (same ?? heading).focus({ preventScroll: true });
-  }
-
-  function toolbar() {
-    const { items, total, hasMore } = found;
-    const ids = items.map(({ id }) => id);
-    const all = checkbox("all", null, selected.size === ids.length, (on) => select(ids, on));
-    all.indeterminate = selected.size > 0 && selected.size < ids.length;
-    const restoreSelected = () => restoreEach([...selected]).then(read);
+  function restoreFound() {
     // What is deleted while the question is open was not counted, and stays in the trash.
     const newest = Math.max(...items.map((photo) => Date.parse(photo.finished_at)));
     const counted = hasMore ? terms : { ...terms, deleted_to: new Date(newest).toISOString() };
-    const restoreFound = () => confirmRestore(total, () => restoreAll(counted).then(read));
+    confirmRestore(total, () => restoreAll(counted).then(read));
+  }
+
+  function toolbar() {
+    const n = selected.length;
+    const all = checkbox({ checked: n === items.length, indeterminate: n > 0 && n < items.length }, (on) =>
+      select(items, on),
+    );
     const allText = total === null ? t("trash.restoreEverything") : t("trash.restoreAll", { n: total });
-    const [text, onclick] = selected.size
-      ? [t("trash.restoreSelected", { n: selected.size }), restoreSelected]
-      : [allText, restoreFound];
-    return el(
+    return h(
       "p",
       { class: "row" },
-      el("label", {}, all, t("trash.selectShown")),
-      button(text, { kind: "main", "data-name": "restore", onclick }, "undo"),
+      h("label", {}, all, t("trash.selectShown")),
+      n > 0
+        ? button(t("trash.restoreSelected", { n }), { kind: "main", onClick: () => restore(selected) }, "undo")
+        : button(allText, { kind: "main", onClick: restoreFound }, "undo"),
     );
   }
 
   /** @param {Api.PhotoSummary} photo */
   function row(photo) {
     const { id, filename: name } = photo;
+    const key = rowKey(photo);
     const facts = [
       t("trash.deletedAt", { time: dayAndTime(photo.finished_at) }),
       t("trash.until", { time: dayAndTime(photo.restorable_until) }),
       size(photo.bytes),
       !tokenOwner() && photo.owner && t("search.owner", { owner: photo.owner }),
     ];
-    const choice = checkbox(`select ${id}`, t("gallery.select", { name }), selected.has(id), (on) => select([id], on));
-    return el(
+    const label = t("gallery.select", { name });
+    const choice = checkbox({ checked: checked.has(key), "aria-label": label }, (on) => select([photo], on));
+    return h(
       "li",
-      {},
-      mayEdit() && el("label", {}, choice),
-      el(
+      { key },
+      mayEdit() && h("label", {}, choice),
+      h(
         "p",
         {},
-        el("a", { href: `#/photos/${id}`, "data-name": `open ${id}` }, name),
-        el("small", {}, facts.filter(Boolean).join(" · "), !tokenOwner() && deleters.nodeOf(photo)),
+        h("a", { href: `#/photos/${id}` }, name),
+        h("small", {}, facts.filter(Boolean).join(" · "), !tokenOwner() && h(Deleter, { key: photo.revision, id })),
       ),
       mayEdit() &&
         button(t("trash.restore"), {
           "aria-label": t("trash.restoreNamed", { name }),
-          "data-name": `restore ${id}`,
-          onclick: ({ detail }) => detail < 2 && restoreEach([id]).then(read), // the next row moves under the pointer
+          onClick: ({ detail }) => detail < 2 && restore([photo]), // the next row moves under the pointer
         }),
     );
   }
 
-  // Only loaded photos are reported as changed, and photos in the trash are never loaded.
-  const subscriptions = [
-    listen((changed) => [...changed].some(({ status }) => status === "deleted") && readSoon()),
-    onStream("unknown", ({ type }) => ["photo.deleted", "photo.restored"].includes(type) && readSoon()),
-  ];
-  read();
-  return {
-    title: t("frame.trash"),
-    node,
-    left() {
-      for (const unsubscribe of subscriptions) unsubscribe();
-      clearTimeout(due);
-      deleters.stop();
-    },
-  };
+  return [mayEdit() && toolbar(), h("ul", {}, items.map(row))];
 }
 
-/** Who has deleted each photo. Only its status document says that, so it is read when its row comes into view. */
-class Deleters {
-  #nodes = new Map(); // id and revision: the node, which outlives a redraw
-  #observer = new IntersectionObserver((entries) => {
-    for (const { isIntersecting, target } of entries) if (isIntersecting) this.#fill(target);
-  });
-
-  /** @param {Api.PhotoSummary} photo */
-  nodeOf({ id, revision }) {
-    const key = `${id} ${revision}`;
-    if (!this.#nodes.has(key)) {
-      const node = el("span", { "data-id": id });
-      this.#nodes.set(key, node);
-      this.#observer.observe(node);
-    }
-    return this.#nodes.get(key);
-  }
-
-  stop() {
-    this.#observer.disconnect();
-  }
-
-  async #fill(node) {
-    this.#observer.unobserve(node);
-    const photo = await fetchJson(`/status/${node.dataset.id}`).catch(() => null);
-    const text = photo && deletedBy(photo);
-    if (text) node.textContent = ` · ${text}`;
-  }
+/** Who has deleted a photo. Only its status document says that, so it is read when its row comes into view. */
+function Deleter({ id }) {
+  const ref = useRef(null);
+  const [photo, setPhoto] = useState(null);
+  useMount(() => whenVisible(ref.current, () => fetchJson(`/status/${id}`).then(setPhoto, () => {})));
+  const text = photo && deletedBy(photo);
+  return h("span", { ref }, text && ` · ${text}`);
 }
 
-const checkbox = (name, label, checked, change) =>
-  el("input", {
-    type: "checkbox",
-    checked,
-    "aria-label": label,
-    "data-name": name,
-    onchange: ({ currentTarget }) => change(currentTarget.checked),
-  });
+const checkbox = (props, change) => h("input", { type: "checkbox", ...props, onChange: () => change(!props.checked) });
 
 /** A time as the value of a `datetime-local` field. */
 function localValue(time) {
@@ -200,17 +177,17 @@ function localValue(time) {
 /** The form for the period of the deletions. The URL keeps the period. */
 function periodForm(terms) {
   const field = (name) => {
-    const value = terms[name] && localValue(terms[name]);
-    return el("label", {}, t(`trash.fields.${name}`), el("input", { type: "datetime-local", name, value }));
+    const defaultValue = terms[name] && localValue(terms[name]);
+    return h("label", {}, t(`trash.fields.${name}`), h("input", { type: "datetime-local", name, defaultValue }));
   };
-  const onsubmit = (event) => {
+  const onSubmit = (event) => {
     event.preventDefault();
     const query = new URLSearchParams();
     for (const [name, value] of new FormData(event.target))
       if (value) query.set(name, new Date(Date.parse(String(value)) + PERIOD[name]).toISOString());
     go(query.size ? `#/trash?${query}` : "#/trash");
   };
-  return el("form", { onsubmit }, Object.keys(PERIOD).map(field), button(t("search.show"), { type: "submit" }));
+  return h("form", { onSubmit }, Object.keys(PERIOD).map(field), button(t("search.show"), { type: "submit" }));
 }
 
 /** Ask before restoring *n* photos (null if unknown), because others may have deleted some of them on purpose. */
@@ -221,13 +198,13 @@ function confirmRestore(n, restore) {
   };
   const dialog = openDialog(
     { class: "ask", "aria-labelledby": "restore-title", "aria-describedby": "restore-help" },
-    el("h2", { id: "restore-title" }, n === null ? t("trash.questionAll") : t("trash.question", { n })),
-    el("p", { id: "restore-help" }, t("trash.questionHelp")),
-    el(
+    h("h2", { id: "restore-title" }, n === null ? t("trash.questionAll") : t("trash.question", { n })),
+    h("p", { id: "restore-help" }, t("trash.questionHelp")),
+    h(
       "p",
       { class: "row" },
-      button(t("gallery.keep"), { onclick: () => dialog.close() }),
-      button(t("trash.restore"), { kind: "main", onclick: confirm }, "undo"),
+      button(t("gallery.keep"), { onClick: () => dialog.close() }),
+      button(t("trash.restore"), { kind: "main", onClick: confirm }, "undo"),
     ),
   );
 }

@@ -1,50 +1,47 @@
 // The empty states of the gallery.
 
+import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { button, el } from "../../parts/ui.js";
+import { button } from "../../parts/ui.js";
 import { cannotRead } from "../../service/session.js";
 import { choose } from "../../uploads/choose.js";
-import { noResult } from "./nothing-found.js";
+import { NoResult } from "./nothing-found.js";
 
 /** A phone has nothing to drop, and no folders. */
 const onPhone = () => matchMedia("(max-width: 53.75em), (hover: none)").matches;
 
 export function nothingYet() {
   const phone = onPhone();
-  return el(
+  return h(
     "div",
     { class: "empty first" },
-    el("div", { class: "frames", "aria-hidden": "true" }, el("i"), el("i"), el("i")),
-    el("h2", {}, t(phone ? "uploads.firstTitlePhone" : "uploads.firstTitle")),
-    el("p", {}, t(phone ? "uploads.firstHelpPhone" : "uploads.firstHelp")),
-    cannotRead() && el("p", {}, t("frame.problems.needsRead")),
-    el(
+    h("div", { class: "frames", "aria-hidden": "true" }, h("i", {}), h("i", {}), h("i", {})),
+    h("h2", {}, t(phone ? "uploads.firstTitlePhone" : "uploads.firstTitle")),
+    h("p", {}, t(phone ? "uploads.firstHelpPhone" : "uploads.firstHelp")),
+    cannotRead() && h("p", {}, t("frame.problems.needsRead")),
+    h(
       "p",
       { class: "row" },
-      button(t("uploads.choosePhotos"), { kind: "main", onclick: () => choose() }, "upload"),
-      !phone && button(t("uploads.chooseFolder"), { onclick: () => choose(true) }, "folder"),
+      button(t("uploads.choosePhotos"), { kind: "main", onClick: () => choose() }, "upload"),
+      !phone && button(t("uploads.chooseFolder"), { onClick: () => choose(true) }, "folder"),
     ),
     !phone &&
-      el(
+      h(
         "details",
         {},
-        el("summary", {}, t("uploads.terminal")),
-        el("code", {}, `curl -F file=@photo.jpg ${new URL("upload/", location.href).href}`),
+        h("summary", {}, t("uploads.terminal")),
+        h("code", {}, `curl -F file=@photo.jpg ${new URL("upload/", location.href).href}`),
       ),
   );
 }
 
 export const nothingFound = (filters) =>
-  filters.every(({ kind }) => kind === "order") ? nothingYet() : noResult(filters);
+  filters.every(({ kind }) => kind === "order") ? nothingYet() : h(NoResult, { filters });
 
 const SHAPES = [1.5, 0.7, 1.3, 1.8, 1, 1.5, 1.3, 0.7, 1.5, 1.8, 1, 1.3];
 export const skeleton = () =>
-  el(
+  h(
     "div",
-    { class: "skeleton", role: "status", "aria-label": t("sharing.reading") },
-    SHAPES.map((ratio) => {
-      const node = el("i");
-      node.style.setProperty("--ratio", String(ratio));
-      return node;
-    }),
+    { key: "skeleton", class: "skeleton", role: "status", "aria-label": t("sharing.reading") },
+    SHAPES.map((ratio) => h("i", { style: { "--ratio": ratio } })),
   );

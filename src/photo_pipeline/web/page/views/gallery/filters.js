@@ -1,12 +1,14 @@
 // The filters of the gallery: one field for everything that the API can search. They are part of the URL.
 
+import { useRedraw } from "../../parts/hooks.js";
+import { h, useLayoutEffect, useMemo, useRef, useState } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { button, count, el, go, icon } from "../../parts/ui.js";
+import { button, count, go, icon, keyHint } from "../../parts/ui.js";
 import { galleryUrl } from "../../service/lists.js";
 import { partsOf } from "../../service/words.js";
 import { forgetSearches, rememberSearch } from "./last-searches.js";
 import { pastedPhoto, Search } from "./searching.js";
-import { suggestionsFor } from "./suggestions.js";
+import { suggestionGroup, suggestionsFor } from "./suggestions.js";
 import { chipsOf, openDateRange, swatch } from "./terms.js";
 
 const open = (filters) => go(galleryUrl(filters));
@@ -22,18 +24,19 @@ export function toggle(text, n, value, filters) {
   const on = filters.some((filter) => filter.kind === "status" && filter.value === value);
   if (!n && !on) return null;
   const others = filters.filter((filter) => filter.kind !== "status");
-  return el(
+  return h(
     "button",
     {
+      key: value,
       type: "button",
       class: "toggle",
-      "aria-pressed": String(on),
-      onclick: () => open(on ? others : [...others, { kind: "status", value }]),
+      "aria-pressed": on,
+      onClick: () => open(on ? others : [...others, { kind: "status", value }]),
     },
     value === "failed" && icon("alert"),
     text,
     " ",
-    el("b", {}, n ? count(n) : ""),
+    h("b", {}, n ? count(n) : ""),
   );
 }
 
@@ -62,7 +65,7 @@ function withoutLast(filters) {
 
 let closed = false; // whether the field gets the focus without opening its suggestions
 
-/** Keep the focus in the field, although it is rendered again with other filters. */
+/** Keep the focus in the field, although other filters are another route, with a new view. */
 function keepTyping() {
   if (matchMedia("(hover: none)").matches) return; // the keyboard of a phone covers the photos
   const focus = () => {
@@ -75,19 +78,19 @@ function keepTyping() {
 
 /** The field with its suggestions, and beside it the sort order and the date range. */
 export const filterField = (filters) => [
-  searchField(filters),
-  el("div", { class: "sorting" }, order(filters), days(filters)),
+  h(SearchField, { filters }),
+  h("div", { class: "sorting" }, order(filters), days(filters)),
 ];
 
 function order(filters) {
   const others = filters.filter(({ kind }) => kind !== "order");
   const current = filters.find(({ kind }) => kind === "order")?.value;
-  const option = (value) => el("option", { value, selected: value === current }, t(`search.${value}`));
-  return el(
+  const option = (value) => h("option", { value, selected: value === current }, t(`search.${value}`));
+  return h(
     "select",
     {
       "aria-label": t("search.order"),
-      onchange: ({ target: { value } }) => open(value === "newest" ? others : [...others, { kind: "order", value }]),
+      onChange: ({ target: { value } }) => open(value === "newest" ? others : [...others, { kind: "order", value }]),
     },
     ["newest", "oldest", "taken"].map(option),
   );
@@ -99,141 +102,155 @@ function days(filters) {
   const choose = () => openDateRange(filters, (chosen) => show([...others, ...chosen]));
   return button(
     t(some ? "search.chosenDays" : "search.anyDay"),
-    { "aria-haspopup": "dialog", onclick: choose },
+    { "aria-haspopup": "dialog", onClick: choose },
     "down",
   );
 }
 
-function searchField(filters) {
-  const shown = chipsOf(filters);
-  const input = el("input", {
-    id: "search",
-    type: "text",
-    role: "combobox",
-    autocomplete: "off",
-    spellcheck: "false",
-    autocapitalize: "none",
-    enterkeyhint: "search",
-    "aria-expanded": "false",
-    "aria-controls": "suggestions",
-    "aria-autocomplete": "list",
-    "aria-label": t("search.field"),
-    placeholder: shown.length ? null : t("search.hint"),
-  });
-  const list = el("ul", { id: "suggestions", role: "listbox", "aria-label": t("search.offers"), hidden: true });
-  const chips = shown.map((chip) =>
-    el(
-      "button",
-      {
-        type: "button",
-        class: "chip",
-        "aria-label": t("search.without", { text: chip.text }),
-        onclick: () => open(filters.filter((filter) => !chip.filters.includes(filter))),
-      },
-      swatch(chip),
-      el("span", {}, chip.text),
-      icon("cross"),
-    ),
+function filterChip(chip, filters) {
+  const onClick = () => open(filters.filter((filter) => !chip.filters.includes(filter)));
+  return h(
+    "button",
+    { type: "button", class: "chip", "aria-label": t("search.without", { text: chip.text }), onClick },
+    swatch(chip),
+    h("span", {}, chip.text),
+    icon("cross"),
   );
-  const typed = () => input.value.trim();
-  const search = new Search(filters, () => list.hidden || suggest());
-  let options = []; // {node, choose, first}, as they are shown
-  let highlighted = null; // an option
-  let byHand = false; // whether the user has highlighted it
+}
 
-  const choose = (one) => {
+/** The field keeps the focus, and a touch that scrolls the suggestions chooses none. */
+const ignorePress = (event) => event.preventDefault();
+
+function SearchField({ filters }) {
+  const redraw = useRedraw();
+  const input = useRef(null);
+  const search = useMemo(() => new Search(filters, redraw), []);
+  const [text, setText] = useState("");
+  const [isOpen, setOpen] = useState(false);
+  const [pickedKey, setPickedKey] = useState(null); // of the suggestion that the user has highlighted
+
+  const chips = chipsOf(filters);
+  const typed = text.trim();
+  const groups = isOpen ? suggestionsFor(filters, typed, search) : [];
+  const suggestions = groups.flatMap((group) => group.suggestions);
+  const picked = suggestions.find(({ key }) => key === pickedKey);
+  const highlighted = picked ?? suggestions.find(({ first }) => first);
+  const idOf = (one) => `suggestion-${suggestions.indexOf(one)}`;
+
+  useLayoutEffect(() => {
+    if (picked) document.getElementById(idOf(picked)).scrollIntoView({ block: "nearest" });
+  }, [picked?.key]);
+
+  function choose(one) {
     if (one.photo) go(`#/photos/${one.photo.id}`);
     else if (one.kind === "days")
       openDateRange(filters, (chosen) => show([...filters.filter(({ kind }) => !DAYS.includes(kind)), ...chosen]));
     else if (one.kind === "search") show(one.filters);
     else if (one.kind === "forget") {
       forgetSearches();
-      suggest();
+      redraw();
     } else show(withFilter(filters, one));
-  };
+  }
 
-  function suggest() {
-    const before = highlighted?.one.key;
-    options = [];
-    const option = (one, props, ...inside) => {
-      const node = el(
-        "li",
-        { id: `suggestion-${options.length}`, role: "option", ...props, onclick: () => choose(one) },
-        ...inside,
-      );
-      options.push({ node, one });
-      return node;
-    };
-    list.replaceChildren(...suggestionsFor(filters, typed(), search, option));
-    list.hidden = false;
-    input.setAttribute("aria-expanded", "true");
-    const same = byHand && options.find(({ one }) => one.key === before);
-    byHand = Boolean(same);
-    highlight(same || options.find(({ one }) => one.first));
+  function step(by) {
+    if (!isOpen) return setOpen(true);
+    const from = suggestions.indexOf(highlighted);
+    const to = from < 0 && by < 0 ? by : from + by;
+    setPickedKey(suggestions.at(to % suggestions.length).key);
   }
-  function highlight(option) {
-    highlighted = option ?? null;
-    for (const each of options) each.node.setAttribute("aria-selected", String(each === option));
-    if (!option) return input.removeAttribute("aria-activedescendant");
-    input.setAttribute("aria-activedescendant", option.node.id);
-    if (byHand) option.node.scrollIntoView({ block: "nearest" });
-  }
-  function close() {
-    list.hidden = true;
-    input.setAttribute("aria-expanded", "false");
-    input.removeAttribute("aria-activedescendant");
-  }
-  const step = (by) => {
-    if (list.hidden) return suggest();
-    const from = options.indexOf(highlighted);
-    byHand = true;
-    highlight(options.at((from < 0 && by < 0 ? by : from + by) % options.length));
-  };
-  const words = () => ({ kind: "q", value: typed() });
-  const enter = async ({ ctrlKey, metaKey }) => {
-    const all = ctrlKey || metaKey;
-    if (!typed() && (all || !byHand)) return;
+
+  async function enter({ ctrlKey, metaKey }) {
+    const onlyWords = ctrlKey || metaKey;
+    const words = { kind: "q", value: typed };
+    if (!typed && (onlyWords || !picked)) return;
     keepTyping();
-    if (all) return choose(words());
-    if (byHand || highlighted?.one.kind !== "q") return choose(highlighted?.one ?? words());
-    const found = words();
-    const id = await search.named(found.value);
+    if (onlyWords) return choose(words);
+    if (picked || highlighted?.kind !== "q") return choose(highlighted ?? words);
+    const id = await search.named(typed);
     if (id) go(`#/photos/${id}`);
-    else if (input.isConnected) choose(found);
-  };
+    else if (input.current) choose(words);
+  }
+
+  async function onInput() {
+    const { value } = input.current;
+    setText(value);
+    setPickedKey(null);
+    setOpen(true);
+    search.update(value.trim());
+    const id = await pastedPhoto(value);
+    if (id && input.current) go(`#/photos/${id}`);
+  }
+
   const keys = {
     ArrowDown: () => step(1),
     ArrowUp: () => step(-1),
     Enter: enter,
-    Escape: () => {
-      if (!input.value) return input.blur();
-      input.value = "";
-      suggest();
-    },
+    Escape: () => (text ? setText("") : input.current.blur()),
   };
-  input.addEventListener("focus", () => closed || suggest());
-  input.addEventListener("click", () => list.hidden && suggest());
-  input.addEventListener("input", async () => {
-    byHand = false;
-    suggest();
-    search.update(typed());
-    const id = await pastedPhoto(typed());
-    if (id && input.isConnected) go(`#/photos/${id}`);
-  });
-  input.addEventListener("blur", close);
-  input.addEventListener("keydown", (event) => {
+  function onKeyDown(event) {
     if (event.isComposing) return; // Enter confirms IME input
     // Holding Backspace to empty the field must not remove filters.
-    if (event.key === "Backspace" && !event.repeat && !input.value && shown.length) {
+    if (event.key === "Backspace" && !event.repeat && !text && chips.length) {
       keepTyping();
       open(withoutLast(filters));
     }
     if (!keys[event.key]) return;
     event.preventDefault();
     keys[event.key](event);
-  });
-  // The field keeps the focus, and a touch that scrolls the suggestions chooses none.
-  list.addEventListener("pointerdown", (event) => event.preventDefault());
-  list.addEventListener("mousedown", (event) => event.preventDefault());
-  return el("div", { class: "search" }, icon("search"), chips, input, el("kbd", { "aria-hidden": "true" }, "/"), list);
+  }
+
+  const option = (one) =>
+    h(
+      "li",
+      {
+        key: one.key,
+        id: idOf(one),
+        role: "option",
+        class: one.isWide ? "wide" : null,
+        "aria-selected": one === highlighted,
+        onClick: () => choose(one),
+      },
+      one.content,
+    );
+  return h(
+    "div",
+    { class: "search" },
+    icon("search"),
+    chips.map((chip) => filterChip(chip, filters)),
+    h("input", {
+      ref: input,
+      id: "search",
+      type: "text",
+      value: text,
+      role: "combobox",
+      autocomplete: "off",
+      spellcheck: false,
+      autocapitalize: "none",
+      enterkeyhint: "search",
+      "aria-expanded": isOpen,
+      "aria-controls": "suggestions",
+      "aria-activedescendant": highlighted && idOf(highlighted),
+      "aria-autocomplete": "list",
+      "aria-label": t("search.field"),
+      placeholder: chips.length ? undefined : t("search.hint"),
+      onFocus: () => setOpen(!closed),
+      onClick: () => setOpen(true),
+      onBlur: () => setOpen(false),
+      onInput,
+      onKeyDown,
+    }),
+    keyHint("/"),
+    h(
+      "ul",
+      {
+        id: "suggestions",
+        role: "listbox",
+        "aria-label": t("search.offers"),
+        hidden: !isOpen,
+        onPointerDown: ignorePress,
+        onMouseDown: ignorePress,
+      },
+      groups.map((group) => suggestionGroup(group, option)),
+    ),
+  );
 }

@@ -1,11 +1,13 @@
 // The virtualised grid: only the tiles near the viewport are in the DOM.
+// Scrolling must not compare all tiles, so the grid places its items itself. Preact renders what is in each.
 
+import { h, render } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { button, el } from "../../parts/ui.js";
+import { button, classes } from "../../parts/ui.js";
 import { refreshQuietly } from "../../service/photos.js";
 import { showPreview } from "../../uploads/previews.js";
 import { HEADING } from "./layout.js";
-import { isMoving, onlyWaits, redrawTile, tile } from "./tile.js";
+import { onlyWaits, Tile } from "./tile.js";
 
 const BELOW_BAR = 100; // pixels from the top of the viewport to the scroll anchor
 
@@ -13,7 +15,7 @@ const BELOW_BAR = 100; // pixels from the top of the viewport to the scroll anch
 export const photoAt = (node) => node?.closest?.("li")?.photo;
 export const focusedPhoto = () => photoAt(document.activeElement);
 
-/** Renders sections into a node; *selection* returns the selection, *unfold* shows all waiting photos. */
+/** Renders sections into the element that the ref *node* points to; *unfold* shows all waiting photos. */
 export class Grid {
   sections = [];
   height = 0;
@@ -61,8 +63,8 @@ export class Grid {
       if (names.has(name)) this.#head(day, names.get(name));
       else this.#drop(name);
     }
-    this.#node.style.height = this.height ? `${this.height}px` : "";
-    this.offset = this.#node.offsetTop;
+    this.#node.current.style.height = this.height ? `${this.height}px` : "";
+    this.offset = this.#node.current.offsetTop;
     const top = anchor ? this.topOf(anchor.photo) : undefined;
     if (top !== undefined) window.scrollTo(0, top - anchor.top);
     this.draw();
@@ -90,7 +92,7 @@ export class Grid {
         if (!day) {
           day = this.#day(section);
           if (after) after.after(day);
-          else this.#node.prepend(day);
+          else this.#node.current.prepend(day);
         }
         this.#fill(section, day.lastChild, from - section.top - HEADING, to - section.top - HEADING);
       } else if (day && !day.contains(focused)) {
@@ -117,75 +119,66 @@ export class Grid {
     const known = this.#shown.get(photo);
     if (!known) return;
     if (photo.stale) return refreshQuietly(photo);
-    const fresh = tile(photo, known.cell.width, known.moving && photo.status === "done");
-    known.moving = isMoving(photo);
-    redrawTile(known.item.firstChild, fresh);
-    this.#mark(photo, known.item);
+    this.#renderItem(known);
   }
 
   /** Show what is selected. */
   mark() {
-    for (const [photo, { item }] of this.#shown) this.#mark(photo, item);
-    for (const section of this.sections) {
-      const checkbox = this.#days.get(section.name)?.querySelector("header input");
-      if (checkbox) this.#markDay(checkbox, section);
-    }
+    for (const known of this.#shown.values()) this.#renderItem(known);
+    for (const day of this.#days.values()) this.#head(day, day.section);
   }
 
-  #mark(photo, item) {
-    const on = this.#selection().has(photo);
-    const reason = on && this.#selection().reasons.get(photo);
-    item.classList.toggle("selected", on);
-    item.classList.toggle("waits", onlyWaits(photo));
-    const checkbox = item.querySelector("input");
-    checkbox.checked = on;
-    checkbox.disabled = !photo.id;
-    checkbox.title = reason || "";
-    item.querySelectorAll(".reason, .chosen").forEach((text) => text.remove());
-    if (on) item.firstChild.prepend(el("span", { class: "unseen chosen" }, t("gallery.isSelected")));
-    if (reason) item.append(el("span", { class: "reason" }, reason));
-  }
-
-  #markDay(checkbox, { photos }) {
-    checkbox.checked = photos.every((photo) => this.#selection().has(photo));
-    checkbox.indeterminate = !checkbox.checked && photos.some((photo) => this.#selection().has(photo));
+  #renderItem({ item, cell: { photo, width } }) {
+    const isSelected = this.#selection.has(photo);
+    const reason = isSelected && this.#selection.reasons.get(photo);
+    const checkbox = h("input", {
+      type: "checkbox",
+      tabindex: -1,
+      checked: isSelected,
+      disabled: !photo.id,
+      title: reason || "",
+      "aria-label": t("gallery.select", { name: photo.filename }),
+    });
+    const content = [
+      h(Tile, { photo, width, isSelected }),
+      h("label", { class: "ring" }, checkbox),
+      reason && h("span", { class: "reason" }, reason),
+    ];
+    item.className = classes(isSelected && "selected", onlyWaits(photo) && "waits");
+    render(content, item);
   }
 
   #day(section) {
-    const id = `day-${section.photos[0].order}`;
-    const checkbox = el("label", { class: "ring" }, el("input", { type: "checkbox" }));
-    const day = el(
-      "section",
-      { class: "day", "aria-labelledby": id },
-      el("header", {}, checkbox, el("h2", { id })),
-      el("ul"),
-    );
+    const day = document.createElement("section");
+    day.className = "day";
     this.#days.set(section.name, day);
     this.#head(day, section);
     return day;
   }
 
-  /** Render the heading of a section, and the rows that replace folded photos. */
+  /** Render the heading of a section, the rows that replace folded photos, and the list for its items. */
   #head(day, section) {
-    const list = day.lastChild;
-    const [checkbox, name] = day.firstChild.children;
-    day.section = section;
-    Object.assign(day.style, { top: `${section.top}px`, height: `${section.height}px` });
-    list.style.height = `${section.inner}px`;
-    if (name.dataset.text !== section.name + section.date) {
-      name.dataset.text = section.name + section.date;
-      name.replaceChildren(section.name, " ", ...(section.date ? [el("small", {}, section.date)] : []));
-    }
-    checkbox.firstChild.setAttribute("aria-label", t("gallery.selectDay", { day: section.name }));
-    this.#markDay(checkbox.firstChild, section);
-    day.querySelectorAll(".fold").forEach((fold) => fold.remove());
+    const id = `day-${section.photos[0].order}`;
+    const isSelected = (photo) => this.#selection.has(photo);
+    const checked = section.photos.every(isSelected);
+    const indeterminate = !checked && section.photos.some(isSelected);
+    const label = t("gallery.selectDay", { day: section.name });
+    const header = h(
+      "header",
+      {},
+      h("label", { class: "ring" }, h("input", { type: "checkbox", checked, indeterminate, "aria-label": label })),
+      h("h2", { id }, section.name, " ", section.date && h("small", {}, section.date)),
+    );
     const fold = ({ n, top }) =>
       button(t("gallery.moreWait", { n }), {
         kind: "fold",
-        size: { top: `${top + HEADING}px` },
-        onclick: this.#unfold,
+        style: { top: `${top + HEADING}px` },
+        onClick: this.#unfold,
       });
-    list.before(...section.folds.map(fold));
+    day.section = section;
+    day.setAttribute("aria-labelledby", id);
+    Object.assign(day.style, { top: `${section.top}px`, height: `${section.height}px` });
+    render([header, section.folds.map(fold), h("ul", { style: { height: `${section.inner}px` } })], day);
   }
 
   #place({ item, cell, section }) {
@@ -201,13 +194,10 @@ export class Grid {
 
   #put(cell, section) {
     const { photo } = cell;
-    const label = t("gallery.select", { name: photo.filename });
-    const checkbox = el("input", { type: "checkbox", tabindex: "-1", "aria-label": label });
-    const item = el("li", {}, tile(photo, cell.width), el("label", { class: "ring" }, checkbox));
-    Object.assign(item, { photo });
-    const tileOf = { item, cell, section, moving: isMoving(photo) };
+    const item = Object.assign(document.createElement("li"), { photo });
+    const tileOf = { item, cell, section };
     this.#place(tileOf);
-    this.#mark(photo, item);
+    this.#renderItem(tileOf);
     this.#shown.set(photo, tileOf);
     if (photo.stale) refreshQuietly(photo);
     showPreview(photo);

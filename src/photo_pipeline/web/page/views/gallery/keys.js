@@ -3,16 +3,18 @@
 import { leap, step } from "./arrows.js";
 import { focusedPhoto } from "./grid.js";
 import { printSheet } from "./print.js";
+import { selectionKeys } from "./selection/keys.js";
 
 /**
  * @param {import("./state.js").GalleryState} state
- * @param {import("./render.js").GalleryRenderer} renderer
+ * @param {import("./controller.js").GalleryController} controller
+ * @param {(action: string) => void} run Runs an action on the selection.
  */
-export function galleryKeys(state, { gallery, tools }) {
+export function galleryKeys(state, { gallery, selecting }, run) {
   const move = (moveFocus, by) => (event) => {
     const from = focusedPhoto();
-    const moved = moveFocus(gallery, by);
-    if (moved && event.shiftKey) tools.extend(from, focusedPhoto());
+    const moved = moveFocus(gallery.current, by);
+    if (moved && event.shiftKey) selecting.extend(from, focusedPhoto());
     return moved;
   };
   return {
@@ -21,6 +23,6 @@ export function galleryKeys(state, { gallery, tools }) {
     ArrowDown: move(leap, 1),
     ArrowUp: move(leap, -1),
     "ctrl p": () => printSheet(state.printable),
-    ...tools.keys,
+    ...selectionKeys(gallery, selecting, run),
   };
 }

@@ -1,7 +1,9 @@
 // Explains an empty result: the terms that match nothing, and how many photos there are without each.
 
+import { useLoaded } from "../../parts/hooks.js";
+import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { button, el, listed } from "../../parts/ui.js";
+import { button, listed } from "../../parts/ui.js";
 import { isDescriptionSearchOff } from "../../service/matches.js";
 import { partsOf } from "../../service/words.js";
 import { show } from "./filters.js";
@@ -36,55 +38,49 @@ async function explain(terms) {
   return { missing, ways: ways.filter(({ n }) => n).sort((a, b) => b.n - a.n) };
 }
 
-/** Buttons for the photos of the owner or batch whose id was searched as a word. They appear if there are any. */
-export function idOffers(filters) {
-  const node = el("span", { class: "row", hidden: true });
-  for (const words of filters.filter(({ kind }) => kind === "q").slice(0, MAX_TERMS)) {
+/** The owners and batches whose id was searched as a word, each with the `rest` of the filters. */
+async function findSearchedIds(filters) {
+  const searched = filters.filter(({ kind }) => kind === "q").slice(0, MAX_TERMS);
+  const searches = searched.map(async (words) => {
     const rest = filters.filter((filter) => filter !== words);
-    findIds(rest, words.value).then(({ ids }) => {
-      for (const one of ids) {
-        const text = t(`search.of.${one.kind}`, { id: one.value, n: one.n });
-        node.append(button(text, { kind: "main", onclick: () => show([...rest, one]) }));
-        node.hidden = false;
-      }
-    });
-  }
-  return node;
+    const { ids } = await findIds(rest, words.value);
+    return ids.map((filter) => ({ filter, rest }));
+  });
+  return (await Promise.all(searches)).flat();
 }
 
-/** A note that appears if the search names withheld labels. */
-function withheldNote(filters) {
-  const node = el("p", { hidden: true });
-  withheldLabels(filters).then((labels) => {
-    if (!labels.length) return;
-    node.textContent = t("search.withheld", { what: quoted(labels.map((text) => ({ text }))) });
-    node.hidden = false;
-  });
-  return node;
+/** Buttons for the photos of those owners and batches. */
+export function IdOffers({ filters }) {
+  const found = useLoaded(() => findSearchedIds(filters)) ?? [];
+  function offer({ filter, rest }) {
+    const text = t(`search.of.${filter.kind}`, { id: filter.value, n: filter.n });
+    return button(text, { kind: "main", onClick: () => show([...rest, filter]) });
+  }
+  return h("span", { class: "row", hidden: !found.length }, found.map(offer));
+}
+
+function reasonText(terms, explanation) {
+  if (!explanation) return "\u00a0"; // reserves the line
+  if (explanation.missing.length) return t("search.nothingHas", { what: quoted(explanation.missing) });
+  return terms.length > 1 ? t("search.notTogether") : "";
 }
 
 /** The empty state of a search. */
-export function noResult(filters) {
+export function NoResult({ filters }) {
   const terms = termsOf(filters);
-  const reason = el("p", { role: "status" }, "\u00a0");
-  const ways = el("p", { class: "row" }, button(t("search.all"), { onclick: () => show([]) }));
-  if (terms.length <= MAX_TERMS)
-    explain(terms).then((found) => {
-      reason.replaceChildren(
-        found.missing.length
-          ? t("search.nothingHas", { what: quoted(found.missing) })
-          : terms.length > 1
-            ? t("search.notTogether")
-            : "",
-      );
-      ways.prepend(
-        ...found.ways.map(({ out, rest, n }) =>
-          button(t("search.leaveOut", { what: quoted(out), n }), { onclick: () => show(joined(rest)) }),
-        ),
-      );
-    });
+  const explanation = useLoaded(() => (terms.length <= MAX_TERMS ? explain(terms) : null));
+  const withheld = useLoaded(() => withheldLabels(filters)) ?? [];
   const isOff = filters.some(({ kind }) => kind === "q") && isDescriptionSearchOff();
-  const note = isOff && el("p", {}, t("search.descriptionOff"));
-  const heading = el("h2", {}, t("search.nothing"));
-  return el("div", { class: "empty" }, heading, note, withheldNote(filters), reason, idOffers(filters), ways);
+  const remedy = ({ out, rest, n }) =>
+    button(t("search.leaveOut", { what: quoted(out), n }), { onClick: () => show(joined(rest)) });
+  return h(
+    "div",
+    { class: "empty" },
+    h("h2", {}, t("search.nothing")),
+    isOff && h("p", {}, t("search.descriptionOff")),
+    withheld.length > 0 && h("p", {}, t("search.withheld", { what: quoted(withheld.map((text) => ({ text }))) })),
+    h("p", { role: "status" }, reasonText(terms, explanation)),
+    h(IdOffers, { filters }),
+    h("p", { class: "row" }, explanation?.ways.map(remedy), button(t("search.all"), { onClick: () => show([]) })),
+  );
 }

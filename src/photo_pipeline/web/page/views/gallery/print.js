@@ -1,7 +1,8 @@
 // A contact sheet: every photo of the list, or every selected one, small and with its name.
 
+import { h, render } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { el, toast } from "../../parts/ui.js";
+import { toast } from "../../parts/ui.js";
 import { apiUrl } from "../../service/api.js";
 import { held, rendition } from "../../service/photos.js";
 import { described } from "./tile.js";
@@ -12,14 +13,16 @@ const TIMEOUT_MS = 10_000;
 
 function figure(photo) {
   const found = !held(photo) && photo.renditions.length > 0 && rendition(photo, WIDTH);
-  const image = found && el("img", { src: apiUrl(found.url), alt: described(photo) });
-  return el("figure", {}, el("div", {}, image), el("figcaption", {}, photo.filename));
+  const image = found && h("img", { src: apiUrl(found.url), alt: described(photo) });
+  return h("figure", {}, h("div", {}, image), h("figcaption", {}, photo.filename));
 }
 
 /** Insert the sheet that is printed. */
 function makeSheet(photos) {
   removeSheet();
-  const sheet = el("div", { class: "sheet" }, photos.slice(0, MAX_PHOTOS).map(figure));
+  const sheet = document.createElement("div");
+  sheet.className = "sheet";
+  render(photos.slice(0, MAX_PHOTOS).map(figure), sheet);
   document.body.append(sheet);
   return sheet;
 }

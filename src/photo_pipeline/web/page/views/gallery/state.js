@@ -9,7 +9,9 @@ import { readFilters } from "./terms.js";
 
 export class GalleryState {
   /** @type {Photo[]} The photos that are laid out; new ones may be held back at the top. */
-  laid = [];
+  laid;
+  heldBack = 0; // how many
+  seenDay = null; // the day at the top of the viewport
   unfolded = false; // whether all waiting photos have tiles
   #loading = false;
 
@@ -19,6 +21,7 @@ export class GalleryState {
     this.start = all.find(({ kind }) => kind === "cursor"); // the day that the URL links to
     this.filters = all.filter((filter) => filter !== this.start);
     this.list = listOf(this.filters);
+    this.laid = this.list.photos;
     // By date taken, the rail jumps to a day with `taken_to`.
     this.byDay = this.filters.every(({ kind }) => kind === "order" || (this.list.byTaken && kind === "taken_to"));
     this.selection = selectionFor(this.list, (n) => toast(t("gallery.selectionEnded", { n })));

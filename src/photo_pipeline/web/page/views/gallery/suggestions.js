@@ -1,7 +1,8 @@
 // Suggestions of the search field: live results while typing; before that, recent searches and common filters.
 
+import { h } from "../../parts/preact.js";
 import { keyName, t } from "../../parts/text.js";
-import { count, el, shortDay } from "../../parts/ui.js";
+import { count, keyHint, shortDay } from "../../parts/ui.js";
 import { apiUrl } from "../../service/api.js";
 import { held, rendition } from "../../service/photos.js";
 import { lastSearches } from "./last-searches.js";
@@ -12,40 +13,40 @@ import { fold, isDate, typedDays } from "./typed-days.js";
 const PICTURE = 56; // pixels
 
 /**
- * The groups of suggestions for what is *typed* so far, with what *search* has found.
- * *option* (suggestion, attributes, …children) makes the node of each. Enter takes the `first`, unless another is highlighted.
+ * The groups of suggestions for what is *typed* so far, with what *search* has found. Each suggestion has a `key` and
+ * its `content`. Enter takes the `first`, unless another is highlighted.
  */
-export function suggestionsFor(filters, typed, search, option) {
-  const chip = (one) =>
-    option(
-      { key: `${one.kind} ${one.value}`, ...one },
-      {},
-      swatch(one),
-      el("span", {}, one.text),
-      one.n > 0 && el("small", {}, count(one.n)),
-    );
-  const groups = typed ? whileTyping(typed, search, option) : [["last", searches()]];
+export function suggestionsFor(filters, typed, search) {
+  const found = typed ? whileTyping(typed, search) : [["last", searches()]];
   const usual = Object.entries(commonFilters()).map(([name, ones]) => [
     name,
     ones.filter((one) => fits(one, filters, typed)),
   ]);
-  return [...groups, ...usual]
-    .filter(([, ones]) => ones.length)
-    .map(([name, ones]) =>
-      group(
-        name,
-        ones.map((one) => (one instanceof Node ? one : chip(one))),
-      ),
-    );
+  const groups = [...found, ...usual].filter(([, ones]) => ones.length);
+  return groups.map(([name, ones]) => ({
+    name,
+    suggestions: ones.map((one) => (one.isWide ? one : asChip(name, one))),
+  }));
 }
 
-function group(name, nodes) {
+const asChip = (group, one) => ({
+  ...one,
+  key: `${group} ${one.kind} ${one.value}`,
+  content: [swatch(one), h("span", {}, one.text), one.n > 0 && h("small", {}, count(one.n))],
+});
+
+/** Render a group; *option* renders each of its suggestions. */
+export function suggestionGroup({ name, suggestions }, option) {
   const text = t(`search.groups.${name}`);
-  const heading = el("li", { class: "group", role: "presentation" }, text);
-  return el(
+  return h(
     "li",
-    { role: "presentation" },
-    el("ul", { role: "group", "aria-label": text, class: `suggestions-${name}` }, heading, nodes),
+    { key: name, role: "presentation" },
+    h(
+      "ul",
+      { role: "group", "aria-label": text, class: `suggestions-${name}` },
+      h("li", { class: "group", role: "presentation" }, text),
+      suggestions.map(option),
+    ),
   );
 }
 
@@ -68,7 +69,7 @@ function fits(one, filters, typed) {
   );
 }
 
-function whileTyping(typed, search, option) {
+function whileTyping(typed, search) {
   const present = search.typed === typed;
   const { photos, total, labels, days, ids = [] } = remaining(search, typed);
   const date = isDate(typed);
@@ -79,11 +80,8 @@ function whileTyping(typed, search, option) {
     present && total !== null ? t(total ? "search.found" : "search.none", { n: total, words: typed }) : null;
   const named = present && total === 1 && isNamed(photos[0], typed);
   const all = { kind: "q", value: typed, key: "all", first: !filter && !named && !(date && days.length) };
-  const key = el("kbd", { "aria-hidden": "true" }, keyName("Enter"));
-  const rows = [
-    option(all, { class: "wide" }, el("span", {}, found ?? t("search.search", { words: typed })), key),
-    ...photos.map((photo) => photoRow(photo, typed, !filter && named, option)),
-  ];
+  const content = [h("span", {}, found ?? t("search.search", { words: typed })), keyHint(keyName("Enter"))];
+  const rows = [{ ...all, isWide: true, content }, ...photos.map((photo) => photoRow(photo, typed, !filter && named))];
   return [
     ["names", rows],
     ["shows", labels],
@@ -118,17 +116,16 @@ function remaining({ typed: before, found }, typed) {
   };
 }
 
-function photoRow(photo, typed, first, option) {
+function photoRow(photo, typed, first) {
   const source =
     photo.renditions.length > 0 && !held(photo) && rendition(photo, PICTURE * Math.min(2, devicePixelRatio));
-  return option(
-    { kind: "photo", photo, key: photo.id, first },
-    { class: "wide" },
-    el("span", { class: "picture" }, source && el("img", { src: apiUrl(source.url), alt: "" })),
-    el("span", { class: "name" }, highlighted(photo.filename, typed)),
-    el("small", {}, shortDay(photo.created_at)),
-    el("kbd", { "aria-hidden": "true" }, keyName("Enter")),
-  );
+  const content = [
+    h("span", { class: "picture" }, source && h("img", { src: apiUrl(source.url), alt: "" })),
+    h("span", { class: "name" }, highlighted(photo.filename, typed)),
+    h("small", {}, shortDay(photo.created_at)),
+    keyHint(keyName("Enter")),
+  ];
+  return { kind: "photo", photo, key: photo.id, first, isWide: true, content };
 }
 
 const PARTS = /\d+|\p{L}+/gu; // as the service splits names
@@ -141,7 +138,7 @@ function highlighted(name, typed) {
   for (const { 0: part, index } of name.matchAll(PARTS)) {
     const word = words.find((each) => fold(part).startsWith(each));
     if (!word) continue;
-    pieces.push(name.slice(end, index), el("mark", {}, part.slice(0, word.length)));
+    pieces.push(name.slice(end, index), h("mark", {}, part.slice(0, word.length)));
     end = index + word.length;
   }
   return [...pieces, name.slice(end)].filter((piece) => piece !== "");

@@ -1,8 +1,9 @@
 // Search filters. Kinds and values are those of the API, except that days are local.
 
 import { failure, stageName } from "../../parts/messages.js";
+import { h } from "../../parts/preact.js";
 import { format, labelName, t } from "../../parts/text.js";
-import { button, el, openDialog } from "../../parts/ui.js";
+import { button, openDialog } from "../../parts/ui.js";
 import { now } from "../../service/clock.js";
 import { presets } from "../../service/presets.js";
 
@@ -22,7 +23,7 @@ const COLOURS = {
   beige: "#d9b48c",
 };
 export const swatch = ({ kind, value }) =>
-  kind === "color" ? el("i", { class: "swatch", size: { background: COLOURS[value] ?? value } }) : null;
+  kind === "color" ? h("i", { class: "swatch", style: { background: COLOURS[value] ?? value } }) : null;
 
 const KINDS = [
   ...["q", "folder", "from", "to", "preset", "outdated", "status", "stage", "faces", "color", "label", "source"],
@@ -157,7 +158,7 @@ export function chipsOf(filters) {
 export function openDateRange(filters, choose) {
   const field = (kind, text) => {
     const value = filters.find((filter) => filter.kind === kind)?.value.slice(0, 10);
-    return el("label", {}, text, el("input", { type: "date", name: kind, value, max: today() }));
+    return h("label", {}, text, h("input", { type: "date", name: kind, value, max: today() }));
   };
   const done = (event) => {
     event.preventDefault();
@@ -170,25 +171,25 @@ export function openDateRange(filters, choose) {
   const quick = commonFilters().uploaded.filter(({ kind }) => kind !== "days");
   const dialog = openDialog(
     { class: "ask", "aria-labelledby": "days" },
-    el("h2", { id: "days" }, t("search.uploaded")),
-    el(
+    h("h2", { id: "days" }, t("search.uploaded")),
+    h(
       "p",
       { class: "quick" },
       [{ text: t("search.anyDay") }, ...quick].map((one) =>
         button(one.text, {
           kind: "chip",
-          onclick: () => {
+          onClick: () => {
             dialog.close();
             choose(one.filters ?? (one.kind ? [one] : []));
           },
         }),
       ),
     ),
-    el(
+    h(
       "form",
-      { onsubmit: done },
-      el("p", { class: "days" }, field("from", t("search.firstDay")), field("to", t("search.lastDay"))),
-      el("p", { class: "row" }, button(t("search.show"), { kind: "main", type: "submit" })),
+      { onSubmit: done },
+      h("p", { class: "days" }, field("from", t("search.firstDay")), field("to", t("search.lastDay"))),
+      h("p", { class: "row" }, button(t("search.show"), { kind: "main", type: "submit" })),
     ),
   );
 }

@@ -1,94 +1,91 @@
 // The actions for one cause. Where a retry cannot help, discarding comes first.
 
+import { useFocusFallback } from "../../parts/hooks.js";
 import { failure } from "../../parts/messages.js";
+import { h, useRef, useState } from "../../parts/preact.js";
 import { reason, t } from "../../parts/text.js";
-import { button, duration, el, focusedIn, icon, renew, toast } from "../../parts/ui.js";
+import { button, duration, icon, toast } from "../../parts/ui.js";
 import { recount } from "../../service/counts.js";
 import { discardGroup, dryRunGroup, replayGroup } from "../../service/failures.js";
 
 /** Buttons for a cause, and the result of the last one; *changed* is called after a replay or a discard. */
-export function actionsOf({ fingerprint, error: { code } }, isEvent, changed) {
-  const buttons = el("div", { class: "row" });
-  const result = el("p", { class: "result", role: "status" });
-  let helps = failure(code).again;
-  let n = 0;
-  let confirming = false; // whether the confirmation of a discard is shown
-  let busy = false;
+export function CauseActions({ cause, isEvent, changed }) {
+  const { fingerprint, count: n } = cause;
+  const [helps, setHelps] = useState(failure(cause.error.code).again);
+  const [isConfirming, setConfirming] = useState(false); // a discard
+  const [isBusy, setBusy] = useState(false);
+  const [result, setResult] = useState(null);
+  const safeButton = useRef(null); // it opens or closes the question, and discards nothing
+  useFocusFallback(() => safeButton.current.focus());
 
-  const focus = (name) => /** @type {HTMLElement} */ (buttons.querySelector(`[data-press="${name}"]`))?.focus();
-  const showResult = (name, text) => result.replaceChildren(icon(name), el("span", {}, text));
+  const showResult = (iconName, text) => setResult([icon(iconName), h("span", {}, text)]);
 
-  /** Run *work* on all *n* with the buttons disabled, and show any error. */
-  const act = (work) => async () => {
-    const { press: pressed } = focusedIn(document).dataset;
-    busy = true;
-    buttons.querySelectorAll("button").forEach((one) => Object.assign(one, { disabled: true }));
+  /** Run *work* with the buttons disabled, and show any error. */
+  async function run(work) {
+    setBusy(true);
     try {
-      await work(n);
+      await work();
     } catch (error) {
       showResult("alert", t("operations.didNotWork", { reason: error.message }));
     }
-    busy = confirming = false;
-    draw();
-    // A disabled button loses the focus.
-    if (document.activeElement === document.body) focus(pressed);
-  };
-  const attempt = act(async () => {
+    setBusy(false);
+    setConfirming(false);
+  }
+
+  async function tryOne() {
     showResult("wait", t("operations.trying"));
     const dryRun = await dryRunGroup(fingerprint);
     if (!dryRun.error) {
       showResult("check", t("operations.worksNow", { time: duration(dryRun.work_ms) }));
-      helps = true;
+      setHelps(true);
     } else if (dryRun.error.fingerprint === fingerprint) showResult("alert", t("operations.sameFault"));
     else showResult("alert", t("operations.otherFault", { fault: failure(dryRun.error.code).title.toLowerCase() }));
-  });
-  const replay = act(async (all) => {
+  }
+
+  async function replay() {
     const refused = await replayGroup(fingerprint);
-    toast(
-      refused.length
-        ? t("operations.notReplayed", { n: refused.length, reason: reason(refused[0].code, refused[0].detail) })
-        : t("operations.replayed", { n: all }),
-    );
+    const [first] = refused;
+    if (first) toast(t("operations.notReplayed", { n: refused.length, reason: reason(first.code, first.detail) }));
+    else toast(t("operations.replayed", { n }));
     finish();
-  });
-  const discard = act(async (all) => {
+  }
+
+  async function discard() {
     await discardGroup(fingerprint);
-    toast(t("operations.discarded", { n: all }));
+    toast(t("operations.discarded", { n }));
     finish();
-  });
+  }
+
   function finish() {
     recount(0);
     changed();
   }
 
-  const confirmDiscard = (now) => () => {
-    confirming = now;
-    draw();
-    focus(now ? "keep" : "discard");
-  };
-  const press = (name, text, onclick, more = {}, iconName = null) =>
-    button(t(`operations.${text}`, { n }), { "data-press": name, onclick, ...more }, iconName);
+  // Unlike `disabled`, `aria-disabled` leaves the focus on the button.
+  const action = (name, onClick, props = {}, iconName = null) =>
+    button(
+      t(`operations.${name}`, { n }),
+      { key: name, "aria-disabled": isBusy, onClick: isBusy ? null : onClick, ...props },
+      iconName,
+    );
 
-  function draw() {
-    if (busy) return;
-    const removal = press("discard", "discard", confirmDiscard(true), { kind: "risky" });
-    const dryRun = !isEvent && press("try", "tryOne", attempt);
-    const again = press("replay", "replay", replay, {}, "again");
-    if (confirming)
-      renew(
-        buttons,
-        el("span", {}, t("operations.discardQuestion", { n })),
-        press("sure", "discardN", discard, { kind: "main alarm" }),
-        press("keep", "keep", confirmDiscard(false)),
-      );
-    else if (helps) renew(buttons, dryRun, again, removal);
-    else renew(buttons, removal, dryRun || again); // events have no dry run
+  function buttons() {
+    if (isConfirming)
+      return [
+        h("span", {}, t("operations.discardQuestion", { n })),
+        action("discardN", () => run(discard), { kind: "main alarm" }),
+        action("keep", () => setConfirming(false), { ref: safeButton }),
+      ];
+    const removal = action("discard", () => setConfirming(true), { ref: safeButton, kind: "risky" });
+    const dryRun = !isEvent && action("tryOne", () => run(tryOne)); // events have no dry run
+    const again = (helps || isEvent) && action("replay", () => run(replay), {}, "again");
+    return [!helps && [removal], dryRun, again, helps && [removal]]; // a button that moved would lose the focus
   }
-  return {
-    node: el("div", { class: "actions" }, buttons, result),
-    update({ count }) {
-      n = count;
-      draw();
-    },
-  };
+
+  return h(
+    "div",
+    { class: "actions" },
+    h("div", { class: "row" }, buttons()),
+    h("p", { class: "result", role: "status" }, result),
+  );
 }

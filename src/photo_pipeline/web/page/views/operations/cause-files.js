@@ -1,7 +1,8 @@
 // The files of one cause: their uploaders, their names, and a list to copy when asking for them again.
 
+import { h, useLayoutEffect, useState } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { button, copy, el, listed, renew, toast, update } from "../../parts/ui.js";
+import { button, copy, listed, toast } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 
 const SHOWN = 12;
@@ -28,7 +29,7 @@ const metadataText = ({ metadata = {}, batch }) =>
     .filter(Boolean)
     .join(", ");
 
-const shortly = (text) => text && el("small", {}, text.length > MAX_LENGTH ? `${text.slice(0, MAX_LENGTH)} …` : text);
+const shortly = (text) => text && h("small", {}, text.length > MAX_LENGTH ? `${text.slice(0, MAX_LENGTH)} …` : text);
 
 const files = (n, name) => t(name === null ? "operations.fromUnknown" : "operations.from", { n, name });
 
@@ -60,22 +61,21 @@ function asText(items) {
   return [...bySender].map(([name, some]) => `${files(some.length, name)}:\n${lines(some)}`).join("\n\n");
 }
 
-export function filesNode({ fingerprint }, isEvent) {
-  const who = el("p", { class: "senders" });
-  const list = el("ul", { class: "photos-of" });
-  const tools = el("p", { class: "row" });
-  let cause = null;
-  let found = { items: [], cursor: null };
+export function CauseFiles({ cause, isEvent, isOpen }) {
+  const { fingerprint } = cause;
+  const [found, setFound] = useState(null);
+  useLayoutEffect(() => {
+    if (isOpen) read();
+  }, [isOpen, cause.count]);
 
   async function read(more = false) {
     try {
-      const limit = more ? PAGE : Math.max(SHOWN, found.items.length);
+      const limit = more ? PAGE : Math.max(SHOWN, found?.items.length ?? 0);
       const next = await readItems(fingerprint, limit, more ? found.cursor : null);
-      found = { ...next, items: more ? [...found.items, ...next.items] : next.items };
+      setFound({ ...next, items: more ? [...found.items, ...next.items] : next.items });
     } catch (error) {
-      return toast(t("operations.notRead", { reason: error.message }));
+      toast(t("operations.notRead", { reason: error.message }));
     }
-    draw();
   }
 
   async function copyAll() {
@@ -87,30 +87,24 @@ export function filesNode({ fingerprint }, isEvent) {
     }
   }
 
-  function draw() {
-    const { items, cursor } = found;
-    update(who, senders(cause, items));
-    renew(
-      list,
-      items.map((item) => {
-        const link = el("a", { href: `#/photos/${item.photo_id}`, "data-press": item.id }, path(item));
-        return el("li", {}, link, shortly(metadataText(item)));
-      }),
-    );
-    const left = cause.count - items.length;
-    const more = { "data-press": "more", onclick: () => read(true) };
-    renew(
-      tools,
-      cursor && left > 0 && button(t("operations.showMore", { n: Math.min(PAGE, left) }), more),
-      !isEvent && cause.count > 1 && el("a", { href: gallery(cause) }, t("operations.allPhotos", { n: cause.count })),
-      items.length > 0 && button(t("uploads.copyList"), { kind: "plain", "data-press": "copy", onclick: copyAll }),
-    );
-  }
-  return {
-    node: el("div", { class: "files" }, who, list, tools),
-    read: () => read(),
-    update: (latest) => {
-      cause = latest;
-    },
-  };
+  if (!found) return null;
+  const { items, cursor } = found;
+  const left = cause.count - items.length;
+  const row = (item) =>
+    h("li", { key: item.id }, h("a", { href: `#/photos/${item.photo_id}` }, path(item)), shortly(metadataText(item)));
+  return h(
+    "div",
+    { class: "files" },
+    h("p", { class: "senders" }, senders(cause, items)),
+    h("ul", { class: "photos-of" }, items.map(row)),
+    h(
+      "p",
+      { class: "row" },
+      cursor &&
+        left > 0 &&
+        button(t("operations.showMore", { n: Math.min(PAGE, left) }), { onClick: () => read(true) }),
+      !isEvent && cause.count > 1 && h("a", { href: gallery(cause) }, t("operations.allPhotos", { n: cause.count })),
+      items.length > 0 && button(t("uploads.copyList"), { kind: "plain", onClick: copyAll }),
+    ),
+  );
 }

@@ -1,9 +1,10 @@
 // Failures by cause, the largest first.
 
+import { h, useState } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { el, icon } from "../../parts/ui.js";
+import { icon } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
-import { causeItem } from "./cause.js";
+import { Cause } from "./cause.js";
 
 /** The groups of open dead letters, largest first. */
 export async function readCauses() {
@@ -14,46 +15,29 @@ export async function readCauses() {
 /** Subscribers get events, and may fail although the photo itself is fine. */
 export const isEvent = (cause) => cause.stage.includes(".");
 
-/** A node for all causes, and how to draw it anew; *changed* is called after a replay or a discard. */
-export function failuresNode(changed) {
-  const list = el("ul");
-  const node = el(
+/** The section with all causes; *changed* is called after a replay or a discard. */
+export function Failures({ causes, changed }) {
+  const [largest] = useState(causes[0]); // of the first response
+  // A cause keeps its place while its count changes, so that no button moves under the pointer.
+  const [order] = useState(new Set());
+  const byFingerprint = new Map(causes.map((cause) => [cause.fingerprint, cause]));
+  for (const fingerprint of byFingerprint.keys()) order.add(fingerprint);
+  const ordered = [...order].map((fingerprint) => byFingerprint.get(fingerprint)).filter(Boolean);
+  const item = (cause) =>
+    h(Cause, { key: cause.fingerprint, cause, isEvent: isEvent(cause), startsOpen: cause === largest, changed });
+  return h(
     "section",
     { class: "failures", "aria-labelledby": "failures" },
-    el("h2", { id: "failures" }, t("operations.causes")),
-    list,
+    h("h2", { id: "failures" }, t("operations.causes")),
+    causes.length ? h("ul", {}, ordered.map(item)) : noFailures(),
   );
-  const shown = new Map(); // fingerprint: its item
-  let begun = false;
-
-  function draw(causes) {
-    for (const [fingerprint, item] of shown) {
-      if (causes.some((cause) => cause.fingerprint === fingerprint)) continue;
-      item.node.remove();
-      shown.delete(fingerprint);
-    }
-    for (const cause of causes) {
-      if (!shown.has(cause.fingerprint)) {
-        shown.set(cause.fingerprint, causeItem(cause, isEvent(cause), changed));
-        list.append(shown.get(cause.fingerprint).node);
-      }
-      shown.get(cause.fingerprint).update(cause);
-    }
-    // Open the largest group at first.
-    if (!begun && causes.length) shown.get(causes[0].fingerprint).open();
-    begun = true;
-    node.querySelector(".fine-day")?.remove();
-    list.hidden = !causes.length;
-    if (!causes.length) node.append(noFailures());
-  }
-  return { node, draw };
 }
 
 const noFailures = () =>
-  el(
+  h(
     "div",
     { class: "fine-day" },
     icon("check"),
-    el("p", {}, t("operations.nothingFailed")),
-    el("small", {}, t("operations.nothingFailedHelp")),
+    h("p", {}, t("operations.nothingFailed")),
+    h("small", {}, t("operations.nothingFailedHelp")),
   );

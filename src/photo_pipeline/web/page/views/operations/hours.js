@@ -1,7 +1,8 @@
 // The last hours: a sentence, and a quiet chart of what finished and failed. All viewers see the same.
 
+import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { clock, count, day, duration, el, shortDay, update } from "../../parts/ui.js";
+import { classes, clock, count, day, duration, shortDay } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { now } from "../../service/clock.js";
 
@@ -20,20 +21,15 @@ export function moment(at) {
   return t(days ? "operations.yesterdayAt" : "operations.atTime", { time: clock(at) });
 }
 
-/** A section that shows the last hours. */
-export function hoursNode() {
-  const node = el("section", { class: "hours", "aria-label": t("operations.hours"), hidden: true });
-  return {
-    node,
-    draw(hours, causes) {
-      node.hidden = !hours;
-      if (!hours) return;
-      // Only open failures are shown as an alarm.
-      node.classList.toggle("open-failures", causes.length > 0);
-      const busy = hours.items.some(({ done, failed }) => done + failed);
-      update(node, el("p", {}, sentence(hours.latest, causes)), busy && chart(hours.items));
-    },
-  };
+/** A section that shows the last hours. Only open failures, the *causes*, are shown as an alarm. */
+export function hoursSection(hours, causes) {
+  const isBusy = hours.items.some(({ done, failed }) => done + failed);
+  return h(
+    "section",
+    { class: classes("hours", causes.length > 0 && "open-failures"), "aria-label": t("operations.hours") },
+    h("p", {}, sentence(hours.latest, causes)),
+    isBusy && chart(hours.items),
+  );
 }
 
 function sentence({ done, failed, typical_s: typical }, causes) {
@@ -50,23 +46,23 @@ function chart(items) {
   const max = Math.max(...items.map(({ done, failed }) => done + failed));
   const highest = items.findIndex(({ done, failed }) => done + failed === max);
   const share = (n) => ({ height: `${(100 * n) / max}%` });
-  return el(
+  return h(
     "ol",
     {},
     items.map((hour, n) => {
       const ago = items.length - 1 - n;
       const label = ago ? clock(hour.at) : t("operations.now");
-      return el(
+      return h(
         "li",
         { title: describe(hour) },
-        el("span", { class: "unseen" }, describe(hour)),
-        el(
+        h("span", { class: "unseen" }, describe(hour)),
+        h(
           "span",
           { class: "tower", "aria-hidden": "true", "data-most": n === highest ? count(max) : null },
-          hour.failed > 0 && el("i", { class: "failed", size: share(hour.failed) }),
-          hour.done > 0 && el("i", { size: share(hour.done) }),
+          hour.failed > 0 && h("i", { class: "failed", style: share(hour.failed) }),
+          hour.done > 0 && h("i", { style: share(hour.done) }),
         ),
-        el("small", { "aria-hidden": "true" }, ago % LABELLED ? "" : label),
+        h("small", { "aria-hidden": "true" }, ago % LABELLED ? "" : label),
       );
     }),
   );

@@ -1,7 +1,8 @@
 // The list of jobs, each with its progress and a link to its photos.
 
+import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { button, dayAndTime, duration, el, icon, renew, toast } from "../../parts/ui.js";
+import { button, dayAndTime, duration, icon, toast } from "../../parts/ui.js";
 import { fetchJson, post } from "../../service/api.js";
 import { parameters } from "../../service/chosen.js";
 import { now } from "../../service/clock.js";
@@ -19,9 +20,7 @@ export async function readJobs() {
 }
 
 /** A section that shows the jobs; *read* is called after a change. */
-export function jobsNode(read) {
-  const heading = el("h2", { id: "jobs" }, t("operations.jobs"));
-  const node = el("section", { class: "jobs", "aria-labelledby": "jobs", hidden: true }, heading, el("ul"));
+export function jobsSection(jobs, read) {
   const change = (job, state) => async () => {
     try {
       if (waits(job) && state === "stopped") await undoJob(job.id);
@@ -31,16 +30,16 @@ export function jobsNode(read) {
     }
     read();
   };
-  return {
-    node,
-    draw(jobs) {
-      node.hidden = !jobs.length;
-      renew(
-        node.lastChild,
-        jobs.map((job) => row(job, change)),
-      );
-    },
-  };
+  return h(
+    "section",
+    { class: "jobs", "aria-labelledby": "jobs", hidden: !jobs.length },
+    h("h2", { id: "jobs" }, t("operations.jobs")),
+    h(
+      "ul",
+      {},
+      jobs.map((job) => row(job, change)),
+    ),
+  );
 }
 
 /** Whether a job has not started yet, so that it can be undone completely. */
@@ -52,30 +51,28 @@ const gaveUp = ({ state, reason, left }) => state === "stopped" && Boolean(reaso
 function row(job, change) {
   const title = describe(job);
   const over = job.total - job.left;
-  const act = (text, state, n) =>
+  const act = (text, state) =>
     button(text, {
+      key: state === "stopped" ? "stop" : "pause",
       "aria-label": t("operations.buttonOf", { button: text, job: title }),
-      "data-press": `${job.id}-${n}`,
-      onclick: change(job, state),
+      onClick: change(job, state),
     });
   const open = !isOver(job);
-  return el(
+  return h(
     "li",
-    { "data-state": job.state },
-    el("b", {}, title),
-    el("p", {}, origin(job)),
-    !waits(job) && el("progress", { max: Math.max(1, job.total), value: job.total ? over : 1, "aria-label": title }),
-    el("p", { class: gaveUp(job) ? "alarm" : null }, gaveUp(job) && icon("alert"), progress(job, over), links(job)),
+    { key: job.id, "data-state": job.state },
+    h("b", {}, title),
+    h("p", {}, origin(job)),
+    !waits(job) && h("progress", { max: Math.max(1, job.total), value: job.total ? over : 1, "aria-label": title }),
+    h("p", { class: gaveUp(job) ? "alarm" : null }, gaveUp(job) && icon("alert"), progress(job, over), links(job)),
     (open || gaveUp(job)) &&
-      el(
+      h(
         "p",
         { class: "row" },
-        waits(job) && act(t("common.undo"), "stopped", 2),
+        waits(job) && act(t("common.undo"), "stopped"),
         !waits(job) &&
-          (job.state === "running"
-            ? act(t("operations.pause"), "paused", 1)
-            : act(t("operations.resume"), "running", 1)),
-        !waits(job) && open && act(t("operations.stop"), "stopped", 2),
+          (job.state === "running" ? act(t("operations.pause"), "paused") : act(t("operations.resume"), "running")),
+        !waits(job) && open && act(t("operations.stop"), "stopped"),
       ),
   );
 }
@@ -111,16 +108,16 @@ const timeText = (value) => (/T.*(Z|[+-]\d\d:\d\d)$/.test(value) && Date.parse(v
 function links({ action, photos, total, failed, left, state }) {
   const { ids, ...terms } = photos;
   if (action === "reject_copies")
-    return [" · ", el("a", { href: `#/photos/${photos.copies_of}` }, t("operations.showRejected"))];
+    return [" · ", h("a", { href: `#/photos/${photos.copies_of}` }, t("operations.showRejected"))];
   if (!total || (action === "delete" && state === "done")) return null;
   // The gallery cannot search by the time of a deletion, and what a restore has left is in the trash.
-  if (action === "restore") return (failed > 0 || left > 0) && [" · ", el("a", { href: "#/trash" }, t("trash.open"))];
+  if (action === "restore") return (failed > 0 || left > 0) && [" · ", h("a", { href: "#/trash" }, t("trash.open"))];
   const chosen = ids ? [["id", ids.join(",")]] : parameters(terms);
   const to = (more) => `#/photos?${new URLSearchParams([...chosen, ...more])}`;
   return [
-    failed > 0 && [" · ", el("a", { href: to([["status", "failed"]]) }, t("operations.jobFailed", { n: failed }))],
+    failed > 0 && [" · ", h("a", { href: to([["status", "failed"]]) }, t("operations.jobFailed", { n: failed }))],
     " · ",
-    el(
+    h(
       "a",
       { href: to([]) },
       ids?.length < total ? t("operations.showSome", { n: ids.length }) : t("operations.showPhotos"),

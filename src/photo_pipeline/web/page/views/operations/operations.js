@@ -1,87 +1,100 @@
 // Operations: a one-line summary, then the last hours, jobs, stages, and failures by cause.
 
+import { useLoaded } from "../../parts/hooks.js";
 import { stageName } from "../../parts/messages.js";
+import { h, useLayoutEffect, useState } from "../../parts/preact.js";
 import { problemNode } from "../../parts/problem.js";
 import { parts, t } from "../../parts/text.js";
-import { duration, el, listed, renew, update } from "../../parts/ui.js";
+import { useTitle } from "../../parts/title.js";
+import { duration, listed } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { now } from "../../service/clock.js";
-import { failuresNode, isEvent, readCauses } from "./failures.js";
-import { hoursNode, readHours } from "./hours.js";
-import { jobsNode, readJobs } from "./jobs.js";
+import { Failures, isEvent, readCauses } from "./failures.js";
+import { hoursSection, readHours } from "./hours.js";
+import { jobsSection, readJobs } from "./jobs.js";
 import { arePurgesLate, isLate, isStopped, remember, stageTable, subscriberTable } from "./stages.js";
 
 const POLL_INTERVAL_MS = 2000;
 const HOURS_INTERVAL_MS = 30_000;
 
-/** @returns {View} */
-export function operationsView() {
-  const node = el("div", { class: "operations" });
-  const head = el("header");
-  const tables = [
-    el("section", { class: "stages", "aria-label": t("operations.stages") }),
-    el("section", { class: "stages subscribers", "aria-label": t("operations.subscribers") }),
-  ];
-  const failures = failuresNode(() => read());
-  const jobs = jobsNode(() => read());
-  const hours = hoursNode();
-  let counted = null;
-  let countedAt = -Infinity;
-  let timer = 0;
-  let drawn = false;
-  let ended = false;
+export function OperationsView() {
+  const { status, error, read } = usePolledStatus();
+  useTitle(t("frame.operations"));
 
-  async function read() {
-    clearTimeout(timer);
-    if (!document.hidden || !drawn) {
-      try {
-        const due = now() - countedAt > HOURS_INTERVAL_MS;
-        if (due) countedAt = now();
-        const [queues, causes, begun, latest] = await Promise.all([
-          fetchJson("/queues"),
-          readCauses(),
-          readJobs(),
-          due ? readHours() : counted,
-        ]);
-        counted = latest;
-        draw(queues, causes, begun);
-      } catch (error) {
-        countedAt = -Infinity;
-        if (!ended) node.replaceChildren(problemNode("queues", error, read));
-      }
-    }
-    if (!ended) timer = setTimeout(read, POLL_INTERVAL_MS);
+  function content() {
+    if (error) return problemNode("queues", error, read);
+    if (!status)
+      return h("div", {
+        key: "skeleton",
+        class: "skeleton lines",
+        role: "status",
+        "aria-label": t("operations.reading"),
+      });
+    const { queues, causes, jobs, hours } = status;
+    return [
+      h(
+        "header",
+        {},
+        h("h1", {}, summary(queues, causes)),
+        h("p", {}, waiting(queues), remedy(queues), purgeStatus(queues)),
+      ),
+      hours && hoursSection(hours, causes),
+      h(
+        "div",
+        { class: "columns" },
+        h(Failures, { causes, changed: read }),
+        h(
+          "div",
+          { class: "side" },
+          jobsSection(jobs, read),
+          h("section", { class: "stages", "aria-label": t("operations.stages") }, stageTable(queues, read)),
+          h(
+            "section",
+            { class: "stages subscribers", "aria-label": t("operations.subscribers") },
+            subscriberTable(queues),
+          ),
+        ),
+      ),
+    ];
   }
 
-  function draw(queues, causes, begun) {
-    drawn = true;
-    remember(queues);
-    if (!head.isConnected) {
-      const side = el("div", { class: "side" }, jobs.node, tables);
-      node.replaceChildren(head, hours.node, el("div", { class: "columns" }, failures.node, side));
+  return h("div", { class: "operations" }, content());
+}
+
+/** Return the latest `status` or `error`, and a function `read` that does not wait for the next poll. */
+function usePolledStatus() {
+  const [reads, setReads] = useState(0);
+  const read = () => setReads((count) => count + 1);
+  const [cached] = useState({ hours: null, at: -Infinity }); // hours are read less often
+
+  async function readStatus() {
+    if (now() - cached.at > HOURS_INTERVAL_MS) Object.assign(cached, { hours: readHours(), at: now() });
+    try {
+      const [queues, causes, jobs, hours] = await Promise.all([
+        fetchJson("/queues"),
+        readCauses(),
+        readJobs(),
+        cached.hours,
+      ]);
+      remember(queues);
+      return { status: { queues, causes, jobs, hours } };
+    } catch (error) {
+      cached.at = -Infinity;
+      return { error };
     }
-    update(
-      head,
-      el("h1", {}, summary(queues, causes)),
-      el("p", {}, waiting(queues), remedy(queues), purgeStatus(queues)),
-    );
-    hours.draw(counted, causes);
-    jobs.draw(begun);
-    renew(tables[0], stageTable(queues, read));
-    update(tables[1], subscriberTable(queues));
-    failures.draw(causes);
   }
 
-  node.append(el("div", { class: "skeleton lines", role: "status", "aria-label": t("operations.reading") }));
-  read();
-  return {
-    title: t("frame.operations"),
-    node,
-    left: () => {
-      ended = true;
-      clearTimeout(timer);
-    },
-  };
+  const result = useLoaded(readStatus, [reads]);
+  useLayoutEffect(() => {
+    if (!result) return;
+    const timer = setInterval(() => {
+      if (document.hidden) return;
+      clearInterval(timer); // the response starts the next one
+      read();
+    }, POLL_INTERVAL_MS);
+    return () => clearInterval(timer);
+  }, [result]);
+  return { ...result, read };
 }
 
 const names = (stages) => ({ stages: listed(stages.map((stage) => stageName(stage.stage))), n: stages.length });
@@ -118,7 +131,7 @@ function waiting({ stages, purges }) {
 /** What to do when a stage has no worker. */
 function remedy({ stages }) {
   const roles = stages.filter(isStopped).map(({ stage }) => stage);
-  const command = el("code", {}, `photo-pipeline --role ${roles.join(",")}`);
+  const command = h("code", {}, `photo-pipeline --role ${roles.join(",")}`);
   return roles.length > 0 && [" ", parts("operations.startOne", { command })];
 }
 

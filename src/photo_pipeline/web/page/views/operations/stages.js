@@ -1,8 +1,9 @@
 // The tables of stages and subscribers.
 
 import { stageName } from "../../parts/messages.js";
+import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { button, count, duration, el, icon, svg, toast } from "../../parts/ui.js";
+import { button, count, duration, icon, toast } from "../../parts/ui.js";
 import { post } from "../../service/api.js";
 
 const LATE_S = 60;
@@ -21,28 +22,28 @@ export const isLate = (stage) => stage.oldest_s > LATE_S && !stage.paused;
 export const arePurgesLate = ({ error, oldest_s: oldest }) => Boolean(error) || oldest > LATE_S;
 
 const header = (columns) =>
-  el(
+  h(
     "thead",
     {},
-    el(
+    h(
       "tr",
       {},
-      columns.map((name) => (name ? el("th", { scope: "col" }, t(`operations.${name}`)) : el("td"))),
+      columns.map((name) => (name ? h("th", { scope: "col" }, t(`operations.${name}`)) : h("td", {}))),
     ),
   );
 const cell = (name, value, alarm) =>
-  el(
+  h(
     "td",
     { "data-name": t(`operations.${name}`), class: alarm ? "alarm" : value === "0" || value === "–" ? "none" : null },
     value,
   );
 
 export const stageTable = ({ stages }, read) =>
-  el(
+  h(
     "table",
     {},
     header(["stages", "working", "waiting", "retrying", "oldest", "perMinute"]),
-    el(
+    h(
       "tbody",
       {},
       stages.map((stage) => stageRow(stage, read)),
@@ -66,8 +67,7 @@ function pauseSwitch({ stage, paused }, read) {
   return button(t(paused ? "operations.resume" : "operations.pause"), {
     kind: "plain",
     "aria-label": name,
-    "data-press": stage,
-    onclick: change,
+    onClick: change,
   });
 }
 
@@ -76,38 +76,38 @@ function stageRow(stage, read) {
   const [late, stopped] = [isLate(stage), isStopped(stage)];
   // A worker may have several photos in progress at once, so the number of workers is no limit.
   const workers = Math.max(stage.consumers, stage.running);
-  const gauge = el(
+  const gauge = h(
     "span",
     { class: "gauge", "aria-hidden": "true" },
-    Array.from({ length: Math.min(8, workers) }, (_, n) => el("i", { class: n < stage.running ? "on" : null })),
+    Array.from({ length: Math.min(8, workers) }, (_, n) => h("i", { class: n < stage.running ? "on" : null })),
   );
   const past = history.map(({ stages }) => (stages.find((one) => one.stage === stage.stage)?.rate ?? 0) * 60);
   const working = workers
     ? [gauge, t("operations.ofWorkers", { running: stage.running, n: workers })]
     : t("operations.withoutWorker");
-  return el(
+  return h(
     "tr",
-    {},
-    el(
+    { key: stage.stage },
+    h(
       "th",
       { scope: "row" },
       stageName(stage.stage),
       pauseSwitch(stage, read),
-      (late || stopped) && el("small", {}, icon("alert"), t(stopped ? "operations.isStopped" : "operations.isLate")),
+      (late || stopped) && h("small", {}, icon("alert"), t(stopped ? "operations.isStopped" : "operations.isLate")),
     ),
-    el(
+    h(
       "td",
       { "data-name": t("operations.working"), class: stopped ? "alarm" : workers ? null : "none" },
       stage.paused ? t("operations.isPaused") : working,
     ),
-    cell("waiting", stage.ready ? el("a", { href: `#/photos?stage=${stage.stage}` }, count(stage.ready)) : "0"),
+    cell("waiting", stage.ready ? h("a", { href: `#/photos?stage=${stage.stage}` }, count(stage.ready)) : "0"),
     cell("retrying", count(stage.retrying)),
     cell("oldest", stage.oldest_s ? duration(stage.oldest_s * 1000) : "–", late),
-    el(
+    h(
       "td",
       { "data-name": t("operations.perMinute"), "data-unit": t("operations.aMinute"), class: "rate" },
       line(past),
-      el("b", {}, count(Math.round(stage.rate * 60))),
+      h("b", {}, count(Math.round(stage.rate * 60))),
     ),
   );
 }
@@ -117,23 +117,23 @@ const retryingEvents = ({ subscriber, retrying }, purges) =>
   subscriber === "notify" && purges.error ? retrying - purges.owed : retrying;
 
 export const subscriberTable = ({ subscribers, purges }) =>
-  el(
+  h(
     "table",
     {},
     header(["subscribers", "listening", "waiting", "retrying", "failed", ""]),
-    el(
+    h(
       "tbody",
       {},
       subscribers.map((one) =>
-        el(
+        h(
           "tr",
           {},
-          el("th", { scope: "row" }, stageName(one.subscriber)),
+          h("th", { scope: "row" }, stageName(one.subscriber)),
           cell("listening", count(one.consumers)),
           cell("waiting", count(one.ready)),
           cell("retrying", count(retryingEvents(one, purges)), retryingEvents(one, purges) > 0),
           cell("failed", count(one.dead)),
-          el("td"),
+          h("td", {}),
         ),
       ),
     ),
@@ -145,9 +145,9 @@ function line(values) {
   const top = Math.max(1, ...values);
   const x = (n) => ((n / Math.max(1, values.length - 1)) * width).toFixed(1);
   const y = (value) => (height - 1.5 - (value / top) * (height - 3)).toFixed(1);
-  return svg(
+  return h(
     "svg",
     { class: "line", viewBox: `0 0 ${width} ${height}`, width, height, "aria-hidden": "true" },
-    svg("polyline", { points: values.map((value, n) => `${x(n)},${y(value)}`).join(" ") }),
+    h("polyline", { points: values.map((value, n) => `${x(n)},${y(value)}`).join(" ") }),
   );
 }

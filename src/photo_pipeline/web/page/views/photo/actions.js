@@ -2,7 +2,7 @@
 
 import { openPresetDialog } from "../../parts/preset-dialog.js";
 import { t } from "../../parts/text.js";
-import { button, linkButton, openDialog, present, toast } from "../../parts/ui.js";
+import { button, linkButton, openDialog, toast } from "../../parts/ui.js";
 import { apiUrl, post } from "../../service/api.js";
 import { draftOf } from "../../service/drafts.js";
 import { held, inProgress, isRejected } from "../../service/photos.js";
@@ -21,26 +21,26 @@ import { chooseReplacement } from "./replace.js";
 export function actions(state, remove, edited) {
   const photo = state.document;
   const isIdle = !inProgress(photo);
-  // Pressing a button saves the field that had the focus, so the click may find a newer status document.
+  // The menu is rendered only once, so each action reads the latest status document.
   const action = (name, text, iconName, run, kind = "quiet") =>
-    button(text, { kind, "data-name": name, onclick: () => run(state.document) }, iconName);
+    button(text, { key: name, kind, "data-name": name, onClick: () => run(state.document) }, iconName);
   const preserve = (latest) => openPreserveDialog(latest, (document) => state.accept(document));
   const second = (kind) =>
-    present([
+    [
       may("review") && action("preserve", t("review.preserve.open"), "shield", preserve, kind),
       isIdle && may("operate") && action("again", t("photo.again"), "again", reprocess, kind),
       photo.links.original &&
         linkButton(
           t("photo.original"),
           apiUrl(photo.links.original),
-          { class: `button ${kind}`, download: photo.filename, "data-name": "original" },
+          { key: "original", class: `button ${kind}`, download: photo.filename },
           "save",
         ),
       mayEdit() && action("delete", t("photo.delete"), "trash", remove, `${kind} risky`),
-    ]);
-  const more = { kind: "quiet others", "aria-haspopup": "dialog", "data-name": "more" };
+    ].filter(Boolean);
+  const more = { kind: "quiet others", "aria-haspopup": "dialog" };
   const others = second("quiet second");
-  return present([
+  return [
     isIdle &&
       !held(photo) &&
       mayEdit() &&
@@ -49,8 +49,8 @@ export function actions(state, remove, edited) {
     isIdle && !held(photo) && photo.renditions.length > 0 && action("embed", t("sharing.embed.open"), "code", embed),
     !isRejected(photo) && may("review") && action("reject", t("review.reject"), "hidden", askAndReject),
     others,
-    others.length > 0 && button(t("gallery.more"), { ...more, onclick: () => openMenu(second("quiet wide")) }, "down"),
-  ]);
+    others.length > 0 && button(t("gallery.more"), { ...more, onClick: () => openMenu(second("quiet wide")) }, "down"),
+  ];
 }
 
 function openMenu(items) {

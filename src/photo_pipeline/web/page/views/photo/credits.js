@@ -1,12 +1,13 @@
 // The title of a photo, who took it, when and with which camera, and who owns it.
 
+import { h } from "../../parts/preact.js";
 import { format, t } from "../../parts/text.js";
-import { button, el } from "../../parts/ui.js";
+import { button } from "../../parts/ui.js";
 import { galleryUrl } from "../../service/lists.js";
 import { may, mayEdit, tokenOwner } from "../../service/session.js";
 import { askOwner } from "./owner.js";
 
-export const filterLink = (kind, value, text = value) => el("a", { href: galleryUrl([{ kind, value }]) }, text);
+export const filterLink = (kind, value, text = value) => h("a", { href: galleryUrl([{ kind, value }]) }, text);
 
 /** The local time of the shot, whatever the browser's time zone. A bare midnight stands for a whole day. */
 function takenText(takenAt) {
@@ -32,17 +33,17 @@ export function credits(photo, saved) {
     title,
     creator: creator?.split("; ").map((name, n) => [n > 0 && "; ", filterLink("creator", name)]),
     copyright,
-    taken_at: takenAt && el("time", { datetime: takenAt }, takenText(takenAt)),
+    taken_at: takenAt && h("time", { datetime: takenAt }, takenText(takenAt)),
   };
-  const change = { kind: "plain", "aria-label": t("photo.owner.title"), "data-name": "owner" };
+  const change = { kind: "plain", "aria-label": t("photo.owner.title") };
   const changeOwner =
-    saved && may("operate") && button(t("photo.owner.change"), { ...change, onclick: () => askOwner(photo, saved) });
+    saved && may("operate") && button(t("photo.owner.change"), { ...change, onClick: () => askOwner(photo, saved) });
   const ownerName = owner ? filterLink("owner", owner) : changeOwner && t("photo.owner.none");
   const rows = [
     ...(mayEdit() ? [] : Object.entries(editable).map(([name, value]) => [t(`photo.texts.${name}.name`), value])),
     [t("photo.credits.camera"), camera && cameraText(camera)],
     [t("photo.credits.owner"), !tokenOwner() && ownerName, changeOwner],
   ].filter(([, value]) => value);
-  const row = ([name, value, action]) => [el("dt", {}, name), el("dd", {}, el("bdi", {}, value), action)];
-  return rows.length > 0 && el("dl", { class: "credits" }, rows.map(row));
+  const row = ([name, value, action]) => [h("dt", {}, name), h("dd", {}, h("bdi", {}, value), action)];
+  return rows.length > 0 && h("dl", { class: "credits" }, rows.map(row));
 }

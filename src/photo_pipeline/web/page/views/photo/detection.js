@@ -1,35 +1,33 @@
 // What detection found: faces, tags, labels, colours, codes and text.
 
+import { h } from "../../parts/preact.js";
 import { labelName, t } from "../../parts/text.js";
-import { el, icon } from "../../parts/ui.js";
+import { icon } from "../../parts/ui.js";
 
-export function shows({ detection: found }, node, state) {
+/** @param {import("./state.js").PhotoState} state */
+export function shows(state) {
+  const found = state.document.detection;
   if (!found) return null;
   const percent = (share) => t("photo.percent", { n: Math.round(share * 100) });
-  const mark = (on) => node.querySelector(".picture")?.classList.toggle("faces", on);
   const face =
     found.faces?.length > 0 &&
-    el(
+    h(
       "button",
       {
         type: "button",
         class: "chip",
-        "aria-pressed": String(state.faces),
+        "aria-pressed": state.faces.pressed,
         title: t("photo.showFaces"),
         "data-name": "faces",
-        onpointerenter: () => mark(true),
-        onpointerleave: () => mark(state.faces),
-        onclick: ({ currentTarget }) => {
-          state.faces = !state.faces;
-          currentTarget.setAttribute("aria-pressed", String(state.faces));
-          mark(state.faces);
-        },
+        onPointerEnter: () => state.showFaces({ hovered: true }),
+        onPointerLeave: () => state.showFaces({ hovered: false }),
+        onClick: () => state.showFaces({ pressed: !state.faces.pressed, hovered: false }),
       },
       icon("face"),
       t("photo.faces", { n: found.faces.length }),
     );
   const label = ({ name, score }) =>
-    el(
+    h(
       "a",
       {
         class: "chip",
@@ -37,37 +35,37 @@ export function shows({ detection: found }, node, state) {
         title: t("photo.certain", { share: percent(score) }),
       },
       labelName(name),
-      el("small", {}, percent(score)),
+      h("small", {}, percent(score)),
     );
   const tags = found.tags ?? [];
   const isTag = ({ name }) => tags.some((tag) => labelName(tag.name) === labelName(name));
   const names = [...tags, ...(found.labels ?? []).filter((one) => !isTag(one))];
   const colour = ({ hex, share, name }) =>
-    el("a", {
+    h("a", {
       href: `#/photos?color=${name}`,
       "aria-label": `${t(`search.colours.${name}`)}, ${percent(share)}`,
       title: t(`search.colours.${name}`),
-      size: { background: hex, flexGrow: share },
+      style: { background: hex, flexGrow: share },
     });
-  return el(
+  return h(
     "section",
     { class: "shows" },
-    el("h2", {}, t("photo.shows")),
-    el(
+    h("h2", {}, t("photo.shows")),
+    h(
       "p",
       { class: "row" },
       face,
       names.map(label),
-      !face && !names.length && el("span", { class: "soft" }, t("photo.showsNothing")),
+      !face && !names.length && h("span", { class: "soft" }, t("photo.showsNothing")),
     ),
-    found.colours?.length > 0 && el("div", { class: "colours" }, found.colours.map(colour)),
-    found.codes?.length > 0 && [el("h2", {}, t("photo.codes")), el("ul", { class: "codes" }, found.codes.map(code))],
-    found.text?.length > 0 && [el("h2", {}, t("photo.readText")), el("ul", { class: "codes" }, found.text.map(line))],
+    found.colours?.length > 0 && h("div", { class: "colours" }, found.colours.map(colour)),
+    found.codes?.length > 0 && [h("h2", {}, t("photo.codes")), h("ul", { class: "codes" }, found.codes.map(code))],
+    found.text?.length > 0 && [h("h2", {}, t("photo.readText")), h("ul", { class: "codes" }, found.text.map(line))],
   );
 }
 
 /** The uploader has chosen the text of a code, so it never becomes a link. */
 const code = ({ format, text }) =>
-  el("li", {}, el("small", {}, format.replaceAll("_", " ").toUpperCase()), " ", el("bdi", {}, text));
+  h("li", {}, h("small", {}, format.replaceAll("_", " ").toUpperCase()), " ", h("bdi", {}, text));
 
-const line = ({ text }) => el("li", {}, el("bdi", {}, text));
+const line = ({ text }) => h("li", {}, h("bdi", {}, text));

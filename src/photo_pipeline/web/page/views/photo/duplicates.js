@@ -1,7 +1,8 @@
 // Other photos with the same bytes, or that look alike.
 
+import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { el, icon } from "../../parts/ui.js";
+import { icon } from "../../parts/ui.js";
 import { apiUrl } from "../../service/api.js";
 import { readChosen } from "../../service/chosen.js";
 import { held, isRejected, rendition } from "../../service/photos.js";
@@ -32,25 +33,25 @@ function describe(photo, likeness) {
 }
 
 const row = ({ id, filename, alt, text, url }) =>
-  el(
+  h(
     "li",
-    {},
-    el(
+    { key: id },
+    h(
       "a",
       { href: `#/photos/${id}` },
-      url ? el("img", { src: apiUrl(url), alt: alt ?? "" }) : el("span", {}, icon("hidden")),
-      el("b", {}, filename),
-      el("small", {}, text),
+      url ? h("img", { src: apiUrl(url), alt: alt ?? "" }) : h("span", {}, icon("hidden")),
+      h("b", {}, filename),
+      h("small", {}, text),
     ),
   );
 
 /** @param {Awaited<ReturnType<typeof alike>>} duplicates */
 export const alikeNode = (duplicates) =>
   duplicates &&
-  el(
+  h(
     "section",
     { class: "alike" },
-    el("h2", {}, t("photo.hereAlready")),
-    el("p", { class: "soft" }, duplicates.total),
-    el("ul", {}, duplicates.items.map(row)),
+    h("h2", {}, t("photo.hereAlready")),
+    h("p", { class: "soft" }, duplicates.total),
+    h("ul", {}, duplicates.items.map(row)),
   );

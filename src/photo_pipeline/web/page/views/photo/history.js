@@ -1,8 +1,10 @@
 // The history of a photo: who has changed, reported, judged or deleted it.
 
+import { Fold } from "../../parts/fold.js";
 import { actorName } from "../../parts/messages.js";
+import { h } from "../../parts/preact.js";
 import { t, textAt } from "../../parts/text.js";
-import { dayAndTime, el } from "../../parts/ui.js";
+import { dayAndTime } from "../../parts/ui.js";
 import { quote, similarPhotoId, similarPhotoNode, statementNode } from "../review/reports.js";
 
 /** @param {Api.TimelineDocument} entry */
@@ -15,13 +17,13 @@ function eventName({ type, revision }) {
 function row(entry) {
   const actor = actorName(entry);
   const similarId = entry.type === "photo.reported" && entry.job && similarPhotoId(entry.reason);
-  return el(
+  return h(
     "li",
     {},
-    el(
+    h(
       "p",
       {},
-      el("b", {}, eventName(entry)),
+      h("b", {}, eventName(entry)),
       actor && ` · ${t("photo.history.by", { actor })}`,
       ` · ${dayAndTime(entry.at)}`,
     ),
@@ -36,10 +38,10 @@ function row(entry) {
  */
 export function historyNode({ timeline }) {
   const entries = timeline.filter(eventName).reverse();
-  return el(
-    "details",
-    { class: "collapsible history", "data-fold": "history" },
-    el("summary", { "data-name": "history" }, el("h2", {}, t("photo.history.title"))),
-    el("ul", {}, entries.map(row)),
+  return h(
+    Fold,
+    { name: "history", class: "collapsible history" },
+    h("summary", {}, h("h2", {}, t("photo.history.title"))),
+    h("ul", {}, entries.map(row)),
   );
 }

@@ -3,7 +3,7 @@
 import { go } from "../../parts/ui.js";
 import { mayEdit } from "../../service/session.js";
 import { undoLatestRejection } from "../review/rejections.js";
-import { backUrl } from "./render.js";
+import { backUrl } from "./neighbours.js";
 import { NEWER, OLDER } from "./state.js";
 
 const handled = (action) => () => {
@@ -13,18 +13,23 @@ const handled = (action) => () => {
 
 /**
  * @param {import("./state.js").PhotoState} state
- * @param {import("./render.js").PhotoRenderer} renderer
+ * @param {{current: HTMLElement}} root A key presses a button within it, so it works only while that is offered.
  */
-export const photoKeys = (state, renderer, { turnTo, remove }) => ({
-  Escape: handled(() => go(backUrl())),
-  ArrowLeft: () => turnTo(NEWER),
-  ArrowRight: () => turnTo(OLDER),
-  f: handled(() => renderer.control("faces")?.click()),
-  t: handled(() => renderer.focus("alt_text")),
-  e: handled(() => renderer.control("edit")?.click()),
-  h: handled(() => renderer.control("embed")?.click()),
-  p: handled(() => renderer.control("again")?.click()),
-  r: handled(() => renderer.control("reject")?.click()),
-  "ctrl z": undoLatestRejection,
-  Delete: () => Boolean(state.document) && state.document.status !== "deleted" && mayEdit() && remove(),
-});
+export function photoKeys(state, root, { turnTo, remove }) {
+  /** @returns {HTMLElement} */
+  const find = (selector) => root.current.querySelector(selector);
+  const press = (name) => handled(() => find(`[data-name=${name}]`)?.click());
+  return {
+    Escape: handled(() => go(backUrl())),
+    ArrowLeft: () => turnTo(NEWER),
+    ArrowRight: () => turnTo(OLDER),
+    f: press("faces"),
+    t: handled(() => find("#text-alt_text")?.focus({ preventScroll: true })),
+    e: press("edit"),
+    h: press("embed"),
+    p: press("again"),
+    r: press("reject"),
+    "ctrl z": undoLatestRejection,
+    Delete: () => Boolean(state.document) && state.document.status !== "deleted" && mayEdit() && remove(),
+  };
+}

@@ -60,3 +60,6 @@ export async function readNeighbours(id) {
   };
   return Promise.all([read(known?.[0], "oldest"), read(known?.[1], "newest")]);
 }
+
+/** The route of the gallery, with the filters that it had. */
+export const backUrl = () => currentList()?.url ?? "#/photos";

@@ -1,14 +1,17 @@
 // Notices about a photo: why it failed, what it is waiting for, its reports, its preservation, which metadata was
 // removed, and that it is deleted.
 
+import { Fold } from "../../parts/fold.js";
 import { deletedBy, failure, receipt, stageName } from "../../parts/messages.js";
+import { h, useState } from "../../parts/preact.js";
 import { restoreEach } from "../../parts/restore.js";
 import { t, textAt } from "../../parts/text.js";
-import { button, dayAndTime, el, emptyView, icon, linkButton, toast } from "../../parts/ui.js";
+import { button, dayAndTime, emptyView, icon, linkButton, toast } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { letterOf, retryPhoto } from "../../service/failures.js";
 import { may, mayEdit, tokenOwner } from "../../service/session.js";
 import { moderatorName } from "../review/facts.js";
+import { sentences } from "../review/outcome.js";
 import { openPreserveDialog, originalLink, preservedText } from "../review/preservation.js";
 import { confirmRejection, undoRejections } from "../review/rejections.js";
 import { quote, reportList, statementNode } from "../review/reports.js";
@@ -25,16 +28,6 @@ export async function details(photo) {
 export function broken(photo, letter) {
   const { title, advice, again } = failure(photo.error?.code);
   const slot = photo.stages.find((one) => one.status === "failed");
-  const retry = async ({ currentTarget }) => {
-    currentTarget.disabled = true;
-    try {
-      await retryPhoto(photo);
-      toast(t("photo.begunAgain", { name: photo.filename }));
-    } catch (error) {
-      toast(t("photo.notAgain", { name: photo.filename, reason: error.message }));
-      currentTarget.disabled = false;
-    }
-  };
   const facts = {
     code: photo.error?.code,
     message: photo.error?.message,
@@ -44,30 +37,41 @@ export function broken(photo, letter) {
     letter: letter?.id,
   };
   const pairs = Object.entries(facts).filter(([, value]) => value !== undefined && value !== null);
-  return el(
+  return h(
     "section",
     { class: "notice alarm" },
-    el("h2", {}, icon("alert"), title),
-    el("p", {}, advice),
+    h("h2", {}, icon("alert"), title),
+    h("p", {}, advice),
     may("operate") &&
-      el(
-        "p",
-        { class: "row" },
-        button(t("common.tryAgain"), { kind: again ? "main" : null, "data-name": "retry", onclick: retry }, "again"),
-      ),
-    el(
-      "details",
-      { "data-fold": "error" },
-      el("summary", {}, t("photo.details")),
-      el(
+      h("p", { class: "row" }, h(RetryButton, { key: photo.finished_at, photo, kind: again ? "main" : null })),
+    h(
+      Fold,
+      { name: "error" },
+      h("summary", {}, t("photo.details")),
+      h(
         "dl",
         {},
-        pairs.flatMap(([name, value]) => [el("dt", {}, t(`photo.facts.${name}`)), el("dd", {}, String(value))]),
+        pairs.flatMap(([name, value]) => [h("dt", {}, t(`photo.facts.${name}`)), h("dd", {}, String(value))]),
       ),
       letter?.error.traceback &&
-        el("pre", { tabindex: "0", role: "region", "aria-label": t("photo.traceback") }, letter.error.traceback),
+        h("pre", { tabindex: 0, role: "region", "aria-label": t("photo.traceback") }, letter.error.traceback),
     ),
   );
+}
+
+function RetryButton({ photo, kind }) {
+  const [disabled, setDisabled] = useState(false);
+  async function onClick() {
+    setDisabled(true);
+    try {
+      await retryPhoto(photo);
+      toast(t("photo.begunAgain", { name: photo.filename }));
+    } catch (error) {
+      toast(t("photo.notAgain", { name: photo.filename, reason: error.message }));
+      setDisabled(false);
+    }
+  }
+  return button(t("common.tryAgain"), { kind, disabled, onClick }, "again");
 }
 
 /** @param {import("./state.js").PhotoState} state */
@@ -77,11 +81,11 @@ export function waiting(state) {
   const rejected = by ? (reason ? "rejectedFor" : "rejectedBy") : "rejected"; // owners see neither name nor reason
   const name = { rejected, pending: "pending" }[verdict] ?? "review";
   const { title } = textAt(`photo.held.${name}`);
-  return el(
+  return h(
     "section",
     { class: "notice" },
-    el("h2", {}, icon("hidden"), title),
-    el("p", {}, t(`photo.held.${name}.text`, { by: moderatorName(by), reason })),
+    h("h2", {}, icon("hidden"), title),
+    h("p", {}, t(`photo.held.${name}.text`, { by: moderatorName(by), reason })),
     tokenOwner() ? statement && quote(statement) : statementNode(statement),
     ["review", "blocked"].includes(verdict) && !photo.report_count && reviewLink(photo),
     verdict === "rejected" && may("review") && rejectionActions(state),
@@ -95,15 +99,15 @@ export function waiting(state) {
 export const approved = ({ moderation }) =>
   moderation?.verdict === "approved" &&
   moderation.statement &&
-  el(
+  h(
     "section",
     { class: "notice" },
-    el("h2", {}, icon("check"), t("photo.approved")),
+    h("h2", {}, icon("check"), t("photo.approved")),
     tokenOwner() ? quote(moderation.statement) : statementNode(moderation.statement),
   );
 
 const reviewLink = ({ id }) =>
-  may("review") && el("p", { class: "row" }, linkButton(t("photo.review"), `#/review/${id}`));
+  may("review") && h("p", { class: "row" }, linkButton(t("photo.review"), `#/review/${id}`));
 
 /** @param {import("./state.js").PhotoState} state */
 function rejectionActions(state) {
@@ -114,12 +118,12 @@ function rejectionActions(state) {
     state.toggleRevealed();
     window.scrollTo(0, 0); // on a phone, the picture is above the notice
   }
-  return el(
+  return h(
     "p",
     { class: "row" },
-    button(text, { "data-name": "reveal", onclick: toggle }, iconName),
+    button(text, { onClick: toggle }, iconName),
     state.isRevealed && originalLink(photo),
-    button(t("review.confirm.open"), { "data-name": "confirm", onclick: confirm }),
+    button(t("review.confirm.open"), { onClick: confirm }),
     !photo.report_count && undoButton(photo), // an appeal is decided in Review
   );
 }
@@ -127,21 +131,22 @@ function rejectionActions(state) {
 /** @param {Api.StatusDocument} photo */
 export const reported = (photo) =>
   photo.report_count > 0 &&
-  el(
+  h(
     "section",
     { class: "notice" },
-    el("h2", {}, icon("alert"), t("review.reports.title")),
+    h("h2", {}, icon("alert"), t("review.reports.title")),
     reportList(photo),
     reviewLink(photo),
   );
 
 /** @param {Api.StatusDocument} photo */
 export const preserved = ({ preserve_until: until }) =>
-  until && el("section", { class: "receipt" }, icon("shield"), el("p", {}, preservedText(until)));
+  until && h("section", { class: "receipt" }, icon("shield"), h("p", {}, preservedText(until)));
 
 function undoButton(photo) {
-  const onclick = ({ detail }) => detail < 2 && undoRejections([photo]); // a double click undoes once
-  return button(t("review.rejection.undo"), { "data-name": "undo", onclick }, "undo");
+  const onClick = ({ detail }) => detail < 2 && undoRejections([photo]); // a double click undoes once
+  // With this key, a press that began before another moderator's decision does not undo that decision.
+  return button(t("review.rejection.undo"), { key: photo.moderation.at, onClick }, "undo");
 }
 
 /**
@@ -162,29 +167,27 @@ export function deleted(state) {
   ];
   const restore = ({ detail }) => detail < 2 && restoreEach([photo.id]);
   const preserve = () => openPreserveDialog(photo, (document) => state.accept(document));
-  const view = emptyView("trash", photo.filename || t("trash.deletedPhoto"), texts.filter(Boolean).join(" "), [
-    inTrash &&
-      mayEdit() &&
-      button(t("trash.restore"), { kind: "main", "data-name": "restore", onclick: restore }, "undo"),
+  const buttons = [
+    inTrash && mayEdit() && button(t("trash.restore"), { kind: "main", onClick: restore }, "undo"),
     may("review") && [
-      (inTrash || until) && button(t("review.preserve.open"), { "data-name": "preserve", onclick: preserve }, "shield"),
+      (inTrash || until) && button(t("review.preserve.open"), { onClick: preserve }, "shield"),
       until && originalLink(photo),
     ],
     inTrash ? linkButton(t("trash.open"), "#/trash") : linkButton(t("common.allPhotos"), "#/photos"),
-  ]);
-  if (!tokenOwner()) view.append(el("div", { class: "record" }, credits(photo), historyNode(photo)));
-  return view;
+  ];
+  const record = !tokenOwner() && h("div", { class: "record" }, credits(photo), historyNode(photo));
+  return emptyView("trash", photo.filename || t("trash.deletedPhoto"), sentences(...texts), buttons, record);
 }
 
 export function privacy(photo) {
   const summary = receipt(photo);
   return (
     summary &&
-    el(
+    h(
       "section",
       { class: `receipt${summary.clean ? "" : " alarm"}` },
       icon(summary.clean ? "shield" : "alert"),
-      el("p", {}, summary.text, " ", summary.credit),
+      h("p", {}, summary.text, " ", summary.credit),
     )
   );
 }

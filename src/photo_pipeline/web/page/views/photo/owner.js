@@ -1,45 +1,53 @@
 // The dialog that transfers a photo to another owner. Unlike a text, an owner is never saved by leaving a field.
 
+import { h, useState } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { button, el, openDialog } from "../../parts/ui.js";
+import { button, openDialog } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { merge } from "../../service/photos.js";
 
 /** Ask for the new owner of a photo; *saved* gets its status document. */
 export function askOwner(photo, saved) {
-  const { id, owner } = photo;
-  const input = el("input", { type: "text", value: owner, autocapitalize: "off", spellcheck: "false" });
-  const problem = el("p", { role: "alert" });
-  async function onsubmit(event) {
+  const dialog = openDialog(
+    { class: "ask", "aria-labelledby": "owner-title", "aria-describedby": "owner-help" },
+    h("h2", { id: "owner-title" }, t("photo.owner.title")),
+    h("p", { id: "owner-help" }, t("photo.owner.help")),
+    h(OwnerForm, { photo, saved, close: () => dialog.close() }),
+  );
+  dialog.querySelector("input").select();
+}
+
+function OwnerForm({ photo, saved, close }) {
+  const [problem, setProblem] = useState(null);
+
+  async function onSubmit(event) {
     event.preventDefault();
+    const owner = event.currentTarget.elements.owner.value.trim() || null;
     try {
-      const document = await fetchJson(`/photos/${id}`, {
-        method: "PATCH",
-        body: { owner: input.value.trim() || null },
-      });
-      dialog.close();
+      const document = await fetchJson(`/photos/${photo.id}`, { method: "PATCH", body: { owner } });
+      close();
       merge(document);
       saved(document);
     } catch (error) {
-      problem.replaceChildren(t("photo.notSaved", { reason: error.message }));
+      setProblem(t("photo.notSaved", { reason: error.message }));
     }
   }
-  const dialog = openDialog(
-    { class: "ask", "aria-labelledby": "owner-title", "aria-describedby": "owner-help" },
-    el("h2", { id: "owner-title" }, t("photo.owner.title")),
-    el("p", { id: "owner-help" }, t("photo.owner.help")),
-    el(
-      "form",
-      { onsubmit },
-      el("label", { class: "stacked" }, t("photo.owner.id"), input),
-      problem,
-      el(
-        "p",
-        { class: "row" },
-        button(t("editor.cancel"), { onclick: () => dialog.close() }),
-        button(t("editor.save"), { kind: "main", type: "submit" }),
-      ),
+
+  return h(
+    "form",
+    { onSubmit },
+    h(
+      "label",
+      { class: "stacked" },
+      t("photo.owner.id"),
+      h("input", { type: "text", name: "owner", defaultValue: photo.owner, autocapitalize: "off", spellcheck: false }),
+    ),
+    h("p", { role: "alert" }, problem),
+    h(
+      "p",
+      { class: "row" },
+      button(t("editor.cancel"), { onClick: close }),
+      button(t("editor.save"), { kind: "main", type: "submit" }),
     ),
   );
-  input.select();
 }

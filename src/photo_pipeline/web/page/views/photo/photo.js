@@ -1,32 +1,52 @@
 // The photo view: one large picture, and everything that the service knows about it.
 
 import { confirmDeletion } from "../../parts/confirm-deletion.js";
+import { useFocusFallback, useRedraw } from "../../parts/hooks.js";
+import { useKeys } from "../../parts/keys.js";
+import { h, useLayoutEffect, useMemo, useRef } from "../../parts/preact.js";
+import { problemNode } from "../../parts/problem.js";
 import { t } from "../../parts/text.js";
-import { focusedIn, go } from "../../parts/ui.js";
+import { useTitle } from "../../parts/title.js";
+import { emptyView, go, linkButton } from "../../parts/ui.js";
 import { deletePhotos } from "../../service/deletion.js";
 import { listen, photos } from "../../service/photos.js";
+import { tokenOwner } from "../../service/session.js";
+import { actions } from "./actions.js";
+import { facts } from "./facts.js";
 import { photoKeys } from "./keys.js";
-import { backUrl, PhotoRenderer } from "./render.js";
+import { backUrl } from "./neighbours.js";
+import { deleted } from "./notices.js";
+import { PhotoViewer } from "./picture.js";
 import { NEWER, OLDER, PhotoState } from "./state.js";
-import { followSwipes } from "./swipe.js";
 
-/** The name of the focused control, which is carried over to the next photo. */
-let focused = null;
+/** @type {PhotoState} */
+let lastViewed;
 
-/** @returns {View} */
-export function photoView(_, id) {
-  const state = new PhotoState(id, {
-    changed: () => renderer.draw(),
-    neighboursChanged: () => renderer.drawViewer(),
-    failed: (error) => renderer.drawError(error),
-  });
-  const renderer = new PhotoRenderer(state, remove);
+/** The id of the photo that this view has shown last, or that of a neighbour if the photo is deleted. */
+export const lastViewedId = () => (photos.has(lastViewed.id) ? lastViewed.id : lastViewed.near);
+
+/** @param {Route} route */
+export function PhotoView({ id }) {
+  const redraw = useRedraw();
+  const state = useMemo(() => new PhotoState(id, redraw), [id]);
+  const root = useRef(null);
+  const focusHeading = () => root.current?.querySelector("h1")?.focus();
+
+  useLayoutEffect(() => {
+    lastViewed = state;
+    state.read();
+    state.findNeighbours();
+    return listen((changed) => state.photosChanged([...changed]));
+  }, [state]);
+  useTitle(state.photo?.filename || t("photo.title"));
+  useKeys(photoKeys(state, root, { turnTo, remove }));
+  useFocusFallback(focusHeading); // what has changed is at the top
 
   /** Delete the photo, and show the next one. */
   function remove() {
     confirmDeletion(1, () => {
       const next = state.neighbours[OLDER] ?? state.neighbours[NEWER];
-      focused = "name";
+      focusHeading();
       deletePhotos([photos.get(id) ?? state.document]);
       go(next ? `#/photos/${next.id}` : backUrl());
     });
@@ -39,24 +59,28 @@ export function photoView(_, id) {
     return Boolean(next);
   }
 
-  followSwipes(renderer.viewer, (direction) => turnTo(direction > 0 ? OLDER : NEWER));
-  state.read();
-  state.findNeighbours();
-  const unlisten = listen((changed) => state.photosChanged([...changed]));
-  return {
-    title: photos.get(id)?.filename ?? t("photo.title"),
-    node: renderer.node,
-    near: () => (photos.has(id) ? id : state.near),
-    shown() {
-      if (focused) renderer.focus(focused);
-      focused = null;
-    },
-    left() {
-      if (/^#\/photos\/./.test(location.hash)) focused ??= focusedIn(renderer.node)?.dataset.name;
-      else focused = null;
-      renderer.leave();
-      unlisten();
-    },
-    keys: photoKeys(state, renderer, { turnTo, remove }),
-  };
+  function edited(document) {
+    state.accept(document);
+    focusHeading(); // the editor's button is hidden during the run
+  }
+
+  function content() {
+    if (state.error?.status === 404) return notFound();
+    if (state.error) return problemNode("photo", state.error, () => state.read());
+    if (state.document?.status === "deleted") return tokenOwner() && !state.inTrash ? notFound() : deleted(state);
+    return [toolbar(state.document && actions(state, remove, edited)), h(PhotoViewer, { state, turnTo }), facts(state)];
+  }
+
+  return h("article", { ref: root, class: "photo" }, content());
 }
+
+const toolbar = (buttons) =>
+  h(
+    "div",
+    { class: "toolbar" },
+    linkButton(t("frame.photos"), backUrl(), { class: "button quiet back", "aria-label": t("frame.photos") }, "left"),
+    h("div", { role: "group", "aria-label": t("photo.actions") }, buttons),
+  );
+
+const notFound = () =>
+  emptyView("photos", t("photo.gone"), t("photo.goneHelp"), linkButton(t("common.allPhotos"), "#/photos"));

@@ -1,71 +1,77 @@
-// The large picture of a photo, from placeholder to sharp, with its faces.
+// The large picture of a photo, from placeholder to sharp, with its faces and the links to its neighbours.
 
+import { useImage } from "../../parts/hooks.js";
+import { h } from "../../parts/preact.js";
 import { labelName, t } from "../../parts/text.js";
-import { el, icon, listed } from "../../parts/ui.js";
+import { classes, icon, linkButton, listed, outline } from "../../parts/ui.js";
 import { apiUrl } from "../../service/api.js";
 import { detectedNames, held, isRejected, photos, rendition } from "../../service/photos.js";
 import { reviewedUrl } from "../review/viewer.js";
+import { NEWER, OLDER } from "./state.js";
+import { useSwipes } from "./swipe.js";
 
-export function picture(photo, shown, faces, before) {
+/** @param {{state: import("./state.js").PhotoState, turnTo(which: number): void}} props */
+export function PhotoViewer({ state, turnTo }) {
+  const { listeners, style } = useSwipes((direction) => turnTo(direction > 0 ? OLDER : NEWER));
+  return h(
+    "div",
+    { class: "viewer", ...listeners },
+    state.photo ? h(Picture, { key: state.id, state, style }) : h("div", { class: "nothing" }),
+    h(
+      "div",
+      { class: "turns" },
+      neighbourLink(state.neighbours[NEWER], "newer", "left"),
+      neighbourLink(state.neighbours[OLDER], "older", "right"),
+    ),
+  );
+}
+
+const neighbourLink = (photo, name, iconName) =>
+  photo &&
+  linkButton(
+    t(`photo.${name}Short`),
+    `#/photos/${photo.id}`,
+    { key: name, class: `button quiet turn ${name}`, "aria-label": t(`photo.${name}`) },
+    iconName,
+  );
+
+/** The `url` of the picture, if there is one, and the rendition that it has `shown`. */
+function sourceOf(state) {
+  const { photo } = state;
+  if (state.isRevealed) {
+    const shown = rendition(photo, Infinity);
+    const url = reviewedUrl(`/review/${photo.id}/${shown?.name ?? "original"}`, photo.replacement?.at);
+    return { url, shown };
+  }
+  if (held(photo)) return {};
+  const shown = state.shownOf(photo);
   // A failed photo shows its original, as far as the browser can decode it.
   const original = photo.status === "failed" && photo.links?.original;
-  const source =
-    (shown?.url ?? original) && !held(photo) ? apiUrl(shown?.url ?? original) : photos.get(photo.id)?.preview;
-  if (!source || held(photo)) {
-    const name = held(photo) ? "hidden" : photo.status === "failed" ? "alert" : "wait";
-    const text = t(`photo.noPicture.${isRejected(photo) ? "rejected" : name}`);
-    return el("div", { class: "nothing" }, icon(name), el("p", {}, text));
-  }
-  return framed(photo, source, shown, faces, before);
+  const path = shown?.url ?? original;
+  return { url: path ? apiUrl(path) : photos.get(photo.id)?.preview, shown };
 }
 
-/**
- * The largest picture of a rejected photo, which only moderators get.
- * @param {Api.StatusDocument} photo
- */
-export function revealedPicture(photo, faces, before) {
-  const largest = rendition(photo, Infinity);
-  const source = reviewedUrl(`/review/${photo.id}/${largest?.name ?? "original"}`, photo.replacement?.at);
-  return framed(photo, source, largest, faces, before);
-}
+function Picture({ state, style }) {
+  const { photo, faces } = state;
+  const { url, shown } = sourceOf(state);
+  const image = useImage(url, photo);
+  const nothing = (iconName, reason = iconName) =>
+    h("div", { class: "nothing", style }, icon(iconName), h("p", {}, t(`photo.noPicture.${reason}`)));
+  if (!url && held(photo)) return nothing("hidden", isRejected(photo) ? "rejected" : "hidden");
+  if (!url) return nothing(photo.status === "failed" ? "alert" : "wait");
+  if (image.isBroken) return nothing("alert", "unknown");
 
-function framed(photo, source, shown, faces, before) {
-  const image = el("img", { src: source, alt: described(photo), decoding: "async", draggable: "false" });
-  // The previous picture stays as the background until the new one has loaded.
-  const under = before?.complete && before.src !== source && before.naturalWidth ? before.src : photo.placeholder;
-  if (before?.src !== source && under) image.style.backgroundImage = `url("${under}")`;
-  image.addEventListener(
-    "load",
-    () => {
-      image.style.backgroundImage = "";
-    },
-    { once: true },
-  );
-  image.addEventListener(
-    "error",
-    () =>
-      image.parentElement?.replaceWith(
-        el("div", { class: "nothing" }, icon("alert"), el("p", {}, t("photo.noPicture.unknown"))),
-      ),
-    { once: true },
-  );
-  const percent = (share) => `${share * 100}%`;
-  const boxes = (photo.detection?.faces ?? []).map(({ box: [left, top, width, height] }) =>
-    el("i", {
-      class: "box",
-      size: { left: percent(left), top: percent(top), width: percent(width), height: percent(height) },
-    }),
-  );
   const { width, height } = shown ?? photo;
-  const frame = el(
+  const isDamaged = photo.error?.code === "unreadable_image";
+  return h(
     "div",
-    { class: `picture${faces ? " faces" : ""}${photo.error?.code === "unreadable_image" ? " damaged" : ""}` },
-    image,
-    boxes,
+    {
+      class: classes("picture", (faces.pressed || faces.hovered) && "faces", isDamaged && "damaged"),
+      style: { ...style, "--ratio": width / height, "--natural": `${Math.max(photo.width, 720)}px` },
+    },
+    h("img", { ...image.props, alt: described(photo) }),
+    photo.detection?.faces?.map(({ box }) => outline(box)),
   );
-  frame.style.setProperty("--ratio", String(width / height));
-  frame.style.setProperty("--natural", `${Math.max(photo.width, 720)}px`);
-  return frame;
 }
 
 /** A photo without an alt text gets one from what detection found. */

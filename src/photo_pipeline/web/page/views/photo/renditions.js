@@ -1,7 +1,9 @@
 // The list of a photo's renditions, to show one or copy its URL.
 
+import { Fold } from "../../parts/fold.js";
+import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { button, copy, count, el, size } from "../../parts/ui.js";
+import { button, copy, count, size } from "../../parts/ui.js";
 import { publicUrl } from "../../service/api.js";
 import { pictureName } from "../../sharing/pictures.js";
 
@@ -12,39 +14,37 @@ export function renditions(photo, shown, choose) {
     .join(", ")
     .replace(/\S*\/photos\/\S+/g, (url) => publicUrl(url));
   const row = (one) =>
-    el(
+    h(
       "li",
-      { class: one === shown ? "on" : null },
-      el(
+      { key: one.name, class: one === shown ? "on" : null },
+      h(
         "button",
         {
           type: "button",
           class: "pick",
-          "aria-pressed": String(one === shown),
-          "data-name": one.name,
-          onclick: () => choose(one.name),
+          "aria-pressed": one === shown,
+          onClick: () => choose(one.name),
         },
-        el("b", {}, `${count(one.width)} × ${count(one.height)}`),
-        el("small", { title: one.name }, pictureName(one.name)),
-        el("span", {}, size(one.bytes)),
+        h("b", {}, `${count(one.width)} × ${count(one.height)}`),
+        h("small", { title: one.name }, pictureName(one.name)),
+        h("span", {}, size(one.bytes)),
       ),
       button(
         null,
         {
           kind: "quiet square",
           "aria-label": t("photo.copyAddressOf", { name: one.name }),
-          "data-name": `copy ${one.name}`,
           title: t("photo.copyAddress"),
-          onclick: () => copy(publicUrl(one.url), t("photo.address")),
+          onClick: () => copy(publicUrl(one.url), t("photo.address")),
         },
         "copy",
       ),
     );
-  return el(
-    "details",
-    { class: "collapsible renditions", "data-fold": "renditions" },
-    el("summary", { "data-name": "renditions" }, el("h2", {}, t("photo.renditions"))),
-    el("ul", {}, photo.renditions.map(row)),
-    srcset && button(t("photo.copySrcset"), { kind: "plain", onclick: () => copy(srcset, "srcset") }),
+  return h(
+    Fold,
+    { name: "renditions", class: "collapsible renditions" },
+    h("summary", {}, h("h2", {}, t("photo.renditions"))),
+    h("ul", {}, photo.renditions.map(row)),
+    srcset && button(t("photo.copySrcset"), { kind: "plain", onClick: () => copy(srcset, "srcset") }),
   );
 }

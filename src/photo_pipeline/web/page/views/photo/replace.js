@@ -1,8 +1,10 @@
 // Replace the file of a photo: choose it, confirm, send it, and show what has become of it.
 
 import { failure } from "../../parts/messages.js";
+import { h } from "../../parts/preact.js";
+import { ProgressToast } from "../../parts/progress-toast.js";
 import { reason, t } from "../../parts/text.js";
-import { button, el, icon, openDialog, toast } from "../../parts/ui.js";
+import { button, icon, openDialog, toast } from "../../parts/ui.js";
 import { ApiError, apiUrl, reportKeyNeeded } from "../../service/api.js";
 import { inProgress, isRejected, refreshQuietly } from "../../service/photos.js";
 import { pickFiles } from "../../uploads/choose.js";
@@ -12,43 +14,41 @@ export const chooseReplacement = (photo) => pickFiles({}, ([file]) => file && co
 
 /** Ask first, because the old file cannot be brought back. */
 function confirm(photo, file) {
-  const onclick = () => {
+  const onClick = () => {
     dialog.close();
     replace(photo, file);
   };
   const dialog = openDialog(
     { class: "ask", "aria-labelledby": "replace-title", "aria-describedby": "replace-help" },
-    el("h2", { id: "replace-title" }, t("photo.replace.title", { name: photo.filename, file: file.name })),
-    el(
+    h("h2", { id: "replace-title" }, t("photo.replace.title", { name: photo.filename, file: file.name })),
+    h(
       "div",
       { id: "replace-help" },
-      el("p", {}, t("photo.replace.help")),
-      photo.moderation?.verdict === "approved" && el("p", { class: "warning" }, t("photo.replace.approved")),
-      isRejected(photo) && el("p", { class: "warning" }, t("photo.replace.rejected")),
+      h("p", {}, t("photo.replace.help")),
+      photo.moderation?.verdict === "approved" && h("p", { class: "warning" }, t("photo.replace.approved")),
+      isRejected(photo) && h("p", { class: "warning" }, t("photo.replace.rejected")),
     ),
-    el(
+    h(
       "p",
       { class: "row" },
-      button(t("photo.replace.cancel"), { onclick: () => dialog.close() }),
-      button(t("photo.replace.open"), { kind: "main", onclick }, "upload"),
+      button(t("photo.replace.cancel"), { onClick: () => dialog.close() }),
+      button(t("photo.replace.open"), { kind: "main", onClick }, "upload"),
     ),
   );
 }
 
 /** Send the file, and show the progress in every view. */
 async function replace(photo, file) {
-  const text = t("photo.replace.sending", { file: file.name });
-  const progress = el("progress", { "aria-label": text });
-  const node = el("p", { class: "toast work" }, progress, el("span", {}, text));
-  document.getElementById("toast").before(node);
+  const progress = new ProgressToast(t("photo.replace.sending", { file: file.name }), 1);
+  progress.show();
   try {
-    await send(photo, file, (share) => progress.setAttribute("value", String(share)));
+    await send(photo, file, (share) => progress.show(share));
     toast(t("photo.replace.sent", { file: file.name })); // the notice in the photo view reports the rest
     refreshQuietly(photo);
   } catch (error) {
     toast(t("photo.replace.refused", { name: photo.filename, reason: error.message }));
   } finally {
-    node.remove();
+    progress.remove();
   }
 }
 
@@ -79,20 +79,20 @@ export function replacement(photo) {
   if (status === "pending" && inProgress(photo)) {
     const title = t("photo.replace.pending");
     const value = photo.stages.filter((stage) => stage.status === "done").length;
-    return el(
+    return h(
       "section",
       { class: "notice" },
-      el("h2", {}, icon("wait"), title),
-      el("p", {}, t("photo.replace.pendingHelp")),
-      el("p", { class: "row" }, el("progress", { max: photo.stages.length, value, "aria-label": title })),
+      h("h2", {}, icon("wait"), title),
+      h("p", {}, t("photo.replace.pendingHelp")),
+      h("p", { class: "row" }, h("progress", { max: photo.stages.length, value, "aria-label": title })),
     );
   }
   if (status !== "failed") return null;
   const why = error.code === "quota_exceeded" ? reason(error.code) : failure(error.code).title;
-  return el(
+  return h(
     "section",
     { class: "notice alarm" },
-    el("h2", {}, icon("alert"), t("photo.replace.failed")),
-    el("p", {}, t("photo.replace.failedHelp", { reason: why })),
+    h("h2", {}, icon("alert"), t("photo.replace.failed")),
+    h("p", {}, t("photo.replace.failedHelp", { reason: why })),
   );
 }

@@ -1,7 +1,7 @@
 // Other photos that show something similar.
 
+import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { el } from "../../parts/ui.js";
 import { apiUrl } from "../../service/api.js";
 import { isShowable, similarPhotos } from "../../service/matches.js";
 import { held, rendition } from "../../service/photos.js";
@@ -13,13 +13,13 @@ const WIDTH = 240; // pixels
 export const similar = async (photo) => (photo.detection?.tags && !held(photo) ? similarPhotos(photo.id, SHOWN) : []);
 
 const item = (photo) =>
-  el(
+  h(
     "li",
-    {},
-    el(
+    { key: photo.id },
+    h(
       "a",
-      { href: `#/photos/${photo.id}`, title: photo.filename, "data-name": `similar ${photo.id}` },
-      el("img", { src: apiUrl(rendition(photo, WIDTH).url), alt: photo.alt_text || photo.filename, loading: "lazy" }),
+      { href: `#/photos/${photo.id}`, title: photo.filename },
+      h("img", { src: apiUrl(rendition(photo, WIDTH).url), alt: photo.alt_text || photo.filename, loading: "lazy" }),
     ),
   );
 
@@ -28,11 +28,11 @@ export function similarNode(photos) {
   const shown = photos.filter(isShowable);
   return (
     shown.length > 0 &&
-    el(
+    h(
       "section",
       { class: "similar", "aria-labelledby": "similar-title" },
-      el("h2", { id: "similar-title" }, t("photo.similar")),
-      el("ul", {}, shown.map(item)),
+      h("h2", { id: "similar-title" }, t("photo.similar")),
+      h("ul", {}, shown.map(item)),
     )
   );
 }

@@ -14,7 +14,8 @@ export class PhotoState {
   /** @type {Api.StatusDocument} null until it is read. */
   document = null;
   chosen = null; // the name of a rendition
-  faces = false; // whether their boxes are shown
+  error = null; // why there is no document
+  faces = { pressed: false, hovered: false }; // the state of the button that shows their boxes
   alike = null; // duplicates
   similar = [];
   letter = null; // the dead letter of a failed photo
@@ -22,17 +23,22 @@ export class PhotoState {
   near; // the id of the photo that the gallery focuses if this one is deleted
   #revealed = null; // the SHA-256 of the rejected file that the moderator has asked to see
   #readingNeighbours = false;
-  #on;
+  #changed;
 
   /**
    * @param {string} id
-   * @param {{changed(): void, neighboursChanged(): void, failed(error): void}} on
+   * @param {() => void} changed
    */
-  constructor(id, on) {
+  constructor(id, changed) {
     this.id = id;
-    this.#on = on;
+    this.#changed = changed;
     this.neighbours = [];
     this.#setNeighbours(listedNeighbours(id) ?? []);
+  }
+
+  /** The status document, or else what the lists know about the photo. */
+  get photo() {
+    return this.document ?? photos.get(this.id);
   }
 
   /** The rendition to show of *photo*. */
@@ -47,19 +53,25 @@ export class PhotoState {
 
   toggleRevealed() {
     this.#revealed = this.isRevealed ? null : this.document.sha256;
-    this.#on.changed();
+    this.#changed();
+  }
+
+  showFaces(change) {
+    Object.assign(this.faces, change);
+    this.#changed();
   }
 
   choose(name) {
     this.chosen = name;
-    this.#on.changed();
+    this.#changed();
   }
 
   /** Accept a status document, unless a newer one has overtaken it. */
   accept(document) {
     if (this.document && document.revision < this.document.revision) return;
     this.document = document;
-    this.#on.changed();
+    this.error = null;
+    this.#changed();
   }
 
   /** Read the status document, and then the duplicates, similar photos and the dead letter. */
@@ -69,24 +81,22 @@ export class PhotoState {
       if (document.status === "deleted") this.inTrash = await isInTrash(document);
       this.accept(document);
     } catch (error) {
-      if (!this.document) this.#on.failed(error);
+      if (!this.document) this.error = error;
+      this.#changed();
       return;
     }
     if (this.document.status === "deleted") return;
     this.findNeighbours();
-    const { document, letter } = this;
+    const { document } = this;
     this.#readSimilar(document);
-    const before = JSON.stringify(this.alike);
     const failed = document.status === "failed";
     [this.alike, this.letter] = await Promise.all([alike(document), failed ? details(document) : null]);
-    if (JSON.stringify(this.alike) !== before || this.letter !== letter) this.#on.changed();
+    this.#changed();
   }
 
   async #readSimilar(document) {
-    const found = await similar(document);
-    if (!found.length && !this.similar.length) return;
-    this.similar = found;
-    this.#on.changed();
+    this.similar = await similar(document);
+    this.#changed();
   }
 
   /** @param {Photo[]} changed */
@@ -118,7 +128,7 @@ export class PhotoState {
     const after = this.neighbours;
     if (before.length === after.length && before.every((one, n) => one === after[n])) return;
     this.#setNeighbours(after);
-    this.#on.neighboursChanged();
+    this.#changed();
   }
 
   #setNeighbours(neighbours) {

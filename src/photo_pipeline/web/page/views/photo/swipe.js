@@ -1,5 +1,7 @@
 // Swipe to the next photo. Scrolling, zooming, and the browser's edge gesture keep working.
 
+import { useRef, useState } from "../../parts/preact.js";
+
 const EDGE = 28; // pixels at both sides that belong to the browser
 const FAR = 56; // pixels of a swipe
 const STEEP = 2; // how much wider than high it is
@@ -8,28 +10,40 @@ const zoomed = () => visualViewport.scale > 1.05;
 // In a zoomed page a finger pans: the style sheet then leaves touches to the browser.
 visualViewport.addEventListener("resize", () => document.body.classList.toggle("zoomed", zoomed()));
 
-/** Call *turn* with 1 after a swipe towards the next photo, and with -1 after one back. */
-export function followSwipes(node, turn) {
-  let start = null;
-  const move = (x) => {
-    const picture = node.querySelector(".picture, .nothing");
-    if (picture) picture.style.translate = x ? `${x}px` : "";
-  };
-  const end = () => {
-    start = null;
-    move(0);
-  };
-  node.addEventListener("pointerdown", ({ isPrimary, pointerType, clientX: x, clientY: y }) => {
+/**
+ * Call *turn* with 1 after a swipe towards the next photo, and with -1 after one back.
+ * Return the pointer `listeners` for an element, and the `style` that lets its picture follow the finger.
+ */
+export function useSwipes(turn) {
+  const start = useRef(null);
+  const [offset, setOffset] = useState(0);
+
+  function end() {
+    start.current = null;
+    setOffset(0);
+  }
+
+  function onPointerDown({ isPrimary, pointerType, clientX: x, clientY: y }) {
     end(); // a second finger zooms
-    if (isPrimary && pointerType === "touch" && x > EDGE && x < innerWidth - EDGE && !zoomed()) start = { x, y };
-  });
-  node.addEventListener("pointermove", ({ clientX }) => start && move(clientX - start.x));
-  node.addEventListener("pointercancel", end);
-  node.addEventListener("pointerup", ({ clientX, clientY }) => {
-    if (!start) return;
-    const [x, y] = [clientX - start.x, clientY - start.y];
+    const isAtEdge = x <= EDGE || x >= innerWidth - EDGE;
+    if (isPrimary && pointerType === "touch" && !isAtEdge && !zoomed()) start.current = { x, y };
+  }
+
+  function onPointerMove({ clientX }) {
+    if (start.current) setOffset(clientX - start.current.x);
+  }
+
+  function onPointerUp({ currentTarget, clientX, clientY }) {
+    if (!start.current) return;
+    const x = clientX - start.current.x;
+    const y = clientY - start.current.y;
     end();
-    const forward = getComputedStyle(node).direction === "rtl" ? x > 0 : x < 0;
+    const forward = getComputedStyle(currentTarget).direction === "rtl" ? x > 0 : x < 0;
     if (Math.abs(x) > FAR && Math.abs(x) > STEEP * Math.abs(y)) turn(forward ? 1 : -1);
-  });
+  }
+
+  return {
+    listeners: { onPointerDown, onPointerMove, onPointerUp, onPointerCancel: end },
+    style: { translate: offset ? `${offset}px` : "" },
+  };
 }

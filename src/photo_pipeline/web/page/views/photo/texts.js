@@ -1,7 +1,10 @@
 // The editable texts, credits, keywords and metadata of a photo, saved when a field is left.
 
+import { Fold } from "../../parts/fold.js";
+import { useMount } from "../../parts/hooks.js";
+import { h, useLayoutEffect, useRef, useState } from "../../parts/preact.js";
 import { t, textAt } from "../../parts/text.js";
-import { el, toast, update } from "../../parts/ui.js";
+import { toast } from "../../parts/ui.js";
 import { draftOf, dropDraft, keepDraft, saveDraft } from "../../service/drafts.js";
 import { fieldChange, fieldText, fieldValue } from "../../service/fields.js";
 import { isFixed, mayEdit } from "../../service/session.js";
@@ -17,112 +20,112 @@ const SECTIONS = {
 
 const isSame = (a, b, name) => JSON.stringify(fieldValue(a, name)) === JSON.stringify(fieldValue(b, name));
 
-/** The fields of a photo: `sections` of texts, and the folded `metadata`. `show` updates them, but keeps unsaved input. */
-export function textFields(id, saved) {
-  const fields = [];
-  const add = (name) => {
-    fields.push(field(id, name, saved));
-    return fields.at(-1).node;
-  };
-  const section = ([title, names]) =>
-    el(
+/** The sections with the fields of a photo; *saved* gets the status document after each change. */
+export const textSections = (photo, saved) =>
+  Object.entries(SECTIONS).map(([title, names]) =>
+    h(
       "section",
       { class: "written" },
-      el("h2", {}, t(`photo.sections.${title}`)),
-      names.map(add),
-      title === "credits" && el("p", { class: "soft" }, t("photo.embeddedCredits")),
-    );
-  return {
-    sections: Object.entries(SECTIONS).map(section),
-    metadata: el(
-      "details",
-      { class: "collapsible metadata", "data-fold": "metadata" },
-      el("summary", {}, el("h2", {}, t("photo.texts.metadata.name"))),
-      el("div", { class: "written" }, add("metadata")),
+      h("h2", {}, t(`photo.sections.${title}`)),
+      names.map((name) => h(TextField, { key: `${photo.id} ${name}`, photo, name, saved })),
+      title === "credits" && h("p", { class: "soft" }, t("photo.embeddedCredits")),
     ),
-    show: (photo) => fields.forEach((one) => one.show(photo)),
-    save: () => fields.forEach((one) => one.save()),
-  };
-}
+  );
 
-function field(id, name, saved) {
-  let stored; // the text that the service has
-  let base; // the stored text that the user has begun to change
+export const metadataSection = (photo, saved) =>
+  h(
+    Fold,
+    { name: "metadata", class: "collapsible metadata" },
+    h("summary", {}, h("h2", {}, t("photo.texts.metadata.name"))),
+    h("div", { class: "written" }, h(TextField, { key: photo.id, photo, name: "metadata", saved })),
+  );
+
+/** A field that follows the stored text, unless the user has changed it. */
+function TextField({ photo, name, saved }) {
+  const { id } = photo;
   const label = t(`photo.texts.${name}.name`);
   const isJson = name === "metadata";
-  const links = el("span", {});
-  const state = el("small", { role: "status", id: `state-${name}` }, isFixed(name) && t("photo.fixed"));
-  const showStatus = (text) => state.replaceChildren(text);
-  const input = el("textarea", {
-    id: `text-${name}`,
-    rows: 1,
-    maxlength: MAX_LENGTHS[name] ?? MAX_LENGTH,
-    dir: isJson ? "ltr" : "auto",
-    spellcheck: isJson ? "false" : null,
-    readonly: isFixed(name),
-    "aria-describedby": state.id,
-    "data-name": name,
-    placeholder: !isFixed(name) && t(`photo.texts.${name}.help`),
-    oninput() {
-      showStatus("");
-      input.ariaInvalid = null;
-      if (isSame(input.value, stored, name)) {
-        dropDraft(id, name);
-        base = stored;
-      } else keepDraft(id, name, input.value, fieldChange(base, input.value, name));
-      grow();
-    },
-    onfocus: grow, // a folded field had no height to measure
-    onblur: save,
-    onkeydown(event) {
-      if (event.isComposing) return;
-      if (event.key === "Escape") document.getElementById("about").focus({ preventScroll: true });
-      if (event.key !== "Enter" || isJson) return;
-      event.preventDefault(); // each text is one paragraph
-      save();
-    },
-  });
+  const stored = fieldText(photo, name);
+  const draft = draftOf(id, name);
+  const [typed, setTyped] = useState(draft ?? stored);
+  const [status, setStatus] = useState(isFixed(name) ? t("photo.fixed") : "");
+  const [isInvalid, setInvalid] = useState(null);
+  const input = useRef(null);
+  const base = useRef(stored); // the stored text that the user has begun to change
+  if (draft === undefined) base.current = stored;
+  const unchanged = isSame(typed, stored, name) ? typed : stored; // a trailing space or comma stays
+  const value = draft ?? unchanged;
 
-  /** Where the style sheet cannot, fit the height to the text. */
-  function grow() {
-    if (CSS.supports("field-sizing", "content") || !input.scrollHeight) return;
-    input.style.height = "auto";
-    input.style.height = `${input.scrollHeight + 2}px`;
-  }
+  useLayoutEffect(() => {
+    const isConflict = stored !== base.current && !isSame(value, stored, name);
+    if (isConflict) setStatus(t("photo.changedMeanwhile", { text: stored || "–" }));
+  }, [stored]);
+  useLayoutEffect(() => fitHeight(input.current), [value]);
+  useMount(() => save); // leaving the view also leaves the field
 
   async function save() {
     try {
       const response = await saveDraft(id, name);
       if (!response) return;
-      showStatus(t("photo.saved"));
+      setStatus(t("photo.saved"));
       saved(response);
     } catch (error) {
-      const isInvalid = error.code === "invalid_request";
-      const reason = (isInvalid && textAt(`photo.invalid.${name}`)) || error.message;
-      input.ariaInvalid = String(isInvalid);
-      showStatus(t("photo.notSaved", { reason }));
-      if (!input.isConnected) toast(t("photo.textNotSaved", { name: label, reason }));
+      const isRefused = error.code === "invalid_request";
+      const reason = (isRefused && textAt(`photo.invalid.${name}`)) || error.message;
+      setInvalid(isRefused);
+      setStatus(t("photo.notSaved", { reason }));
+      if (!input.current) toast(t("photo.textNotSaved", { name: label, reason }));
     }
   }
 
-  function show(photo) {
-    const text = fieldText(photo, name);
-    const draft = draftOf(id, name);
-    const changed = stored !== undefined && text !== stored;
-    stored = text;
-    base = draft === undefined ? text : (base ?? text);
-    if (draft === undefined) {
-      if (!isSame(input.value, text, name)) input.value = text;
-    } else if (!isSame(draft, text, name)) {
-      input.value = draft;
-      if (changed) showStatus(t("photo.changedMeanwhile", { text: text || "–" }));
-    }
-    if (name === "creator") update(links, photo.creator?.split("; ").map(creatorLink));
-    requestAnimationFrame(grow);
+  function onInput() {
+    const text = input.current.value;
+    if (isSame(text, stored, name)) dropDraft(id, name);
+    else keepDraft(id, name, text, fieldChange(base.current, text, name));
+    setTyped(text);
+    setStatus("");
+    setInvalid(null);
   }
 
-  const title = el("label", { for: input.id, class: isJson && "unseen" }, label);
-  return { node: el("p", {}, title, links, state, input), show, save };
+  function onKeyDown(event) {
+    if (event.isComposing) return;
+    if (event.key === "Escape") document.getElementById("about").focus({ preventScroll: true });
+    if (event.key !== "Enter" || isJson) return;
+    event.preventDefault(); // each text is one paragraph
+    save();
+  }
+
+  return h(
+    "p",
+    {},
+    h("label", { for: `text-${name}`, class: isJson ? "unseen" : null }, label),
+    h("span", {}, name === "creator" && photo.creator?.split("; ").map(creatorLink)),
+    h("small", { role: "status", id: `state-${name}` }, status),
+    h("textarea", {
+      ref: input,
+      id: `text-${name}`,
+      value,
+      rows: 1,
+      maxlength: MAX_LENGTHS[name] ?? MAX_LENGTH,
+      dir: isJson ? "ltr" : "auto",
+      spellcheck: !isJson,
+      readOnly: isFixed(name),
+      "aria-describedby": `state-${name}`,
+      "aria-invalid": isInvalid,
+      placeholder: isFixed(name) ? undefined : t(`photo.texts.${name}.help`),
+      onInput,
+      onFocus: () => fitHeight(input.current), // a folded field had no height to measure
+      onBlur: save,
+      onKeyDown,
+    }),
+  );
+}
+
+/** Where the style sheet cannot, fit the height of a field to its text. */
+function fitHeight(input) {
+  if (CSS.supports("field-sizing", "content") || !input.scrollHeight) return;
+  input.style.height = "auto";
+  input.style.height = `${input.scrollHeight + 2}px`;
 }
 
 const creatorLink = (name) => filterLink("creator", name, t("photo.photosBy", { name }));
@@ -133,4 +136,4 @@ export const plainTexts = (photo) =>
   ["alt_text", "headline", "caption", "keywords"]
     .map((name) => fieldText(photo, name))
     .filter(Boolean)
-    .map((text) => el("p", { dir: "auto" }, text));
+    .map((text) => h("p", { dir: "auto" }, text));

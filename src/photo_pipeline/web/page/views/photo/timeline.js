@@ -1,8 +1,10 @@
 // The timeline of a photo: all stages on one axis; waiting is thin and light, working thick and dark.
 
+import { Fold } from "../../parts/fold.js";
 import { stageName } from "../../parts/messages.js";
+import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { duration, el, exactClock } from "../../parts/ui.js";
+import { duration, exactClock } from "../../parts/ui.js";
 import { inProgress } from "../../service/photos.js";
 
 const ENDS = ["stage.done", "stage.retrying", "stage.failed"];
@@ -38,58 +40,58 @@ export function timeline(photo) {
   const row = (slot) => {
     const spans = stages[slot.name];
     const worked = slot.status === "running" ? t("photo.time.working") : duration(sum(spans, "work", "fault"));
-    return el(
+    return h(
       "tr",
       {},
-      el(
+      h(
         "th",
         { scope: "row" },
         stageName(slot.name),
-        slot.attempts > 1 && el("small", {}, t("photo.time.tries", { n: slot.attempts })),
+        slot.attempts > 1 && h("small", {}, t("photo.time.tries", { n: slot.attempts })),
       ),
-      el(
+      h(
         "td",
         { class: "track" },
-        el(
+        h(
           "div",
           {},
           spans.map((span) =>
-            el("i", {
+            h("i", {
               class: span.kind,
-              size: { insetInlineStart: share(span.from - from), width: share(span.to - span.from) },
+              style: { insetInlineStart: share(span.from - from), width: share(span.to - span.from) },
             }),
           ),
         ),
       ),
-      el("td", {}, spans.length ? duration(sum(spans, "wait")) : "–"),
-      el("td", {}, spans.length ? worked : "–"),
+      h("td", {}, spans.length ? duration(sum(spans, "wait")) : "–"),
+      h("td", {}, spans.length ? worked : "–"),
     );
   };
-  return el(
-    "details",
-    { class: "collapsible time", "data-fold": "time" },
-    el("summary", { "data-name": "time" }, el("h2", {}, t(`photo.time.${title}`, { time: duration(whole) }))),
-    el(
+  return h(
+    Fold,
+    { name: "time", class: "collapsible time" },
+    h("summary", {}, h("h2", {}, t(`photo.time.${title}`, { time: duration(whole) }))),
+    h(
       "table",
       {},
-      el(
+      h(
         "thead",
         {},
-        el(
+        h(
           "tr",
           {},
-          el("th", { scope: "col" }, el("span", { class: "unseen" }, t("photo.facts.stage"))),
-          el(
+          h("th", { scope: "col" }, h("span", { class: "unseen" }, t("photo.facts.stage"))),
+          h(
             "td",
             { class: "axis" },
-            el("span", {}, exactClock(from)),
-            !inProgress(photo) && el("span", {}, exactClock(to)),
+            h("span", {}, exactClock(from)),
+            !inProgress(photo) && h("span", {}, exactClock(to)),
           ),
-          el("th", { scope: "col" }, el("i", { class: "key wait" }), t("photo.time.waited")),
-          el("th", { scope: "col" }, el("i", { class: "key work" }), t("photo.time.worked")),
+          h("th", { scope: "col" }, h("i", { class: "key wait" }), t("photo.time.waited")),
+          h("th", { scope: "col" }, h("i", { class: "key work" }), t("photo.time.worked")),
         ),
       ),
-      el("tbody", {}, photo.stages.map(row)),
+      h("tbody", {}, photo.stages.map(row)),
     ),
   );
 }

@@ -1,28 +1,25 @@
 // The form for approving a photo with a statement for its owner.
 
+import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { button, el } from "../../parts/ui.js";
+import { button } from "../../parts/ui.js";
 import { statementField } from "./reports.js";
 
 /** *settle* gets the request body; *stay* cancels. */
 export function approveForm(settle, stay) {
-  const statement = statementField();
-  statement.input.required = true; // so a double click that opens the form cannot also submit it
-  statement.input.rows = 4;
-  function onsubmit(event) {
+  function onSubmit(event) {
     event.preventDefault();
-    settle({ verdict: "approve", statement: statement.input.value.trim() });
+    settle({ verdict: "approve", statement: event.currentTarget.elements.statement.value.trim() });
   }
-  const node = el(
+  return h(
     "form",
-    { class: "approval", onsubmit },
-    statement.node,
-    el(
+    { class: "approval", onSubmit },
+    statementField({ rows: 4, required: true }), // so a double click that opens the form cannot also submit it
+    h(
       "p",
       { class: "row" },
-      button(t("review.back"), { onclick: stay }),
+      button(t("review.back"), { onClick: stay }),
       button(t("review.approve"), { type: "submit", kind: "main" }),
     ),
   );
-  return { node };
 }

@@ -1,7 +1,9 @@
 // The copies of a photo: their number, and the option that takes them down with a rejection.
 
+import { useLoaded } from "../../parts/hooks.js";
+import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { el, listed } from "../../parts/ui.js";
+import { listed } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 
 const MAX_LISTED = 100; // the API's limit for similar photos
@@ -23,20 +25,18 @@ export function copiesText({ exact, exact_count: identical = exact.length, near,
   return listed(counts.filter(Boolean));
 }
 
-/** The checkbox and its label. The label has its full height at once, so that no button moves under the pointer. */
-export function copiesOption(id) {
-  const checkbox = el("input", { type: "checkbox" });
-  const found = el("small", { class: "found", role: "status" }, t("review.copies.counting"));
-  const label = el(
+/** The label of the option. It has its full height at once, so that no button moves under the pointer. */
+export function CopiesLabel({ id }) {
+  const found = useLoaded(async () => {
+    const copies = await readCopies(id).catch(() => null);
+    if (!copies) return t("review.copies.unknown");
+    return copiesText(copies) || t("review.copies.none");
+  }, [id]);
+  return h(
     "span",
     {},
-    el("b", {}, t("review.copies.takeDown")),
-    found,
-    el("small", {}, t("review.copies.help")),
+    h("b", {}, t("review.copies.takeDown")),
+    h("small", { class: "found", role: "status" }, found ?? t("review.copies.counting")),
+    h("small", {}, t("review.copies.help")),
   );
-  readCopies(id).then(
-    (copies) => found.replaceChildren(copiesText(copies) || t("review.copies.none")),
-    () => found.replaceChildren(t("review.copies.unknown")),
-  );
-  return { checkbox, label };
 }

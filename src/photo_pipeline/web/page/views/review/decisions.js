@@ -1,8 +1,11 @@
 // The log of decisions, the latest first. Pictures are hidden until the moderator asks for one.
 
+import { useFocusFallback, useMount } from "../../parts/hooks.js";
+import { h, useRef, useState } from "../../parts/preact.js";
 import { problemNode } from "../../parts/problem.js";
 import { t } from "../../parts/text.js";
-import { button, el, emptyView, go, linkButton, openDialog } from "../../parts/ui.js";
+import { useTitle } from "../../parts/title.js";
+import { button, emptyView, go, linkButton, openDialog } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { held, isRejected } from "../../service/photos.js";
 import { may, userName } from "../../service/session.js";
@@ -18,153 +21,148 @@ const VERDICTS = ["approved", "rejected"];
 const PIXELS = 320;
 const PHOTO_ID = /[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/i;
 
-/** @returns {View} */
-export function decisionsView(query) {
-  const [verdict, by, owner, id] = ["verdict", "by", "owner", "id"].map((name) => query.get(name));
-  const link = (filters) => decisionsUrl({ owner, id, ...filters });
-  const list = el("ul", { class: "log" });
-  const more = el("p", { class: "row" });
-  const body = el("div", {}, list, more);
-  const node = el(
+/** @param {Route} route */
+export function DecisionsView({ query }) {
+  const filters = Object.fromEntries(["verdict", "by", "owner", "id"].map((name) => [name, query.get(name)]));
+  const [reloads, setReloads] = useState(0);
+  useTitle(t("review.ways.decisions"));
+  return h(
     "div",
     { class: "decisions" },
     tabs("decisions"),
-    el("h1", {}, t("review.ways.decisions")),
-    searchForm({ verdict, by, owner, id }),
-    filters(),
-    body,
+    h("h1", {}, t("review.ways.decisions")),
+    searchForm(filters),
+    filterChips(filters),
+    h("div", {}, h(DecisionList, { key: reloads, filters, reload: () => setReloads(reloads + 1) })),
   );
+}
 
-  function filters() {
-    const chip = (text, wanted, on) =>
-      el("a", { class: "chip", href: link(wanted), "aria-current": on && "true" }, text);
-    const names = [...new Set([userName(), by])].filter(Boolean);
-    return el(
-      "p",
-      { class: "row" },
-      chip(t("review.log.all"), { by }, !verdict),
-      VERDICTS.map((one) => chip(t(`review.log.${one}`), { by, verdict: one }, verdict === one)),
-      names.map((name) => chip(t("review.log.by", { name }), { verdict, by: by === name ? null : name }, by === name)),
-      owner && chip(t("search.owner", { owner }), { verdict, by, owner: null }, true),
-    );
-  }
+function filterChips(filters) {
+  const { verdict, by, owner } = filters;
+  const chip = (text, change, on) =>
+    h("a", { class: "chip", href: decisionsUrl({ ...filters, ...change }), "aria-current": on ? "true" : null }, text);
+  const names = [...new Set([userName(), by])].filter(Boolean);
+  return h(
+    "p",
+    { class: "row" },
+    chip(t("review.log.all"), { verdict: null }, !verdict),
+    VERDICTS.map((one) => chip(t(`review.log.${one}`), { verdict: one }, verdict === one)),
+    names.map((name) => chip(t("review.log.by", { name }), { by: by === name ? null : name }, by === name)),
+    owner && chip(t("search.owner", { owner }), { owner: null }, true),
+  );
+}
 
-  async function read(cursor) {
-    const terms = Object.entries({ verdict, by, owner, id, cursor }).filter(([, value]) => value);
+function DecisionList({ filters, reload }) {
+  const [{ entries, cursor, error }, setLog] = useState({ entries: null, cursor: null, error: null });
+  useMount(readMore);
+
+  async function readMore() {
+    const terms = Object.entries({ ...filters, cursor }).filter(([, value]) => value);
     try {
       await allSent(); // else the latest ones are missing
       const page = await fetchJson(`/review/decisions?${new URLSearchParams(terms)}`);
-      list.append(...page.items.map(row));
-      more.replaceChildren(
-        ...(page.next_cursor ? [button(t("review.log.more"), { onclick: () => read(page.next_cursor) })] : []),
-      );
-      if (!list.children.length) body.replaceChildren(nothing());
+      setLog({ entries: [...(entries ?? []), ...page.items], cursor: page.next_cursor, error: null });
     } catch (error) {
-      (cursor ? more : body).replaceChildren(problemNode("review", error, () => again(cursor)));
+      setLog({ entries, cursor, error });
     }
   }
 
-  function again(cursor) {
-    if (!cursor) {
-      list.replaceChildren();
-      body.replaceChildren(list, more);
-    }
-    read(cursor);
+  const problem = error && problemNode("review", error, readMore);
+  if (!entries) return problem;
+  if (!entries.length) {
+    const title = t(filters.id || filters.owner ? "review.log.noMatch" : "review.log.nothing");
+    return emptyView("check", title, t("review.log.nothingHelp"), linkButton(t("review.ways.single"), "#/review"));
+  }
+  const more = cursor && button(t("review.log.more"), { onClick: readMore });
+  return [
+    h(
+      "ul",
+      { class: "log" },
+      entries.map((listed) => h(Decision, { key: listed.photo.id, listed, filters, reload })),
+    ),
+    h("p", { class: "row" }, problem ?? more),
+  ];
+}
+
+/** @param {{listed: Api.DecisionPage["items"][number], filters: Record<string, string>, reload(): void}} props */
+function Decision({ listed, filters, reload }) {
+  const [{ photo, reason, statement, ...decision }, setEntry] = useState(listed);
+  const [isUndoing, setUndoing] = useState(false);
+  const [outcome, setOutcome] = useState(null); // of Undo
+  const outcomeNode = useRef(null);
+  useFocusFallback(() => outcomeNode.current?.focus());
+
+  async function readAgain() {
+    const page = await fetchJson(`/review/decisions?id=${photo.id}`).catch(() => null);
+    if (page?.items.length) setEntry(page.items[0]);
+    else reload();
   }
 
-  const nothing = () =>
-    emptyView(
-      "check",
-      t(id || owner ? "review.log.noMatch" : "review.log.nothing"),
-      t("review.log.nothingHelp"),
-      linkButton(t("review.ways.single"), "#/review"),
-    );
-
-  /** @param {Api.DecisionPage["items"][number]} entry */
-  function row({ photo, reason, statement, ...decision }) {
-    const item = el("li", { class: decision.verdict });
-    const isReported = photo.report_count > 0 && !photo.deleted_at;
-    const action = (name, text, onclick) =>
-      button(text, { "aria-label": `${text}: ${photo.filename}`, "data-name": name, onclick });
-
-    /** Read this decision again after the action *name*, whose button keeps the focus. */
-    async function renewRow(name) {
-      const page = await fetchJson(`/review/decisions?id=${photo.id}`).catch(() => null);
-      if (!page?.items.length) return again();
-      const fresh = row(page.items[0]);
-      item.replaceWith(fresh);
-      /** @type {HTMLElement} */ (fresh.querySelector(`[data-name=${name}]`))?.focus();
-    }
-    const back = button(t("common.undo"), { onclick: undoDecision }, "undo");
-    back.setAttribute("aria-label", t("review.log.takeBackOne", { name: photo.filename }));
-    let asked = false; // a disabled button would lose the focus
-    async function undoDecision() {
-      if (asked) return;
-      asked = true;
-      const outcome = await undoneText(photo);
-      if (!outcome) return again(); // the decision may have changed
-      const focused = document.activeElement === back;
-      const state = el("p", { class: "soft", tabindex: "-1" }, outcome);
-      back.parentElement.replaceWith(state);
-      if (focused) state.focus();
-    }
-    item.append(
-      peek(photo),
-      el(
-        "div",
-        {},
-        el("b", {}, may("read") ? el("a", { href: `#/photos/${photo.id}` }, photo.filename) : photo.filename),
-        photo.owner && ownerNode(photo.owner),
-        el("p", {}, decisionText(decision)),
-        reason && el("p", { class: "soft" }, reason),
-        statementNode(statement),
-        fileNotices(photo),
-        isReported && el("p", { class: "file-notice" }, t("review.log.reported")),
-        ![by, ANONYMOUS].includes(decision.by) &&
-          el(
-            "a",
-            { class: "soft", href: link({ verdict, by: decision.by }) },
-            t("review.log.only", { name: decision.by }),
-          ),
-      ),
-      el(
-        "p",
-        { class: "row" },
-        action("reveal", t("review.log.fullSize"), () => reveal(photo)),
-        action("preserve", t("review.preserve.open"), () => openPreserveDialog(photo, () => renewRow("preserve"))),
-        !photo.deleted_at && [
-          isRejected(photo) &&
-            action("confirm", t("review.confirm.open"), () => confirmRejection(photo, () => renewRow("confirm"))),
-          isReported ? linkButton(t("photo.review"), `#/review/${photo.id}`) : back,
-        ],
-      ),
-    );
-    return item;
+  async function undoDecision() {
+    if (isUndoing) return;
+    setUndoing(true);
+    const text = await undoneText(photo);
+    if (text) setOutcome(text);
+    else reload(); // the decision may have changed
   }
 
-  read();
-  return { title: t("review.ways.decisions"), node };
+  const isReported = photo.report_count > 0 && !photo.deleted_at;
+  const action = (text, onClick) => button(text, { "aria-label": `${text}: ${photo.filename}`, onClick });
+  const undoLabel = t("review.log.takeBackOne", { name: photo.filename });
+  const undoButton = button(t("common.undo"), { "aria-label": undoLabel, onClick: undoDecision }, "undo");
+  const buttons = h(
+    "p",
+    { class: "row" },
+    action(t("review.log.fullSize"), () => reveal(photo)),
+    action(t("review.preserve.open"), () => openPreserveDialog(photo, readAgain)),
+    !photo.deleted_at && [
+      isRejected(photo) && action(t("review.confirm.open"), () => confirmRejection(photo, readAgain)),
+      isReported ? linkButton(t("photo.review"), `#/review/${photo.id}`) : undoButton,
+    ],
+  );
+  return h(
+    "li",
+    { class: decision.verdict },
+    h(Peek, { key: photo.replaced_at, photo }),
+    h(
+      "div",
+      {},
+      h("b", {}, may("read") ? h("a", { href: `#/photos/${photo.id}` }, photo.filename) : photo.filename),
+      photo.owner && ownerNode(photo.owner),
+      h("p", {}, decisionText(decision)),
+      reason && h("p", { class: "soft" }, reason),
+      statementNode(statement),
+      fileNotices(photo),
+      isReported && h("p", { class: "file-notice" }, t("review.log.reported")),
+      ![filters.by, ANONYMOUS].includes(decision.by) &&
+        h(
+          "a",
+          { class: "soft", href: decisionsUrl({ ...filters, by: decision.by }) },
+          t("review.log.only", { name: decision.by }),
+        ),
+    ),
+    outcome ? h("p", { ref: outcomeNode, class: "soft", tabindex: -1 }, outcome) : buttons,
+  );
 }
 
 /** An owner, with a link to the decisions about their photos. */
 const ownerNode = (owner) =>
-  el("p", {}, `${t("review.facts.owner")}: `, el("a", { href: decisionsUrl({ owner }) }, el("bdi", {}, owner)));
+  h("p", {}, `${t("review.facts.owner")}: `, h("a", { href: decisionsUrl({ owner }) }, h("bdi", {}, owner)));
 
 /** The form that adds a photo's id or an owner to the *filters*. */
 function searchForm(filters) {
-  const [id, owner] = ["id", "owner"].map((name) =>
-    el("input", { type: "text", value: filters[name], autocomplete: "off" }),
-  );
-  function onsubmit(event) {
+  const field = (name) => h("input", { type: "text", name, defaultValue: filters[name], autocomplete: "off" });
+  function onSubmit(event) {
     event.preventDefault();
+    const { id, owner } = event.currentTarget.elements;
     const photoId = id.value.match(PHOTO_ID)?.[0] ?? id.value.trim(); // a report often has the URL of a picture
     go(decisionsUrl({ ...filters, id: photoId, owner: owner.value.trim() }));
   }
-  return el(
+  return h(
     "form",
-    { role: "search", onsubmit },
-    el("label", {}, t("review.log.photoId"), id),
-    el("label", {}, t("review.facts.owner"), owner),
+    { role: "search", onSubmit },
+    h("label", {}, t("review.log.photoId"), field("id")),
+    h("label", {}, t("review.facts.owner"), field("owner")),
     button(t("review.log.search"), { type: "submit" }, "search"),
   );
 }
@@ -174,16 +172,14 @@ function searchForm(filters) {
  * @param {Api.ReviewItem} photo
  */
 function reveal(photo) {
-  const onerror = () => image.replaceWith(el("p", {}, t("review.broken")));
-  const image = el("img", { src: pictureOf(photo, Infinity), alt: photo.filename, onerror });
   const dialog = openDialog(
     { class: "revealed", "aria-label": photo.filename },
-    image,
-    el(
+    h(LargestPicture, { photo }),
+    h(
       "p",
       { class: "row" },
       originalLink(photo),
-      button(t("common.close"), { autofocus: true, onclick: () => dialog.close() }),
+      button(t("common.close"), { autofocus: true, onClick: () => dialog.close() }),
     ),
   );
 }
@@ -195,19 +191,16 @@ async function undoneText(photo) {
   return undone ? t(held(undone) ? "review.log.waitsAgain" : "review.log.published") : null;
 }
 
+function LargestPicture({ photo }) {
+  const [isBroken, setBroken] = useState(false);
+  if (isBroken) return h("p", {}, t("review.broken"));
+  return h("img", { src: pictureOf(photo, Infinity), alt: photo.filename, onError: () => setBroken(true) });
+}
+
 /** A placeholder that loads the picture on click. */
-function peek(photo) {
-  const place = button(
-    t("review.log.show"),
-    {
-      kind: "peek",
-      "aria-label": t("review.log.showOne", { name: photo.filename }),
-      onclick: () =>
-        place.replaceWith(
-          el("span", { class: "peek" }, el("img", { src: pictureOf(photo, PIXELS), alt: photo.filename })),
-        ),
-    },
-    "hidden",
-  );
-  return place;
+function Peek({ photo }) {
+  const [isShown, setShown] = useState(false);
+  if (isShown) return h("span", { class: "peek" }, h("img", { src: pictureOf(photo, PIXELS), alt: photo.filename }));
+  const label = t("review.log.showOne", { name: photo.filename });
+  return button(t("review.log.show"), { kind: "peek", "aria-label": label, onClick: () => setShown(true) }, "hidden");
 }

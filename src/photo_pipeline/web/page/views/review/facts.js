@@ -1,7 +1,9 @@
 // Why a photo is waiting for review, whose it is, and its metadata.
 
+import { useLoaded } from "../../parts/hooks.js";
+import { h } from "../../parts/preact.js";
 import { format, labelName, t } from "../../parts/text.js";
-import { clock, dayAndTime, el, listed, shortDay } from "../../parts/ui.js";
+import { clock, dayAndTime, listed, shortDay } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { galleryUrl } from "../../service/lists.js";
 import { held } from "../../service/photos.js";
@@ -33,27 +35,27 @@ const score = (value) => format("NumberFormat", { minimumFractionDigits: 2, maxi
  */
 export function why(item) {
   const { moderation, causes = [], report_count: reported } = item;
-  return el(
+  return h(
     "section",
     { class: "why" },
-    el("h2", {}, t(held(item) ? "review.why.title" : "review.why.titlePublic")),
-    reported > 0 && moderation.held_by_report && el("p", {}, t("review.why.heldByReport")),
-    reported > 0 && !held(item) && el("p", {}, t("review.why.public")),
+    h("h2", {}, t(held(item) ? "review.why.title" : "review.why.titlePublic")),
+    reported > 0 && moderation.held_by_report && h("p", {}, t("review.why.heldByReport")),
+    reported > 0 && !held(item) && h("p", {}, t("review.why.public")),
     reportList(item, (href, text) => detour(item.id, href, text)),
     reported > 0 && moderation.by && decisionInForce(moderation),
     (causes.includes("detection") || !reported) && findings(item),
     watermark(item),
     fileNotices(item),
-    moderation.verdict === "blocked" && el("p", {}, t("review.why.blocked")),
+    moderation.verdict === "blocked" && h("p", {}, t("review.why.blocked")),
   );
 }
 
 /** @param {Api.Moderation} moderation */
 const decisionInForce = ({ verdict, by, at, reason, statement }) =>
-  el(
+  h(
     "div",
     { class: "in-force" },
-    el("p", {}, el("b", {}, decisionText({ verdict, by, at }))),
+    h("p", {}, h("b", {}, decisionText({ verdict, by, at }))),
     reason && quote(reason),
     statementNode(statement),
   );
@@ -69,7 +71,7 @@ export function fileNotices({ moderation, replaced_at: replaced, deleted_at: del
     deleted && t("review.log.deleted", { time: dayAndTime(deleted) }),
     until && preservedText(until),
   ];
-  return notices.filter(Boolean).map((text) => el("p", { class: "file-notice" }, text));
+  return notices.filter(Boolean).map((text) => h("p", { class: "file-notice" }, text));
 }
 
 /**
@@ -84,10 +86,10 @@ function findings(item) {
   const onlySimilar = similar && !reason;
   const onlyFlags = flags.length > 0 && band === "ok" && (by || !reason);
   return [
-    similar && el("p", {}, t("review.why.known", { label: similar[1] })),
+    similar && h("p", {}, t("review.why.known", { label: similar[1] })),
     !onlyFlags && !onlySimilar && rating({ ...moderation, reason }, item.thresholds),
     flags.filter((flag) => !isUnreadText(flag)).map((flag) => flagged(flag, item)),
-    flags.some(isUnreadText) && el("p", {}, t("review.why.textNotChecked")),
+    flags.some(isUnreadText) && h("p", {}, t("review.why.textNotChecked")),
   ];
 }
 
@@ -95,8 +97,8 @@ const isUnreadText = (/** @type {Api.Flag} */ { kind, checked }) => kind === "te
 
 /** A line that was read, and the view that shows it if the picture does not. */
 const readLine = ({ text, view = null }) => [
-  el("p", { class: "code-text", dir: "auto" }, text),
-  view && el("p", {}, view.startsWith("logo") ? t("review.why.textInLogo") : t("review.why.textInView", { view })),
+  h("p", { class: "code-text", dir: "auto" }, text),
+  view && h("p", {}, view.startsWith("logo") ? t("review.why.textInLogo") : t("review.why.textInView", { view })),
 ];
 
 /**
@@ -105,21 +107,21 @@ const readLine = ({ text, view = null }) => [
  * @param {Api.ReviewItem} item
  */
 function flagged({ kind, name, checked }, { rules = [], codes = [], text: lines = [] }) {
-  if (!checked) return el("p", {}, t(`review.why.${kind}NotChecked`, { name }));
+  if (!checked) return h("p", {}, t(`review.why.${kind}NotChecked`, { name }));
   if (kind === "text") {
     const quoted = lines.filter(({ flags }) => flags.includes(name)).slice(0, MAX_QUOTED_LINES);
     return [
-      el("p", {}, t(`review.why.text.${name}`)),
-      quoted.length > 0 ? quoted.map(readLine) : el("p", {}, t("review.why.textElsewhere")),
+      h("p", {}, t(`review.why.text.${name}`)),
+      quoted.length > 0 ? quoted.map(readLine) : h("p", {}, t("review.why.textElsewhere")),
     ];
   }
   if (kind === "code")
     return [
-      el("p", {}, t(name.includes("qr") ? "review.why.qrCode" : "review.why.barcode")),
-      codes.filter((code) => code.format === name).map(({ text }) => el("p", { class: "code-text" }, text)),
+      h("p", {}, t(name.includes("qr") ? "review.why.qrCode" : "review.why.barcode")),
+      codes.filter((code) => code.format === name).map(({ text }) => h("p", { class: "code-text" }, text)),
     ];
   const met = rules.find((rule) => rule.name === name);
-  return el("p", {}, t("review.why.rule", { name }), met && ` ${t("review.why.match", { score: score(met.score) })}`);
+  return h("p", {}, t("review.why.rule", { name }), met && ` ${t("review.why.match", { score: score(met.score) })}`);
 }
 
 /**
@@ -127,31 +129,31 @@ function flagged({ kind, name, checked }, { rules = [], codes = [], text: lines 
  * @param {Api.ReviewItem} item
  */
 const watermark = ({ watermark_texts: texts = [], logo_picture: logo, pictures }) => [
-  texts.length > 0 && el("p", {}, t("review.why.watermarkText")),
-  texts.map((text) => el("p", { class: "code-text" }, text)),
-  logo && el("p", {}, el("a", { href: pictures[logo], target: "_blank" }, t("review.why.watermarkLogo"))),
+  texts.length > 0 && h("p", {}, t("review.why.watermarkText")),
+  texts.map((text) => h("p", { class: "code-text" }, text)),
+  logo && h("p", {}, h("a", { href: pictures[logo], target: "_blank" }, t("review.why.watermarkLogo"))),
 ];
 
 /** The detection score on its scale, or a sentence. */
 function rating(moderation, thresholds) {
   const words = inWords(moderation);
-  if (words) return el("p", {}, words);
+  if (words) return h("p", {}, words);
   const from = thresholds?.review;
-  const mark = (share, kind) => el("i", { class: kind, size: { insetInlineStart: `${share * 100}%` } });
+  const mark = (share, kind) => h("i", { class: kind, style: { insetInlineStart: `${share * 100}%` } });
   return [
-    el(
+    h(
       "p",
       {},
       t("review.why.score", { score: score(moderation.score) }),
       from !== undefined && ` ${t("review.why.from", { from: score(from) })}`,
     ),
-    el(
+    h(
       "div",
       { class: "scale", "aria-hidden": "true" },
       from !== undefined && mark(from, "from"),
       mark(moderation.score, "score"),
     ),
-    el("p", { class: "ends", "aria-hidden": "true" }, el("span", {}, "0"), el("span", {}, "1")),
+    h("p", { class: "ends", "aria-hidden": "true" }, h("span", {}, "0"), h("span", {}, "1")),
   ];
 }
 
@@ -186,15 +188,15 @@ export function facts(item) {
     keywords = [],
   } = item;
   const shown = [...new Set([...tags, ...labels].map((name) => labelName(name).split(",")[0]))];
-  const row = (name, ...text) => text.some(Boolean) && [el("dt", {}, name), el("dd", {}, text)];
+  const row = (name, ...text) => text.some(Boolean) && [h("dt", {}, name), h("dd", {}, text)];
   const known = (name, text) => row(t(`review.facts.${name}`), text);
   const written = (name, text) => row(t(`photo.texts.${name}.name`), text);
   const data = flat(item.metadata ?? {});
-  return el(
+  return h(
     "section",
     { class: "known" },
-    el("h2", {}, t("review.facts.title")),
-    el(
+    h("h2", {}, t("review.facts.title")),
+    h(
       "dl",
       {},
       owner ? known("owner", ownerOf(item.id, owner)) : known("by", by),
@@ -211,36 +213,33 @@ export function facts(item) {
       data.length > MAX_METADATA_LINES && row("…", t("review.facts.more", { n: data.length - MAX_METADATA_LINES })),
     ),
     earlier(item.decisions ?? []),
-    owner && others?.rejected > 0 && rejectionsOf(item),
+    owner && others?.rejected > 0 && h(OwnerRejections, { key: item.id, item }),
   );
 }
 
 /** A link from which the browser's Back button returns to this photo, not to the first one that waits. */
 function detour(id, href, text) {
-  const onclick = () => history.replaceState(null, "", location.hash.replace(/^[^?]*/, `#/review/${id}`));
-  return el("a", { href, onclick }, text);
+  const onClick = () => history.replaceState(null, "", location.hash.replace(/^[^?]*/, `#/review/${id}`));
+  return h("a", { href, onClick }, text);
 }
 
 const ownerOf = (id, owner) => [
-  el("bdi", {}, owner),
+  h("bdi", {}, owner),
   may("read") && [" · ", detour(id, galleryUrl([{ kind: "owner", value: owner }]), t("review.facts.photos"))],
 ];
 
-const rejectionNodes = new WeakMap(); // item: its node, because the panel is rendered many times
-
 /** The latest rejections of the owner's photos. Their pictures stay hidden. */
-function rejectionsOf(item) {
-  if (rejectionNodes.has(item)) return rejectionNodes.get(item);
+function OwnerRejections({ item }) {
   const filters = { verdict: "rejected", owner: item.owner };
-  const list = el("ul");
-  const all = detour(item.id, decisionsUrl(filters), t("review.facts.allRejections"));
-  const node = el("div", { class: "rejections" }, el("h2", {}, t("review.facts.rejections")), list, all);
-  rejectionNodes.set(item, node);
-  fetchJson(`/review/decisions?${new URLSearchParams({ ...filters, limit: `${MAX_REJECTIONS}` })}`).then(
-    ({ items }) => list.append(...items.map(decisionLine)),
-    () => rejectionNodes.delete(item), // the link still leads to them
+  const query = new URLSearchParams({ ...filters, limit: `${MAX_REJECTIONS}` });
+  const page = useLoaded(() => fetchJson(`/review/decisions?${query}`).catch(() => null), [item]);
+  return h(
+    "div",
+    { class: "rejections" },
+    h("h2", {}, t("review.facts.rejections")),
+    h("ul", {}, page?.items.map(decisionLine)),
+    detour(item.id, decisionsUrl(filters), t("review.facts.allRejections")),
   );
-  return node;
 }
 
 /** The route of the log of decisions, with those *filters* that have a value. */
@@ -263,9 +262,9 @@ const flat = (value, name = "") =>
     : [[name, String(value)]];
 
 const earlier = (decisions) =>
-  decisions.length > 0 && [el("h2", {}, t("review.facts.earlier")), el("ul", {}, decisions.map(decisionLine))];
+  decisions.length > 0 && [h("h2", {}, t("review.facts.earlier")), h("ul", {}, decisions.map(decisionLine))];
 
-const decisionLine = (one) => el("li", {}, decisionText(one), one.reason && `: ${one.reason}`);
+const decisionLine = (one) => h("li", {}, decisionText(one), one.reason && `: ${one.reason}`);
 
 export const moderatorName = (by) => (by === ANONYMOUS ? t("review.somebody") : by);
 

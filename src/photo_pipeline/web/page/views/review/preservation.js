@@ -1,7 +1,8 @@
 // Preserve the original of a photo as evidence until a date.
 
+import { h, useState } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { button, dayAndTime, el, linkButton, openDialog, toast } from "../../parts/ui.js";
+import { button, dayAndTime, linkButton, openDialog, toast } from "../../parts/ui.js";
 import { apiUrl } from "../../service/api.js";
 import { now } from "../../service/clock.js";
 import { postVerdict } from "./verdicts.js";
@@ -22,18 +23,21 @@ function localDay(time) {
 }
 
 /** The field for the last day of a preservation, which now lasts *until* then if it has begun. */
-export function preservationField(until) {
-  const before = until ? localDay(until) : "";
-  const input = el("input", { type: "date", value: before, min: localDay(now()), max: LAST_DAY });
-  return {
-    input,
-    node: el("label", { class: "detail-field" }, t("review.preserve.field"), input),
-    /** The end of the chosen day; undefined if the moderator has chosen no new day. */
-    chosen() {
-      if (!input.value || input.value === before) return undefined;
-      return new Date(`${input.value}T23:59:59`).toISOString();
-    },
-  };
+export function preservationField(until, required = false) {
+  const defaultValue = until ? localDay(until) : "";
+  return h(
+    "label",
+    { class: "detail-field" },
+    t("review.preserve.field"),
+    h("input", { type: "date", name: "lastDay", defaultValue, required, min: localDay(now()), max: LAST_DAY }),
+  );
+}
+
+/** The end of the day in that field of *form*; undefined if the moderator has chosen no new day. */
+export function chosenPreservation(form) {
+  const { value, defaultValue } = form.elements.lastDay;
+  if (!value || value === defaultValue) return undefined;
+  return new Date(`${value}T23:59:59`).toISOString();
 }
 
 /**
@@ -41,44 +45,47 @@ export function preservationField(until) {
  * @param {{id: string, filename: string, preserve_until?: string}} photo
  * @param {(document: Api.StatusDocument) => void} saved
  */
-export function openPreserveDialog({ id, filename: name, preserve_until: until }, saved) {
-  const field = preservationField(until);
-  field.input.required = true;
-  const problem = el("p", { role: "alert" });
+export function openPreserveDialog(photo, saved) {
+  const dialog = openDialog(
+    { class: "ask", "aria-labelledby": "preserve-title", "aria-describedby": "preserve-help" },
+    h("h2", { id: "preserve-title" }, t("review.preserve.title", { name: photo.filename })),
+    h("p", { id: "preserve-help" }, t("review.preserve.help")),
+    h(PreserveForm, { photo, saved, close: () => dialog.close() }),
+  );
+}
+
+function PreserveForm({ photo, saved, close }) {
+  const { id, filename: name, preserve_until: until } = photo;
+  const [problem, setProblem] = useState(null);
 
   async function send(time) {
     try {
       const document = await postVerdict(id, { preserve_until: time });
-      dialog.close();
+      close();
       toast(time ? preservedText(document.preserve_until) : t("review.preserve.ended", { name }));
       saved(document);
     } catch (error) {
-      problem.textContent = t("review.preserve.failed", { reason: error.message });
+      setProblem(t("review.preserve.failed", { reason: error.message }));
     }
   }
 
-  function onsubmit(event) {
+  function onSubmit(event) {
     event.preventDefault();
-    send(field.chosen() ?? until);
+    send(chosenPreservation(event.currentTarget) ?? until);
   }
 
-  const dialog = openDialog(
-    { class: "ask", "aria-labelledby": "preserve-title", "aria-describedby": "preserve-help" },
-    el("h2", { id: "preserve-title" }, t("review.preserve.title", { name })),
-    el("p", { id: "preserve-help" }, t("review.preserve.help")),
-    el(
-      "form",
-      { onsubmit },
-      field.node,
-      until && el("p", {}, t("review.preserve.endHelp")),
-      problem,
-      el(
-        "p",
-        { class: "row" },
-        until && button(t("review.preserve.end"), { kind: "risky", onclick: () => send(null) }),
-        button(t("gallery.keep"), { onclick: () => dialog.close() }),
-        button(t("review.preserve.open"), { type: "submit", kind: "main" }),
-      ),
+  return h(
+    "form",
+    { onSubmit },
+    preservationField(until, true),
+    until && h("p", {}, t("review.preserve.endHelp")),
+    h("p", { role: "alert" }, problem),
+    h(
+      "p",
+      { class: "row" },
+      until && button(t("review.preserve.end"), { kind: "risky", onClick: () => send(null) }),
+      button(t("gallery.keep"), { onClick: close }),
+      button(t("review.preserve.open"), { type: "submit", kind: "main" }),
     ),
   );
 }

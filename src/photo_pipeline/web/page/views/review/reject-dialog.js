@@ -1,9 +1,10 @@
 // The form for a rejection in a dialog, for the photo view, the gallery and the log of decisions.
 
 import { singleKeys } from "../../parts/keys.js";
+import { createRef, h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { el, isTyping, openDialog } from "../../parts/ui.js";
-import { rejectForm } from "./reject-form.js";
+import { isTyping, openDialog } from "../../parts/ui.js";
+import { RejectForm } from "./reject-form.js";
 import { readWaiting } from "./waiting.js";
 
 let reasons = null; // as the service has configured them
@@ -16,18 +17,18 @@ export async function openRejectDialog(title, photo, settle) {
     dialog.close();
     settle(body);
   };
-  const form = rejectForm(photo, reasons ?? [], send, () => dialog.close());
-  function onkeydown(event) {
+  const shortcuts = createRef();
+  function onKeyDown(event) {
     const { key, target, repeat, altKey, ctrlKey, metaKey } = event;
     if (repeat || altKey || ctrlKey || metaKey || isTyping(target) || !singleKeys()) return;
-    if (key === "k") form.toggleBlocklist();
-    else if (/^[1-9]$/.test(key)) form.choose(Number(key) - 1);
+    if (key === "k") shortcuts.current.toggleBlocklist();
+    else if (/^[1-9]$/.test(key)) shortcuts.current.choose(Number(key) - 1);
   }
   const dialog = openDialog(
-    { class: "ask", "aria-labelledby": "reject-title", "aria-describedby": "reject-help", onkeydown },
-    el("h2", { id: "reject-title" }, title),
-    el("p", { id: "reject-help" }, t("review.rejection.help")),
-    form.node,
+    { class: "ask", "aria-labelledby": "reject-title", "aria-describedby": "reject-help", onKeyDown },
+    h("h2", { id: "reject-title" }, title),
+    h("p", { id: "reject-help" }, t("review.rejection.help")),
+    h(RejectForm, { photo, configured: reasons ?? [], shortcuts, settle: send, stay: () => dialog.close() }),
   );
-  form.node.querySelector("button").focus(); // the first reason
+  dialog.querySelector("button").focus(); // the first reason
 }

@@ -1,12 +1,15 @@
 // Review: one held photo at a time, several harmless ones at once, or what was decided.
 
-import { decisionsView } from "./decisions.js";
-import { severalView } from "./several/several.js";
-import { singleView } from "./single/single.js";
+import { useMount } from "../../parts/hooks.js";
+import { h } from "../../parts/preact.js";
+import { DecisionsView } from "./decisions.js";
+import { SeveralView } from "./several/several.js";
+import { SingleView } from "./single/single.js";
 
-const VIEWS = { several: severalView, decisions: decisionsView };
+const VIEWS = { several: SeveralView, decisions: DecisionsView };
 
-export function reviewView(query, id) {
-  const view = (VIEWS[id] ?? singleView)(query, id);
-  return { ...view, shown: () => window.scrollTo(0, 0) };
+/** @param {Route} route */
+export function ReviewView({ query, id }) {
+  useMount(() => window.scrollTo(0, 0));
+  return h(VIEWS[id] ?? SingleView, { query, id });
 }

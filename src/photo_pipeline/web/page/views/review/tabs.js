@@ -1,18 +1,18 @@
 // What all review views share: the tabs, and the label of Undo.
 
+import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { el } from "../../parts/ui.js";
 import { latest } from "./verdicts.js";
 
 const VIEWS = { single: "#/review", several: "#/review/several", decisions: "#/review/decisions" };
 
 /** The tabs of the review views; *here* is the current one. */
 export const tabs = (here) =>
-  el(
+  h(
     "nav",
     { class: "ways", "aria-label": t("review.ways.title") },
     Object.entries(VIEWS).map(([name, href]) =>
-      el("a", { href, "aria-current": name === here && "page" }, t(`review.ways.${name}`)),
+      h("a", { href, "aria-current": name === here ? "page" : null }, t(`review.ways.${name}`)),
     ),
   );
 

@@ -1,21 +1,20 @@
 // The viewer for the picture under review.
 
-import { pressedAt } from "../../parts/press.js";
+import { h, useLayoutEffect, useRef, useState } from "../../parts/preact.js";
 import { keyName, t } from "../../parts/text.js";
-import { button, el, icon } from "../../parts/ui.js";
+import { button, classes, icon, keyHint, outline } from "../../parts/ui.js";
 import { apiUrl } from "../../service/api.js";
-import { isOnScreen, LOOK_MS } from "./onscreen.js";
-import { zoom } from "./zoom.js";
 
 const KEPT = 4;
 const PIXELS = 1280;
+const ZOOMED_PIXELS = 2048;
 
-const images = new Map(); // URL: the element, which is preloaded and outlives a redraw
+const images = new Map(); // URL: an element that keeps the picture in the browser's memory
 
-/** Load the picture of an item, or return the cached one. */
-export function load(item) {
-  const src = pictureOf(item, PIXELS);
-  const image = images.get(src) ?? el("img", { src, tabindex: "-1", "data-name": "picture", decoding: "sync" });
+/** Load the picture of *item* before it is shown, and keep the latest few. Return the element. */
+export function preload(item, pixels = PIXELS) {
+  const src = pictureOf(item, pixels);
+  const image = images.get(src) ?? Object.assign(new Image(), { src, onerror: () => images.delete(src) });
   images.delete(src);
   images.set(src, image);
   if (images.size > KEPT) images.delete(images.keys().next().value);
@@ -35,63 +34,87 @@ export const reviewedUrl = (path, replaced) => apiUrl(replaced ? `${path}?v=${Da
 
 /** Outline the lines of text that hold the photo. */
 function textBoxes(/** @type {Api.ReviewItem} */ { text: lines = [] }) {
-  const boxes = lines
-    .filter(({ flags, view }) => flags.length > 0 && !view)
-    .map(({ box }) => {
-      const [left, top, width, height] = box.map((share) => `${share * 100}%`);
-      return el("i", { class: "box", size: { left, top, width, height } });
-    });
-  return boxes.length > 0 && el("div", { class: "text-boxes" }, boxes);
+  const boxes = lines.filter(({ flags, view }) => flags.length > 0 && !view).map(({ box }) => outline(box));
+  return boxes.length > 0 && h("div", { class: "text-boxes" }, boxes);
 }
 
-// *look* unveils the picture. *changed* is called when it can be judged, or cannot be shown; with true to load it again.
-
-/** Show the picture of *item*, veiled unless *open*. */
-export function viewer(item, open, look, changed) {
-  const image = load(item);
-  image.alt = open ? item.filename : t("review.hidden");
-  const show = el(
-    "button",
-    { type: "button", class: "look", "data-name": "show", onclick: look },
-    icon("review"),
-    el("b", {}, t("review.show")),
-    el("kbd", { "aria-hidden": "true" }, keyName("Space")),
+/**
+ * The picture of *item*, veiled unless it *isOpen*.
+ * @param {Api.ReviewItem} item
+ * @param {import("./single/shown-picture.js").ShownPicture} shown
+ */
+export function viewer(item, shown, isOpen, unveil) {
+  if (shown.broken) {
+    const again = button(t("common.tryAgain"), { onClick: () => shown.retry() }, "again");
+    return h("div", { class: "viewer" }, h("div", { class: "nothing" }, icon("alert"), t("review.broken"), again));
+  }
+  return h(
+    "div",
+    { class: "viewer" },
+    // The key gives each picture its own element, which cannot show the previous picture while it loads.
+    h(ReviewedPicture, { key: `${item.id} ${item.replaced_at}`, item, shown, isOpen }),
+    isOpen ? zoomButton(shown.zoom) : unveilButton(unveil),
   );
-  const frame = el("div", { class: `picture${open ? "" : " veiled"}` }, image, open && textBoxes(item));
-  frame.style.setProperty("--ratio", String(item.width / item.height));
-  frame.style.setProperty("--natural", `${Math.max(item.width, 720)}px`);
-  const zooming = zoom(frame, image, () => pictureOf(item, 2048), whole);
-  const node = el("div", { class: "viewer" }, frame, open ? zooming.button : show);
-  const self = { item, open, image, node, zoom: zooming, broken: false, ready: false, judged };
-  let since = 0; // when it was ready
+}
 
-  const wait = () =>
-    setTimeout(() => {
-      since = performance.now();
-      self.ready = true;
-      changed();
-    }, LOOK_MS);
-  image.decode().then(wait, () => {
-    images.delete(pictureOf(item, PIXELS));
-    self.broken = true;
-    const again = button(t("common.tryAgain"), { onclick: () => changed(true) }, "again");
-    self.node.replaceChildren(el("div", { class: "nothing" }, icon("alert"), t("review.broken"), again));
-    changed();
-  });
+function zoomButton(zoom) {
+  const title = t(zoom.on ? "review.whole" : "review.closer");
+  const onClick = () => zoom.set(!zoom.on);
+  return button(null, { key: "zoom", kind: "quiet square zoom-button", title, "aria-label": title, onClick }, "search");
+}
 
-  /** Whether the whole picture can be judged now. If it is not on the screen, scroll to it. */
-  function whole() {
-    if (!self.ready || isOnScreen(frame)) return self.ready;
-    window.scrollTo(0, 0);
-    self.ready = false;
-    wait();
-    changed();
-    return false;
+const unveilButton = (onClick) =>
+  h(
+    "button",
+    { type: "button", class: "look", "data-name": "show", onClick },
+    icon("review"),
+    h("b", {}, t("review.show")),
+    keyHint(keyName("Space")),
+  );
+
+function ReviewedPicture({ item, shown, isOpen }) {
+  const { zoom } = shown;
+  const [src, setSrc] = useState(() => preload(item).src);
+  const image = useRef(null);
+
+  useLayoutEffect(() => {
+    shown.watch(image.current);
+  }, [shown]);
+  useLayoutEffect(() => {
+    if (!zoom.on) return;
+    zoom.scrollTo(zoom.point);
+    const large = preload(item, ZOOMED_PIXELS);
+    large.decode().then(
+      () => setSrc(large.src),
+      () => {},
+    ); // after an error, the smaller picture stays
+  }, [zoom.on]);
+
+  function onClick(event) {
+    if (event.detail < 2 && isOpen) zoom.set(!zoom.on, zoom.pointOf(event));
   }
 
-  /** Whether the press behind *event* began with all of the picture on the screen. */
-  function judged(event) {
-    return whole() && pressedAt(event) > since;
+  function onPointerMove(event) {
+    if (zoom.on && event.pointerType === "mouse") zoom.scrollTo(zoom.pointOf(event));
   }
-  return self;
+
+  return h(
+    "div",
+    {
+      ref: shown.frame,
+      class: classes("picture", !isOpen && "veiled", zoom.on && "enlarged"),
+      style: { "--ratio": item.width / item.height, "--natural": `${Math.max(item.width, 720)}px` },
+      tabindex: zoom.on ? 0 : null,
+      onPointerMove,
+    },
+    h("img", {
+      ref: image,
+      src,
+      alt: isOpen ? item.filename : t("review.hidden"),
+      tabindex: -1,
+      decoding: "sync",
+      onClick,
+    }),
+    isOpen && textBoxes(item),
+  );
 }

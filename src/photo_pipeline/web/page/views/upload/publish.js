@@ -1,7 +1,9 @@
 // The actions for the finished photos of a batch: copy links, share, download.
 
+import { useRedraw } from "../../parts/hooks.js";
+import { h, useMemo } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { button, copy, el, toast } from "../../parts/ui.js";
+import { button, copy, toast } from "../../parts/ui.js";
 import { downloadPhotos } from "../../service/downloads.js";
 import { FORMS } from "../../sharing/forms.js";
 import { linkWarnings, pictureOf, pictureOptions, usualPicture } from "../../sharing/pictures.js";
@@ -17,8 +19,10 @@ function pairsOf(batch) {
   return { name, pairs: pairs.filter(([, picture]) => picture) };
 }
 
-export function publishNode(batch, redraw) {
-  const { name, pairs } = pairsOf(batch);
+export function Publish({ batch, ready }) {
+  const redraw = useRedraw();
+  const { name, pairs } = useMemo(() => pairsOf(batch), [ready, picked]);
+  const options = useMemo(() => pictureOptions(ready), [ready]);
   const n = pairs.length;
   const links = () => FORMS.addresses(pairsOf(batch).pairs);
   const choose = ({ target }) => {
@@ -44,27 +48,22 @@ export function publishNode(batch, redraw) {
     }
   };
   return [
-    el(
+    h(
       "header",
       {},
-      el("h2", {}, t("uploads.publish", { n })),
-      el(
-        "select",
-        { "aria-label": t("uploads.picture"), "data-press": "picture", onchange: choose },
-        pictureOptions(batch.state.ready, name),
-      ),
+      h("h2", {}, t("uploads.publish", { n })),
+      h("select", { "aria-label": t("uploads.picture"), value: name, onChange: choose }, options),
     ),
-    el(
+    h(
       "p",
       { class: "row" },
       button(t("sharing.copy", { n }), {
         kind: "main big",
-        "data-press": "copy",
-        onclick: () => copy(links(), t("sharing.links", { n: pairsOf(batch).pairs.length })),
+        onClick: () => copy(links(), t("sharing.links", { n: pairsOf(batch).pairs.length })),
       }),
-      navigator.share && button(t("uploads.share"), { kind: "big", "data-press": "share", onclick: share }),
-      button(t("sharing.save"), { kind: "big", "data-press": "save", onclick: save }),
+      navigator.share && button(t("uploads.share"), { kind: "big", onClick: share }),
+      button(t("sharing.save"), { kind: "big", onClick: save }),
     ),
-    ...linkWarnings(pairs).map((text) => el("p", { class: "soft" }, text)),
+    ...linkWarnings(pairs).map((text) => h("p", { class: "soft" }, text)),
   ];
 }

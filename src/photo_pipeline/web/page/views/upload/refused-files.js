@@ -1,8 +1,9 @@
 // The unusable files of a batch by reason, as a list that can be copied.
 
 import { failure } from "../../parts/messages.js";
+import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { button, copy, el } from "../../parts/ui.js";
+import { button, copy } from "../../parts/ui.js";
 import { retryPhotos } from "../../service/failures.js";
 import { may } from "../../service/session.js";
 import { namesNode, problems } from "../../uploads/messages.js";
@@ -16,21 +17,20 @@ export function refusedFilesNode(batch) {
       .flatMap(({ reason, files }) => files.map(({ name }) => `${name}: ${reason}`))
       .join("\n");
   return [
-    el(
+    h(
       "header",
       {},
-      el("h2", {}, t("uploads.bad", { n: bad })),
+      h("h2", {}, t("uploads.bad", { n: bad })),
       button(t("uploads.copyList"), {
         kind: "plain",
-        "data-press": "list",
-        onclick: () => copy(list(), t("uploads.list")),
+        onClick: () => copy(list(), t("uploads.list")),
       }),
     ),
-    el(
+    h(
       "ul",
       {},
       found.map(({ reason, files }) =>
-        el(
+        h(
           "li",
           {},
           namesNode(
@@ -41,12 +41,8 @@ export function refusedFilesNode(batch) {
         ),
       ),
     ),
-    batch.refused.length > 0 && el("p", { class: "soft" }, t("uploads.onlyHere", { n: batch.refused.length })),
+    batch.refused.length > 0 && h("p", { class: "soft" }, t("uploads.onlyHere", { n: batch.refused.length })),
     retryable.length > 0 &&
-      button(
-        t("uploads.tryAgain", { n: retryable.length }),
-        { "data-press": "again", onclick: () => retryPhotos(retryable) },
-        "again",
-      ),
+      button(t("uploads.tryAgain", { n: retryable.length }), { onClick: () => retryPhotos(retryable) }, "again"),
   ];
 }

@@ -1,9 +1,12 @@
 // The view of one batch: its progress, missing and unusable files, and the links to its photos.
 
+import { useFocusFallback, useMount, useRedraw } from "../../parts/hooks.js";
+import { useKeys } from "../../parts/keys.js";
+import { h, useLayoutEffect, useMemo, useRef, useState } from "../../parts/preact.js";
 import { problemNode } from "../../parts/problem.js";
 import { t } from "../../parts/text.js";
-import { setTitle } from "../../parts/title.js";
-import { button, el, emptyView, focusedIn, go, linkButton, present, renew } from "../../parts/ui.js";
+import { useTitle } from "../../parts/title.js";
+import { button, emptyView, go, linkButton } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { galleryUrl, listOf } from "../../service/lists.js";
 import { listen } from "../../service/photos.js";
@@ -14,134 +17,96 @@ import { choose } from "../../uploads/choose.js";
 import { namesNode, timeLeft, title } from "../../uploads/messages.js";
 import { leaveOut } from "../../uploads/missing.js";
 import { creditChosen } from "../gallery/selection/credit.js";
-import { photoGrid } from "./grid.js";
-import { publishNode } from "./publish.js";
+import { Squares } from "./grid.js";
+import { Publish } from "./publish.js";
 import { refusedFilesNode } from "./refused-files.js";
 
-/** @returns {View} */
-export function uploadView(id) {
+export function UploadView({ id }) {
   const batch = batchOf(id);
-  const heading = el("h1", { tabindex: "-1" });
-  const slot = () => el("section", {});
-  const [head, need, publish, bad] = [slot(), slot(), slot(), slot()];
-  const grid = photoGrid();
-  const body = el("div", {}, heading, head, need, publish, bad, grid.node);
-  const node = el(
-    "article",
-    { class: "upload" },
-    el(
-      "p",
-      { class: "leads" },
-      linkButton(t("frame.photos"), "#/photos", { class: "button quiet" }, "left"),
-      linkButton(t("uploads.all"), "#/uploads", { class: "button quiet" }),
-    ),
-    body,
-  );
+  const { state } = batch;
+  const redraw = useRedraw();
+  const heading = useRef(null);
+  const [by, setBy] = useState([]); // who has sent it
+  const all = useSameList(state.all);
+  const ready = useSameList(state.ready);
   // So that one photo leads to the next, and back here.
-  const list = listOf([{ kind: "batch", value: id }], `#/uploads/${encodeURIComponent(id)}`);
-  let drawn = "";
-  let by = []; // who has sent it
+  const list = useMemo(() => listOf([{ kind: "batch", value: id }], `#/uploads/${encodeURIComponent(id)}`), []);
+  const name = title(state.total, batch.at ?? firstUpload(all));
 
-  /** Fill a section; if its focused button disappears, the heading gets the focus. */
-  function fill(part, ...children) {
-    const focused = part.contains(document.activeElement);
-    renew(part, ...children);
-    part.hidden = !part.childNodes.length;
-    if (focused && !part.contains(document.activeElement)) heading.focus({ preventScroll: true });
-  }
-
-  function draw() {
-    const state = batch.state;
-    if (!state.total) {
-      if (batch.error) return node.replaceChildren(problemNode("photos", batch.error, read));
-      if (!batch.complete) return;
-      return node.replaceChildren(
-        emptyView("photos", t("uploads.unknown"), t("uploads.unknownHelp"), linkButton(t("uploads.all"), "#/uploads")),
-      );
-    }
-    if (!body.isConnected) node.append(body);
-    const first = state.all.reduce((at, photo) => Math.min(at, Date.parse(photo.created_at)), Infinity);
-    const { length: n } = batch.missing;
-    const numbers = [state.total, state.over, state.ready, state.held, state.work, state.sending, state.failed].map(
-      (one) => one.length ?? one,
-    );
-    const unkept = state.sending.filter((photo) => photo.unkept).length;
-    const cut = state.sending.some((photo) => photo.cut);
-    const left = cut || state.over === state.total ? "" : timeLeft(state.left);
-    const key = JSON.stringify([numbers, n, unkept, cut, left, by]);
-    if (key === drawn) return; // upload progress changes nothing here
-    drawn = key;
-    const name = title(state.total, batch.at ?? first);
-    if (heading.textContent !== name) {
-      heading.textContent = name;
-      setTitle(name);
-    }
-    const before = need.hidden || !need.childNodes.length;
-    fill(head, progressNodes(batch, state, { by, unkept, cut, left }));
-    fill(need, n > 0 && missingNodes(batch));
-    fill(publish, state.ready.length > 0 && publishNode(batch, redraw));
-    fill(bad, state.bad > 0 && refusedFilesNode(batch));
-    grid.show(state.all);
-    list.add(state.all);
-    if (before && n) focusOn(need.querySelector(".main"));
-  }
-
-  function redraw() {
-    drawn = "";
-    draw();
-  }
+  useTitle(name);
+  useKeys({
+    Escape: () => {
+      go("#/photos");
+      return true;
+    },
+    l: () => {
+      if (ready.length) openLinks(ready);
+      return true;
+    },
+  });
+  useFocusFallback(() => heading.current?.focus({ preventScroll: true }));
+  useMount(() => onBatch(redraw));
+  useMount(() => listen((changed) => [...changed].some((photo) => batch.photos.has(photo)) && redraw()));
+  useMount(read);
+  useLayoutEffect(() => {
+    list.add(all);
+  }, [all]);
 
   async function read() {
     const [found] = await Promise.all([
       fetchJson(`/batches?${new URLSearchParams({ id })}`).catch(() => ({ items: [] })), // an earlier release
       batch.read(),
     ]);
-    by = found.items[0]?.by ?? [];
-    draw();
+    setBy(found.items[0]?.by ?? []);
   }
 
-  const unlisten = [
-    onBatch(draw),
-    listen((changed) => {
-      const own = [...changed].filter((photo) => batch.photos.has(photo));
-      if (!own.length) return;
-      draw();
-      grid.redraw(own);
-    }),
-  ];
-  return {
-    title: title(batch.state.total, batch.at),
-    node,
-    shown() {
-      draw();
-      read();
-    },
-    left() {
-      unlisten.forEach((stop) => stop());
-      grid.left();
-    },
-    keys: {
-      Escape: () => {
-        go("#/photos");
-        return true;
-      },
-      l: () => {
-        const { ready } = batch.state;
-        if (ready.length) openLinks(ready);
-        return true;
-      },
-    },
-  };
+  const article = (...children) => h("article", { class: "upload" }, ...children);
+  if (!state.total && batch.error) return article(problemNode("photos", batch.error, read));
+  if (!state.total && batch.complete) {
+    const link = linkButton(t("uploads.all"), "#/uploads");
+    return article(emptyView("photos", t("uploads.unknown"), t("uploads.unknownHelp"), link));
+  }
+  return article(
+    h(
+      "p",
+      { class: "leads" },
+      linkButton(t("frame.photos"), "#/photos", { class: "button quiet" }, "left"),
+      linkButton(t("uploads.all"), "#/uploads", { class: "button quiet" }),
+    ),
+    state.total > 0 &&
+      h(
+        "div",
+        {},
+        h("h1", { ref: heading, tabindex: -1 }, name),
+        h("section", {}, progressNodes(batch, state, by)),
+        batch.missing.length > 0 && h("section", {}, h(MissingFiles, { batch })),
+        ready.length > 0 && h("section", {}, h(Publish, { batch, ready })),
+        state.bad > 0 && h("section", {}, refusedFilesNode(batch)),
+        h(Squares, { photos: all }),
+      ),
+  );
 }
+
+/** Return the same array as long as it has the same *photos*, so that upload progress does not sort thousands again. */
+function useSameList(photos) {
+  const kept = useRef(photos);
+  const isSame = photos.length === kept.current.length && photos.every((photo, n) => photo === kept.current[n]);
+  if (!isSame) kept.current = photos;
+  return kept.current;
+}
+
+const firstUpload = (photos) =>
+  photos.length ? Math.min(...photos.map((photo) => Date.parse(photo.created_at))) : null;
 
 /** Focus a button, unless the user has focused something else. */
 function focusOn(node) {
-  const focused = focusedIn(document);
-  if ([document.body, document.getElementById("content")].includes(focused)) node.focus({ preventScroll: true });
+  if (document.activeElement.matches("body, #content")) node.focus({ preventScroll: true });
 }
 
 /** The progress of a batch. */
-function progressNodes(batch, { total, over, ready, held, sending, untracked, work, bad }, { by, unkept, cut, left }) {
+function progressNodes(batch, { total, over, ready, held, sending, untracked, work, bad, left }, by) {
+  const unkept = sending.filter((photo) => photo.unkept).length;
+  const cut = sending.some((photo) => photo.cut);
   const states = [
     ready.length > 0 && t("uploads.ready", { n: ready.length }),
     held.length > 0 && t("uploads.held", { n: held.length }),
@@ -150,44 +115,46 @@ function progressNodes(batch, { total, over, ready, held, sending, untracked, wo
     sending.length > 0 && t(cut ? "uploads.cutOff" : "uploads.sending", { n: sending.length }),
     batch.missing.length > 0 && t("uploads.missing", { n: batch.missing.length }),
     bad > 0 && t("uploads.bad", { n: bad }),
-    left,
+    !cut && over < total && timeLeft(left),
   ];
-  return present([
-    el("p", { class: "states" }, states.filter(Boolean).join(" · ")),
-    el("progress", { max: total, value: over, "aria-label": t("uploads.progress") }),
-    by.length > 0 && el("p", { class: "soft" }, t("uploads.sentBy", { names: by.join(", ") })),
-    untracked > 0 && el("p", { class: "soft" }, t("frame.problems.needsRead")),
-    !batch.here && el("p", { class: "soft" }, t("uploads.onlyThere")),
-    unkept > 0 && el("p", {}, t("uploads.keepOpen", { n: unkept })),
+  return [
+    h("p", { class: "states" }, states.filter(Boolean).join(" · ")),
+    h("progress", { max: total, value: over, "aria-label": t("uploads.progress") }),
+    by.length > 0 && h("p", { class: "soft" }, t("uploads.sentBy", { names: by.join(", ") })),
+    untracked > 0 && h("p", { class: "soft" }, t("frame.problems.needsRead")),
+    !batch.here && h("p", { class: "soft" }, t("uploads.onlyThere")),
+    unkept > 0 && h("p", {}, t("uploads.keepOpen", { n: unkept })),
     ready.length + held.length > 0 && actionsNode(batch, [...ready, ...held]),
-  ]);
+  ];
 }
 
 /** The actions for the *finished* photos. The gallery has all others, unless a token gives the photos another batch. */
 function actionsNode({ id }, finished) {
   const { length: n } = finished;
-  const credit = { "data-press": "credit", onclick: () => creditChosen(finished, n) };
+  const credit = { onClick: () => creditChosen(finished, n) };
   const gallery = galleryUrl([{ kind: "batch", value: id }]);
-  return el(
+  return h(
     "p",
     { class: "row next" },
     mayEdit() && button(t("gallery.credit.title", { n }), credit),
-    !isFixed("batch") && linkButton(t("uploads.inGallery"), gallery, { "data-press": "gallery" }),
+    !isFixed("batch") && linkButton(t("uploads.inGallery"), gallery),
   );
 }
 
-function missingNodes(batch) {
+function MissingFiles({ batch }) {
+  const ref = useRef(null);
+  useMount(() => focusOn(ref.current));
   const { length: n } = batch.missing;
   const total = Math.max(batch.chosen, n);
   return [
-    el("h2", {}, t("uploads.lostTitle", { n })),
-    el("p", { class: "names" }, namesNode(batch.missing.map(({ name }) => name))),
-    total > n && el("p", { class: "soft" }, t("uploads.chooseAll", { n, total })),
-    el(
+    h("h2", {}, t("uploads.lostTitle", { n })),
+    h("p", { class: "names" }, namesNode(batch.missing.map(({ name }) => name))),
+    total > n && h("p", { class: "soft" }, t("uploads.chooseAll", { n, total })),
+    h(
       "p",
       { class: "row" },
-      button(t("uploads.chooseFiles"), { kind: "main big", "data-press": "choose", onclick: () => choose() }, "upload"),
-      button(t("uploads.leaveOut"), { kind: "plain", onclick: () => leaveOut(batch) }),
+      button(t("uploads.chooseFiles"), { ref, kind: "main big", onClick: () => choose() }, "upload"),
+      button(t("uploads.leaveOut"), { kind: "plain", onClick: () => leaveOut(batch) }),
     ),
   ];
 }

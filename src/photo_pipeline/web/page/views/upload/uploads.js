@@ -1,70 +1,72 @@
 // The list of the latest batches.
 
+import { useMount } from "../../parts/hooks.js";
+import { h, useRef, useState } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { button, el, emptyView, present } from "../../parts/ui.js";
+import { useTitle } from "../../parts/title.js";
+import { button, emptyView } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { choose } from "../../uploads/choose.js";
 import { title } from "../../uploads/messages.js";
 import { records } from "../../uploads/records.js";
-import { uploadView } from "./upload.js";
+import { UploadView } from "./upload.js";
 
-/** `#/uploads`, `#/uploads/latest` and `#/uploads/ID`. */
-export const uploadsView = (_, id) => (id && id !== "latest" ? uploadView(id) : latestView(id));
+/**
+ * `#/uploads`, `#/uploads/latest` and `#/uploads/ID`.
+ * @param {Route} route
+ */
+export const UploadsView = ({ id }) =>
+  id && id !== "latest" ? h(UploadView, { id }) : h(BatchList, { opensLatest: Boolean(id) });
 
-function latestView(leave) {
-  const list = el("ul", {});
-  const node = el("article", { class: "upload latest" }, el("h1", {}, t("uploads.latest")), list);
-  const own = new Map(records().map((record) => [record.id, record]));
+function BatchList({ opensLatest }) {
+  const root = useRef(null);
+  const [{ batches, cursor }, setList] = useState({ batches: null, cursor: null });
   const open = (id) => location.replace(`#/uploads/${id}`);
 
-  async function read(cursor) {
+  useTitle(t("uploads.latest"));
+  useMount(() => {
+    const [latest] = records();
+    if (opensLatest && latest) open(latest.id);
+    else readMore();
+  });
+
+  async function readMore() {
     const query = new URLSearchParams({ limit: "50", ...(cursor && { cursor }) });
     // An earlier release has no such list, and some keys may not read it: then there are those of this browser.
-    const { items, next_cursor: next } = await fetchJson(`/batches?${query}`, { quiet: true }).catch(() => ({
-      items: [],
-    }));
-    if (!node.isConnected) return;
-    if (leave && items.length) return open(items[0].id);
-    const found = items.map((item) => ({ ...item, at: Date.parse(item.created_at), ...refusedHere(item.id) }));
-    const others =
-      next || cursor
-        ? []
-        : [...own.values()].map(({ id, at, refused }) => ({ id, at, photos: {}, by: [], refused: refused.length }));
-    const rows = [...found, ...others].sort((a, b) => b.at - a.at).map(row);
-    list.append(...present(rows));
-    node.querySelector(".more")?.remove();
-    if (next) node.append(button(t("uploads.more"), { kind: "more", onclick: () => read(next) }));
-    if (!list.childNodes.length)
-      node.replaceChildren(
-        emptyView(
-          "upload",
-          t("uploads.none"),
-          t("uploads.noneHelp"),
-          button(t("uploads.choosePhotos"), { kind: "main", onclick: () => choose() }, "upload"),
-        ),
-      );
+    const page = await fetchJson(`/batches?${query}`, { quiet: true }).catch(() => ({ items: [] }));
+    if (!root.current) return;
+    if (opensLatest && page.items.length) return open(page.items[0].id);
+    const more = withOwnRecords(page.items, !cursor && !page.next_cursor);
+    setList({ batches: [...(batches ?? []), ...more], cursor: page.next_cursor });
   }
 
-  const refusedHere = (id) => {
-    const refused = own.get(id)?.refused.length ?? 0;
-    own.delete(id);
-    return { refused };
-  };
+  const rows = batches?.map(row).filter(Boolean);
+  const article = (...children) => h("article", { ref: root, class: "upload latest" }, ...children);
+  if (rows?.length === 0) {
+    const action = button(t("uploads.choosePhotos"), { kind: "main", onClick: () => choose() }, "upload");
+    return article(emptyView("upload", t("uploads.none"), t("uploads.noneHelp"), action));
+  }
+  return article(
+    h("h1", {}, t("uploads.latest")),
+    h("ul", {}, rows),
+    cursor && button(t("uploads.more"), { kind: "more", onClick: readMore }),
+  );
+}
 
-  return {
-    title: t("uploads.latest"),
-    node,
-    shown() {
-      const [latest] = records();
-      if (leave && latest) open(latest.id);
-      else read();
-    },
-  };
+/** Add what only this browser knows to *items*: refused files, and further batches if the list *isComplete*. */
+function withOwnRecords(items, isComplete) {
+  const own = records();
+  const refusedOf = (id) => own.find((record) => record.id === id)?.refused.length ?? 0;
+  const listed = items.map((item) => ({ ...item, at: Date.parse(item.created_at), refused: refusedOf(item.id) }));
+  const unlisted = own.filter(({ id }) => isComplete && !items.some((item) => item.id === id));
+  const others = unlisted.map(({ id, at, refused }) => ({ id, at, photos: {}, by: [], refused: refused.length }));
+  return [...listed, ...others].sort((a, b) => b.at - a.at);
 }
 
 function row({ id, at, photos, by, refused }) {
   const { done = 0, failed = 0, queued = 0, processing = 0 } = photos;
-  const [work, bad] = [queued + processing, failed + refused];
+  const work = queued + processing;
+  const bad = failed + refused;
   const n = done + work + bad;
   if (!n) return null; // all of them are deleted
   const states = [
@@ -73,14 +75,14 @@ function row({ id, at, photos, by, refused }) {
     bad > 0 && t("uploads.bad", { n: bad }),
     by.length > 0 && t("uploads.sentBy", { names: by.join(", ") }),
   ];
-  return el(
+  return h(
     "li",
     {},
-    el(
+    h(
       "a",
       { class: "way", href: `#/uploads/${encodeURIComponent(id)}` },
-      el("b", {}, title(n, at)),
-      el("span", {}, present(states).join(" · ")),
+      h("b", {}, title(n, at)),
+      h("span", {}, states.filter(Boolean).join(" · ")),
     ),
   );
 }

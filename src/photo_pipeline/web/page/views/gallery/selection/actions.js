@@ -32,13 +32,15 @@ export const ACTIONS = {
 
 export const isAllowed = (name) => ACTIONS[name].allowed?.() ?? true;
 
+/** Whether the focus is in the gallery or in the bar. */
+const hasFocus = () => Boolean(document.activeElement.closest(".gallery, .selection"));
+
 /**
  * Return a function that runs an action by its name.
  * @param {import("./controller.js").SelectionController} controller
  * @param {import("../grid.js").Grid} grid
- * @param {() => boolean} hasFocus Whether the focus is in the gallery or in the bar.
  */
-export function actionRunner(controller, grid, hasFocus) {
+export function actionRunner(controller, grid) {
   const { list, selection } = controller;
   const loaded = (photos) => (selection.isEmpty ? photos : selection.known);
   const handlers = {

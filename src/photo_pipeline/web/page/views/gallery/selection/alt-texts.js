@@ -1,7 +1,9 @@
 // Alt texts for many photos: a thumbnail and a field for each, saved when the field is left.
 
+import { useMount } from "../../../parts/hooks.js";
+import { h, useRef, useState } from "../../../parts/preact.js";
 import { t } from "../../../parts/text.js";
-import { button, el, openDialog, toast } from "../../../parts/ui.js";
+import { button, openDialog, toast } from "../../../parts/ui.js";
 import { apiUrl } from "../../../service/api.js";
 import { readChosen } from "../../../service/chosen.js";
 import { draftOf, keepDraft, saveDraft } from "../../../service/drafts.js";
@@ -15,59 +17,74 @@ const NAME = "alt_text";
 /** Open the dialog for the alt texts of chosen photos. */
 export async function writeAltTexts(chosen) {
   const photos = await readChosen(chosen, { limit: MAX_PHOTOS });
-  const rows = photos.map(row);
   const dialog = openDialog(
-    { class: "texts", "aria-labelledby": "texts-title", onclose: () => rows.forEach(({ save }) => save()) },
-    el(
+    { class: "texts", "aria-labelledby": "texts-title" },
+    h(
       "header",
       {},
-      el("h2", { id: "texts-title" }, t("gallery.altTexts", { n: photos.length })),
-      button(t("gallery.done"), { kind: "main", onclick: () => dialog.close() }),
+      h("h2", { id: "texts-title" }, t("gallery.altTexts", { n: photos.length })),
+      button(t("gallery.done"), { kind: "main", onClick: () => dialog.close() }),
     ),
-    el("p", {}, t("gallery.altTextHelp")),
-    el(
+    h("p", {}, t("gallery.altTextHelp")),
+    h(
       "ul",
       {},
-      rows.map(({ node }) => node),
+      photos.map((photo) => h(AltTextRow, { photo })),
     ),
   );
   // Focus the first one without a text, but keep the order of the gallery.
   const first = photos.findIndex((photo) => !photo.alt_text);
-  rows[Math.max(0, first)].node.querySelector("textarea").focus();
+  dialog.querySelectorAll("textarea")[Math.max(0, first)].focus();
 }
 
-function row(photo) {
-  const state = el("small", { role: "status" });
-  const field = el(
-    "textarea",
-    {
-      rows: 2,
-      maxlength: MAX_LENGTH,
-      dir: "auto",
-      "aria-label": t("gallery.altTextOf", { name: photo.filename }),
-      placeholder: described({ ...photo, alt_text: null }),
-      oninput: () => keepDraft(photo.id, NAME, field.value, field.value.trim() || null),
-      onchange: save,
-      onkeydown(event) {
-        if (event.key !== "Enter" || event.isComposing) return;
-        event.preventDefault(); // an alt text is one paragraph
-        const next = field.closest("li").nextElementSibling?.querySelector("textarea");
-        (next ?? field.closest("dialog").querySelector("header button")).focus();
-      },
-    },
-    draftOf(photo.id, NAME) ?? photo.alt_text ?? "",
-  );
+function AltTextRow({ photo }) {
+  const [defaultValue] = useState(draftOf(photo.id, NAME) ?? photo.alt_text ?? "");
+  const [status, setStatus] = useState(null);
+  const field = useRef(null);
+  useMount(() => save); // closing the dialog also leaves the field
 
   async function save() {
     try {
-      if (await saveDraft(photo.id, NAME)) state.replaceChildren(t("photo.saved"));
+      if (await saveDraft(photo.id, NAME)) setStatus(t("photo.saved"));
     } catch (error) {
-      state.replaceChildren(t("photo.notSaved", { reason: error.message }));
-      if (!field.isConnected) toast(t("gallery.notSavedReason", { name: photo.filename, reason: error.message }));
+      setStatus(t("photo.notSaved", { reason: error.message }));
+      if (!field.current) toast(t("gallery.notSavedReason", { name: photo.filename, reason: error.message }));
     }
   }
 
+  function onInput() {
+    const { value } = field.current;
+    keepDraft(photo.id, NAME, value, value.trim() || null);
+  }
+
+  function onKeyDown(event) {
+    if (event.key !== "Enter" || event.isComposing) return;
+    event.preventDefault(); // an alt text is one paragraph
+    const next = field.current.closest("li").nextElementSibling?.querySelector("textarea");
+    (next ?? field.current.closest("dialog").querySelector("header button")).focus();
+  }
+
   const found = !held(photo) && photo.renditions.length > 0 && rendition(photo, 200);
-  const image = found ? el("img", { src: apiUrl(found.url), alt: "", loading: "lazy" }) : el("i");
-  return { node: el("li", {}, image, el("div", {}, el("p", {}, el("b", {}, photo.filename), state), field)), save };
+  return h(
+    "li",
+    {},
+    found ? h("img", { src: apiUrl(found.url), alt: "", loading: "lazy" }) : h("i", {}),
+    h(
+      "div",
+      {},
+      h("p", {}, h("b", {}, photo.filename), h("small", { role: "status" }, status)),
+      h("textarea", {
+        ref: field,
+        defaultValue,
+        rows: 2,
+        maxlength: MAX_LENGTH,
+        dir: "auto",
+        "aria-label": t("gallery.altTextOf", { name: photo.filename }),
+        placeholder: described({ ...photo, alt_text: null }),
+        onInput,
+        onChange: save,
+        onKeyDown,
+      }),
+    ),
+  );
 }

@@ -1,7 +1,8 @@
 // Renders the bar with the size of the selection and its actions.
 
+import { h } from "../../../parts/preact.js";
 import { keyName, t } from "../../../parts/text.js";
-import { button, el, openDialog } from "../../../parts/ui.js";
+import { button, icon, keyHint, openDialog } from "../../../parts/ui.js";
 import { ACTIONS, isAllowed } from "./actions.js";
 import { MAX_COMPARED } from "./compare.js";
 
@@ -11,52 +12,64 @@ import { MAX_COMPARED } from "./compare.js";
  */
 export function selectionBar(controller, run) {
   const { selection } = controller;
-  const number = el("b", { role: "status" });
-  const all = button(null, { kind: "plain", onclick: () => controller.selectEverything() });
-  const allowed = Object.keys(ACTIONS).filter(isAllowed);
-  const buttons = Object.fromEntries(allowed.map((name) => [name, actionButton(name, run)]));
-  const more = { kind: "others", "aria-haspopup": "dialog", onclick: () => openMenu(buttons, run) };
-  const clear = { kind: "clear square", "aria-label": t("gallery.clear"), onclick: () => controller.clear() };
-  const node = el(
+  const { size } = selection;
+  const { total } = controller;
+  const hasAll = Boolean(selection.everything) || (total !== null && size >= total);
+  const allText = total === null ? t("gallery.selectAll") : t("gallery.selectAllOf", { n: total });
+  const more = { kind: "others", "aria-haspopup": "dialog", onClick: () => openMenu(size, run) };
+  const clear = { kind: "clear square", "aria-label": t("gallery.clear"), onClick: () => controller.clear() };
+  return h(
     "section",
-    { class: "selection", "aria-label": t("gallery.selected"), hidden: true },
-    el("p", {}, number, all),
-    el("div", {}, Object.values(buttons), button(t("gallery.more"), more, "down")),
+    { class: "selection", "aria-label": t("gallery.selected"), hidden: selection.isEmpty },
+    h(
+      "p",
+      {},
+      h("b", { role: "status" }, size === null ? t("gallery.allSelected") : t("gallery.nSelected", { n: size })),
+      h(
+        "button",
+        { type: "button", class: "plain", hidden: hasAll, onClick: () => controller.selectEverything() },
+        allText,
+      ),
+    ),
+    h(
+      "div",
+      {},
+      allowedActions().map((name) => actionButton(name, size, run)),
+      button(t("gallery.more"), more, "down"),
+    ),
     button(null, clear, "cross"),
   );
-
-  function draw() {
-    node.hidden = selection.isEmpty;
-    if (selection.isEmpty) return;
-    const { size } = selection;
-    const text = size === null ? t("gallery.allSelected") : t("gallery.nSelected", { n: size });
-    if (number.textContent !== text) number.textContent = text;
-    const n = controller.total;
-    all.hidden = Boolean(selection.everything) || (n !== null && size >= n);
-    all.replaceChildren(n === null ? t("gallery.selectAll") : t("gallery.selectAllOf", { n }));
-    buttons.compare.disabled = !(size > 1 && size <= MAX_COMPARED);
-  }
-  return { node, draw };
 }
 
-function actionButton(name, run) {
-  const { key, icon, second } = ACTIONS[name];
-  const node = button(t(`gallery.actions.${name}`), { kind: second ? "second" : null, onclick: () => run(name) }, icon);
-  node.append(el("kbd", { "aria-hidden": "true" }, keyName(key.slice(0, 3))));
-  return node;
+const allowedActions = () => Object.keys(ACTIONS).filter(isAllowed);
+const isDisabled = (name, size) => name === "compare" && !(size > 1 && size <= MAX_COMPARED);
+
+function actionButton(name, size, run) {
+  const action = ACTIONS[name];
+  return h(
+    "button",
+    {
+      type: "button",
+      class: action.second ? "second" : null,
+      disabled: isDisabled(name, size),
+      onClick: () => run(name),
+    },
+    icon(action.icon),
+    h("span", {}, t(`gallery.actions.${name}`)),
+    keyHint(keyName(action.key.slice(0, 3))),
+  );
 }
 
 /** Open the menu with the actions that do not fit into the bar of a phone. */
-function openMenu(buttons, run) {
-  const choose = (name) => () => {
-    menu.close();
-    run(name);
-  };
-  const rows = Object.entries(buttons).filter(([name]) => ACTIONS[name].second);
-  const menu = openDialog(
-    { class: "menu actions", "aria-label": t("gallery.more") },
-    rows.map(([name, { disabled }]) =>
-      button(t(`gallery.actions.${name}`), { kind: "quiet wide", disabled, onclick: choose(name) }, ACTIONS[name].icon),
-    ),
-  );
+function openMenu(size, run) {
+  function item(name) {
+    const onClick = () => {
+      menu.close();
+      run(name);
+    };
+    const disabled = isDisabled(name, size);
+    return button(t(`gallery.actions.${name}`), { kind: "quiet wide", disabled, onClick }, ACTIONS[name].icon);
+  }
+  const names = allowedActions().filter((name) => ACTIONS[name].second);
+  const menu = openDialog({ class: "menu actions", "aria-label": t("gallery.more") }, names.map(item));
 }

@@ -1,7 +1,8 @@
 // A few photos side by side, with the same zoom and pan, to compare sharpness and faces.
 
+import { createRef, h, useImperativeHandle, useRef, useState } from "../../../parts/preact.js";
 import { t } from "../../../parts/text.js";
-import { button, el, openDialog } from "../../../parts/ui.js";
+import { button, openDialog } from "../../../parts/ui.js";
 import { apiUrl } from "../../../service/api.js";
 import { held, rendition } from "../../../service/photos.js";
 import { described } from "../tile.js";
@@ -11,68 +12,107 @@ const MAX_ZOOM = 8;
 const STEP = 1.5;
 const PAN = 0.1; // of the picture, for an arrow key
 
+const clamp = (value, min, max) => Math.min(max, Math.max(min, value));
+
 /** Show 2 to 4 photos; *drop* is called with one that the user removes. */
 export function comparePhotos(photos, drop) {
-  const view = { zoom: 1, x: 0.5, y: 0.5 }; // x and y: the point of the picture that is in the middle
-  const frames = el("div", { class: "panes", tabindex: "0", role: "group", "aria-label": t("gallery.compareKeys") });
-  const level = el("span", { role: "status" });
+  const shortcuts = createRef();
+  function onKeyDown(event) {
+    const shortcut = shortcuts.current[event.key];
+    if (!shortcut || event.ctrlKey || event.metaKey) return;
+    event.preventDefault();
+    shortcut();
+  }
+  const dialog = openDialog(
+    { class: "compare", "aria-labelledby": "compare-title", onKeyDown },
+    h(Comparison, { photos, drop, shortcuts, close: () => dialog.close() }),
+  );
+  dialog.querySelector(".panes").focus();
+}
 
-  function show(zoom, x = view.x, y = view.y) {
-    view.zoom = Math.min(MAX_ZOOM, Math.max(1, zoom));
-    const edge = 0.5 / view.zoom;
-    view.x = Math.min(1 - edge, Math.max(edge, x));
-    view.y = Math.min(1 - edge, Math.max(edge, y));
-    frames.style.setProperty("--zoom", String(view.zoom));
-    frames.style.setProperty("--x", String(view.x));
-    frames.style.setProperty("--y", String(view.y));
-    level.replaceChildren(t("photo.percent", { n: Math.round(view.zoom * 100) }));
+function Comparison({ photos, drop, shortcuts, close }) {
+  const [remaining, setRemaining] = useState(photos);
+  const { view, keys, listeners } = usePanAndZoom();
+  const panes = useRef(null);
+  useImperativeHandle(shortcuts, () => keys);
+
+  function remove(photo) {
+    const others = remaining.filter((one) => one !== photo);
+    drop(photo);
+    setRemaining(others);
+    if (others.length < 2) close();
+    else panes.current.focus();
   }
 
-  const figure = (photo) => {
+  function figure(photo) {
     const found = !held(photo) && photo.renditions.length > 0 && rendition(photo, Infinity);
-    const out = () => {
-      drop(photo);
-      node.remove();
-      if (frames.children.length < 2) dialog.close();
-      else frames.focus();
-    };
-    const node = el(
+    const label = t("gallery.leaveOut", { name: photo.filename });
+    return h(
       "figure",
-      {},
-      el("div", {}, found && el("img", { src: apiUrl(found.url), alt: described(photo), draggable: "false" })),
-      el(
+      { key: photo.id },
+      h("div", {}, found && h("img", { src: apiUrl(found.url), alt: described(photo), draggable: false })),
+      h(
         "figcaption",
         {},
-        el("a", { href: `#/photos/${photo.id}`, onclick: () => dialog.close() }, photo.filename),
-        button(
-          null,
-          { kind: "quiet square", "aria-label": t("gallery.leaveOut", { name: photo.filename }), onclick: out },
-          "cross",
-        ),
+        h("a", { href: `#/photos/${photo.id}`, onClick: close }, photo.filename),
+        button(null, { kind: "quiet square", "aria-label": label, onClick: () => remove(photo) }, "cross"),
       ),
     );
-    return node;
-  };
-  frames.append(...photos.map(figure));
+  }
+
+  const style = { "--zoom": view.zoom, "--x": view.x, "--y": view.y };
+  return [
+    h(
+      "header",
+      {},
+      h("h2", { id: "compare-title" }, t("common.photos", { n: photos.length })),
+      h("span", { role: "status" }, t("photo.percent", { n: Math.round(view.zoom * 100) })),
+      button("−", { kind: "quiet square", "aria-label": t("gallery.smaller"), onClick: keys["-"] }),
+      button("+", { kind: "quiet square", "aria-label": t("gallery.larger"), onClick: keys["+"] }),
+      button(null, { kind: "quiet square", "aria-label": t("common.close"), onClick: close }, "cross"),
+    ),
+    h(
+      "div",
+      {
+        ref: panes,
+        class: "panes",
+        style,
+        tabindex: 0,
+        role: "group",
+        "aria-label": t("gallery.compareKeys"),
+        ...listeners,
+      },
+      remaining.map(figure),
+    ),
+  ];
+}
+
+/** Return the `view` that all panes share, and the `keys` and pointer `listeners` that change it. */
+function usePanAndZoom() {
+  const [view, setView] = useState({ zoom: 1, x: 0.5, y: 0.5 }); // x and y: the point that is in the middle
+  const [fingers] = useState(new Map()); // id: the latest event of a finger or of the mouse
+
+  function show(wantedZoom, x = view.x, y = view.y) {
+    const zoom = clamp(wantedZoom, 1, MAX_ZOOM);
+    const edge = 0.5 / zoom;
+    setView({ zoom, x: clamp(x, edge, 1 - edge), y: clamp(y, edge, 1 - edge) });
+  }
 
   /** The point of the picture below the pointer, and the size of the frame. */
-  const pointAt = ({ target, clientX, clientY }) => {
-    const box = (target.closest("figure")?.firstChild ?? frames).getBoundingClientRect();
+  function pointAt({ target, currentTarget, clientX, clientY }) {
+    const box = (target.closest("figure")?.firstChild ?? currentTarget).getBoundingClientRect();
     const at = (share, middle) => middle + (share - 0.5) / view.zoom;
     return { x: at((clientX - box.left) / box.width, view.x), y: at((clientY - box.top) / box.height, view.y), box };
-  };
+  }
+
   /** Zoom, and keep this point where it is. */
-  const zoomAt = (event, zoom) => {
+  function zoomAt(event, zoom) {
     const { x, y } = pointAt(event);
-    const share = view.zoom / Math.min(MAX_ZOOM, Math.max(1, zoom));
+    const share = view.zoom / clamp(zoom, 1, MAX_ZOOM);
     show(zoom, x + (view.x - x) * share, y + (view.y - y) * share);
-  };
-  const fingers = new Map(); // id: the latest event of a finger or of the mouse
-  frames.addEventListener(
-    "pointerdown",
-    (event) => /** @type {Element} */ (event.target).closest("figcaption") || fingers.set(event.pointerId, event),
-  );
-  frames.addEventListener("pointermove", (event) => {
+  }
+
+  function onPointerMove(event) {
     const before = fingers.get(event.pointerId);
     if (!before) return;
     fingers.set(event.pointerId, event);
@@ -88,18 +128,21 @@ export function comparePhotos(photos, drop) {
       view.x + by(before.clientX, event.clientX, box.width),
       view.y + by(before.clientY, event.clientY, box.height),
     );
-  });
-  for (const name of ["pointerup", "pointercancel", "pointerleave"])
-    frames.addEventListener(name, (/** @type {PointerEvent} */ { pointerId }) => fingers.delete(pointerId));
-  frames.addEventListener(
-    "wheel",
-    (event) => {
+  }
+
+  const lift = ({ pointerId }) => fingers.delete(pointerId);
+  const listeners = {
+    onPointerDown: (event) => event.target.closest("figcaption") || fingers.set(event.pointerId, event),
+    onPointerMove,
+    onPointerUp: lift,
+    onPointerCancel: lift,
+    onPointerLeave: lift,
+    onDblClick: (event) => zoomAt(event, view.zoom > 1 ? 1 : 4),
+    onWheel(event) {
       event.preventDefault();
       zoomAt(event, view.zoom * Math.exp(-event.deltaY / 300));
     },
-    { passive: false },
-  );
-  frames.addEventListener("dblclick", (event) => zoomAt(event, view.zoom > 1 ? 1 : 4));
+  };
   const keys = {
     "+": () => show(view.zoom * STEP),
     "=": () => show(view.zoom * STEP),
@@ -110,27 +153,5 @@ export function comparePhotos(photos, drop) {
     ArrowUp: () => show(view.zoom, view.x, view.y - PAN / view.zoom),
     ArrowDown: () => show(view.zoom, view.x, view.y + PAN / view.zoom),
   };
-  const dialog = openDialog(
-    {
-      class: "compare",
-      "aria-labelledby": "compare-title",
-      onkeydown(event) {
-        if (!keys[event.key] || event.ctrlKey || event.metaKey) return;
-        event.preventDefault();
-        keys[event.key]();
-      },
-    },
-    el(
-      "header",
-      {},
-      el("h2", { id: "compare-title" }, t("common.photos", { n: photos.length })),
-      level,
-      button("−", { kind: "quiet square", "aria-label": t("gallery.smaller"), onclick: keys["-"] }),
-      button("+", { kind: "quiet square", "aria-label": t("gallery.larger"), onclick: keys["+"] }),
-      button(null, { kind: "quiet square", "aria-label": t("common.close"), onclick: () => dialog.close() }, "cross"),
-    ),
-    frames,
-  );
-  show(1);
-  frames.focus();
+  return { view, keys, listeners };
 }

@@ -1,8 +1,9 @@
 // Add keywords to the selected photos, and set their creator and copyright.
 
+import { h } from "../../../parts/preact.js";
 import { sendEach } from "../../../parts/send-each.js";
 import { t } from "../../../parts/text.js";
-import { button, el, openDialog, toast } from "../../../parts/ui.js";
+import { button, openDialog, toast } from "../../../parts/ui.js";
 import { ApiError, fetchJson } from "../../../service/api.js";
 import { readChosen } from "../../../service/chosen.js";
 import { addKeywords, fieldValue } from "../../../service/fields.js";
@@ -19,12 +20,9 @@ export async function creditChosen(chosen, n, failed = (_reasons) => {}) {
   const photos = n > MAX_PHOTOS ? null : await readChosen(chosen, { limit: MAX_PHOTOS + 1 });
   if (!photos || photos.length > MAX_PHOTOS) return toast(t("gallery.credit.limit", { limit: MAX_PHOTOS }));
   if (!photos.length || document.querySelector("dialog[open]")) return; // a second click came before the response
-  const inputs = NAMES.filter((name) => !isFixed(name)).map((name) =>
-    el("input", { type: "text", name, maxlength: MAX_LENGTH, dir: "auto", placeholder: t(`photo.texts.${name}.help`) }),
-  );
-  const label = ({ name }) => (name === "keywords" ? t("gallery.credit.keywords") : t(`photo.texts.${name}.name`));
-  function onsubmit(event) {
+  function onSubmit(event) {
     event.preventDefault();
+    const inputs = [...event.currentTarget.querySelectorAll("input")];
     const values = inputs
       .map(({ name, value }) => [name, fieldValue(value, name)])
       .filter(([, value]) => value?.length);
@@ -34,21 +32,29 @@ export async function creditChosen(chosen, n, failed = (_reasons) => {}) {
   }
   const dialog = openDialog(
     { class: "ask", "aria-labelledby": "credit-title", "aria-describedby": "credit-help" },
-    el("h2", { id: "credit-title" }, t("gallery.credit.title", { n: photos.length })),
-    el("p", { id: "credit-help" }, t("gallery.credit.help"), " ", t("photo.embeddedCredits")),
-    el(
+    h("h2", { id: "credit-title" }, t("gallery.credit.title", { n: photos.length })),
+    h("p", { id: "credit-help" }, t("gallery.credit.help"), " ", t("photo.embeddedCredits")),
+    h(
       "form",
-      { onsubmit },
-      inputs.map((input) => el("label", { class: "stacked" }, label(input), input)),
-      el(
+      { onSubmit },
+      NAMES.filter((name) => !isFixed(name)).map(field),
+      h(
         "p",
         { class: "row" },
-        button(t("editor.cancel"), { onclick: () => dialog.close() }),
+        button(t("editor.cancel"), { onClick: () => dialog.close() }),
         button(t("editor.save"), { kind: "main", type: "submit" }),
       ),
     ),
   );
 }
+
+const field = (name) =>
+  h(
+    "label",
+    { class: "stacked" },
+    name === "keywords" ? t("gallery.credit.keywords") : t(`photo.texts.${name}.name`),
+    h("input", { type: "text", name, maxlength: MAX_LENGTH, dir: "auto", placeholder: t(`photo.texts.${name}.help`) }),
+  );
 
 async function saveAll(photos, values, failed) {
   const { done, errors, skipped } = await sendEach(photos, t("gallery.credit.progress"), ({ id }) => save(id, values));

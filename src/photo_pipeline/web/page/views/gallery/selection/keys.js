@@ -5,7 +5,7 @@ import { focusedPhoto, photoAt } from "../grid.js";
 import { ACTIONS, isAllowed } from "./actions.js";
 
 /**
- * @param {HTMLElement} gallery
+ * @param {{current: HTMLElement}} gallery
  * @param {import("./controller.js").SelectionController} controller
  * @param {(action: string) => void} run
  */
@@ -21,7 +21,7 @@ export function selectionKeys(gallery, controller, run) {
     Backspace: action("remove"), // labelled "delete" on a Mac
     "ctrl z": undoLatestRejection,
     x() {
-      const photo = focusedPhoto() ?? photoAt(gallery.querySelector("li:hover"));
+      const photo = focusedPhoto() ?? photoAt(gallery.current.querySelector("li:hover"));
       if (photo?.id) controller.flip(photo);
       return Boolean(photo);
     },

@@ -2,8 +2,9 @@
 
 import { failure } from "../../../parts/messages.js";
 import { openPresetDialog } from "../../../parts/preset-dialog.js";
-import { parts, t } from "../../../parts/text.js";
-import { button, el, toast } from "../../../parts/ui.js";
+import { ProgressToast } from "../../../parts/progress-toast.js";
+import { t } from "../../../parts/text.js";
+import { toast } from "../../../parts/ui.js";
 import { asTerms } from "../../../service/chosen.js";
 import { beginJob, followJob, stopJob } from "../../../service/jobs.js";
 import { photos, refresh } from "../../../service/photos.js";
@@ -22,23 +23,16 @@ export const reprocess = (chosen, n, keep) =>
 
 /** Show the job's progress in every view until it has ended. */
 async function follow({ id, total }, ids, keep) {
-  const progress = el("progress", { max: total, value: 0, "aria-label": t("gallery.actions.again") });
-  const text = el("span", {});
-  const stop = button(t("operations.stop"), { kind: "plain", onclick: () => stopJob(id).catch(() => {}) });
-  const node = el("p", { class: "toast work" }, progress, text, stop);
-  const show = ({ left }) => {
-    progress.value = total - left;
-    text.replaceChildren(...parts("operations.progress", { done: total - left, n: total }));
-  };
+  const progress = new ProgressToast(t("gallery.actions.again"), total, () => stopJob(id).catch(() => {}));
+  const show = ({ left }) => progress.show(total - left, t("operations.progress", { done: total - left, n: total }));
   show({ left: total });
-  document.getElementById("toast").before(node);
   let job;
   try {
     job = await followJob(id, show);
   } catch (error) {
     return toast(t("gallery.againRefused", { reason: error.message }));
   } finally {
-    node.remove();
+    progress.remove();
   }
   const known = () => (ids ?? []).map((one) => photos.get(one)).filter((photo) => photo?.status === "failed");
   // The stream of changes may be slower.

@@ -1,9 +1,10 @@
 // The dialog that rotates, flips and crops a photo, and sets its focal point.
 
+import { h, useState } from "../../../parts/preact.js";
 import { t } from "../../../parts/text.js";
-import { button, count, el, openDialog, toast } from "../../../parts/ui.js";
+import { button, count, openDialog, toast } from "../../../parts/ui.js";
 import { fetchJson } from "../../../service/api.js";
-import { cropFrame } from "./frame.js";
+import { CropFrame } from "./frame.js";
 import {
   draftOf,
   flipped,
@@ -27,133 +28,127 @@ const isSame = (a, b) => JSON.stringify(a) === JSON.stringify(b);
  * @param {(photo: Api.StatusDocument) => void} saved
  */
 export function openEditor(photo, saved) {
-  const size = photo.original_size ?? [photo.width, photo.height];
-  let draft = draftOf(photo);
-  const frame = cropFrame(photo, size, { draft: () => draft, ratio, change });
-  const status = el("p", { class: "soft", role: "status" });
-  const problem = el("p", { class: "refusal", role: "alert" });
-  const shape = el(
-    "select",
-    { onchange: () => ratio() && change(withRatio(draft, ratio())) },
-    el("option", { value: "" }, t("editor.free")),
-    RATIOS.map((name) => el("option", {}, name)),
-  );
-  const sides = SIDES.map((_, n) =>
-    el("input", {
-      type: "number",
-      min: 0,
-      max: 100,
-      step: "any",
-      required: true,
-      onchange({ currentTarget: { valueAsNumber } }) {
-        if (n >= 2) shape.value = "";
-        if (!Number.isNaN(valueAsNumber)) change(withCrop(draft, draft.crop.with(n, valueAsNumber / 100)));
-      },
-    }),
-  );
-  const focal = el("input", {
-    type: "checkbox",
-    onchange() {
-      const [left, top, width, height] = draft.crop;
-      change(withPoint(draft, focal.checked ? [left + width / 2, top + height / 2] : null));
-    },
-  });
+  const close = () => dialog.close();
+  const dialog = openDialog({ class: "editor", "aria-labelledby": "editor-title" }, h(Editor, { photo, saved, close }));
+}
 
-  /** The chosen aspect ratio as `resized` takes it. */
-  function ratio() {
-    const [across, down] = shape.value.split(":").map(Number);
+/** The size of the result, and the changes of *draft* in words. */
+function summary(draft, size) {
+  const [width, height] = turnedSize(draft, size).map((side, axis) => Math.round(side * draft.crop[axis + 2]));
+  const [x, y] = requestOf(draft).focal_point?.map((share) => Math.round(share * 100)) ?? [];
+  const texts = [
+    `${count(width)} × ${count(height)}`,
+    draft.flip && t("editor.flipped"),
+    draft.rotate && t("editor.rotated", { degrees: draft.rotate }),
+    draft.point && t("editor.pointAt", { x, y }),
+  ];
+  return texts.filter(Boolean).join(" · ");
+}
+
+function Editor({ photo, saved, close }) {
+  const size = photo.original_size ?? [photo.width, photo.height];
+  const [draft, setDraft] = useState(() => draftOf(photo));
+  const [shape, setShape] = useState(""); // one of RATIOS, or "" for a free crop
+  const [problem, setProblem] = useState(null);
+
+  /** The aspect ratio with this *name* as `resized` takes it. */
+  function ratioOf(name) {
+    if (!name) return 0;
+    const [across, down] = name.split(":").map(Number);
     const [width, height] = turnedSize(draft, size);
-    return shape.value ? (across * height) / (down * width) : 0;
+    return (across * height) / (down * width);
   }
 
-  function change(next) {
-    draft = next;
-    frame.show(draft);
-    sides.forEach((input, n) => {
-      input.valueAsNumber = Math.round(draft.crop[n] * 1000) / 10;
-    });
-    focal.checked = Boolean(draft.point);
-    const [width, height] = turnedSize(draft, size).map((side, axis) => Math.round(side * draft.crop[axis + 2]));
-    const [x, y] = requestOf(draft).focal_point?.map((share) => Math.round(share * 100)) ?? [];
-    status.textContent = [
-      `${count(width)} × ${count(height)}`,
-      draft.flip && t("editor.flipped"),
-      draft.rotate && t("editor.rotated", { degrees: draft.rotate }),
-      draft.point && t("editor.pointAt", { x, y }),
-    ]
-      .filter(Boolean)
-      .join(" · ");
+  function chooseShape({ currentTarget: { value } }) {
+    setShape(value);
+    if (value) setDraft(withRatio(draft, ratioOf(value)));
+  }
+
+  function togglePoint() {
+    const [left, top, width, height] = draft.crop;
+    setDraft(withPoint(draft, draft.point ? null : [left + width / 2, top + height / 2]));
   }
 
   function rotate(quarters) {
-    shape.value = shape.value.split(":").reverse().join(":");
-    if (shape.selectedIndex < 0) shape.value = "";
-    change(rotated(draft, quarters));
+    setShape(shape.split(":").reverse().join(":"));
+    setDraft(rotated(draft, quarters));
   }
 
   function restore() {
-    shape.value = "";
-    change(restored(draft));
+    setShape("");
+    setDraft(restored(draft));
   }
 
   async function save(event) {
     event.preventDefault();
-    const [body, before] = [requestOf(draft), requestOf(draftOf(photo))];
-    if (isSame(body, before)) return dialog.close();
+    const body = requestOf(draft);
+    const before = requestOf(draftOf(photo));
+    if (isSame(body, before)) return close();
     if (isSame(body.edit, before.edit)) body.edit = undefined; // rounded, it might count as a new one
     try {
       const response = await fetchJson(`/photos/${photo.id}`, { method: "PATCH", body });
-      dialog.close();
+      close();
       toast(t("editor.saved", { name: photo.filename }));
       saved(response);
     } catch (error) {
-      problem.textContent = t("photo.notSaved", { reason: error.message });
+      setProblem(t("photo.notSaved", { reason: error.message }));
     }
   }
 
-  const labelled = (name, control) => el("label", {}, el("span", {}, t(`editor.${name}`)), control);
-  const dialog = openDialog(
-    { class: "editor", "aria-labelledby": "editor-title" },
-    el(
-      "form",
-      { onsubmit: save },
-      el("h2", { id: "editor-title" }, t("editor.title", { name: photo.filename })),
-      frame.node,
-      el(
-        "div",
-        { class: "controls" },
-        el(
-          "p",
-          { class: "row", "data-repeats": true },
-          button(t("editor.rotateLeft"), { onclick: () => rotate(3) }, "rotate-left"),
-          button(t("editor.rotateRight"), { onclick: () => rotate(1), autofocus: true }, "again"),
-          button(t("editor.flip"), { onclick: () => change(flipped(draft)) }, "flip"),
-        ),
-        labelled("ratio", shape),
-        el(
-          "fieldset",
-          {},
-          el("legend", {}, t("editor.crop")),
-          SIDES.map((name, n) => labelled(name, sides[n])),
-        ),
-        el(
-          "label",
-          { class: "choice" },
-          focal,
-          el("span", {}, el("b", {}, t("editor.point")), el("small", {}, t("editor.pointHelp"))),
-        ),
-        status,
-        el("p", { class: "soft" }, t(photo.moderation ? "editor.helpModerated" : "editor.help")),
+  const labelled = (name, control) => h("label", {}, h("span", {}, t(`editor.${name}`)), control);
+
+  function sideField(name, index) {
+    const value = String(Math.round(draft.crop[index] * 1000) / 10);
+    function onChange({ currentTarget: { valueAsNumber } }) {
+      if (Number.isNaN(valueAsNumber)) return;
+      if (name === "width" || name === "height") setShape("");
+      setDraft(withCrop(draft, draft.crop.with(index, valueAsNumber / 100)));
+    }
+    return labelled(
+      name,
+      h("input", { type: "number", min: 0, max: 100, step: "any", required: true, value, onChange }),
+    );
+  }
+
+  const shapeSelect = h(
+    "select",
+    { value: shape, onChange: chooseShape },
+    h("option", { value: "" }, t("editor.free")),
+    RATIOS.map((name) => h("option", {}, name)),
+  );
+  return h(
+    "form",
+    { onSubmit: save },
+    h("h2", { id: "editor-title" }, t("editor.title", { name: photo.filename })),
+    h(CropFrame, { photo, size, draft, ratio: ratioOf(shape), change: setDraft }),
+    h(
+      "div",
+      { class: "controls" },
+      h(
+        "p",
+        { class: "row", "data-repeats": true },
+        button(t("editor.rotateLeft"), { onClick: () => rotate(3) }, "rotate-left"),
+        button(t("editor.rotateRight"), { onClick: () => rotate(1), autofocus: true }, "again"),
+        button(t("editor.flip"), { onClick: () => setDraft(flipped(draft)) }, "flip"),
       ),
-      el(
-        "footer",
-        { class: "row" },
-        problem,
-        button(t("editor.restore"), { kind: "quiet", onclick: restore }, "undo"),
-        button(t("editor.cancel"), { onclick: () => dialog.close() }),
-        button(t("editor.save"), { kind: "main", type: "submit" }),
+      labelled("ratio", shapeSelect),
+      h("fieldset", {}, h("legend", {}, t("editor.crop")), SIDES.map(sideField)),
+      h(
+        "label",
+        { class: "choice" },
+        h("input", { type: "checkbox", checked: Boolean(draft.point), onChange: togglePoint }),
+        h("span", {}, h("b", {}, t("editor.point")), h("small", {}, t("editor.pointHelp"))),
       ),
+      h("p", { class: "soft", role: "status" }, summary(draft, size)),
+      h("p", { class: "soft" }, t(photo.moderation ? "editor.helpModerated" : "editor.help")),
+    ),
+    h(
+      "footer",
+      { class: "row" },
+      h("p", { class: "refusal", role: "alert" }, problem),
+      button(t("editor.restore"), { kind: "quiet", onClick: restore }, "undo"),
+      button(t("editor.cancel"), { onClick: close }),
+      button(t("editor.save"), { kind: "main", type: "submit" }),
     ),
   );
-  change(draft);
 }

@@ -1,38 +1,58 @@
 // "Several at once": the moderator sees a grid of harmless-looking photos, sets some aside and approves the rest.
 
+import { useFocusFallback, useMount, useRedraw } from "../../../parts/hooks.js";
+import { useKeys } from "../../../parts/keys.js";
+import { h, useMemo, useRef } from "../../../parts/preact.js";
 import { pressedAt } from "../../../parts/press.js";
-import { t } from "../../../parts/text.js";
+import { problemNode } from "../../../parts/problem.js";
+import { keyName, t } from "../../../parts/text.js";
+import { useTitle } from "../../../parts/title.js";
+import { button, classes, emptyView, icon, keyHint, linkButton } from "../../../parts/ui.js";
+import { causeFilter } from "../reports.js";
+import { tabs, undoText } from "../tabs.js";
 import { isOpen, open } from "../veil.js";
 import { decide, latest, undo } from "../verdicts.js";
 import { onChanges } from "../waiting.js";
-import { SeveralRenderer } from "./render.js";
+import { SeveralGrid } from "./grid.js";
 import { SeveralState } from "./state.js";
 
-const VIEWPORT_EVENTS = ["scroll", "resize", "visibilitychange"];
+/** @param {Route} route */
+export function SeveralView({ query }) {
+  const cause = query.get("cause") === "report" ? "report" : "detection";
+  const state = useMemo(() => new SeveralState(cause), []);
+  const redraw = useRedraw();
+  const root = useRef(null);
+  const read = () => state.read(redraw);
 
-/** @returns {View} */
-export function severalView(query) {
-  const state = new SeveralState(query.get("cause") === "report" ? "report" : "detection");
-  const renderer = new SeveralRenderer(state, { approve, toggleAside, undoDecision });
-  const { node } = renderer;
+  useTitle(t("review.name"));
+  useKeys({ " ": () => !isOpen() && unveil(), a: approve, z: undoDecision });
+  useFocusFallback(focusGrid);
+  useMount(() => {
+    read();
+    const isListed = (id) => state.entries.some(({ item }) => item.id === id);
+    return onChanges(isListed, () => root.current && read());
+  });
 
-  const read = () =>
-    state.read(
-      () => renderer.draw(),
-      (error) => renderer.drawError(error, read),
-    );
+  function focusGrid() {
+    root.current.querySelector(".grid")?.focus({ preventScroll: true });
+  }
+
+  /** After a click, Space must scroll instead of pressing the button again. */
+  function leaveButton(event) {
+    if (event?.type === "click" && event.detail) focusGrid();
+  }
 
   function unveil(event) {
     open();
-    renderer.draw();
-    renderer.leaveButton(event);
+    redraw();
+    leaveButton(event);
     return true;
   }
 
   function toggleAside(entry) {
     if (!isOpen()) return unveil();
     entry.aside = !entry.aside;
-    renderer.drawChoice();
+    redraw();
   }
 
   function approve(event) {
@@ -40,14 +60,12 @@ export function severalView(query) {
     if (!isOpen()) return unveil(event);
     const approved = state.approvable(pressedAt(event));
     if (event.detail > 1 || !approved.length) return true;
+    const items = approved.map(({ item }) => item);
     state.remove(approved);
-    decide(
-      approved.map(({ item }) => item),
-      { verdict: "approve" },
-    );
-    renderer.draw();
+    decide(items, { verdict: "approve" });
+    redraw();
     window.scrollTo(0, 0);
-    renderer.leaveButton(event);
+    leaveButton(event);
     read();
     return true;
   }
@@ -55,27 +73,53 @@ export function severalView(query) {
   function undoDecision(event) {
     if (!latest() || event?.detail > 1) return false; // a double click undoes only one
     state.restore(undo().items);
-    renderer.draw();
-    renderer.restoreFocus();
+    redraw();
     window.scrollTo(0, 0);
     read();
     return true;
   }
 
-  read();
-  const moved = () => renderer.markSeenSoon();
-  for (const name of VIEWPORT_EVENTS) addEventListener(name, moved, { passive: true });
-  const unsubscribe = onChanges(
-    (id) => state.entries.some(({ item }) => item.id === id),
-    () => node.isConnected && read(),
+  function content() {
+    if (state.error) return problemNode("review", state.error, read);
+    if (!state.isRead) return null;
+    const header = h("header", {}, tabs("several"), causeFilter("#/review/several", ["detection", "report"], cause));
+    const n = state.entries.length;
+    if (!n) return [header, nothingOffered(cause, undoDecision)];
+    return [
+      header,
+      h("h1", {}, t(cause === "report" ? "review.several.reported" : "review.several.title", { n })),
+      h("p", { class: "soft" }, t("review.several.help")),
+      h(SeveralGrid, { state, toggleAside, seen: redraw }),
+      h(
+        "div",
+        { class: "decide-all" },
+        h("p", { role: "status" }, latest() && button(undoText(), { kind: "plain", onClick: undoDecision })),
+        approveButton(state.approvable().length, approve),
+      ),
+    ];
+  }
+
+  return h("div", { ref: root, class: classes("several", !isOpen() && "closed") }, content());
+}
+
+/** The button that first unveils the photos, and then approves *n* of them. */
+function approveButton(n, onClick) {
+  const content = isOpen()
+    ? [icon("check"), t("review.several.approve", { n }), keyHint("A")]
+    : [icon("review"), t("review.several.show"), keyHint(keyName("Space"))];
+  return h(
+    "button",
+    { type: "button", class: "main", "data-name": "approve", "aria-disabled": isOpen() && !n, onClick },
+    content,
   );
-  return {
-    title: t("review.name"),
-    node,
-    left() {
-      for (const name of VIEWPORT_EVENTS) removeEventListener(name, moved);
-      unsubscribe();
-    },
-    keys: { " ": () => !isOpen() && unveil(), a: approve, z: undoDecision },
-  };
+}
+
+function nothingOffered(cause, undoDecision) {
+  const isReported = cause === "report";
+  return emptyView(
+    "check",
+    t(isReported ? "review.several.noReported" : "review.several.nothing"),
+    t(isReported ? "review.several.noReportedHelp" : "review.several.nothingHelp"),
+    latest() ? button(undoText(), { onClick: undoDecision }, "undo") : linkButton(t("review.ways.single"), "#/review"),
+  );
 }

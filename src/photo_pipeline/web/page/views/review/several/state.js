@@ -30,11 +30,14 @@ const setAside = new Set(); // ids; it outlives the view
  * @property {Api.ReviewItem} item
  * @property {boolean} aside Whether the moderator has set the photo aside.
  * @property {number} seenAt When the moderator had seen the photo; Infinity until then.
+ * @property {HTMLImageElement} [image] Its picture, once that has loaded.
  */
 
 export class SeveralState {
   /** @type {Entry[]} */
   entries = [];
+  isRead = false;
+  error = null; // of the latest read
   #reads = 0;
 
   /** @param {"detection" | "report"} cause */
@@ -42,23 +45,20 @@ export class SeveralState {
     this.cause = cause;
   }
 
-  /**
-   * Read the queue, then call *done* or *failed* unless a later read has begun.
-   * @param {() => void} done
-   * @param {(error: Error) => void} failed
-   */
-  async read(done, failed) {
+  /** Read the queue, then call *done* unless a later read has begun. */
+  async read(done) {
     this.#reads += 1;
     const number = this.#reads;
-    let items;
     try {
-      items = await readOffered(this.cause);
+      const items = await readOffered(this.cause);
+      if (number !== this.#reads) return;
+      this.#fill(items);
+      this.error = null;
     } catch (error) {
-      if (number === this.#reads) failed(error);
-      return;
+      if (number !== this.#reads) return;
+      this.error = error;
     }
-    if (number !== this.#reads) return;
-    this.#fill(items);
+    this.isRead = true;
     done();
   }
 

@@ -4,29 +4,30 @@ const DIGITS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 
 /**
  * @param {import("./state.js").ReviewState} state
- * @param {import("./render.js").ReviewRenderer} renderer
+ * @param {import("../zoom.js").Zoom} pictureZoom Undefined if no photo is shown.
+ * @param {preact.RefObject<{choose(n: number): boolean, toggleBlocklist(): boolean}>} rejectForm The shortcuts of the form for a rejection, while that is open.
  */
-export function reviewKeys(state, renderer, { unveil, approve, approveWithStatement, reject, undoDecision, cancel }) {
-  const pan = (x, y) => renderer.shown?.zoom.move(x, y);
+export function reviewKeys(state, pictureZoom, rejectForm, actions) {
+  const { unveil, approve, approveWithStatement, reject, undoDecision, cancel, move } = actions;
+  const pan = (x, y) => pictureZoom?.move(x, y);
   const zoom = (on) => () => {
-    if (state.form || !state.unveiled || !renderer.shown) return false;
-    renderer.shown.zoom.set(on);
+    if (state.form || !state.unveiled || !state.shown) return false;
+    pictureZoom.set(on);
     return true;
   };
   // `key` is the physical arrow, which differs from the direction in right-to-left languages.
   const turn = (by, { key }) => {
     if (pan(key === "ArrowRight" ? 1 : -1, 0)) return true;
-    state.move(by);
-    renderer.draw();
+    move(by);
     return true;
   };
   return {
-    " ": () => !state.unveiled && renderer.shown && unveil(),
+    " ": () => !state.unveiled && state.shown && unveil(),
     a: approve,
     s: approveWithStatement,
     r: reject,
     z: undoDecision,
-    k: () => state.form?.toggleBlocklist?.(),
+    k: () => rejectForm.current?.toggleBlocklist(),
     "+": zoom(true),
     "=": zoom(true), // the same key without Shift
     "-": zoom(false),
@@ -35,6 +36,6 @@ export function reviewKeys(state, renderer, { unveil, approve, approveWithStatem
     ArrowLeft: (event) => turn(-1, event),
     ArrowDown: () => pan(0, 1),
     ArrowUp: () => pan(0, -1),
-    ...Object.fromEntries(DIGITS.map((n) => [n, () => state.form?.choose?.(n - 1)])),
+    ...Object.fromEntries(DIGITS.map((n) => [n, () => rejectForm.current?.choose(n - 1)])),
   };
 }

@@ -1,89 +1,123 @@
 // The single review: one picture at a time, veiled until the moderator asks for it, decided with one key.
 
+import { useAfterRender, useFocusFallback, useMount, useRedraw } from "../../../parts/hooks.js";
+import { useKeys } from "../../../parts/keys.js";
+import { h, useLayoutEffect, useMemo, useRef } from "../../../parts/preact.js";
+import { problemNode } from "../../../parts/problem.js";
 import { t } from "../../../parts/text.js";
+import { useTitle } from "../../../parts/title.js";
 import { toast } from "../../../parts/ui.js";
-import { approveForm } from "../approve-form.js";
 import { hasBlocked, hasIgnored, sentences, sideEffects } from "../outcome.js";
-import { rejectForm } from "../reject-form.js";
 import { reject as rejectPhotos } from "../rejections.js";
 import { CAUSES } from "../reports.js";
 import { open } from "../veil.js";
 import { allSent, decide, isUndoable, latest, undo, withdraw } from "../verdicts.js";
+import { preload, viewer } from "../viewer.js";
 import { onChanges } from "../waiting.js";
 import { reviewKeys } from "./keys.js";
-import { ReviewRenderer } from "./render.js";
+import { emptyQueue, Panel } from "./panel.js";
+import { ShownPicture } from "./shown-picture.js";
 import { ReviewState } from "./state.js";
 
-/** @returns {View} */
-export function singleView(query, id) {
+/** @param {Route} route */
+export function SingleView({ query, id }) {
   const cause = CAUSES.find((one) => one === query.get("cause")) ?? null;
-  const state = new ReviewState(cause, id);
-  const actions = { unveil, approve, approveWithStatement, reject, undoDecision, cancel };
-  const renderer = new ReviewRenderer(state, actions);
-  const { node } = renderer;
-  let unconfirmed = []; // the items of an Undo that the API has not confirmed; its message must stay
+  const redraw = useRedraw();
+  const afterRender = useAfterRender();
+  const root = useRef(null);
+  const shortcuts = useRef(null);
+  const state = useMemo(() => new ReviewState(cause, id), []);
+  const item = state.shown;
+  const picture = useMemo(() => item && new ShownPicture(redraw), [item?.id, item?.replaced_at, state.unveiled]);
+  const actions = { unveil, approve, approveWithStatement, reject, settle, undoDecision, cancel, move };
+
+  useTitle(t("review.name"));
+  useKeys(reviewKeys(state, picture?.zoom, shortcuts, actions));
+  useFocusFallback(focusPicture);
+  useMount(() => {
+    read();
+    const isListed = (photoId) => state.items.some((one) => one.id === photoId);
+    return onChanges(isListed, () => root.current && !state.form && read());
+  });
+  useLayoutEffect(() => {
+    if (state.next) preload(state.next);
+  }, [state.next]);
 
   async function read() {
     try {
-      await state.read(({ changed, stays, gone }) => {
-        if (!changed && renderer.isDrawn) return;
-        if (gone && !unconfirmed.includes(gone)) toast(t("review.gone", { name: gone.filename }));
-        if (!stays || !state.form) renderer.draw(); // else the moderator may be typing a reason
+      await state.read((gone) => {
+        if (gone && !state.unconfirmed.includes(gone)) toast(t("review.gone", { name: gone.filename }));
+        redraw();
       });
     } catch (error) {
-      renderer.drawError(error, read);
+      state.fail(error);
+      redraw();
     }
+  }
+
+  /** With the focus on the picture, Space and Enter decide nothing. */
+  function focusPicture() {
+    root.current.querySelector(".picture img")?.focus({ preventScroll: true });
+  }
+
+  function scrollToPicture() {
+    window.scrollTo(0, 0);
+    focusPicture();
+  }
+
+  function move(by) {
+    state.move(by);
+    redraw();
   }
 
   function unveil() {
     open();
     state.unveiled = true;
-    renderer.draw();
-    renderer.focusPicture();
+    afterRender(scrollToPicture);
     return true;
   }
 
   function approve(event) {
-    if (state.form || !renderer.shown) return false;
+    if (state.form || !item) return false;
     if (!state.unveiled) return unveil();
-    if (renderer.shown.judged(event)) settle({ verdict: "approve" });
+    if (picture.judged(event)) settle({ verdict: "approve" });
     return true;
   }
 
   function approveWithStatement(event) {
-    if (state.form || !renderer.shown) return false;
+    if (state.form || !item) return false;
     if (!state.unveiled) return unveil();
-    if (renderer.shown.judged(event)) openForm(approveForm(settle, cancel), ".approval textarea");
+    if (picture.judged(event)) openForm("approve", "textarea");
     return true;
   }
 
   function reject(event) {
-    if (state.form || !renderer.shown) return false;
+    if (state.form || !item) return false;
     if (!state.unveiled) return unveil();
-    if (!renderer.shown.broken && !renderer.shown.judged(event)) return true;
-    openForm(rejectForm(renderer.shown.item, state.reasons, settle, cancel), ".reasons button");
+    if (picture.broken || picture.judged(event)) openForm("reject", "button");
     return true;
   }
 
-  /** Show as much of *form* as fits, and focus the control that *selector* matches. */
-  function openForm(form, selector) {
-    state.form = form;
-    renderer.draw();
-    form.node.scrollIntoView({ block: "end" });
-    // On a phone, the top matters more: its options must be set before a reason sends the rejection.
-    form.node.firstElementChild.scrollIntoView({ block: "nearest" });
-    renderer.focus(selector, { preventScroll: true });
-    document.activeElement.scrollIntoView({ block: "nearest" });
+  /** Show as much of the form for *verdict* as fits, and focus its first control that *selector* matches. */
+  function openForm(verdict, selector) {
+    state.form = { verdict, item };
+    afterRender(() => {
+      const form = root.current.querySelector("form");
+      form.scrollIntoView({ block: "end" });
+      // On a phone, the top matters more: its options must be set before a reason sends the rejection.
+      form.firstElementChild.scrollIntoView({ block: "nearest" });
+      form.querySelector(selector).focus({ preventScroll: true });
+      document.activeElement.scrollIntoView({ block: "nearest" });
+    });
   }
 
   /** Send the verdict about the shown photo, and show the next one. */
   async function settle(body) {
-    const { item } = renderer.shown;
     const name = item.filename;
     state.remove(item);
     const sent = decide([item], body);
     showResult(sent);
-    const action = toastAction(item, body);
+    const action = toastAction(body);
     toast(t(body.verdict === "approve" ? "review.done.approved" : "review.done.rejected", { name }), action);
     if (!body.known && !body.copies && !body.preserve_until) return;
 
@@ -96,9 +130,9 @@ export function singleView(query, id) {
   }
 
   /** The action that corrects a mistaken verdict. The toast outlives this view and later decisions. */
-  function toastAction(item, { verdict }) {
+  function toastAction({ verdict }) {
     if (isUndoable(item)) {
-      const run = () => (node.isConnected && latest()?.includes(item) ? undoDecision() : withdraw([item]));
+      const run = () => (root.current && latest()?.includes(item) ? undoDecision() : withdraw([item]));
       return { text: t("common.undo"), run };
     }
     return verdict === "approve" ? { text: t("review.rejectAgain"), run: () => rejectAgain(item) } : null;
@@ -108,9 +142,9 @@ export function singleView(query, id) {
     if (!latest() || event?.detail > 1) return false; // a double click undoes only one
     const { items, sent } = undo();
     state.restore(items);
-    unconfirmed = items;
+    state.unconfirmed = items;
     sent.then((confirmed) => {
-      if (confirmed && unconfirmed === items) unconfirmed = [];
+      if (confirmed && state.unconfirmed === items) state.unconfirmed = [];
     });
     showResult(sent);
     return true;
@@ -118,36 +152,32 @@ export function singleView(query, id) {
 
   /** Render at once, and correct that if the API does not confirm what was *sent*. */
   async function showResult(sent) {
-    renderer.draw();
-    renderer.focusPicture();
+    afterRender(scrollToPicture);
     const confirmed = await sent;
-    if (!confirmed && !state.form) renderer.draw(); // a refused verdict cannot be undone
+    if (!confirmed) redraw(); // a refused verdict cannot be undone
     if (!confirmed || (!state.items.length && !state.complete)) read();
   }
 
   /** Leave the zoom, or else the form. */
   function cancel() {
-    if (renderer.shown?.zoom.set(false)) return true;
+    if (picture?.zoom.set(false)) return true;
     if (!state.form) return false;
     state.form = null;
-    renderer.draw();
+    redraw();
     return true;
   }
 
-  read();
-  return {
-    title: t("review.name"),
-    node,
-    left: onChanges(
-      (one) => state.items.some((item) => item.id === one),
-      () => node.isConnected && !state.form && read(),
-    ),
-    keys: reviewKeys(state, renderer, actions),
-  };
+  function content() {
+    if (state.error) return problemNode("review", state.error, read);
+    if (!item) return state.isRead && emptyQueue(cause, undoDecision);
+    return [viewer(item, picture, state.unveiled, unveil), h(Panel, { state, picture, actions, shortcuts })];
+  }
+
+  return h("div", { ref: root, class: "review" }, content());
 }
 
 /** Give an approved *item* its earlier rejection again. */
-async function rejectAgain({ id, moderation: { reason, statement } }) {
+async function rejectAgain(/** @type {Api.ReviewItem} */ { id, moderation: { reason, statement } }) {
   await allSent();
   rejectPhotos([{ id }], { verdict: "reject", reason, statement }, new Map());
 }

@@ -10,7 +10,11 @@ export class ReviewState {
   complete = false; // whether these are all
   reasons = []; // for rejecting, as the service has configured them
   unveiled = isOpen();
-  form = null; // while the moderator chooses a reason or writes a statement
+  isRead = false;
+  error = null; // of the latest read
+  unconfirmed = []; // the items of an Undo that the API has not confirmed; its message must stay
+  /** @type {{verdict: "approve" | "reject", item: Api.ReviewItem}} The open form for a statement or a reason. */
+  form = null;
   #at = 0;
   #firstId;
   #reads = 0;
@@ -28,14 +32,19 @@ export class ReviewState {
     return this.items[this.#at];
   }
 
+  /** The item on the screen. A verdict names its revision, so it stays the same while a form is open. */
+  get shown() {
+    if (this.error) return undefined;
+    return this.form?.item ?? this.current;
+  }
+
   get next() {
     return this.items[this.#at + 1];
   }
 
   /**
    * Read the queue, and call *done* unless a later read has begun. Throws ApiError.
-   * @param {(result: {changed: boolean, stays: boolean, gone?: Api.ReviewItem}) => void} done
-   *   The current photo `stays` if it is still in the queue; otherwise it is `gone`.
+   * @param {(gone?: Api.ReviewItem) => void} done Gets the photo that was shown, if that has left the queue.
    */
   async read(done) {
     this.#reads += 1;
@@ -54,7 +63,14 @@ export class ReviewState {
     this.complete = !next;
     if (changed) this.items = items;
     this.#moveTo(index < 0 ? this.#at : index);
-    done({ changed, stays: index >= 0, gone });
+    this.isRead = true;
+    this.error = null;
+    done(gone);
+  }
+
+  fail(error) {
+    this.error = error;
+    this.form = null;
   }
 
   /** Move forwards or backwards in the queue. */
@@ -73,11 +89,12 @@ export class ReviewState {
   restore(items) {
     const ids = items.map((item) => item.id);
     this.items = [...items, ...this.items.filter((item) => !ids.includes(item.id))];
-    this.#at = 0;
+    this.#moveTo(0);
   }
 
   #moveTo(index) {
     this.#at = Math.max(0, Math.min(this.items.length - 1, index));
+    if (this.form?.item.id !== this.current?.id) this.form = null;
   }
 }
 

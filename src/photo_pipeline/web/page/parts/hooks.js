@@ -1,0 +1,66 @@
+// The hooks that views share. All effects are layout effects, so that no event is missed before the first paint.
+
+import { useLayoutEffect, useState } from "./preact.js";
+/** Return a function that renders the component again, for data that changes outside of Preact. */
+export function useRedraw() {
+  const [, setCount] = useState(0);
+  return () => setCount((count) => count + 1);
+}
+
+/** Return a function that renders the component again and then calls back, for example to focus a new element. */
+export function useAfterRender() {
+  const [pending, setPending] = useState(null);
+  useLayoutEffect(() => {
+    pending?.callback();
+  }, [pending]);
+  return (callback) => setPending({ callback });
+}
+
+/** Call *start* once the component is in the document. If that returns a function, call it on removal. */
+export const useMount = (start) => useLayoutEffect(start, []);
+
+/**
+ * Call *load* whenever the *inputs* change. Return its latest result, which is undefined at first.
+ * @template Result
+ * @param {() => Promise<Result> | Result} load
+ * @returns {Result}
+ */
+export function useLoaded(load, inputs = []) {
+  const [result, setResult] = useState(undefined);
+  useLayoutEffect(() => {
+    let isLatest = true;
+    Promise.resolve(load()).then((loaded) => isLatest && setResult(loaded));
+    return () => {
+      isLatest = false;
+    };
+  }, inputs);
+  return result;
+}
+
+/** Call *focusOther* when rendering removes the focused element, such as a button that has done its job. */
+export function useFocusFallback(focusOther) {
+  const focused = document.activeElement;
+  useLayoutEffect(() => {
+    if (!focused.isConnected && document.activeElement === document.body) focusOther();
+  });
+}
+
+/**
+ * Return the `props` of an image of *photo*, which shows the placeholder until it has loaded, and whether it
+ * `isBroken`. The next revision of the photo tries again.
+ */
+export function useImage(src, { placeholder = null, revision = 0 }) {
+  const attempt = `${src} ${revision}`;
+  const [isLoaded, setLoaded] = useState(false);
+  const [failedAttempt, setFailedAttempt] = useState(null);
+  /** @type {Record<string, unknown>} */
+  const props = {
+    src,
+    decoding: "async",
+    draggable: false,
+    style: { backgroundImage: placeholder && !isLoaded ? `url("${placeholder}")` : "" },
+    onLoad: () => setLoaded(true),
+    onError: () => setFailedAttempt(attempt),
+  };
+  return { props, isBroken: attempt === failedAttempt };
+}

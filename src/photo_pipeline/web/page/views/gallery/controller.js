@@ -1,0 +1,189 @@
+// Lays out the gallery's grid, and loads the photos that scroll near the viewport.
+
+import { createRef } from "../../parts/preact.js";
+import { day } from "../../parts/ui.js";
+import { now } from "../../service/clock.js";
+import { listen } from "../../service/photos.js";
+import { Grid } from "./grid.js";
+import { foundTitle, layOut, waits } from "./layout.js";
+import { timeBefore } from "./rail.js";
+import { SelectionController } from "./selection/controller.js";
+import { listenForSelection } from "./selection/gestures.js";
+import { dayOfPhoto } from "./terms.js";
+
+const AT_TOP = 400; // pixels: further down, new photos do not move the view
+const PREFETCH = 10; // viewport heights
+const RETRY_MS = 5000; // after an error
+const SETTLE_MS = 500; // batches many changes
+
+export class GalleryController {
+  root = createRef(); // the element of the view
+  gallery = createRef(); // the element of the grid
+  #state;
+  #changed;
+  #width = 0;
+  #unfoldTimer = 0;
+
+  /**
+   * @param {import("./state.js").GalleryState} state
+   * @param {() => void} changed Renders everything around the grid.
+   */
+  constructor(state, changed) {
+    const unfold = () => {
+      state.unfolded = true;
+      this.#lay();
+    };
+    this.#state = state;
+    this.#changed = changed;
+    this.grid = new Grid(this.gallery, state.selection, unfold);
+    this.selecting = new SelectionController(state.list, state.selection, () => this.#showSelection());
+  }
+
+  /** Begin once the view is in the document, where it can be measured. Return a function that stops. */
+  start() {
+    const { start, list, selection } = this.#state;
+    const gallery = this.gallery.current;
+    selection.changed = () => this.#showSelection();
+    listenForSelection(gallery, this.selecting);
+    this.#width = gallery.clientWidth;
+    this.#lay();
+    this.#layWhenCounted(); // the first page may have been read before this view existed
+    if (start && !list.byTaken) this.reach(timeBefore(start.value), start.value);
+
+    const resized = new ResizeObserver(() => this.#resized());
+    const scrolled = () => this.#scrolled();
+    const unlisten = listen((changed) => this.#photosChanged(changed));
+    resized.observe(gallery);
+    window.addEventListener("scroll", scrolled, { passive: true });
+    return () => {
+      unlisten();
+      resized.disconnect();
+      window.removeEventListener("scroll", scrolled);
+    };
+  }
+
+  get #isShown() {
+    return Boolean(this.root.current);
+  }
+
+  #resized() {
+    const { clientWidth } = this.gallery.current;
+    if (clientWidth === this.#width) return;
+    this.#width = clientWidth;
+    this.#lay();
+  }
+
+  #scrolled() {
+    if (this.#state.heldBack && window.scrollY < 40) return this.#lay();
+    this.#prefetch(); // before any DOM change: measuring afterwards would force another layout
+    this.#markDay();
+    this.grid.draw();
+  }
+
+  /** @param {Set<Photo>} changed */
+  #photosChanged(changed) {
+    const { list, selection } = this.#state;
+    for (const photo of changed)
+      if (photo.status === "deleted" || list.isExcluded(photo)) selection.photos.delete(photo);
+    this.#arrange();
+    for (const photo of changed) this.grid.redraw(photo);
+    this.#unfold(changed);
+    this.#changed();
+  }
+
+  #showSelection() {
+    this.grid.mark();
+    this.#changed();
+  }
+
+  /** Lay out all photos, and keep the visible ones where they are. */
+  #lay() {
+    const state = this.#state;
+    const anchor = window.scrollY > AT_TOP ? this.grid.anchor() : null;
+    state.heldBack = 0;
+    state.laid = state.list.photos;
+    const { laid, unfolded } = state;
+    this.root.current.classList.toggle("long", state.isLong); // at once, because it changes the width
+    const found = !state.byDay && foundTitle(laid, state.list);
+    const width = this.gallery.current.clientWidth || this.root.current.clientWidth;
+    this.grid.lay(layOut(laid, { found, width, now: now(), unfolded, byTaken: state.list.byTaken }), anchor);
+    this.#prefetch();
+    this.#markDay();
+    this.#showSelection();
+  }
+
+  /** Load the first gap that is near the viewport. */
+  #prefetch() {
+    const { list, laid } = this.#state;
+    if (list.error) return;
+    const { innerHeight, scrollY } = window;
+    for (const gap of list.gaps) {
+      const below = gap.below && laid.find((photo) => photo.order < gap.below);
+      const top = (below && this.grid.topOf(below)) ?? this.grid.offset + this.grid.height;
+      if (Math.abs(top - scrollY) < PREFETCH * innerHeight)
+        return this.load(gap, below && top < scrollY + innerHeight / 2);
+    }
+  }
+
+  load(gap, upwards) {
+    const { list } = this.#state;
+    this.#state.load(gap, upwards, () => {
+      if (!this.#isShown) return;
+      this.#lay();
+      if (list.error && this.#state.laid.length) setTimeout(() => this.#isShown && this.load(), RETRY_MS);
+      this.#layWhenCounted();
+    });
+  }
+
+  #layWhenCounted() {
+    const { counted, total } = this.#state.list;
+    if (counted && !total) counted.then(() => this.#isShown && this.#lay());
+  }
+
+  /** Scroll to a day; newer photos stay above it. */
+  async reach(at, cursor) {
+    await this.#state.list.reach(cursor);
+    if (!this.#isShown) return;
+    this.#lay();
+    const { sections, offset } = this.grid;
+    const { name } = day(at, now());
+    const section = sections.find((one) => one.name === name);
+    const first = section?.photos[0] ?? this.#state.laid.find((photo) => photo.order < cursor);
+    if (first) window.scrollTo(0, offset + (section ?? sections.at(-1)).top - 40);
+  }
+
+  #markDay() {
+    const state = this.#state;
+    const anchor = this.grid.anchor();
+    const seenDay = anchor ? dayOfPhoto(anchor.photo, state.list.byTaken) : null;
+    if (seenDay === state.seenDay) return;
+    state.seenDay = seenDay;
+    this.#changed();
+  }
+
+  /** Lay out new photos at once, or announce them until the user scrolls to the top. */
+  #arrange() {
+    const { list, laid } = this.#state;
+    if (list.photos === laid) return;
+    const n = this.#state.addedOnTop;
+    if (window.scrollY < AT_TOP || !n) return this.#lay();
+    this.#state.heldBack = n;
+  }
+
+  showNews() {
+    window.scrollTo(0, 0);
+    this.#lay();
+  }
+
+  /** Give folded photos their tiles once they have something to show. */
+  #unfold(changed) {
+    const { list, laid } = this.#state;
+    const ready = (photo) =>
+      list.has(photo) && this.grid.topOf(photo) === undefined && !waits(photo) && laid.includes(photo);
+    if (this.#unfoldTimer || ![...changed].some(ready)) return;
+    this.#unfoldTimer = setTimeout(() => {
+      this.#unfoldTimer = 0;
+      if (this.#isShown) this.#lay();
+    }, SETTLE_MS);
+  }
+}

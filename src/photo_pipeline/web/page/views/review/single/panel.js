@@ -1,0 +1,81 @@
+// The panel of the single review: why the photo waits, the verdict buttons or a form, and the facts.
+
+import { h, useLayoutEffect, useRef } from "../../../parts/preact.js";
+import { t } from "../../../parts/text.js";
+import { button, emptyView, icon, keyHint, linkButton } from "../../../parts/ui.js";
+import { approveForm } from "../approve-form.js";
+import { facts, why } from "../facts.js";
+import { RejectForm } from "../reject-form.js";
+import { CAUSES, causeFilter } from "../reports.js";
+import { tabs, undoText } from "../tabs.js";
+import { latest } from "../verdicts.js";
+import { PAGE } from "../waiting.js";
+
+/**
+ * @param {object} props
+ * @param {import("./state.js").ReviewState} props.state
+ * @param {import("./shown-picture.js").ShownPicture} props.picture
+ * @param {Record<string, (event?) => unknown>} props.actions
+ * @param {{current: object}} props.shortcuts Gets the shortcuts of the form for a rejection.
+ */
+export function Panel({ state, picture, actions, shortcuts }) {
+  const { shown: item, complete, items, form } = state;
+  const { settle, cancel, undoDecision } = actions;
+  const ref = useRef(null);
+  useLayoutEffect(() => {
+    ref.current.scrollTop = 0;
+  }, [item.id, form]);
+
+  function choice(name, iconName, key, kind) {
+    const isPossible = !state.unveiled || picture.ready || (picture.broken && name === "reject");
+    return h(
+      "button",
+      { type: "button", class: kind, "data-name": name, "aria-disabled": !isPossible, onClick: actions[name] },
+      icon(iconName),
+      h("span", {}, t(`review.${name}`)),
+      keyHint(key),
+    );
+  }
+
+  return h(
+    "div",
+    { ref, class: "desk" },
+    navigation(state.cause),
+    h(
+      "header",
+      {},
+      h("h1", {}, complete ? t("review.waiting", { n: items.length }) : t("review.moreThan", { n: PAGE })),
+      h("p", {}, h("span", {}, item.filename), t("search.withPreset", { name: item.preset })),
+    ),
+    why(item),
+    form?.verdict === "approve" && approveForm(settle, cancel),
+    form?.verdict === "reject" &&
+      h(RejectForm, { photo: item, configured: state.reasons, shortcuts, settle, stay: cancel }),
+    !form && [
+      h(
+        "div",
+        { class: "decide" },
+        choice("reject", "cross", "R"),
+        choice("approve", "check", "A", "main"),
+        choice("approveWithStatement", "statement", "S", "quiet with-statement"),
+      ),
+      h("p", {}, t("review.effect")),
+      latest() && button(undoText(), { key: undoText(), kind: "plain", "data-name": "undo", onClick: undoDecision }),
+      facts(item),
+    ],
+  );
+}
+
+const navigation = (cause) => [tabs("single"), causeFilter("#/review", [null, ...CAUSES], cause)];
+
+export function emptyQueue(cause, undoDecision) {
+  const action = latest()
+    ? button(undoText(), { onClick: undoDecision }, "undo")
+    : linkButton(t("common.allPhotos"), "#/photos");
+  return h(
+    "div",
+    { key: "empty", class: "empty-review" },
+    navigation(cause),
+    emptyView("check", t("review.nothing"), t(cause ? "review.nothingOfCause" : "review.nothingHelp"), action),
+  );
+}
