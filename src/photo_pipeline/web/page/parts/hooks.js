@@ -1,6 +1,6 @@
 // The hooks that views share. All effects are layout effects, so that no event is missed before the first paint.
 
-import { useLayoutEffect, useState } from "./preact.js";
+import { useLayoutEffect, useMemo, useState } from "./preact.js";
 /** Return a function that renders the component again, for data that changes outside of Preact. */
 export function useRedraw() {
   const [, setCount] = useState(0);
@@ -37,11 +37,11 @@ export function useLoaded(load, inputs = []) {
   return result;
 }
 
-/** Call *focusOther* when rendering removes the focused element, such as a button that has done its job. */
-export function useFocusFallback(focusOther) {
-  const focused = document.activeElement;
+/** Call *focusOther* when rendering removes the focused element from *scope*, such as a button that has done its job. */
+export function useFocusFallback(scope, focusOther) {
+  const hadFocus = scope.current?.contains(document.activeElement);
   useLayoutEffect(() => {
-    if (!focused.isConnected && document.activeElement === document.body) focusOther();
+    if (hadFocus && document.activeElement === document.body) focusOther();
   });
 }
 
@@ -50,7 +50,7 @@ export function useFocusFallback(focusOther) {
  * `isBroken`. The next revision of the photo tries again.
  */
 export function useImage(src, { placeholder = null, revision = 0 }) {
-  const attempt = `${src} ${revision}`;
+  const attempt = useMemo(() => Symbol("attempt"), [src, revision]);
   const [isLoaded, setLoaded] = useState(false);
   const [failedAttempt, setFailedAttempt] = useState(null);
   /** @type {Record<string, unknown>} */

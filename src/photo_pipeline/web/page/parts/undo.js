@@ -15,7 +15,13 @@ function draw(container) {
   if (!deletion) return render(null, container);
   const content = [
     h("span", {}, t("gallery.deleted", { n: deletion.n })),
-    button(t("common.undo"), { kind: "plain", "aria-keyshortcuts": "Control+Z", onClick: undoDeletion }),
+    // Each deletion has its own button, so that a second press does not undo the deletion before.
+    button(t("common.undo"), {
+      key: deletion.until,
+      kind: "plain",
+      "aria-keyshortcuts": "Control+Z",
+      onClick: undoDeletion,
+    }),
   ];
   render(content, container);
   hiding = setTimeout(draw, Math.max(0, deletion.until - now()), container);

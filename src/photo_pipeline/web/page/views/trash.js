@@ -27,11 +27,12 @@ export function TrashView({ query }) {
   const [reads, setReads] = useState(0);
   const read = () => setReads((count) => count + 1);
   const { found, error } = useLoaded(() => readOrFail(terms, limit), [limit, reads]) ?? {};
-  const heading = useRef(null);
+  const [checked, setChecked] = useState(new Set()); // keys of rows; they outlive a failed read
+  const root = useRef(null);
 
   useTitle(t("frame.trash"));
   useMount(() => onTrashChanges(read));
-  useFocusFallback(() => heading.current.focus({ preventScroll: true }));
+  useFocusFallback(root, () => root.current.querySelector("h1").focus({ preventScroll: true }));
 
   function content() {
     if (error) return problemNode("photos", error, read);
@@ -39,15 +40,15 @@ export function TrashView({ query }) {
     if (!found.items.length)
       return h("p", { class: "none", role: "status" }, t(hasPeriod ? "trash.noneInPeriod" : "trash.none"));
     return [
-      h(TrashList, { found, terms, read }),
+      h(TrashList, { found, terms, read, checked, setChecked }),
       found.hasMore && button(t("trash.more"), { onClick: () => setLimit(limit + TRASH_PAGE) }),
     ];
   }
 
   return h(
     "article",
-    { class: "trash" },
-    h("h1", { ref: heading, tabindex: -1 }, t("frame.trash")),
+    { ref: root, class: "trash" },
+    h("h1", { tabindex: -1 }, t("frame.trash")),
     h("p", { class: "soft" }, t(trashMs() ? "trash.help" : "trash.off")),
     periodForm(terms),
     h("div", {}, content()),
@@ -85,9 +86,7 @@ function onTrashChanges(read) {
 /** A photo that was restored and deleted again gets a new row, which is not selected. */
 const rowKey = ({ id, finished_at: deletedAt }) => `${id} ${deletedAt}`;
 
-/** @param {{found: Awaited<ReturnType<typeof readTrash>>, terms: object, read(): void}} props */
-function TrashList({ found: { items, total, hasMore }, terms, read }) {
-  const [checked, setChecked] = useState(new Set()); // keys of rows
+function TrashList({ found: { items, total, hasMore }, terms, read, checked, setChecked }) {
   const selected = items.filter((photo) => checked.has(rowKey(photo)));
 
   function select(photos, on) {

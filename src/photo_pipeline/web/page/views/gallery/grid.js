@@ -161,12 +161,11 @@ export class Grid {
     const id = `day-${section.photos[0].order}`;
     const isSelected = (photo) => this.#selection.has(photo);
     const checked = section.photos.every(isSelected);
-    const indeterminate = !checked && section.photos.some(isSelected);
     const label = t("gallery.selectDay", { day: section.name });
     const header = h(
       "header",
       {},
-      h("label", { class: "ring" }, h("input", { type: "checkbox", checked, indeterminate, "aria-label": label })),
+      h("label", { class: "ring" }, h("input", { type: "checkbox", checked, "aria-label": label })),
       h("h2", { id }, section.name, " ", section.date && h("small", {}, section.date)),
     );
     const fold = ({ n, top }) =>
@@ -179,6 +178,8 @@ export class Grid {
     day.setAttribute("aria-labelledby", id);
     Object.assign(day.style, { top: `${section.top}px`, height: `${section.height}px` });
     render([header, section.folds.map(fold), h("ul", { style: { height: `${section.inner}px` } })], day);
+    // A click clears this property without Preact noticing.
+    day.querySelector("input").indeterminate = !checked && section.photos.some(isSelected);
   }
 
   #place({ item, cell, section }) {

@@ -16,7 +16,8 @@ export function CauseActions({ cause, isEvent, changed }) {
   const [isBusy, setBusy] = useState(false);
   const [result, setResult] = useState(null);
   const safeButton = useRef(null); // it opens or closes the question, and discards nothing
-  useFocusFallback(() => safeButton.current.focus());
+  const root = useRef(null);
+  useFocusFallback(root, () => safeButton.current.focus());
 
   const showResult = (iconName, text) => setResult([icon(iconName), h("span", {}, text)]);
 
@@ -84,7 +85,7 @@ export function CauseActions({ cause, isEvent, changed }) {
 
   return h(
     "div",
-    { class: "actions" },
+    { ref: root, class: "actions" },
     h("div", { class: "row" }, buttons()),
     h("p", { class: "result", role: "status" }, result),
   );

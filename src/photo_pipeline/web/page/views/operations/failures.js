@@ -21,8 +21,9 @@ export function Failures({ causes, changed }) {
   // A cause keeps its place while its count changes, so that no button moves under the pointer.
   const [order] = useState(new Set());
   const byFingerprint = new Map(causes.map((cause) => [cause.fingerprint, cause]));
+  for (const fingerprint of order) if (!byFingerprint.has(fingerprint)) order.delete(fingerprint);
   for (const fingerprint of byFingerprint.keys()) order.add(fingerprint);
-  const ordered = [...order].map((fingerprint) => byFingerprint.get(fingerprint)).filter(Boolean);
+  const ordered = [...order].map((fingerprint) => byFingerprint.get(fingerprint));
   const item = (cause) =>
     h(Cause, { key: cause.fingerprint, cause, isEvent: isEvent(cause), startsOpen: cause === largest, changed });
   return h(

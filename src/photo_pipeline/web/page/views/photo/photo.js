@@ -30,7 +30,7 @@ export function PhotoView({ id }) {
   const redraw = useRedraw();
   const state = useMemo(() => new PhotoState(id, redraw), [id]);
   const root = useRef(null);
-  const focusHeading = () => root.current?.querySelector("h1")?.focus();
+  const focusHeading = (preventScroll = true) => root.current?.querySelector("h1")?.focus({ preventScroll });
 
   useLayoutEffect(() => {
     lastViewed = state;
@@ -40,7 +40,8 @@ export function PhotoView({ id }) {
   }, [state]);
   useTitle(state.photo?.filename || t("photo.title"));
   useKeys(photoKeys(state, root, { turnTo, remove }));
-  useFocusFallback(focusHeading); // what has changed is at the top
+  // After a change of the photo, scroll to its notice at the top. A photo that is still being read has none.
+  useFocusFallback(root, () => focusHeading(!state.document));
 
   /** Delete the photo, and show the next one. */
   function remove() {

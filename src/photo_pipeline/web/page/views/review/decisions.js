@@ -90,7 +90,8 @@ function Decision({ listed, filters, reload }) {
   const [isUndoing, setUndoing] = useState(false);
   const [outcome, setOutcome] = useState(null); // of Undo
   const outcomeNode = useRef(null);
-  useFocusFallback(() => outcomeNode.current?.focus());
+  const root = useRef(null);
+  useFocusFallback(root, () => outcomeNode.current?.focus());
 
   async function readAgain() {
     const page = await fetchJson(`/review/decisions?id=${photo.id}`).catch(() => null);
@@ -122,8 +123,8 @@ function Decision({ listed, filters, reload }) {
   );
   return h(
     "li",
-    { class: decision.verdict },
-    h(Peek, { key: photo.replaced_at, photo }),
+    { ref: root, class: decision.verdict },
+    h(Peek, { key: photo, photo }),
     h(
       "div",
       {},

@@ -1,9 +1,9 @@
 // The photos of a batch as squares, sorted by name. More are rendered as the user scrolls.
 
-import { useMount } from "../../parts/hooks.js";
+import { useMount, useRedraw } from "../../parts/hooks.js";
 import { h, useLayoutEffect, useMemo, useRef, useState } from "../../parts/preact.js";
 import { whenVisible } from "../../parts/ui.js";
-import { refreshQuietly } from "../../service/photos.js";
+import { listen, refreshQuietly } from "../../service/photos.js";
 import { byName } from "../../uploads/messages.js";
 import { showPreview } from "../../uploads/previews.js";
 import { Tile } from "../gallery/tile.js";
@@ -20,11 +20,17 @@ export function Squares({ photos }) {
   useLayoutEffect(() => {
     if (hasMore) return whenVisible(end.current, () => setLimit(limit + AT_ONCE), "800px");
   }, [hasMore, limit]);
-  const squares = sorted.slice(0, limit).map((photo) => h(Square, { key: photo, photo }));
+  // Preact skips the same elements, so each square is rendered only when its own photo changes.
+  const squares = useMemo(
+    () => sorted.slice(0, limit).map((photo) => h(Square, { key: photo, photo })),
+    [sorted, limit],
+  );
   return h("div", { class: "squares" }, h("ul", {}, squares), h("i", { ref: end }));
 }
 
 function Square({ photo }) {
+  const redraw = useRedraw();
+  useMount(() => listen((changed) => changed.has(photo) && redraw()));
   useMount(() => showPreview(photo));
   useLayoutEffect(() => {
     if (photo.stale) refreshQuietly(photo);

@@ -23,6 +23,7 @@ export function Publish({ batch, ready }) {
   const redraw = useRedraw();
   const { name, pairs } = useMemo(() => pairsOf(batch), [ready, picked]);
   const options = useMemo(() => pictureOptions(ready), [ready]);
+  const warnings = useMemo(() => linkWarnings(pairs), [pairs]);
   const n = pairs.length;
   const links = () => FORMS.addresses(pairsOf(batch).pairs);
   const choose = ({ target }) => {
@@ -64,6 +65,6 @@ export function Publish({ batch, ready }) {
       navigator.share && button(t("uploads.share"), { kind: "big", onClick: share }),
       button(t("sharing.save"), { kind: "big", onClick: save }),
     ),
-    ...linkWarnings(pairs).map((text) => h("p", { class: "soft" }, text)),
+    warnings.map((text) => h("p", { class: "soft" }, text)),
   ];
 }

@@ -25,12 +25,14 @@ export function UploadView({ id }) {
   const batch = batchOf(id);
   const { state } = batch;
   const redraw = useRedraw();
-  const heading = useRef(null);
+  const root = useRef(null);
   const [by, setBy] = useState([]); // who has sent it
   const all = useSameList(state.all);
   const ready = useSameList(state.ready);
   // So that one photo leads to the next, and back here.
   const list = useMemo(() => listOf([{ kind: "batch", value: id }], `#/uploads/${encodeURIComponent(id)}`), []);
+  const failed = useSameList(state.failed);
+  const refusedFiles = useMemo(() => refusedFilesNode(batch), [failed, batch.refused.length]);
   const name = title(state.total, batch.at ?? firstUpload(all));
 
   useTitle(name);
@@ -44,7 +46,7 @@ export function UploadView({ id }) {
       return true;
     },
   });
-  useFocusFallback(() => heading.current?.focus({ preventScroll: true }));
+  useFocusFallback(root, () => root.current.querySelector("h1")?.focus({ preventScroll: true }));
   useMount(() => onBatch(redraw));
   useMount(() => listen((changed) => [...changed].some((photo) => batch.photos.has(photo)) && redraw()));
   useMount(read);
@@ -60,7 +62,7 @@ export function UploadView({ id }) {
     setBy(found.items[0]?.by ?? []);
   }
 
-  const article = (...children) => h("article", { class: "upload" }, ...children);
+  const article = (...children) => h("article", { ref: root, class: "upload" }, ...children);
   if (!state.total && batch.error) return article(problemNode("photos", batch.error, read));
   if (!state.total && batch.complete) {
     const link = linkButton(t("uploads.all"), "#/uploads");
@@ -77,11 +79,11 @@ export function UploadView({ id }) {
       h(
         "div",
         {},
-        h("h1", { ref: heading, tabindex: -1 }, name),
+        h("h1", { tabindex: -1 }, name),
         h("section", {}, progressNodes(batch, state, by)),
         batch.missing.length > 0 && h("section", {}, h(MissingFiles, { batch })),
         ready.length > 0 && h("section", {}, h(Publish, { batch, ready })),
-        state.bad > 0 && h("section", {}, refusedFilesNode(batch)),
+        state.bad > 0 && h("section", {}, refusedFiles),
         h(Squares, { photos: all }),
       ),
   );

@@ -26,7 +26,7 @@ export function SeveralView({ query }) {
 
   useTitle(t("review.name"));
   useKeys({ " ": () => !isOpen() && unveil(), a: approve, z: undoDecision });
-  useFocusFallback(focusGrid);
+  useFocusFallback(root, focusGrid);
   useMount(() => {
     read();
     const isListed = (id) => state.entries.some(({ item }) => item.id === id);

@@ -79,6 +79,7 @@ export class SeveralState {
     for (const id of ids) setAside.delete(id);
     const others = this.entries.map(({ item }) => item).filter((item) => !ids.includes(item.id));
     this.#fill([...items.filter((item) => isOffered(item, this.cause)), ...others]);
+    this.error = null;
   }
 
   /** A photo that is already shown keeps its entry, but gets the new item: a verdict names the current revision. */

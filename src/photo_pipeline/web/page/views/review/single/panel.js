@@ -21,10 +21,11 @@ import { PAGE } from "../waiting.js";
 export function Panel({ state, picture, actions, shortcuts }) {
   const { shown: item, complete, items, form } = state;
   const { settle, cancel, undoDecision } = actions;
+  const version = `${item.id} ${item.revision} ${item.report_count}`;
   const ref = useRef(null);
   useLayoutEffect(() => {
     ref.current.scrollTop = 0;
-  }, [item.id, form]);
+  }, [version, form]);
 
   function choice(name, iconName, key, kind) {
     const isPossible = !state.unveiled || picture.ready || (picture.broken && name === "reject");
@@ -54,7 +55,7 @@ export function Panel({ state, picture, actions, shortcuts }) {
     !form && [
       h(
         "div",
-        { class: "decide" },
+        { key: version, class: "decide" }, // a press that began before a new report must not close it
         choice("reject", "cross", "R"),
         choice("approve", "check", "A", "main"),
         choice("approveWithStatement", "statement", "S", "quiet with-statement"),

@@ -33,7 +33,7 @@ export function SingleView({ query, id }) {
 
   useTitle(t("review.name"));
   useKeys(reviewKeys(state, picture?.zoom, shortcuts, actions));
-  useFocusFallback(focusPicture);
+  useFocusFallback(root, focusPicture);
   useMount(() => {
     read();
     const isListed = (photoId) => state.items.some((one) => one.id === photoId);

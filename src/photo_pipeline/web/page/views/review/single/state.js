@@ -89,6 +89,7 @@ export class ReviewState {
   restore(items) {
     const ids = items.map((item) => item.id);
     this.items = [...items, ...this.items.filter((item) => !ids.includes(item.id))];
+    this.error = null;
     this.#moveTo(0);
   }
 
