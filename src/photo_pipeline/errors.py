@@ -293,10 +293,10 @@ class StorageFullError(BlobUnavailableError):
 
 
 class StorageReserveError(StorageFullError, own_code=False):
-    """The photo storage has no room for uploads, because the rest is reserved for renditions.
+    """There is no room for new photos at the moment; try again later.
 
-    Unlike other storage errors, its message is safe to show to clients. The message consists of
-    ``reason`` and ``remedy``.
+    The remaining space is reserved for renditions. Unlike other storage errors, its message is safe
+    to show to clients, except end users. The message consists of ``reason`` and ``remedy``.
     """
 
     remedy = "make room, or change PHOTO_STORAGE_RESERVE_BYTES"
@@ -799,7 +799,7 @@ def reading_setting(name: str) -> Iterator[None]:
 
 
 class EmbeddedServerError(SetupError):
-    """An embedded server is missing or did not start."""
+    """An embedded server is missing, did not start or has exited."""
 
 
 class ServerNotInstalledError(EmbeddedServerError, own_code=False):

@@ -64,6 +64,16 @@ class Metrics:
         self.broker_connected = gauge(
             "photo_broker_connected", "1 if this process is connected to RabbitMQ, else 0."
         )
+        self.storage_free = gauge(
+            "photo_storage_free_bytes",
+            "Free disk space by storage: photos, as seen by the API, or archive. S3 has no value.",
+            ["storage"],
+        )
+        self.storage_reserve = gauge(
+            "photo_storage_reserve_bytes",
+            "The free space that a storage needs. For photos, uploads are refused below it.",
+            ["storage"],
+        )
         self.certificate_expiry = gauge(
             "photo_certificate_expiration_timestamp_seconds",
             "When the certificate for Content Credentials expires, in Unix seconds.",

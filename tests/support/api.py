@@ -32,6 +32,7 @@ from photo_pipeline.settings import read_settings
 from photo_pipeline.storage.mongo.access.resumable_uploads import MongoResumableUploads
 from photo_pipeline.storage.mongo.events.deliveries import MongoRetries
 from photo_pipeline.storage.mongo.events.purges import MongoPurges, PurgeBacklog
+from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
 from photo_pipeline.storage.mongo.installation.search_progress import MongoSearchProgress
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
 from photo_pipeline.storage.stores import Stores
@@ -134,6 +135,7 @@ def api_over(
                 purges=_stub(MongoPurges, backlog=PurgeBacklog(), owed_by=0),
                 retries=_stub(MongoRetries, counts={}),
                 search_progress=_stub(MongoSearchProgress, lacks_changes_before=False),
+                health_reports=_stub(MongoHealthReports, failed_checks=[]),
             ),
             served=ServedPhotos(records or FakePictureRecords(world.photos)),
             blobs=world.blobs,

@@ -127,6 +127,17 @@ spec:
             summary: "{{ $value | humanizePercentage }} of the API's responses are server errors"
             description: 5xx over the last five minutes, probes not counted.
             action: Each is a log line `http.request` with request_id and status; 503 names the unavailable server in its `code`.
+        - alert: PhotoStorageLow
+          expr: |
+            min by (storage) (photo_storage_free_bytes - photo_storage_reserve_bytes) < 2 * 1024^3
+              or min by (storage) (photo_storage_free_bytes - photo_storage_reserve_bytes)
+                < 6 * (min by (storage) (photo_storage_free_bytes offset 1h) - min by (storage) (photo_storage_free_bytes))
+          for: 5m
+          labels: {severity: warning}
+          annotations:
+            summary: "The storage {{ $labels.storage }} has {{ $value | humanize1024 }}B left above its reserve"
+            description: That is less than 2 GiB, or lasts less than six hours at the rate of the last hour. Then uploads are refused, or archiving stops.
+            action: Enlarge the volume or free some space, as in docs/operations/storage.md.
         - alert: PhotoUploadsRefused
           expr: |
             sum by (result) (rate(photo_uploads_total{result=~"store_unavailable|storage_unavailable|storage_full|overloaded"}[5m])) > 0

@@ -13,6 +13,7 @@ from photo_pipeline.domain.pipeline import PIPELINE, SUBSCRIBERS
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.http.addresses import check_port
 from photo_pipeline.migrations.legacy_defaults import report_legacy_defaults
+from photo_pipeline.roles.health_reports import report_health
 from photo_pipeline.roles.resources import Resources, open_resources
 from photo_pipeline.running.garbage import freeze_existing_objects
 from photo_pipeline.running.lifecycle import run_in_background, run_until, stop_on_signals
@@ -139,6 +140,9 @@ async def run_roles(
     async with (
         open_resources(settings) as resources,
         run_in_background(report_legacy_defaults(settings, roles, resources.defaults)),
+        run_in_background(
+            report_health(resources.health, resources.stores.health_reports, resources.worker)
+        ),
     ):
         results = await asyncio.gather(
             *(run(part, resources) for part in parts), return_exceptions=True

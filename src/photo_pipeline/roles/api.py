@@ -24,8 +24,10 @@ from photo_pipeline.broker.queue_counts import QueueCount, count_messages
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
 from photo_pipeline.migrations.legacy_defaults import notice
 from photo_pipeline.roles.api_processes import SharedPort, sharing_port
+from photo_pipeline.roles.health_reports import measure_space
 from photo_pipeline.roles.presets_reload import following_presets_file
 from photo_pipeline.roles.resources import Resources, refused_formats
+from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.storage.backends import open_picture_links
 from photo_pipeline.storage.mongo.installation.state import MongoStagePauses, MongoSubscriberUses
 from photo_pipeline.storage.mongo.picture_records import MongoPictureRecords
@@ -107,6 +109,9 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
         stack.enter_context(health.watching("status feed", link.check, needs_broker=True))
         check_space = app[UPLOAD_LIMITER].check_space
         stack.enter_context(health.watching("uploads", check_space, optional=True))
+        reserve_bytes = http.storage_reserve_bytes
+        measuring = measure_space("photos", resources.blobs, reserve_bytes, resources.metrics)
+        await stack.enter_async_context(run_in_background(measuring))
         yield api_url
 
 

@@ -101,6 +101,7 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
             consuming_sizes = consuming_queue(resources, SIZES, queue, sizes, prefetch=16)
             await stack.enter_async_context(consuming_sizes)
             await stack.enter_async_context(_reading_metadata(executor, resources))
+        stack.enter_context(resources.health.watching("models", models.check, optional=True))
         # Start the download last, so that a shutdown cancels it first.
         await stack.enter_async_context(run_in_background(models.download(executor)))
         yield

@@ -36,8 +36,10 @@ from photo_pipeline.reconcile.dead_letters import (
     SupersededCases,
 )
 from photo_pipeline.reconcile.deleted_texts import ERASE_INTERVAL_S, DeletedTexts
+from photo_pipeline.reconcile.missing_subscribers import MissingSubscribers
 from photo_pipeline.roles.consumers import consuming_queue
 from photo_pipeline.roles.resources import Resources
+from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
 from photo_pipeline.storage.mongo.access.resumable_uploads import EXPIRY_INTERVAL_S
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
@@ -80,6 +82,7 @@ async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
     async with (
         consuming_queue(resources, "filing", queue, recorder, prefetch=PREFETCH),
         open_link(url, name=f"{name} counter", topology=resources.topology) as link,
+        _watching_subscribers(resources, link),
         asyncio.TaskGroup() as group,
     ):
         tasks = [
@@ -91,6 +94,16 @@ async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
             yield
         finally:
             stop.set()
+
+
+@asynccontextmanager
+async def _watching_subscribers(resources: Resources, link: Link) -> AsyncIterator[None]:
+    subscribers = resources.topology.subscribers
+    queues = {name: resources.names.subscriber_queue(name) for name in subscribers}
+    missing = MissingSubscribers(queues, partial(count_messages, link))
+    with resources.health.watching("subscribers", missing.check, optional=True):
+        async with run_in_background(missing.watch()):
+            yield
 
 
 def _paused_until_recovery(task: PeriodicTask, resources: Resources) -> PeriodicTask:

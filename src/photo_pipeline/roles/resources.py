@@ -34,6 +34,7 @@ from photo_pipeline.storage.mongo.client import READINESS_S, Database, open_data
 from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.events.deliveries import MongoDeliveryLog, MongoRetries
 from photo_pipeline.storage.mongo.events.purges import MongoPurges
+from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
 from photo_pipeline.storage.mongo.installation.search_progress import MongoSearchProgress
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
@@ -124,6 +125,7 @@ def mongo_stores(database: Database) -> Stores:
         purges=MongoPurges(database),
         retries=MongoRetries(database),
         search_progress=MongoSearchProgress(database),
+        health_reports=MongoHealthReports(database),
     )
 
 

@@ -112,7 +112,10 @@ async def _index_in_postgres(url: str, resources: Resources) -> AsyncIterator[Se
     ) as index:
         resources.metrics.search_vectors.labels("indexed").set_function(lambda: index.size)
         # The role stays ready without PostgreSQL, because workers need its text model for rules.
-        with resources.health.watching("search index", index.check, optional=True):
+        with (
+            resources.health.watching("search index", index.check, optional=True),
+            resources.health.watching("postgresql", index.check_server, optional=True),
+        ):
             yield index
 
 

@@ -21,6 +21,7 @@ from photo_pipeline.detectors.models import (
 from photo_pipeline.domain.facts.detect import TEXT, UNSAFE
 from photo_pipeline.domain.photo import DETECT, RESIZE
 from photo_pipeline.domain.stage import Stage
+from photo_pipeline.errors import DetectionUnavailableError
 from photo_pipeline.model_download.download import (
     detector_models,
     keep_downloading,
@@ -45,7 +46,11 @@ class StageModels:
 
     def __init__(self, stages: Mapping[str, Stage[Any]], pauses: Pauses) -> None:
         self._pauses = pauses
-        incomplete = {name for name, stage in stages.items() if _needs_download(name, stage)}
+        self._stages = stages
+        self._missing = {name: _missing_parts(name, stage) for name, stage in stages.items()}
+        self._damaged: list[HubModel] = []
+        self._ocr_failed = False
+        incomplete = {name for name in stages if _needs_download(name, self._missing[name])}
         waiting = incomplete - {RESIZE}  # resize can run without its model
         wanted = list(detector_models()) if waiting else []
         if RESIZE in incomplete:
@@ -60,6 +65,17 @@ class StageModels:
         pauses.awaits_ocr_model = bool(self._ocr)
         face_model_sha256()  # caches the model that the sandbox will load, for recipe hashes
 
+    async def check(self) -> None:
+        """Raise DetectionUnavailableError while a stage lacks a model."""
+        reasons = {part: why for parts in self._missing.values() for part, why in parts.items()}
+        for model in self._damaged:
+            reasons[model.needed_for] = ModelProblem.OTHER_HASH
+        if self._ocr_failed:
+            reasons[TEXT] = f"{ModelProblem.NOT_DOWNLOADED.with_remedy} --ocr"
+        if reasons:
+            listed = ", ".join(f"{part} ({why})" for part, why in reasons.items())
+            raise DetectionUnavailableError(f"no model for {listed}")
+
     async def download(self, executor: Sandbox) -> None:
         """Download until all models are there. Photos wait only for the first attempts."""
         async with asyncio.TaskGroup() as group:
@@ -73,7 +89,9 @@ class StageModels:
             if any(model not in failed and not model.problem() for model in self._models):
                 for name in self._to_renew:
                     executor.pools[name].renew()  # a child process loads models only at its start
+                    self._missing[name] = _missing_parts(name, self._stages[name])
                 face_model_sha256.cache_clear()
+            self._damaged = [model for model in failed if not model.problem()]  # its file exists
             self._pauses.awaits_face_model = not can_find_faces() and HUB_FACE_MODEL in failed
             self._pauses.downloading = frozenset()
 
@@ -83,6 +101,7 @@ class StageModels:
         def use_model(failed: Collection[HubModel]) -> None:
             if not failed:
                 executor.pools[DETECT].renew()
+            self._ocr_failed = bool(failed)
             self._pauses.awaits_ocr_model = False
 
         await self._pauses.ocr_wanted.wait()
@@ -93,8 +112,8 @@ def _lacking(models: Iterable[HubModel]) -> list[HubModel]:
     return [model for model in models if verification_problem(model) in FIXED_BY_DOWNLOAD]
 
 
-def _needs_download(name: str, stage: Stage[Any]) -> bool:
-    """Return whether a download would complete *stage*; log what no download provides."""
+def _missing_parts(name: str, stage: Stage[Any]) -> dict[str, str]:
+    """Return why parts of *stage*, such as detectors, cannot run in this process."""
     reasons = dict(stage.missing())
     if name == DETECT:
         if reason := missing().get(UNSAFE):
@@ -102,6 +121,11 @@ def _needs_download(name: str, stage: Stage[Any]) -> bool:
         ocr_problem = ocr_model_problem() if model_settings().ocr_model else None
         if ocr_problem:
             reasons[TEXT] = f"PHOTO_OCR_MODEL: {ocr_problem}"
+    return reasons
+
+
+def _needs_download(name: str, reasons: Mapping[str, str]) -> bool:
+    """Return whether a download would complete the stage; log what no download provides."""
     downloadable = {
         detector for detector, problem in problems(reasons).items() if problem in FIXED_BY_DOWNLOAD
     }

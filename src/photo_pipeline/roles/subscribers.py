@@ -13,11 +13,13 @@ from photo_pipeline.broker.consumer import Usable
 from photo_pipeline.broker.topology import with_receivers
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.roles.consumers import consuming_queue
+from photo_pipeline.roles.health_reports import measure_space
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.roles.storages import open_storage
 from photo_pipeline.roles.unconfigured_subscriber import HandleWithoutSetting
 from photo_pipeline.running.lifecycle import only_first_error, run_in_background
 from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.identity.confirmed_blobs import ROOM_BYTES
 from photo_pipeline.storage.identity.purpose import Purpose
 from photo_pipeline.storage.mongo.installation.state import MongoSubscriberUses
 from photo_pipeline.subscribers import Tools, load
@@ -44,7 +46,9 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
     async def open_another(url: str, purpose: Purpose) -> AsyncIterator[Blobs]:
         async with open_storage(url, purpose, resources.database) as storage:
             storages.append(storage)
-            yield storage
+            measuring = measure_space(name, storage, ROOM_BYTES, resources.metrics)
+            async with run_in_background(measuring):
+                yield storage
 
     async def usable() -> None:
         for storage in storages:

@@ -63,10 +63,14 @@ class PgvectorIndex:
         is_cut_short = scan is Scan.SAMPLE or (scan is Scan.GRAPH and not has_every_match)
         return Ranking(hits, incomplete=is_cut_short or not _is_current(state))
 
-    async def check(self) -> None:
-        """Raise SearchUnavailableError with the reason, unless the index is complete."""
+    async def check_server(self) -> None:
+        """Raise SearchUnavailableError if the latest attempt to use PostgreSQL has failed."""
         if self._outage is not None:
             raise SearchUnavailableError(self._outage)
+
+    async def check(self) -> None:
+        """Raise SearchUnavailableError with the reason, unless the index is complete."""
+        await self.check_server()
         state = await self._read_state()
         if state is None:
             raise SearchUnavailableError(self._why_no_tables())

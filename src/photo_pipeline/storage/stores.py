@@ -16,6 +16,7 @@ from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.events.deliveries import MongoRetries
 from photo_pipeline.storage.mongo.events.purges import MongoPurges
+from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
 from photo_pipeline.storage.mongo.installation.search_progress import MongoSearchProgress
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
@@ -48,6 +49,7 @@ class ScopedStores:
     purges: MongoPurges
     retries: MongoRetries
     search_progress: MongoSearchProgress
+    health_reports: MongoHealthReports
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -9,11 +9,13 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
+import structlog
+
 from photo_pipeline.detectors.inference.hub_models import HubModel
 from photo_pipeline.detectors.inference.nsfw_files import NSFW_WEIGHTS, open_nsfw_problem
 from photo_pipeline.detectors.inference.problems import ModelProblem
 from photo_pipeline.detectors.models import TEXT_MODELS, problems, text_model_problem
-from photo_pipeline.errors import SettingsError
+from photo_pipeline.errors import EmbeddedServerError, SettingsError
 from photo_pipeline.model_download.download import (
     DownloadError,
     detector_models,
@@ -22,11 +24,14 @@ from photo_pipeline.model_download.download import (
 )
 from photo_pipeline.roles import expand_roles, run_roles
 from photo_pipeline.roles.resources import installed_subscribers
-from photo_pipeline.running.lifecycle import stop_on_signals
+from photo_pipeline.running.lifecycle import run_in_background, stop_on_signals
 from photo_pipeline.settings import Settings
+from photo_pipeline.tools.embedded.process import Server
 from photo_pipeline.tools.embedded.servers import embedded_servers
 from photo_pipeline.tools.submit.command import submit
 from photo_pipeline.tools.submit.sources.files import PhotoFiles
+
+log = structlog.get_logger()
 
 SAMPLES: Final = Path(__file__).parents[1] / "samples"
 ENV_FILE: Final = "servers.env"
@@ -35,7 +40,7 @@ ENV_FILE: Final = "servers.env"
 
 async def run_embedded(roles: Sequence[str], settings: Settings, data: Path) -> None:
     with stop_on_signals() as stop:
-        async with _with_embedded_servers(settings, data) as embedded:
+        async with _with_embedded_servers(settings, data, stop) as embedded:
 
             def on_ready(url: str | None) -> None:
                 _write_env_file(embedded, data, url)
@@ -59,7 +64,7 @@ async def run_demo(
     await _download_first(settings)
     print("starting RabbitMQ, MongoDB and the pipeline", file=sys.stderr)  # noqa: T201
     with stop_on_signals() as stop:
-        async with _with_embedded_servers(settings, data) as embedded:
+        async with _with_embedded_servers(settings, data, stop) as embedded:
             ready: asyncio.Future[str | None] = asyncio.get_running_loop().create_future()
             running = asyncio.create_task(
                 run_roles(roles, embedded, stop, on_ready=ready.set_result)
@@ -113,9 +118,18 @@ def _megabytes(models: Iterable[HubModel]) -> int:
 
 
 @asynccontextmanager
-async def _with_embedded_servers(settings: Settings, data: Path) -> AsyncIterator[Settings]:
-    """Run embedded servers; yield *settings* with their URLs and a photo folder in *data*."""
-    async with embedded_servers(data, settings.process.embedded_port) as servers:
+async def _with_embedded_servers(
+    settings: Settings, data: Path, stop: asyncio.Event
+) -> AsyncIterator[Settings]:
+    """Run embedded servers; yield *settings* with their URLs and a photo folder in *data*.
+
+    If a server exits before *stop* is set, cancel the block and raise EmbeddedServerError.
+    """
+    async with (
+        embedded_servers(data, settings.process.embedded_port) as servers,
+        run_in_background(_raise_on_exit(servers.rabbitmq, stop)),
+        run_in_background(_raise_on_exit(servers.mongod, stop)),
+    ):
         photos = (data.resolve() / "photos").as_uri()  # noqa: ASYNC240  # once, at the start
         urls = {"mongo_url": servers.mongo_url, "storage_url": photos}
         try:
@@ -126,6 +140,17 @@ async def _with_embedded_servers(settings: Settings, data: Path) -> AsyncIterato
             )
         finally:
             (data / ENV_FILE).unlink(missing_ok=True)  # blocking is fine at shutdown
+
+
+async def _raise_on_exit(server: Server, stop: asyncio.Event) -> None:
+    status = await server.wait()
+    if stop.is_set():  # systemd sends SIGTERM to the servers too
+        return
+    launch = server.launch
+    # Log at once, because the roles may need their whole grace period to stop.
+    log.error("embedded.exited", server=launch.name, exit_status=status, log=str(launch.log))
+    ending = f"was killed by signal {-status}" if status < 0 else f"exited with status {status}"
+    raise EmbeddedServerError(f"the embedded {launch.name} {ending}, see {launch.log}")
 
 
 def _write_env_file(settings: Settings, data: Path, url: str | None) -> None:

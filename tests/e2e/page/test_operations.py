@@ -23,7 +23,7 @@ async def test_failure_group_gets_a_dry_run_and_a_replay(
     fleet: Fleet, light_preset: dict[str, str], page: Page, seen: Seen, tmp_path: Path
 ) -> None:
     api = await fleet.start_api(
-        "api,reconcile,watermark,detect", environment=FAST_RETRIES | light_preset
+        "api,reconcile,watermark,detect,subscribers", environment=FAST_RETRIES | light_preset
     )
     broken = await fleet.start(
         "resize", environment=FAST_RETRIES | break_resize(tmp_path / "broken")
@@ -74,8 +74,9 @@ async def test_failure_group_is_discarded_after_confirmation(
 
 
 async def test_job_resumes_and_shows_its_progress(
-    fleet: Fleet, api: RoleProcess, page: Page, seen: Seen
+    fleet: Fleet, light_preset: dict[str, str], page: Page, seen: Seen
 ) -> None:
+    api = await fleet.start_api("all", environment=light_preset)
     await fleet.outcome(api, await fleet.upload(api, SAMPLES / "cat-small.jpg"))
     for photos in ({"q": "cat"}, {"q": "small"}):
         job = {"action": "reprocess", "photos": photos, "state": "paused"}
@@ -92,11 +93,15 @@ async def test_job_resumes_and_shows_its_progress(
     await expect(jobs.get_by_role("button")).to_have_count(0)
 
     await page.get_by_role("button", name="Pause watermark").click()
-    await expect(page.get_by_role("heading", level=1)).to_have_text("Watermark is paused.")
+    await expect(page.get_by_role("heading", level=1)).to_have_text(
+        "Watermark is paused.", timeout=WITHIN_MS
+    )
     again = page.get_by_role("button", name="Resume watermark")
     await expect(again).to_be_focused()
     await again.click()
-    await expect(page.get_by_role("heading", level=1)).to_have_text("All is well.")
+    await expect(page.get_by_role("heading", level=1)).to_have_text(
+        "All is well.", timeout=WITHIN_MS
+    )
     assert seen.complaints == []
 
 
@@ -236,7 +241,7 @@ async def test_headline_reports_retrying_webhooks_and_owed_purges(
             "PHOTO_WEBHOOK_ALLOWED_NETWORKS": "127.0.0.1/32",
             "PHOTO_WEBHOOK_RETRY_DELAYS_S": "0.1,0.2,600",
         }
-        api = await fleet.start_api("api,workers,notify,reconcile", environment=environment)
+        api = await fleet.start_api("api,workers,subscribers,reconcile", environment=environment)
         await fleet.upload(api, SAMPLES / "cat-small.jpg", owner="ada")
         await page.goto(f"{api.url}/#/operations")
         headline = page.get_by_role("heading", level=1)

@@ -430,6 +430,28 @@ async def test_other_processes_find_the_servers(tmp_path: Path) -> None:
     assert not file.exists()
 
 
+async def test_process_exits_with_its_server(tmp_path: Path) -> None:
+    running = await asyncio.create_subprocess_exec(
+        *(sys.executable, "-m", "photo_pipeline"),
+        *("--role", "monitor", "--embedded", "--data", str(tmp_path)),
+        env={**os.environ, "PYTHONPATH": PYTHONPATH},
+        stdout=PIPE,
+        stderr=PIPE,
+    )
+    try:
+        assert running.stdout is not None
+        assert await asyncio.wait_for(running.stdout.readline(), START_S) == b"ready\n"
+        broker = psutil.Process(int((tmp_path / "rabbitmq/server.pid").read_text()))
+        psutil.Process(int((tmp_path / "mongod/server.pid").read_text())).kill()
+        _, errors = await asyncio.wait_for(running.communicate(), START_S)
+    finally:
+        with suppress(ProcessLookupError):
+            running.kill()
+    assert running.returncode == 1
+    assert f"was killed by signal 9, see {tmp_path}/mongod/" in errors.decode()
+    assert not broker.is_running()
+
+
 # -- helpers -------------------------------------------------------------------------------
 
 

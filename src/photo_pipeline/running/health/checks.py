@@ -3,6 +3,8 @@
 Load balancers send requests only to a process that is ready. The API accepts uploads and serves
 photos without RabbitMQ, so a process with the API role stays ready during a RabbitMQ outage. It
 also stays ready while MongoDB has no primary, if it can serve public pictures from a secondary.
+
+The same checks feed ``GET /queues`` and the command ``check``: see ``roles/health_reports.py``.
 """
 
 import asyncio
@@ -11,11 +13,21 @@ from contextlib import contextmanager
 from datetime import datetime
 from typing import Final
 
+from pydantic import BaseModel, Field
+
 from photo_pipeline.errors import SetupError
 
 Check = Callable[[], Awaitable[object]]
 
 CHECK_TIMEOUT_S: Final = 2.0  # shorter than the usual probe timeout, so probes get the reasons
+
+
+class FailedCheck(BaseModel):
+    """A health check that fails in at least one running process."""
+
+    check: str = Field(description="The check's name in `/readyz`.")
+    reason: str = Field(description="Why it fails in the first process. The wording may change.")
+    processes: list[str] = Field(description="The host name and process id of each process.")
 
 
 class Health:
@@ -86,6 +98,13 @@ class Health:
                 for later in names[index + 1 :]:
                     report[later] = report[later].replace(reason, f"see {name}")
         return report
+
+    async def failures(self) -> dict[str, str]:
+        """Run all checks at once; return the full reason of each that fails."""
+        checks = dict(self._checks)
+        results = await asyncio.gather(*map(_result, checks.values()))
+        by_name = zip(checks, results, strict=True)
+        return {name: result for name, result in by_name if result != "ok"}
 
     def is_ready(self, results: Mapping[str, str]) -> bool:
         optional = self._optional | (self._need_broker if self.serves_api else set())

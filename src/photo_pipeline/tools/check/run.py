@@ -24,7 +24,7 @@ from photo_pipeline.tools.check.access import check_access, check_probes
 from photo_pipeline.tools.check.finding import Check, Finding, Severity, failed
 from photo_pipeline.tools.check.report import CheckReport
 from photo_pipeline.tools.check.search_index import check_search_index
-from photo_pipeline.tools.check.servers import check_mongodb, check_rabbitmq
+from photo_pipeline.tools.check.servers import check_mongodb, check_rabbitmq, running_findings
 from photo_pipeline.tools.check.settings_list import list_settings
 from photo_pipeline.tools.check.storages import check_archive, check_redirects, check_storage
 from photo_pipeline.tools.check.subscribers import (
@@ -123,6 +123,9 @@ async def run_checks(
     }
     for subject, task in running.items():
         report.finding(subject, await task)
+    if running["MongoDB"].result().verdict is not Severity.FAILED:
+        for subject, finding in (await running_findings(settings.store)).items():
+            report.finding(subject, finding)
     return report.finish(roles)
 
 

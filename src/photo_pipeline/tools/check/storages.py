@@ -14,7 +14,7 @@ from photo_pipeline.errors import (
 from photo_pipeline.roles.storages import storage_identity
 from photo_pipeline.settings import Settings, StoreSettings
 from photo_pipeline.storage.backends import open_blobs, open_picture_links
-from photo_pipeline.storage.blobs import Blobs, archived_original_key
+from photo_pipeline.storage.blobs import MAX_DISK_BYTES, Blobs, archived_original_key
 from photo_pipeline.storage.identity.confirmed_blobs import require_room
 from photo_pipeline.storage.identity.purpose import ARCHIVE, PHOTOS, Purpose
 from photo_pipeline.storage.mongo.client import open_database
@@ -25,7 +25,6 @@ from photo_pipeline.tools.check.finding import Finding, Severity, failed, ok, wa
 GB: Final = 10**9
 SAMPLE_SIZE: Final = 20  # how many of the oldest photos to look up in the archive
 SETTLED: Final = timedelta(minutes=10)  # a photo of this age is normally archived
-UNLIMITED: Final = 10**18  # free bytes above this mean no limit, as on S3
 
 
 async def check_storage(settings: Settings) -> Finding:
@@ -95,7 +94,7 @@ async def _examine(
         full = isinstance(error, StorageFullError)
         remedy = "free up space" if full else _remedy(variable, url)
         return failed(f"{url}: {error.message}", remedy), 0
-    free = "" if free_bytes > UNLIMITED else f", {free_bytes / GB:,.0f} GB free"
+    free = "" if free_bytes > MAX_DISK_BYTES else f", {free_bytes / GB:,.0f} GB free"
     text = f"{url}: writable{free}"
     if not compared:  # no role uses a storage before it is known to belong to the database
         return failed(f"{text}; not compared with the database", "fix MongoDB first"), free_bytes

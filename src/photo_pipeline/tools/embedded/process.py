@@ -107,6 +107,12 @@ class Server:
             print(f"{launch.name} is still starting after {waited_s:g} s", file=sys.stderr)  # noqa: T201
         return f"did not start within {MAX_START_S:g} s"
 
+    async def wait(self) -> int:
+        """Wait until the server exits; return its status, which is negative after a signal."""
+        if self._process is None:
+            raise EmbeddedServerError(f"{self.launch.name} is not running")
+        return await self._process.wait()
+
     async def stop(self) -> None:
         """Stop the server with SIGTERM; kill it when that takes too long."""
         await self._end(signal.SIGTERM)

@@ -202,3 +202,10 @@ def test_messages_about_the_installation_are_hidden(
 ) -> None:
     users = (None, OWNER, UPLOADER)
     assert [user for user in users if visible_message(error, user) == "detail"] == [None, *seen_by]
+
+
+def test_full_disk_has_a_plain_message_for_end_users() -> None:
+    error = errors.StorageReserveError(1, 2)
+    plain = "There is no room for new photos at the moment; try again later."
+    assert visible_message(error, OWNER) == visible_message(error, UPLOADER) == plain
+    assert "PHOTO_STORAGE_RESERVE_BYTES" in visible_message(error, None)

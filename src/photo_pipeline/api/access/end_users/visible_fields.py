@@ -110,7 +110,6 @@ FACTS: Final[Mapping[str, str]] = {
 """The visible facts of built-in stages, by path; ``*`` stands for names that vary. The facts of
 third-party stages are all visible."""
 
-_ERRORS_WITH_SAFE_MESSAGES: Final = (errors.OverloadedError, errors.StorageReserveError)
 _ERROR_MODELS: Final = (PhotoError, StageError)
 _SCALARS: Final = (str, int, float, bool, datetime, NoneType)
 
@@ -147,7 +146,7 @@ def visible(value: Any, user: EndUser) -> Any:
 
 def visible_message(error: errors.PhotoPipelineError, user: EndUser | None) -> str:
     """Return the message of *error*, or a generic one if it would reveal internals to *user*."""
-    if user is None or isinstance(error, _ERRORS_WITH_SAFE_MESSAGES):
+    if user is None or isinstance(error, errors.OverloadedError):
         return error.message
     is_internal = error.http_status >= HTTPStatus.INTERNAL_SERVER_ERROR
     reveals_presets = isinstance(error, errors.UnknownPresetError) and not user.may_write("preset")

@@ -18,6 +18,7 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import StageStatus
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
+from photo_pipeline.running.health.checks import FailedCheck
 from photo_pipeline.storage.estimates import EXACT_UP_TO
 from photo_pipeline.text.user_input import parse_word
 
@@ -69,6 +70,9 @@ class Queues(BaseModel):
     stages: list[StageQueue] = Field(description="One item for each stage.")
     subscribers: list[SubscriberQueue] = Field(description="One item for each subscriber.")
     purges: OwedPurges
+    failed_checks: list[FailedCheck] = Field(
+        description="The checks of `/readyz` that fail in any process, up to 30 seconds ago."
+    )
 
 
 @Endpoint("GET /queues", OPERATE, OPERATION)
@@ -122,6 +126,7 @@ async def get_queues(request: web.Request) -> web.Response:
         purges=OwedPurges(
             owed=purges.owed, oldest_s=_seconds_since(purges.oldest), error=purges.error
         ),
+        failed_checks=await services.stores.health_reports.failed_checks(),
     )
     return json_response(queues)
 
@@ -166,8 +171,9 @@ def _seconds_since(time: datetime | None) -> float | None:
 
 
 API_DOCS[get_queues] = EndpointDoc(
-    "Return the queue of each stage, in the order of the pipeline, and of each subscriber, and "
-    "the owed purges. `ready`, `dead` and `consumers` come from RabbitMQ, the other counts from "
+    "Return the queue of each stage, in the order of the pipeline, and of each subscriber, "
+    "the owed purges, and the failed health checks of all processes. "
+    "`ready`, `dead` and `consumers` come from RabbitMQ, the other counts from "
     f"MongoDB. Counts of retrying events and of purges stop at {EXACT_UP_TO:,}. `rate` is based on "
     "the changes that this API process saw in the last minute.",
     responses={200: Response("The queues.", Queues, NO_STORE)},

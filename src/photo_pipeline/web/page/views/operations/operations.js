@@ -1,15 +1,15 @@
 // Operations: a one-line summary, then the last hours, jobs, stages, and failures by cause.
 
-import { stageName } from "../../parts/messages.js";
 import { problemNode } from "../../parts/problem.js";
 import { parts, t } from "../../parts/text.js";
-import { duration, el, listed, renew, update } from "../../parts/ui.js";
+import { duration, el, renew, update } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { now } from "../../service/clock.js";
 import { failuresNode, isEvent, readCauses } from "./failures.js";
+import { arePurgesLate, headline, reasons, rolesToStart } from "./headline.js";
 import { hoursNode, readHours } from "./hours.js";
 import { jobsNode, readJobs } from "./jobs.js";
-import { arePurgesLate, isLate, isStopped, remember, stageTable, subscriberTable } from "./stages.js";
+import { remember, stageTable, subscriberTable } from "./stages.js";
 
 const POLL_INTERVAL_MS = 2000;
 const HOURS_INTERVAL_MS = 30_000;
@@ -60,9 +60,11 @@ export function operationsView() {
       const side = el("div", { class: "side" }, jobs.node, tables);
       node.replaceChildren(head, hours.node, el("div", { class: "columns" }, failures.node, side));
     }
+    const failed = { photos: causes.filter((cause) => !isEvent(cause)), events: causes.filter(isEvent) };
     update(
       head,
-      el("h1", {}, summary(queues, causes)),
+      el("h1", {}, headline(queues, failed)),
+      ...reasons(queues).map((reason) => el("p", {}, reason)),
       el("p", {}, waiting(queues), remedy(queues), purgeStatus(queues)),
     );
     hours.draw(counted, causes);
@@ -84,27 +86,7 @@ export function operationsView() {
   };
 }
 
-const names = (stages) => ({ stages: listed(stages.map((stage) => stageName(stage.stage))), n: stages.length });
 const sum = (some, value) => some.reduce((total, one) => total + value(one), 0);
-
-/** The one-line summary; what needs an operator comes first. */
-function summary({ stages, subscribers, purges }, causes) {
-  const some = (test) => stages.filter(test);
-  if (arePurgesLate(purges)) return t("operations.purgesOwed", { n: purges.owed });
-  if (some(isStopped).length) return t("operations.noWorker", names(some(isStopped)));
-  if (some(({ paused }) => paused).length) return t("operations.paused", names(some(({ paused }) => paused)));
-  if (some(isLate).length) return t("operations.late", names(some(isLate)));
-  const moves = sum(stages, ({ ready, running, retrying }) => ready + running + retrying) > 0;
-  const photos = sum(causes, (cause) => (isEvent(cause) ? 0 : cause.count));
-  const failed = photos || sum(causes, ({ count }) => count);
-  const retrying = sum(subscribers, (subscriber) => subscriber.retrying);
-  const problems = [
-    failed > 0 && t(photos ? "operations.photosFailed" : "operations.eventsFailed", { n: failed }),
-    retrying > 0 && t("operations.eventsRetrying", { n: retrying }),
-  ].filter(Boolean);
-  if (!problems.length) return t(moves ? "operations.moving" : "operations.well");
-  return [...problems, t(moves ? "operations.restMoves" : "operations.restIsWell")].join(" ");
-}
 
 function waiting({ stages, purges }) {
   if (arePurgesLate(purges)) return null;
@@ -115,9 +97,9 @@ function waiting({ stages, purges }) {
   return t("operations.waits", { n, oldest: since });
 }
 
-/** What to do when a stage has no worker. */
-function remedy({ stages }) {
-  const roles = stages.filter(isStopped).map(({ stage }) => stage);
+/** What to do when a stage or a subscriber has no process. */
+function remedy(queues) {
+  const roles = rolesToStart(queues);
   const command = el("code", {}, `photo-pipeline --role ${roles.join(",")}`);
   return roles.length > 0 && [" ", parts("operations.startOne", { command })];
 }

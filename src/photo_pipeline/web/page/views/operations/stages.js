@@ -4,8 +4,8 @@ import { stageName } from "../../parts/messages.js";
 import { t } from "../../parts/text.js";
 import { button, count, duration, el, icon, svg, toast } from "../../parts/ui.js";
 import { post } from "../../service/api.js";
+import { isLate, isStopped } from "./headline.js";
 
-const LATE_S = 60;
 const REMEMBERED = 60; // responses, for the sparklines
 
 let history = []; // of /queues; it outlives the view
@@ -13,12 +13,6 @@ let history = []; // of /queues; it outlives the view
 export function remember(queues) {
   history = [...history, queues].slice(-REMEMBERED);
 }
-
-/** Photos are waiting and there is no worker. An idle stage may do without workers. */
-export const isStopped = ({ consumers, ready, paused }) => !consumers && ready > 0 && !paused;
-export const isLate = (stage) => stage.oldest_s > LATE_S && !stage.paused;
-/** A cache refuses purges, or nobody sends them. It may still serve photos that were taken down. */
-export const arePurgesLate = ({ error, oldest_s: oldest }) => Boolean(error) || oldest > LATE_S;
 
 const header = (columns) =>
   el(
@@ -129,7 +123,7 @@ export const subscriberTable = ({ subscribers, purges }) =>
           "tr",
           {},
           el("th", { scope: "row" }, stageName(one.subscriber)),
-          cell("listening", count(one.consumers)),
+          cell("listening", count(one.consumers), isStopped(one)),
           cell("waiting", count(one.ready)),
           cell("retrying", count(retryingEvents(one, purges)), retryingEvents(one, purges) > 0),
           cell("failed", count(one.dead)),

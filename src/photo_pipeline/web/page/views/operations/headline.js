@@ -1,0 +1,103 @@
+// The texts at the top of Operations: what is wrong, and why.
+
+import { stageName } from "../../parts/messages.js";
+import { t } from "../../parts/text.js";
+import { listed } from "../../parts/ui.js";
+
+const LATE_S = 60;
+
+/** Messages are waiting and there is no consumer. An idle stage or subscriber may do without one. */
+export const isStopped = ({ consumers, ready, paused }) => !consumers && ready > 0 && !paused;
+export const isLate = (stage) => stage.oldest_s > LATE_S && !stage.paused;
+/** A cache refuses purges, or nobody sends them. It may still serve photos that were taken down. */
+export const arePurgesLate = ({ error, oldest_s: oldest }) => Boolean(error) || oldest > LATE_S;
+
+/** The health checks with a text of their own, the most urgent first. A check is left out if its `cause` fails too. */
+const CHECKS = [
+  { check: "storage", text: "storage" },
+  { check: "uploads", text: "full", cause: "storage" },
+  { check: "rabbitmq", text: "broker" },
+  { check: "status feed", text: "broker", cause: "rabbitmq" },
+  { check: "postgresql", text: "postgresql" },
+  { check: "models", text: "models" },
+  { check: "text model", text: "textModel" },
+  { check: "search index", text: "searchIndex", cause: "postgresql" },
+  { check: "search capacity", text: "searchFull" },
+  { check: "search start-up", text: "starting" },
+  { check: "start-up", text: "starting" },
+];
+
+const sum = (some, value) => some.reduce((total, one) => total + value(one), 0);
+const roleOf = (queue) => queue.stage ?? queue.subscriber;
+const names = (queues) => ({ stages: listed(queues.map(roleOf).map(stageName)), n: queues.length });
+const failureOf = (queues, name) => queues.failed_checks?.find(({ check }) => check === name);
+
+/** The failed checks that are worth showing, each with a `sentence` for the headline. */
+function failures(queues) {
+  const known = CHECKS.filter(({ check, cause }) => failureOf(queues, check) && !failureOf(queues, cause));
+  const shown = known.map(({ check, text }) => ({
+    ...failureOf(queues, check),
+    sentence: t(`operations.checks.${text}`),
+  }));
+  // Every consumer fails without the storage or RabbitMQ, and pauses on a full disk.
+  if (["storage", "uploads", "rabbitmq"].some((name) => failureOf(queues, name))) return shown;
+  for (const failure of queues.failed_checks ?? []) {
+    if (failure.check === "subscribers") continue; // the counts of the queues are more recent
+    if (CHECKS.some(({ check }) => check === failure.check)) continue;
+    shown.push({ ...failure, sentence: t("operations.checks.other", { check: failure.check }) });
+  }
+  return shown;
+}
+
+/** Whether a process of *role* runs, but may take no messages because of a fault or the download of a model. */
+function isWaiting(role, queues) {
+  if (role === "detect" && failureOf(queues, "models")) return true;
+  return Boolean(failureOf(queues, `${role} consumer`));
+}
+
+const withoutProcess = (rows, queues) => rows.filter((row) => isStopped(row) && !isWaiting(roleOf(row), queues));
+
+/** The roles that an operator should start. */
+export const rolesToStart = (queues) => withoutProcess([...queues.stages, ...queues.subscribers], queues).map(roleOf);
+
+/** One line for each failed check, with its reason and the processes that report it. */
+export const reasons = (queues) =>
+  failures(queues).map(({ reason, processes }) =>
+    t("operations.checks.reason", { reason, process: processes[0], n: processes.length }),
+  );
+
+/** The most urgent reason why photos or purges are waiting, or null. */
+function delay(queues) {
+  const { stages, purges } = queues;
+  if (arePurgesLate(purges)) return t("operations.purgesOwed", { n: purges.owed });
+  const stopped = withoutProcess(stages, queues);
+  if (stopped.length) return t("operations.noWorker", names(stopped));
+  const paused = stages.filter((stage) => stage.paused);
+  if (paused.length) return t("operations.paused", names(paused));
+  const late = stages.filter(isLate);
+  return late.length ? t("operations.late", names(late)) : null;
+}
+
+/** The headline for a response of /queues, and the causes of failed *photos* and *events*. */
+export function headline(queues, { photos, events }) {
+  const { stages, subscribers } = queues;
+  const missing = withoutProcess(subscribers, queues);
+  const delayed = delay(queues);
+  const urgent = [
+    ...new Set(failures(queues).map(({ sentence }) => sentence)),
+    delayed,
+    missing.length > 0 && t("operations.noSubscriber", names(missing)),
+  ].filter(Boolean);
+  if (delayed) return urgent.join(" ");
+  const failedPhotos = sum(photos, ({ count }) => count);
+  const failed = failedPhotos || sum(events, ({ count }) => count);
+  const retrying = sum(subscribers, (subscriber) => subscriber.retrying);
+  const problems = [
+    failed > 0 && t(failedPhotos ? "operations.photosFailed" : "operations.eventsFailed", { n: failed }),
+    retrying > 0 && t("operations.eventsRetrying", { n: retrying }),
+  ].filter(Boolean);
+  if (urgent.length) return [...urgent, ...problems].join(" ");
+  const moves = sum(stages, ({ ready, running, retrying }) => ready + running + retrying) > 0;
+  if (!problems.length) return t(moves ? "operations.moving" : "operations.well");
+  return [...problems, t(moves ? "operations.restMoves" : "operations.restIsWell")].join(" ");
+}

@@ -1,0 +1,31 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { headline } from "#page/views/operations/headline.js";
+
+const IDLE = { ready: 0, running: 0, retrying: 0, consumers: 0 };
+
+/** A response of /queues without consumers, in which messages wait for the roles *waiting*. */
+function queues(checks, waiting) {
+  const row = (role) => ({ ...IDLE, ready: Number(waiting.includes(role)) });
+  return {
+    stages: ["resize", "detect"].map((stage) => ({ stage, ...row(stage) })),
+    subscribers: [{ subscriber: "archive", ...row("archive") }],
+    purges: { owed: 0 },
+    failed_checks: checks.map((check) => ({ check, reason: "why", processes: ["host-1"] })),
+  };
+}
+
+for (const [checks, waiting, expected] of [
+  [[], [], "All is well."],
+  [[], ["archive"], "No subscriber is running for Archive."],
+  [["archive consumer", "subscribers"], ["archive"], "The check “archive consumer” is failing."],
+  [["uploads", "storage", "resize consumer"], ["resize"], "The storage is unavailable."],
+  [["search index"], [], "The search index is incomplete."],
+  [["search index", "postgresql"], [], "Search cannot use PostgreSQL."],
+  [["models"], ["detect"], "A detection model is missing."],
+  [["models"], ["resize"], "A detection model is missing. No worker is running for Resize."],
+]) {
+  test(`headline with the failed checks [${checks}] and messages for [${waiting}]`, () => {
+    assert.equal(headline(queues(checks, waiting), { photos: [], events: [] }), expected);
+  });
+}
