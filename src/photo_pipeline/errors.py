@@ -799,7 +799,7 @@ def reading_setting(name: str) -> Iterator[None]:
 
 
 class EmbeddedServerError(SetupError):
-    """An embedded server is missing, did not start or has exited."""
+    """An embedded server is missing or did not start."""
 
 
 class ServerNotInstalledError(EmbeddedServerError, own_code=False):

@@ -34,7 +34,8 @@ async def report_health(health: Health, reports: MongoHealthReports, process: st
                 elif has_report:
                     await reports.remove(process)
                     has_report = False
-            delay_s = INTERVAL_S if confirmed == failures else CONFIRM_INTERVAL_S
+            is_settled = confirmed == failures and "start-up" not in failures
+            delay_s = INTERVAL_S if is_settled else CONFIRM_INTERVAL_S
             previous = failures
     finally:
         if has_report:

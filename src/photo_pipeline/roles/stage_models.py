@@ -47,7 +47,7 @@ class StageModels:
     def __init__(self, stages: Mapping[str, Stage[Any]], pauses: Pauses) -> None:
         self._pauses = pauses
         self._stages = stages
-        self._missing = {name: _missing_parts(name, stage) for name, stage in stages.items()}
+        self._missing = self._find_missing()
         self._damaged: list[HubModel] = []
         self._ocr_failed = False
         incomplete = {name for name in stages if _needs_download(name, self._missing[name])}
@@ -65,6 +65,9 @@ class StageModels:
         pauses.awaits_ocr_model = bool(self._ocr)
         face_model_sha256()  # caches the model that the sandbox will load, for recipe hashes
 
+    def _find_missing(self) -> dict[str, dict[str, str]]:
+        return {name: _missing_parts(name, stage) for name, stage in self._stages.items()}
+
     async def check(self) -> None:
         """Raise DetectionUnavailableError while a stage lacks a model."""
         reasons = {part: why for parts in self._missing.values() for part, why in parts.items()}
@@ -78,6 +81,7 @@ class StageModels:
 
     async def download(self, executor: Sandbox) -> None:
         """Download until all models are there. Photos wait only for the first attempts."""
+        self._missing = self._find_missing()  # the sandbox has selected the object model by now
         async with asyncio.TaskGroup() as group:
             if self._models:
                 group.create_task(self._download_at_start(executor))
@@ -89,8 +93,8 @@ class StageModels:
             if any(model not in failed and not model.problem() for model in self._models):
                 for name in self._to_renew:
                     executor.pools[name].renew()  # a child process loads models only at its start
-                    self._missing[name] = _missing_parts(name, self._stages[name])
                 face_model_sha256.cache_clear()
+            self._missing = self._find_missing()
             self._damaged = [model for model in failed if not model.problem()]  # its file exists
             self._pauses.awaits_face_model = not can_find_faces() and HUB_FACE_MODEL in failed
             self._pauses.downloading = frozenset()

@@ -15,7 +15,7 @@ from photo_pipeline.detectors.inference.hub_models import HubModel
 from photo_pipeline.detectors.inference.nsfw_files import NSFW_WEIGHTS, open_nsfw_problem
 from photo_pipeline.detectors.inference.problems import ModelProblem
 from photo_pipeline.detectors.models import TEXT_MODELS, problems, text_model_problem
-from photo_pipeline.errors import EmbeddedServerError, SettingsError
+from photo_pipeline.errors import SettingsError
 from photo_pipeline.model_download.download import (
     DownloadError,
     detector_models,
@@ -123,7 +123,7 @@ async def _with_embedded_servers(
 ) -> AsyncIterator[Settings]:
     """Run embedded servers; yield *settings* with their URLs and a photo folder in *data*.
 
-    If a server exits before *stop* is set, cancel the block and raise EmbeddedServerError.
+    If a server exits before *stop* is set, cancel the block and raise ChildProcessError.
     """
     async with (
         embedded_servers(data, settings.process.embedded_port) as servers,
@@ -150,7 +150,7 @@ async def _raise_on_exit(server: Server, stop: asyncio.Event) -> None:
     # Log at once, because the roles may need their whole grace period to stop.
     log.error("embedded.exited", server=launch.name, exit_status=status, log=str(launch.log))
     ending = f"was killed by signal {-status}" if status < 0 else f"exited with status {status}"
-    raise EmbeddedServerError(f"the embedded {launch.name} {ending}, see {launch.log}")
+    raise ChildProcessError(f"the embedded {launch.name} {ending}, see {launch.log}")
 
 
 def _write_env_file(settings: Settings, data: Path, url: str | None) -> None:
