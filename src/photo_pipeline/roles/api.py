@@ -107,7 +107,7 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
         read_secondary = partial(records.read, [""], secondary=True)  # any id will do as a probe
         health.falls_back("mongodb", "mongodb secondary", read_secondary)
         stack.enter_context(health.watching("status feed", link.check, needs_broker=True))
-        check_space = app[UPLOAD_LIMITER].check_space
+        check_space = app[UPLOAD_LIMITER].check_health
         stack.enter_context(health.watching("uploads", check_space, optional=True))
         reserve_bytes = http.storage_reserve_bytes
         measuring = measure_space("photos", resources.blobs, reserve_bytes, resources.metrics)

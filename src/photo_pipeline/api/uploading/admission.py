@@ -43,6 +43,7 @@ class UploadLimiter:
         self._blobs = blobs
         self._slots: set[_Slot] = set()
         self._free_bytes = 0
+        self._refused_bytes = 0  # the size of the latest upload, if it was refused
         self._checked_at = float("-inf")
         self._warned_at = float("-inf")
 
@@ -105,8 +106,25 @@ class UploadLimiter:
         slot.body.refuse(error)
         self._slots.discard(slot)
 
+    async def check_health(self) -> None:
+        """Raise StorageReserveError below the reserve, or while the latest upload would not fit.
+
+        A disk that uploads have filled may stay just above the reserve.
+        """
+        await self._require_space(self._refused_bytes)
+
     async def check_space(self, upload_bytes: int = 0) -> None:
         """Reserve *upload_bytes*; raise StorageReserveError if renditions would lack space."""
+        try:
+            await self._require_space(upload_bytes)
+        except StorageReserveError:
+            self._refused_bytes = upload_bytes
+            raise
+        if upload_bytes:
+            self._refused_bytes = 0
+        self._free_bytes -= upload_bytes
+
+    async def _require_space(self, upload_bytes: int) -> None:
         now = asyncio.get_running_loop().time()
         needed = self._http.storage_reserve_bytes + upload_bytes
         if now >= self._checked_at + CHECK_SPACE_INTERVAL_S or self._free_bytes < needed:
@@ -118,7 +136,6 @@ class UploadLimiter:
                 self._warned_at = now
                 log.warning("uploads.refused", error=error.message)
             raise error
-        self._free_bytes -= upload_bytes
 
 
 UPLOAD_LIMITER: Final = web.AppKey("upload_limiter", UploadLimiter)

@@ -9,6 +9,7 @@ import pytest
 from aiohttp import hdrs, web
 from multidict import CIMultiDict, CIMultiDictProxy
 
+from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.api.uploading.idempotency import MAX_KEY_LENGTH, REPLAYED, idempotency_key
 from photo_pipeline.domain.changes import photo_deleted
 from photo_pipeline.domain.photo import utc_now
@@ -297,7 +298,11 @@ async def test_uploads_leave_the_reserve_of_the_storage_free(
     assert (status, problem["code"]) == (503, "storage_full")
     assert int(received[hdrs.RETRY_AFTER]) == StorageFullError.retry_after_s
     assert (_photos(world), world.blobs.data, keys.records) == ([], {}, {})
+    limiter = client.app[UPLOAD_LIMITER]
+    with pytest.raises(StorageFullError):  # although the reserve itself is still free
+        await limiter.check_health()
     world.blobs.room += 1
+    await limiter.check_health()
     assert (await _post(client, body, headers))[0] == 202
 
 

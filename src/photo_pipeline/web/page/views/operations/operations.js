@@ -65,7 +65,7 @@ export function operationsView() {
       head,
       el("h1", {}, headline(queues, failed)),
       ...reasons(queues).map((reason) => el("p", {}, reason)),
-      el("p", {}, waiting(queues), remedy(queues), purgeStatus(queues)),
+      el("p", {}, remedy(queues), waiting(queues), purgeStatus(queues)),
     );
     hours.draw(counted, causes);
     jobs.draw(begun);
@@ -101,7 +101,7 @@ function waiting({ stages, purges }) {
 function remedy(queues) {
   const roles = rolesToStart(queues);
   const command = el("code", {}, `photo-pipeline --role ${roles.join(",")}`);
-  return roles.length > 0 && [" ", parts("operations.startOne", { command })];
+  return roles.length > 0 && [parts("operations.startOne", { command }), " "];
 }
 
 /** Why purges are late, or how many are on their way. */
