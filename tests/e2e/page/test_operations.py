@@ -1,9 +1,13 @@
 """Failures are understood and replayed in the web UI."""
 
+import asyncio
+import json
+import re
 from datetime import timedelta
 from pathlib import Path
 from zoneinfo import ZoneInfo
 
+import pytest
 from PIL import Image
 from playwright.async_api import Browser, Page, expect
 
@@ -11,9 +15,12 @@ from photo_pipeline.domain.photo import utc_now
 from support.broken_resize import break_resize
 from support.browser import Seen, noon_zone, watch
 from support.operations import operations
+from support.owners import Caller
 from support.paths import SAMPLES
 from support.purge_api import purge_api
-from support.servers.processes import Fleet, RoleProcess
+from support.servers.commands import run_command
+from support.servers.processes import Fleet, RoleProcess, Space
+from support.waiting import until
 
 FAST_RETRIES = {"PHOTO_RETRY_DELAYS_S": "0.1"}
 WITHIN_MS = 60_000
@@ -23,7 +30,7 @@ async def test_failure_group_gets_a_dry_run_and_a_replay(
     fleet: Fleet, light_preset: dict[str, str], page: Page, seen: Seen, tmp_path: Path
 ) -> None:
     api = await fleet.start_api(
-        "api,reconcile,watermark,detect", environment=FAST_RETRIES | light_preset
+        "api,reconcile,watermark,detect,subscribers", environment=FAST_RETRIES | light_preset
     )
     broken = await fleet.start(
         "resize", environment=FAST_RETRIES | break_resize(tmp_path / "broken")
@@ -74,8 +81,9 @@ async def test_failure_group_is_discarded_after_confirmation(
 
 
 async def test_job_resumes_and_shows_its_progress(
-    fleet: Fleet, api: RoleProcess, page: Page, seen: Seen
+    fleet: Fleet, light_preset: dict[str, str], page: Page, seen: Seen
 ) -> None:
+    api = await fleet.start_api("all", environment=light_preset)
     await fleet.outcome(api, await fleet.upload(api, SAMPLES / "cat-small.jpg"))
     for photos in ({"q": "cat"}, {"q": "small"}):
         job = {"action": "reprocess", "photos": photos, "state": "paused"}
@@ -92,11 +100,15 @@ async def test_job_resumes_and_shows_its_progress(
     await expect(jobs.get_by_role("button")).to_have_count(0)
 
     await page.get_by_role("button", name="Pause watermark").click()
-    await expect(page.get_by_role("heading", level=1)).to_have_text("Watermark is paused.")
+    await expect(page.get_by_role("heading", level=1)).to_have_text(
+        "Watermark is paused.", timeout=WITHIN_MS
+    )
     again = page.get_by_role("button", name="Resume watermark")
     await expect(again).to_be_focused()
     await again.click()
-    await expect(page.get_by_role("heading", level=1)).to_have_text("All is well.")
+    await expect(page.get_by_role("heading", level=1)).to_have_text(
+        "All is well.", timeout=WITHIN_MS
+    )
     assert seen.complaints == []
 
 
@@ -236,7 +248,7 @@ async def test_headline_reports_retrying_webhooks_and_owed_purges(
             "PHOTO_WEBHOOK_ALLOWED_NETWORKS": "127.0.0.1/32",
             "PHOTO_WEBHOOK_RETRY_DELAYS_S": "0.1,0.2,600",
         }
-        api = await fleet.start_api("api,workers,notify,reconcile", environment=environment)
+        api = await fleet.start_api("api,workers,subscribers,reconcile", environment=environment)
         await fleet.upload(api, SAMPLES / "cat-small.jpg", owner="ada")
         await page.goto(f"{api.url}/#/operations")
         headline = page.get_by_role("heading", level=1)
@@ -254,3 +266,55 @@ async def test_headline_reports_retrying_webhooks_and_owed_purges(
             "waiting for 1 cache purge", timeout=WITHIN_MS
         )
     assert seen.complaints == []
+
+
+@pytest.mark.usefixtures("photos_in_files")
+async def test_problems_of_other_processes_are_named(
+    fleet: Fleet,
+    space: Space,
+    light_preset: dict[str, str],
+    page: Page,
+    tmp_path: Path,
+    closed_port: int,
+) -> None:
+    space.environment["PHOTO_SUBSCRIBERS"] = "notify"
+    no_postgres = {"PHOTO_SEARCH_URL": f"postgresql://photos:hush@127.0.0.1:{closed_port}/photos"}
+    api, full, workers, search = await asyncio.gather(
+        fleet.start_api("api,reconcile", environment=light_preset),
+        fleet.start_api(environment={"PHOTO_STORAGE_RESERVE_BYTES": f"{2**60}"}),
+        fleet.start("workers", environment={"PHOTO_OBJECT_MODEL": str(tmp_path / "absent.onnx")}),
+        fleet.start("search", environment=no_postgres),
+    )
+    await fleet.outcome(api, await fleet.upload(api, SAMPLES / "cat-small.jpg"))
+    await page.goto(f"{api.url}/#/operations")
+    headline = page.get_by_role("heading", level=1)
+    await expect(headline).to_have_text(
+        "The storage is full, so uploads are refused. Search cannot use PostgreSQL. "
+        "A detection model is missing. No subscriber is running for Webhooks.",
+        timeout=WITHIN_MS,
+    )
+    await expect(page.locator(".operations header")).to_contain_text("objects (model file missing)")
+
+    failing = {"subscribers": api, "uploads": full, "models": workers, "postgresql": search}
+
+    async def all_are_reported() -> bool:
+        queues = await Caller(fleet.http, api.url).json("/queues")
+        return failing.keys() <= {each["check"] for each in queues["failed_checks"]}
+
+    await until(all_are_reported, interval_s=0.5)
+    ended = await run_command("check", "--role", "notify", "--json", environment=space.environment)
+    assert ended.status == 0
+    assert "hush" not in ended.output
+    findings = json.loads(ended.output)["checks"]
+    for check, role in failing.items():
+        assert findings[f"running: {check}"]["verdict"] == "warning"
+        await fleet.until_ready(role)
+    async with fleet.http.get(f"{full.url}/metrics") as response:
+        metrics = await response.text()
+    gauges = dict(re.findall(r'photo_storage_(\w+)_bytes{storage="photos"} (.+)', metrics))
+    assert 0 < float(gauges["free"]) < float(gauges["reserve"]) == 2**60
+
+    await asyncio.gather(
+        fleet.start("notify"), full.terminate(), workers.terminate(), search.terminate()
+    )
+    await expect(headline).to_have_text("All is well.", timeout=WITHIN_MS)

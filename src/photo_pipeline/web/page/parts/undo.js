@@ -17,7 +17,7 @@ function draw(container) {
     h("span", {}, t("gallery.deleted", { n: deletion.n })),
     // Each deletion has its own button, so that a second press does not undo the deletion before.
     button(t("common.undo"), {
-      key: deletion.until,
+      key: deletion,
       kind: "plain",
       "aria-keyshortcuts": "Control+Z",
       onClick: undoDeletion,

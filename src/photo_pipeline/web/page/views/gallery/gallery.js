@@ -6,7 +6,7 @@ import { h, useMemo } from "../../parts/preact.js";
 import { problemNode } from "../../parts/problem.js";
 import { t } from "../../parts/text.js";
 import { useTitle } from "../../parts/title.js";
-import { button, classes } from "../../parts/ui.js";
+import { button, classes, toast } from "../../parts/ui.js";
 import { counts, onCounts } from "../../service/counts.js";
 import { hiddenPhotos, onDeletion } from "../../service/deletion.js";
 import { cannotRead, may } from "../../service/session.js";
@@ -34,6 +34,7 @@ export function GalleryView({ query }) {
   useTitle(t("gallery.name"));
   useKeys(galleryKeys(state, controller, run));
   useMount(() => controller.start());
+  useMount(() => state.endedSelectionSize && toast(t("gallery.selectionEnded", { n: state.endedSelectionSize })));
   useMount(() => onCounts(redraw));
   useMount(() => onDeletion(deletionChanged));
   useMount(() => whenPrinted(() => state.printable));

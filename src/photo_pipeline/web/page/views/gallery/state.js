@@ -1,7 +1,3 @@
-// The state of the gallery view: its filters, its list, and which photos are laid out.
-
-import { t } from "../../parts/text.js";
-import { toast } from "../../parts/ui.js";
 import { listOf } from "../../service/lists.js";
 import { LONG } from "./rail.js";
 import { selectionFor } from "./selection/selection.js";
@@ -13,6 +9,7 @@ export class GalleryState {
   heldBack = 0; // how many
   seenDay = null; // the day at the top of the viewport
   unfolded = false; // whether all waiting photos have tiles
+  endedSelectionSize = 0; // of the selection in the previous search
   #loading = false;
 
   /** @param {URLSearchParams} query */
@@ -24,7 +21,9 @@ export class GalleryState {
     this.laid = this.list.photos;
     // By date taken, the rail jumps to a day with `taken_to`.
     this.byDay = this.filters.every(({ kind }) => kind === "order" || (this.list.byTaken && kind === "taken_to"));
-    this.selection = selectionFor(this.list, (n) => toast(t("gallery.selectionEnded", { n })));
+    this.selection = selectionFor(this.list, (n) => {
+      this.endedSelectionSize = n;
+    });
   }
 
   /** Whether to reserve room for the date rail. It loads later, and the tiles must not move then. */

@@ -1,6 +1,6 @@
 // "Several at once": the moderator sees a grid of harmless-looking photos, sets some aside and approves the rest.
 
-import { useFocusFallback, useMount, useRedraw } from "../../../parts/hooks.js";
+import { useAfterRender, useFocusFallback, useMount, useRedraw } from "../../../parts/hooks.js";
 import { useKeys } from "../../../parts/keys.js";
 import { h, useMemo, useRef } from "../../../parts/preact.js";
 import { pressedAt } from "../../../parts/press.js";
@@ -21,6 +21,7 @@ export function SeveralView({ query }) {
   const cause = query.get("cause") === "report" ? "report" : "detection";
   const state = useMemo(() => new SeveralState(cause), []);
   const redraw = useRedraw();
+  const afterRender = useAfterRender();
   const root = useRef(null);
   const read = () => state.read(redraw);
 
@@ -73,7 +74,10 @@ export function SeveralView({ query }) {
   function undoDecision(event) {
     if (!latest() || event?.detail > 1) return false; // a double click undoes only one
     state.restore(undo().items);
-    redraw();
+    // The button of the empty view is replaced by the one below the grid.
+    afterRender(
+      () => event?.type === "click" && root.current.querySelector(".decide-all .plain")?.focus({ preventScroll: true }),
+    );
     window.scrollTo(0, 0);
     read();
     return true;
