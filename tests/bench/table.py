@@ -6,12 +6,13 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
-from bench.capacity import WITH_VNNI, WITHOUT_VNNI, processor_kind
+from bench.capacity import processor_kind
 from bench.report import BY_CPU, TIMES_AS_FAST
 
 ROOT: Final = Path(__file__).parents[2]
 PAGES: Final = (ROOT / "docs" / "internals" / "performance.md", ROOT / "README.md")
 RESULTS: Final = Path(__file__).with_name("results.json")
+DETECTION: Final = ROOT / "docs" / "reference" / "detection.md"
 
 _BLOCK: Final = re.compile(r"(<!--measured:(\w+)-->).*?(<!--/measured-->)", re.DOTALL)
 _LINE_LENGTH: Final = 120
@@ -207,40 +208,38 @@ def _start(results: Results) -> str:
 
 
 def _headlines(results: Results) -> str:
-    sets, models = results["pipeline"]["sets"], results["models"]["ways"]
-    served = results["delivery"]["cases"]["rendition"]
-    plain, small, durable = (
-        _span((_speedup(sets[name], way, other) for way in WAYS), digits)
-        for name, other, digits in (
-            ("M", "Celery, plain Pillow", 1),
-            ("S", "Celery, plain Pillow", 1),
-            ("M", "Celery durable", 2),
-        )
-    )
-    without, with_all = (
-        _span((models[f"ours, {way}, {name}"]["photos_per_s"] for way in WAYS), 0)
-        for name in ("none", "tags")
-    )
-    ours, thumbor = (served[name]["cpu_ms"] for name in ("ours", "thumbor"))
-    sized = results["first-view"]["ours"]["sizes"]["ours_to"]["libvips"]
-    kind = processor_kind(results["models"])
-    other, factor = (WITHOUT_VNNI, "twice") if kind == WITH_VNNI else (WITH_VNNI, "half")
+    ways = results["models"]["ways"]
+
+    def speed(models: str) -> str:
+        rates = (ways[f"ours, {way}, {models}"]["photos_per_s"] for way in WAYS)
+        return f"{_span(rates, 0)} photos a second"
+
+    library = results["delivery"]["library"]
+    served = results["delivery"]["cases"]["library"]["ours"]
     rows = (
-        ("Processing without models", f"{without} photos a second"),
-        ("Compared with Celery and plain Pillow", f"{plain} times as fast"),
-        ("The same comparison at 1.5 megapixels", f"{small} times as fast"),
-        ("Compared with crash-safe Celery running our own stages", f"{durable} times as fast"),
-        (
-            f"Processing with all models, on a processor {kind}",
-            f"{with_all} photos a second; {other}, the models take about {factor} the CPU time",
-        ),
-        ("Serving a stored picture", f"{ours:.2f} ms of CPU (thumbor: {thumbor:.2f} ms)"),
-        (
-            "A new AVIF size (1.5 to 16 megapixels), compared with libvips at equal quality",
-            f"{sized['cpu']:.2f} times the CPU time, {sized['bytes']:.2f} times the bytes",
-        ),
+        (f"Resize and watermark photos of {SETS['M']}", speed("none")),
+        ("The same, with the models for tags, faces and NSFW", speed("tags")),
+        (f"Serve a stored picture, among {library:,} photos", f"{served['cpu_ms']:.1f} ms of CPU"),
     )
-    return _table(("Measurement", "Result"), rows, align="---")
+    return _table(("Task", "Result"), rows, align="---")
+
+
+_QUALITY_TITLES: Final = {
+    # Not the 25 rules with better results, whose phrases served to choose the threshold.
+    "rules for 57 other things": "Everyday things, by moderation rules in plain words",
+    "Text: contact details in 10 fonts": "Contact details written on a photo",
+    "Blocklist: mirrored and cropped by 3 to 30 %": "Mirrored and cropped copies of blocked photos",
+}
+
+
+def quality_headlines(page: str) -> str:
+    """Return the README's excerpt of the table that detection_quality.py made for *page*."""
+    rows = []
+    for name, title in _QUALITY_TITLES.items():
+        (line,) = (each for each in page.splitlines() if each.startswith(f"| {name} |"))
+        recall, false_alarms, *_ = re.findall(r"\| ([\d.]+ % of [\d,]+)", line)
+        rows.append((title, recall, false_alarms))
+    return _table(("Looking for", "Found", "False alarms"), rows)
 
 
 def _span(values: Iterable[float], digits: int) -> str:
@@ -272,4 +271,5 @@ BLOCKS: Final[Mapping[str, Callable[[Results], str]]] = {
     "stages": _stages,
     "start": _start,
     "headlines": _headlines,
+    "quality": lambda _: quality_headlines(DETECTION.read_text(encoding="utf-8")),
 }

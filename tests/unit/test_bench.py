@@ -13,7 +13,7 @@ from bench.load import Load, View
 from bench.rate_curve import match_score
 from bench.report import compared
 from bench.run import conditions
-from bench.table import BLOCKS, PAGES, RESULTS, with_results
+from bench.table import BLOCKS, PAGES, RESULTS, quality_headlines, with_results
 from bench.turns import Turn
 from support.paths import ROOT
 
@@ -35,20 +35,40 @@ def test_parts_of_different_runs_name_their_own_conditions() -> None:
 
 
 @pytest.mark.parametrize(
-    ("cpuinfo", "kind", "factor"),
+    ("cpuinfo", "kind"),
     [
-        ("flags\t: avx2 avx512f", "without VNNI", "half"),
-        ("flags\t: avx2 avx512_vnni", "with VNNI", "twice"),
-        ("flags\t: avx_vnni avx2", "with VNNI", "twice"),
-        ("Features\t: asimd asimddp", "with VNNI", "twice"),
+        ("flags\t: avx2 avx512f", "without VNNI"),
+        ("flags\t: avx2 avx512_vnni", "with VNNI"),
+        ("flags\t: avx_vnni avx2", "with VNNI"),
+        ("Features\t: asimd asimddp", "with VNNI"),
     ],
 )
-def test_headline_names_the_kind_of_processor(cpuinfo: str, kind: str, factor: str) -> None:
+def test_conditions_name_the_kind_of_processor(cpuinfo: str, kind: str) -> None:
     results = json.loads(RESULTS.read_text())
-    results["models"]["conditions"] = conditions(cpuinfo)
-    (row,) = (line for line in BLOCKS["headlines"](results).splitlines() if "all models" in line)
-    assert f"on a processor {kind}" in row
-    assert f"about {factor} the CPU time" in row
+    for part in results.values():
+        part["conditions"] = conditions(cpuinfo)
+    assert f", {kind}." in " ".join(BLOCKS["conditions"](results).split())
+
+
+def test_headline_for_serving_is_that_of_the_large_library() -> None:
+    results = json.loads(RESULTS.read_text())
+    results["delivery"]["library"] = 5000
+    results["delivery"]["cases"]["library"]["ours"]["cpu_ms"] = 7.5
+    assert "among 5,000 photos | 7.5 ms of CPU |" in BLOCKS["headlines"](results)
+
+
+def test_quality_headlines_copy_recall_and_false_alarms() -> None:
+    page = (
+        "| rules for 57 other things | 1 % of 10 | 0.2 % of 2,000; at worst 9 % | 9 % of 90 |\n"
+        "| Text: contact details in 10 fonts | 3 % of 30 | 4 % of 40 | small text |\n"
+        "| Blocklist: mirrored and cropped by 3 to 30 % | 5 % of 50 (1 blocked) | 6 % of 60 | |\n"
+    )
+    rows = quality_headlines(page).splitlines()[2:]
+    assert [row.partition(" | ")[2] for row in rows] == [
+        "1 % of 10 | 0.2 % of 2,000 |",
+        "3 % of 30 | 4 % of 40 |",
+        "5 % of 50 | 6 % of 60 |",
+    ]
 
 
 @pytest.mark.parametrize("quality", [30, 63, 64, 71, 95])

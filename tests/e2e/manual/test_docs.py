@@ -15,7 +15,7 @@ from photo_pipeline.client import Client, RefusedError
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.exports import takeout_json, write_files
 from support.guides import UNDERSTANDING, Reader, reading
-from support.manual import PAGES, blocks, page
+from support.manual import PAGES, blocks, page, section
 from support.node import esbuild
 from support.paths import ROOT, SAMPLES
 from support.servers.nginx import running_nginx
@@ -64,8 +64,42 @@ async def test_search(reader: Reader) -> None:
     assert output.endswith("13 done, 0 failed, 0 skipped, 0 left\n")
 
 
-async def test_readme(reader: Reader) -> None:
-    await reader.follow(PAGES["README.md"])
+def write_servers_env(reader: Reader, space: Space) -> None:
+    """Write the file in which ``make run`` names its servers."""
+    servers = {**space.environment, "PHOTO_URL": reader.url, "PHOTO_UNDERSTANDING": "off"}
+    lines = "".join(f"export {name}='{value}'\n" for name, value in servers.items())
+    write_files(reader.folder, {"data/servers.env": lines})
+
+
+def in_background(text: str) -> str:
+    """Let the last command of *text* run in the background, with its process id in ``PID``."""
+    commands = blocks("sh", text)[-1]
+    return text.replace(commands, f"{commands.rstrip()} &\nPID=$!\n")
+
+
+async def test_readme(reader: Reader, space: Space) -> None:
+    """tests/unit/docs/test_readme.py checks the commands for Compose and Kubernetes."""
+    readme = PAGES["README.md"]
+    _, stage, websocket, listener = section(readme, "The pipeline").split("\n### ")
+    listener = listener.replace('"processed_images"', f'"{space.prefix}processed_images"')
+    write_servers_env(reader, space)
+    reader.forks = False
+    reader.variables["PYTHONUNBUFFERED"] = "1"  # as in a terminal
+
+    await reader.follow(in_background(listener))
+    await until(lambda: "listening\n" in reader.printed())
+    await reader.follow(readme.partition("\n## The pipeline\n")[0] + websocket)
+    (outcome,) = re.findall(r"prints `(.+?)`", listener)
+    await until(lambda: outcome in reader.printed())
+
+    async def has_resize_workers(count: int) -> bool:
+        stages = (await reader.get("/queues"))["stages"]
+        return any((each["stage"], each["consumers"]) == ("resize", count) for each in stages)
+
+    await reader.follow(in_background(stage))
+    await until(lambda: has_resize_workers(2))
+    await reader.run("kill $PID")
+    await until(lambda: has_resize_workers(1))
 
 
 async def test_quickstart(reader: Reader, tmp_path: Path) -> None:
@@ -271,10 +305,8 @@ async def test_handle_incidents(servers: EmbeddedServers, tmp_path: Path) -> Non
             await bob.upload(CAT)
 
 
-async def test_troubleshooting(reader: Reader, space: Space, tmp_path: Path) -> None:
-    servers = {**space.environment, "PHOTO_URL": reader.url, "PHOTO_UNDERSTANDING": "off"}
-    lines = "".join(f"export {name}='{value}'\n" for name, value in servers.items())
-    write_files(tmp_path, {"data/servers.env": lines})
+async def test_troubleshooting(reader: Reader, space: Space) -> None:
+    write_servers_env(reader, space)
     output = await reader.follow(page("guides/troubleshooting"))
     assert "RabbitMQ" in output
     assert '{"stage":"resize","ready":0,"consumers":1,"paused":false}' in output

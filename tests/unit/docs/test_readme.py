@@ -1,0 +1,35 @@
+"""The README's names and deployments match the code. tests/e2e/manual runs its other commands."""
+
+import re
+
+import yaml
+
+from photo_pipeline.broker.topology import Names, build_topology
+from photo_pipeline.settings import SECTIONS
+from support.manual import PAGES, blocks, page, section
+from support.paths import ROOT
+
+README = PAGES["README.md"]
+DEPLOY = section(README, "Deploy")
+
+
+def test_named_queues_are_quorum_queues() -> None:
+    delays_s = SECTIONS["broker"]().retry_delays_s
+    topology = build_topology(Names(), retry_delays_s=delays_s)
+    kinds = {queue.name: queue.arguments["x-queue-type"] for queue in topology.queues}
+    text = section(README, "The pipeline").partition("\n### ")[0]
+    assert {kinds[name] for name in re.findall(r"`(.+?)`", text)} == {"quorum"}
+    assert f"from {delays_s[0]:g} seconds to {delays_s[-1] / 60:g} min" in " ".join(text.split())
+
+
+def test_compose_has_the_scaled_stage_and_the_management_user() -> None:
+    services = yaml.safe_load((ROOT / "compose.yml").read_text())["services"]
+    (stage,) = re.findall(r"--scale (\w+)=", DEPLOY)
+    assert stage in services
+    user = services["rabbitmq"]["environment"]["RABBITMQ_DEFAULT_USER"]
+    assert f"user is `{user}`" in DEPLOY
+
+
+def test_kubernetes_command_is_that_of_the_manual() -> None:
+    _, command = blocks("sh", DEPLOY)
+    assert command in section(page("operations/kubernetes"), "Single node")
