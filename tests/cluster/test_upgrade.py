@@ -57,7 +57,9 @@ async def test_upgrade_and_removal_lose_nothing(tmp_path: Path) -> None:
         async with cluster.api(key) as http:
             await assert_whole(http, [photo_id, await upload(http, "rocket-adobe-rgb.jpg")])
             await assert_found(http, "a cup of coffee", photo_id)
-        (give_key,) = re.findall(r"`(kubectl .* patch secret .*)`", page("operations/upgrade"))
+        (give_key,) = re.findall(
+            r"`(kubectl .* patch secret .*)`", page("operations/upgrade-older")
+        )
         cluster.run(cluster.localize(give_key).replace("KEY", key))
         cluster.run(f"deploy/run-job -n {cluster.namespace} dead list")
         cluster.run(f"deploy/run-job -n {cluster.namespace} verify")

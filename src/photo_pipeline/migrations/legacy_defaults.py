@@ -11,7 +11,7 @@ from photo_pipeline.storage.defaults import Defaults
 
 log = structlog.get_logger()
 
-REMEDY: Final = "read docs/operations/upgrade.md#from-010 and set PHOTO_STRICT_DEFAULTS=yes"
+REMEDY: Final = "read docs/operations/upgrade-older.md#from-010 and set PHOTO_STRICT_DEFAULTS=yes"
 NOTICE: Final = (
     f"This service is more open than a new one, as in earlier releases. To close it, {REMEDY}."
 )

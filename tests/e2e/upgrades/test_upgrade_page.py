@@ -1,4 +1,4 @@
-"""Follow docs/operations/upgrade.md with the real code of each release, up and down.
+"""Follow the two upgrade pages with the real code of each release, up and down.
 
 Most requests bypass the fleet's client, which expects today's fields and headers in a response.
 """
@@ -30,6 +30,7 @@ pytestmark = [
 ]
 
 PAGE = manual.page("operations/upgrade")
+OLDER = manual.page("operations/upgrade-older")
 VERSION_0_1 = ("68c151b", "4a95f8c")
 VERSION_0_2 = "69338d9"
 VERSION_0_3 = "4f10142"
@@ -120,9 +121,9 @@ async def test_upgrade_keeps_photos_and_adds_features(
     await operator.start_api(operator.variables)
     assert await _pictures(operator, paths) == pictures
     if release in VERSION_0_1:
-        await operator.follow(manual.section(PAGE, "From 0.1.0"))
+        await operator.follow(manual.section(OLDER, "From 0.1.0"))
     if release in {*VERSION_0_1, VERSION_0_2}:
-        await operator.follow(manual.section(PAGE, "From 0.2.0"))
+        await operator.follow(manual.section(OLDER, "From 0.2.0"))
 
     for path, (status, etag) in (await _pictures(operator, paths)).items():
         is_remade = "-blurred" in path or (ids["proof"] in path and release in VERSION_0_1)
@@ -135,7 +136,7 @@ async def test_upgrade_keeps_photos_and_adds_features(
     await _check_newer_features(fleet, operator, ids)
 
     if release in {*VERSION_0_1, VERSION_0_2, VERSION_0_3}:
-        commands = re.findall(r"`(photo-pipeline .*?)`", manual.section(PAGE, "From 0.3.0"))
+        commands = re.findall(r"`(photo-pipeline .*?)`", manual.section(OLDER, "From 0.3.0"))
         await operator.run("\n".join(commands))
     await operator.run("photo-pipeline verify")
     assert await _found(operator, "/photos?outdated=true") == []
@@ -220,8 +221,7 @@ async def test_rollback_keeps_photos_that_used_new_features(
 
     # In the wrong order, today's API gets a size from old workers, or falls back to a rendition.
     await workers.terminate()
-    with_trash, _, commands = manual.section(PAGE, "Roll back").partition("### To 0.3.0")
-    await _mongosh(database, with_trash)
+    await _mongosh(database, manual.section(PAGE, "Roll back"))
     assert "quokka" not in str(await database["photos"].find().to_list(None))
     await fleet.start(WORKERS, **old)
     size = f"/photos/{ids['owned']}/w256"
@@ -232,6 +232,7 @@ async def test_rollback_keeps_photos_that_used_new_features(
     await operator.close()
 
     api = await fleet.start_api(**old)
+    commands = manual.section(OLDER, "Roll back")
     if release in VERSION_0_1:
         await _mongosh(database, commands)
     elif release == VERSION_0_2:
