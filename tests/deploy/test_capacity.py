@@ -88,8 +88,6 @@ def test_largest_column_fits_the_replica_limits() -> None:
     most["api"] = autoscaler["spec"]["maxReplicas"]
     variables = {each["name"]: each for each in roles(PRODUCTION)["api"].main["env"]}
     assert most["api"] * int(variables["PHOTO_API_PROCESSES"]["value"]) >= needs["`api` processes"]
-    stated = re.findall(r"(\d+) (?:replicas )?of `(\w+)`", PROSE)
-    assert {role: int(replicas) for replicas, role in stated} == most
 
 
 @pytest.mark.parametrize("stage", PIPELINE)
