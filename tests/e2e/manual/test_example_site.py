@@ -41,12 +41,11 @@ class Site(NamedTuple):
 @pytest.fixture
 async def site(tmp_path: Path) -> AsyncIterator[Site]:
     port, service_port = next(own_ports()), next(own_ports())
-    command = [sys.executable, EXAMPLE / "run.py", tmp_path / "data"]
-    command += ["--port", port]
+    command = [sys.executable, EXAMPLE / "run.py", tmp_path / "data", "--port", port]
     environment = os.environ | {"PHOTO_HTTP_PORT": str(service_port)}
     with (tmp_path / "printed").open("wb") as output:
         arguments = die_with_parent([*map(str, command)])
-        process = await asyncio.create_subprocess_exec(*arguments, stdout=output, env=environment)
+        process = await asyncio.create_subprocess_exec(*arguments, env=environment, stdout=output)
 
     def listening() -> bool:
         assert process.returncode is None
