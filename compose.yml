@@ -65,7 +65,7 @@ x-role: &role
     # docs/operations/proxy.md: set them, for example in .env, behind a proxy and for pages of other websites.
     PHOTO_PUBLIC_URL: ${PHOTO_PUBLIC_URL:-}
     PHOTO_ALLOWED_ORIGINS: ${PHOTO_ALLOWED_ORIGINS:-}
-    # docs/operations/upgrade-older.md#from-010: opts an installation from an earlier release into the strict defaults.
+    # docs/operations/upgrade.md#from-010: opts an installation from an earlier release into the strict defaults.
     PHOTO_STRICT_DEFAULTS: ${PHOTO_STRICT_DEFAULTS:-}
     # docs/reference/access.md: for presets with signed pictures.
     PHOTO_SIGNING_SECRETS: ${PHOTO_SIGNING_SECRETS:-}
