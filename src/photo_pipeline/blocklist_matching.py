@@ -1,4 +1,9 @@
-"""Decide whether the blocklist holds a photo, for requests, workers and tools alike."""
+"""Decide whether the blocklist holds a photo, for requests, workers and tools alike.
+
+A *view* is a picture that the photo's file can show, such as a frame of an animation. A match
+returns the *label* of the blocklist entry. That is a ``DoubtfulLabel`` if the photo only resembles
+the entry, and a plain string if the match is certain.
+"""
 
 from collections.abc import Awaitable, Callable
 from functools import partial
@@ -34,10 +39,13 @@ async def label_to_hold(photo: Photo, blocklist: MongoBlocklist) -> str | None:
         return label
     # Reprocessing without detection removes the photo's perceptual hash, so it cannot match again.
     # Such a photo stays held as long as the blocklist has any entry with its earlier label.
-    label = blocklist_label_of(photo.moderation)
+    earlier_label = blocklist_label_of(photo.moderation)
     was_detected = any(entry.stage == DETECT for entry in photo.timeline)
     lost_hash = was_detected and not any(likeness.hash for likeness in likenesses(photo))
-    if isinstance(label, DoubtfulLabel):  # detection by release 0.4.0 also removes fingerprints
+    if isinstance(earlier_label, DoubtfulLabel):
+        # A doubtful match needs the fingerprints, which detection by release 0.4.0 removes too.
         lost_hash = not photo.detection.fingerprints
-    stays_held = label and lost_hash and await blocklist.page(before=None, limit=1, label=label)
-    return label if stays_held else None
+    if not earlier_label or not lost_hash:
+        return None
+    entries = await blocklist.page(before=None, limit=1, label=earlier_label)
+    return earlier_label if entries else None

@@ -84,6 +84,7 @@ async def connect(url: str, timeout_s: float = 5.0) -> AbstractConnection:
     """
     hosts = list(each_host(latest(url)))
     random.shuffle(hosts)
+    # Try one host after another, and raise the error of the last host.
     while hosts:
         host = hosts.pop()
         try:
@@ -119,6 +120,7 @@ class Link:
         self._channel: AbstractChannel | None = None
         self._no_confirms: AbstractChannel | None = None  # the channel without confirms
         self._up = asyncio.Event()
+        # rebuild() sets these two: it ends the current connection, with or without a warning.
         self._broken = asyncio.Event()
         self._quietly = False
         self._host = ""

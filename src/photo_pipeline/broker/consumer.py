@@ -85,7 +85,7 @@ class Consumer:
         await channel.set_qos(prefetch_count=self._prefetch)
         self._tags.clear()
         if not self._pause_reason:
-            self._note(await self._unusable())
+            self._set_pause_reason(await self._unusable())
         await self._consume(channel)
 
     async def check(self) -> None:
@@ -95,6 +95,7 @@ class Consumer:
             raise BrokerUnavailableError(f"paused: {self._pause_reason.message}")
 
     def state(self) -> ConsumerState | None:
+        """Return the state for the watchdog, or None while no deliveries are expected."""
         if self._pause_reason or self._deliveries.stopping.is_set():
             return None
         in_progress = len(self._deliveries)
@@ -121,7 +122,7 @@ class Consumer:
                 channel = await link.channel(timeout_s=0)
             except BrokerUnavailableError:
                 continue  # disconnected altogether: the link reconnects
-            self._note(reason)
+            self._set_pause_reason(reason)
             try:
                 with amqp_errors():
                     if reason:
@@ -133,11 +134,12 @@ class Consumer:
                 link.rebuild()  # it is unknown whether the channel still consumes
 
     async def _unusable(self) -> RetryableError | None:
+        """Return why a dependency of the handler is unusable, or None."""
         if self._usable is None:
             return None
         return await _failure(self._usable())
 
-    def _note(self, reason: RetryableError | None) -> None:
+    def _set_pause_reason(self, reason: RetryableError | None) -> None:
         """Record the *reason* to pause, or None to resume, and log a change."""
         if reason and not self._pause_reason:
             report = log.info if isinstance(reason, QueuePausedError) else log.warning
@@ -171,6 +173,7 @@ class Consumer:
 
 
 async def _failure(check: Awaitable[None]) -> RetryableError | None:
+    """Await *check*, and return its RetryableError instead of raising it."""
     try:
         await check
     except RetryableError as error:

@@ -25,7 +25,9 @@ CHECK_INTERVAL_S: Final = 0.25  # how often a waiting request checks that the qu
 RECONNECT_S: Final = 1.5
 """How long a request waits for a consumer that may be reconnecting. Once a request has found no
 consumer, later requests skip this wait."""
-LOADING_S: Final = SEARCH_TIMEOUT_S - 1  # how long it waits for the replica in its own process
+LOADING_S: Final = SEARCH_TIMEOUT_S - 1
+"""How long a request waits for a consumer if this process itself runs the role ``search``, which
+may still be loading."""
 MAX_TRIES: Final = 3  # a replica may still be downloading its model; a retry may reach another
 
 NOT_RUNNING: Final = (
@@ -71,12 +73,14 @@ class SearchClient:
         message = as_message(
             request.encode(), headers=trace_of({}).headers(), reply_to=self._reply_queue
         )
-        response = self._pending[request.request_id] = asyncio.Future[SearchResponse]()
+        response = asyncio.Future[SearchResponse]()
+        self._pending[request.request_id] = response
         started = loop.time()
         try:
             with amqp_errors():
                 exchange = await channel.get_exchange(self._names.work, ensure=False)
                 await exchange.publish(message, SEARCH, timeout=CONFIRM_TIMEOUT_S)
+            # Wait in short steps, to fail early if no consumer is there to respond.
             while loop.time() - started < SEARCH_TIMEOUT_S:
                 await asyncio.wait([response], timeout=CHECK_INTERVAL_S)
                 if response.done():
@@ -105,7 +109,8 @@ class SearchClient:
         queue = self._names.search
         if self._counting is None or self._counting.done():
             self._counting = asyncio.create_task(count_messages(self._link, [queue]))
-        return (await asyncio.shield(self._counting))[queue].consumers > 0
+        counts = await asyncio.shield(self._counting)
+        return counts[queue].consumers > 0
 
     async def keep_up(self) -> None:
         await self._needed.wait()

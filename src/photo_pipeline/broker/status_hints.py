@@ -29,7 +29,10 @@ class StatusHints:
         self._publishing: set[asyncio.Task[None]] = set()
 
     def add(self, *events: StatusEvent, trace: Trace) -> None:
-        """Schedule *events*: at once, or batched PROGRESS_INTERVAL_S after the last hint."""
+        """Add *events* to the next hint.
+
+        That hint is due PROGRESS_INTERVAL_S after the previous hint, or at once for a final event.
+        """
         self._waiting += ((event, trace) for event in events)
         loop = asyncio.get_running_loop()
         due = self._published_at + PROGRESS_INTERVAL_S

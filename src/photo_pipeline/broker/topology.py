@@ -37,7 +37,7 @@ is removed, or after a rollback to a release without receiver queues."""
 RECEIVER_EXPIRES_S: Final = 7 * 86_400.0  # RabbitMQ then deletes an unused receiver queue
 
 SIZE_TIMEOUT_S: Final = 2.0
-"""How long a client waits for an on-demand size, and its message for a worker to take it."""
+"""How long a client waits for an on-demand size; then the request expires in its queue."""
 _MAX_WAITING_REQUESTS: Final = 1000  # beyond this, the oldest requests are dropped
 
 SEARCH_TIMEOUT_S: Final = 10.0
@@ -192,7 +192,8 @@ def build_topology(
     stages = extensions.stage_names() if stages is None else tuple(stages)
     subscribers = extensions.subscriber_names() if subscribers is None else tuple(subscribers)
     # Drop duplicate delays: stages and subscribers share one queue for each delay.
-    delays_s = tuple({names.retry(delay): delay for delay in retry_delays_s}.values())
+    delay_by_queue = {names.retry(delay): delay for delay in retry_delays_s}
+    delays_s = tuple(delay_by_queue.values())
     keys = (*stages, *(names.subscriber_key(s) for s in subscribers))
     exchanges = (
         Exchange(names.work, "direct"),

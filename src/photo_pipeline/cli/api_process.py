@@ -21,6 +21,7 @@ async def _serve(assignment: Assignment) -> None:
     stop = asyncio.Event()
 
     def on_input() -> None:
+        """Respond to a ping from the parent, or stop if the parent has closed standard input."""
         with suppress(ConnectionError):  # the parent was killed
             if os.read(sys.stdin.fileno(), 1):
                 os.write(sys.stdout.fileno(), b"\n")  # responds to a ping

@@ -42,7 +42,8 @@ class FilePart(IOBasePayload):
     def __init__(self, stream: IO[bytes]) -> None:
         try:
             stream.seek(0, os.SEEK_END)
-        except (OSError, AttributeError):  # only reading it gives the size of a pipe or a download
+        except (OSError, AttributeError):
+            # A pipe or a download cannot seek. Read it into memory to learn its size.
             stream = io.BytesIO(stream.read())
             stream.seek(0, os.SEEK_END)
         self.size = stream.tell()
@@ -56,8 +57,9 @@ class FilePart(IOBasePayload):
 @asynccontextmanager
 async def file_part(file: File, name: str | None) -> AsyncIterator[tuple[FilePart, str]]:
     """Yield the form part for *file*, and its file name, which *name* overrides."""
+    # A web framework's upload object has its stream in `file`. Prefer its `filename`, because its
+    # `name` may be the name of the form field.
     stream: Any = getattr(file, "file", file)
-    # The `name` of a framework's upload can be that of the form field.
     path = getattr(file, "filename", None) or getattr(file, "name", None)
     if isinstance(file, str | os.PathLike):
         # Do not open the file in a thread: a cancelled call would leave the file open.
@@ -71,7 +73,8 @@ async def file_part(file: File, name: str | None) -> AsyncIterator[tuple[FilePar
         raise TypeError('the file is open in text mode; open it with "rb"')
     if name is None:
         name = Path(path).name if isinstance(path, str | os.PathLike) else "photo"
-    with stream if isinstance(file, str | os.PathLike) else nullcontext():
+    opened_here = isinstance(file, str | os.PathLike)
+    with stream if opened_here else nullcontext():  # the caller's own stream stays open
         part = await asyncio.to_thread(FilePart, stream)
         yield part, _NOT_IN_HEADERS.sub("\ufffd", name)
 

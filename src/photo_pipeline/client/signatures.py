@@ -40,6 +40,7 @@ def verify_webhook(
             f"webhook-timestamp is not within {tolerance_s:g} s of now; compare the clocks"
         )
     expected = signed_headers(*keys, webhook_id=webhook_id, timestamp=int(sent_at), body=body)
+    # Both sides may have several signatures, one for each secret. A single match is enough.
     if not any(
         hmac.compare_digest(ours, theirs)
         for ours in expected["webhook-signature"].split()
@@ -65,5 +66,6 @@ def sign_url(url: str, secret: str, *, lifetime_s: float = 3600) -> str:
     if not secrets:
         raise ValueError("the secret is empty")
     expiry = str(int(time.time() + lifetime_s))
-    signed = {EXPIRY: expiry, SIGNATURE: signature(secrets[0].encode(), picture[0], expiry)}
+    signing_key = secrets[0].encode()
+    signed = {EXPIRY: expiry, SIGNATURE: signature(signing_key, picture.group(), expiry)}
     return str(parsed.update_query(signed))

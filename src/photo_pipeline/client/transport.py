@@ -41,12 +41,13 @@ class Transport:
 
     def url(self, *path: Id, query: Mapping[str, str] | Iterable[tuple[str, str]] = ()) -> URL:
         """Return the URL of *path*, whose segments may contain any character."""
-        # Encode "." and "..", which would otherwise be resolved as relative segments.
-        parts = map(id_text, path)
-        segments = (
-            quote(each, safe="") if each.strip(".") else "%2E" * len(each) for each in parts
-        )
-        url = URL("/".join((str(self.base).rstrip("/"), *segments)), encoded=True)
+        segments = [str(self.base).rstrip("/")]
+        for part in map(id_text, path):
+            if part.strip("."):
+                segments.append(quote(part, safe=""))
+            else:  # encode "." and "..", which would otherwise be resolved as relative segments
+                segments.append("%2E" * len(part))
+        url = URL("/".join(segments), encoded=True)
         return url.with_query(query if isinstance(query, Mapping) else list(query))
 
     def with_own_host(self, url: str) -> URL:

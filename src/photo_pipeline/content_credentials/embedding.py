@@ -1,6 +1,8 @@
 """Insert and remove the manifest store of a JPEG, PNG or WebP (C2PA 2.2, annex A).
 
 Removing the store restores the file byte for byte, so signing never changes a later stage's input.
+
+The *manifest store* is the block of bytes that holds a file's Content Credentials.
 """
 
 import struct
@@ -42,9 +44,10 @@ def can_embed(data: bytes) -> bool:
 
 def insertion_offset(data: bytes) -> int:
     if data.startswith(JPEG):  # after the JFIF segment, which must be the first
-        has_jfif = data[3] == APP0
-        jfif_end = 4 + int.from_bytes(data[4:6], "big")  # two markers, then the segment's length
-        return jfif_end if has_jfif else 2
+        # Bytes 0 and 1 start the file. The first segment's marker and length have 2 bytes each.
+        first_marker = data[3]
+        first_length = int.from_bytes(data[4:6], "big")  # counts from byte 4
+        return 4 + first_length if first_marker == APP0 else 2
     return PNG_FIRST_CHUNK if data.startswith(PNG) else len(data)
 
 
@@ -66,12 +69,14 @@ def wrapped(data: bytes, store: bytes) -> bytes:
 
 
 def inserted(data: bytes, segments: bytes) -> bytes:
+    """Return the file *data* with *segments*, the result of ``wrapped``."""
     at = insertion_offset(data)
     signed = b"".join((data[:at], segments, data[at:]))
     return with_size(signed, len(signed))
 
 
 def removed(data: bytes) -> bytes:
+    """Return the file *data* without its manifest store."""
     kept = []
     at = 0
     for start, end in _parts(data):

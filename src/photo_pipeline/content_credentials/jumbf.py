@@ -2,6 +2,9 @@
 
 Hand-written because c2pa-python is optional and exposes no boxes. Uploads must also pass the limits
 below before the native code of c2pa-python parses them.
+
+A box has a length, a type and a payload. A *superbox* contains other boxes. The first of these is
+its description box, with a UUID, a byte of flags, and optionally a label and a salt.
 """
 
 import json

@@ -6,6 +6,10 @@ manifest. All ids are content hashes, so the same rendition always gives the sam
 Hand-written because the manifests that c2pa-python writes are 7 times as large.
 
 Sources: C2PA 2.4, and version 0.2 of its "Additional Conformance Requirements".
+
+In C2PA, an *assertion* is one statement about a file, such as its edits or its hash. The *claim*
+lists the hashes of the assertions, and is signed. Assertions, claim and signature form a
+*manifest*, and the *store* is the outer box around it.
 """
 
 import json
@@ -182,6 +186,8 @@ def _space(magic: bytes, at: int, history: tuple[_Assertion, ...], signature: by
 
     Cached, because measuring is slower than signing, and most photos need the same space.
     """
+    # The manifest states its own length, and a larger number may need more bytes. So build a dummy
+    # manifest with an estimate, and repeat with the measured length until the size is stable.
     space = _Space(at, ESTIMATED_STORE_BYTES, b"")
     while True:
         store = _store(UUID(int=0), history, bytes(32), lambda _: signature, space)
@@ -190,7 +196,7 @@ def _space(magic: bytes, at: int, history: tuple[_Assertion, ...], signature: by
             # Make the length even: WebP pads an odd chunk, and only some validators hash that byte.
             space = space._replace(pad=b"" if space.pad else b"\0")
         elif len(cbor.encode(length)) == len(cbor.encode(space.length)):
-            # The manifest contains its own length, which is final once its encoded size is stable.
+            # The real length takes as many bytes as the estimate, so the size stays the same.
             return space._replace(length=length)
         else:
             space = space._replace(length=length)

@@ -39,6 +39,7 @@ def _detect_small(zxing: ModuleType, picture: Image.Image, _: Thresholds) -> Fac
 
 
 def _read(zxing: ModuleType, searches: Iterable[tuple[Image.Image, dict[str, Any]]]) -> Facts:
+    """Run the *searches*, and skip the codes that an earlier search has found."""
     codes: list[dict[str, Any]] = []
     for grey, options in searches:
         known = {(code["format"], code["text"]) for code in codes}

@@ -2,6 +2,9 @@
 
 Wu, Peng and Yu, "YuNet: a tiny millisecond-level face detector" (2023). The network proposes a box,
 a score and five landmarks for each cell of three grids.
+
+A long picture is split into overlapping *pieces*. Each piece is scanned at several scales, called
+*levels*: level 0 is the largest, and each further level is half as wide.
 """
 
 from contextlib import suppress
@@ -83,10 +86,10 @@ class Candidates(NamedTuple):
 
 
 class _Level(NamedTuple):
-    """The network's proposals at one scale, and their boxes' sides, in pixels of the largest."""
+    """The network's proposals at one scale. All lengths are in pixels of level 0."""
 
     proposals: Candidates  # with the network's raw output as score
-    sides: Array
+    sides: Array  # the square root of each box's area
 
 
 def detect(
@@ -128,7 +131,10 @@ def _faces(
     min_score: float,
     effort: Effort,
 ) -> list[Facts]:
-    """Return the faces in a picture of the size *scaled*; *scans* has each piece's corner."""
+    """Merge the faces of all pieces of a picture whose size at level 0 is *scaled*.
+
+    *scans* has a pair for each piece: its top left corner in the picture, and its levels.
+    """
     found = []
     for corner, levels in scans:
         boxes, scores, points = _select(levels, min_score, effort)
@@ -184,7 +190,7 @@ def _scan_levels(network: Session, image: Image.Image, min_score: float) -> list
 def _select(levels: list[_Level], min_score: float, effort: Effort) -> Candidates:
     """Return the proposals of *levels* that count as faces."""
     found = []
-    supporters = []
+    supporters = []  # for each level, the boxes that can confirm a large face: see MIN_SUPPORT
     for (boxes, outputs, points), sides in levels:
         floor = 0 if effort.in_doubt else np.interp(sides, (SMALLEST, LARGEST), (0, MAX_FLOOR))
         scores = _scores(((outputs - floor) / (1 - floor)).astype(np.float32))
@@ -221,15 +227,18 @@ def _scan(network: Session, image: Image.Image, min_score: float) -> Candidates:
     outputs = [output[0] for output in run(network, pixels)]
     found = []
     for i, stride in enumerate(STRIDES):  # the outputs are ordered by kind, then by grid
-        class_scores, objectness, boxes, points = outputs[i :: len(STRIDES)]
+        class_scores, objectness, encoded_boxes, points = outputs[i :: len(STRIDES)]
         raw = (class_scores * objectness)[:, 0]
         kept = np.flatnonzero((raw >= MIN_SUPPORT) | (_scores(raw) >= min_score))
-        boxes = boxes[kept]
+        encoded_boxes = encoded_boxes[kept]
         points = points[kept]
         rows, columns = np.divmod(kept, width // stride)
         corners = np.stack([columns, rows], 1).astype(np.float32) * stride
-        centres = corners + boxes[:, :2] * stride
-        halves = np.exp(boxes[:, 2:]) * stride / 2
+        # The network measures in cells, from the top left corner of each cell.
+        centre_offsets = encoded_boxes[:, :2]
+        log_sizes = encoded_boxes[:, 2:]
+        centres = corners + centre_offsets * stride
+        halves = np.exp(log_sizes) * stride / 2
         boxes = np.concatenate([centres - halves, centres + halves], 1)
         landmarks = corners[:, None] + points.reshape(-1, len(LANDMARKS), 2) * stride
         found.append(Candidates(boxes, raw[kept], landmarks))

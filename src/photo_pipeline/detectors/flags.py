@@ -24,10 +24,10 @@ def add_flags(
     detectors: Sequence[Detector[Any]],
     to_read: Image.Image | None = None,
 ) -> None:
-    """Add the fact ``flags`` to *found*, the results for the photo itself, if a flag applies.
+    """Add the fact ``flags`` to the detection results *found*, if any flag applies.
 
     *views* are other pictures that the file can show, as on an HDR screen. They are searched too.
-    *to_read* is the picture whose text to read and add, if the preset asks for that.
+    If the preset reads text, *to_read* is the picture for OCR, and *found* also gets its text.
     """
     flags = []
     by_name = {detector.name: detector for detector in detectors}

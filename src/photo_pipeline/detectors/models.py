@@ -182,8 +182,10 @@ def object_model_problem() -> ModelProblem | None:
 def face_model_problem() -> ModelProblem | None:
     """Return the problem of the hub's file, unless the packaged model can replace that file."""
     hub_problem = verification_problem(HUB_FACE_MODEL)
-    both_unusable = hub_problem and verification_problem(PACKAGED_FACE_MODEL)
-    return hub_problem if both_unusable else None
+    if hub_problem is None:
+        return None
+    packaged_problem = verification_problem(PACKAGED_FACE_MODEL)
+    return hub_problem if packaged_problem else None
 
 
 class FaceModel:

@@ -39,6 +39,7 @@ class YoloModel:
 
 def detect(model: YoloModel, picture: Image.Image, thresholds: Thresholds) -> Facts:
     """Return ``objects``, highest score first: label, score (0 to 1) and box."""
+    # The model takes a square. Fit the picture into its centre, and pad the rest.
     factor = model.side / max(picture.size)
     width, height = (max(1, round(side * factor)) for side in picture.size)
     corner = ((model.side - width) // 2, (model.side - height) // 2)
@@ -86,6 +87,7 @@ def open_objects(path: Path, labels: Path | None) -> Loaded[YoloModel]:
     shape = inputs[0].shape
     channels_last = shape[-1] == CHANNELS
     rows, columns = shape[1:3] if channels_last else shape[2:]
+    # A side is a number only if the model fixes it. A variable side has a name, or is None.
     fixed_sides = {each for each in (rows, columns) if isinstance(each, int)}
     side = max(fixed_sides, default=DEFAULT_SIDE)
     if len(fixed_sides) > 1:

@@ -111,8 +111,9 @@ def _run(
 def run_on_view(picture: Image.Image, detector: Detector[Any], found: Detections) -> Any | None:
     """Return what *detector* finds in another view of a photo, such as a later animation frame.
 
-    *found* supplies the thresholds, and gets the time added. A failure counts for the whole photo:
-    *found* gets the failure report and loses the detector's facts, and the result is None.
+    *found* has the results for the main picture. The detector runs with the same thresholds, and
+    its time is added to *found*. A failure counts for the whole photo: *found* then gets the
+    failure report and loses the detector's facts, and the result is None.
     """
     name = detector.name
     in_view = run_detectors(picture, {name: found.reports[name]["thresholds"]}, (detector,))

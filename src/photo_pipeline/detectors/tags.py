@@ -1,6 +1,9 @@
 """Tag pictures with the words whose SigLIP vectors match best, and check a preset's own phrases.
 
 The vectors of the words ship in ``vocabulary.npy``, so that tags need only the image model.
+
+A *logit* is the model's raw measure of how well a phrase matches a picture. ``score`` maps it to
+the range from 0 to 1.
 """
 
 from collections.abc import Iterable, Iterator
@@ -130,6 +133,8 @@ def select_tags(model: WordVectors, vector: Array, min_score: float) -> Iterator
             continue
         # A word must differ from the chosen words, except from its own broader tags.
         rivals = [index for other, index in chosen.items() if other.name not in word.broader]
+        # A common word always counts. Any other word must be a subject of the picture: nearly as
+        # good as the best word, within the limit of subjects, and unlike its rivals.
         if word.name in BONUS or (
             logits[row] >= best - MAX_BELOW_BEST
             and len(chosen) < MAX_SUBJECTS
@@ -181,7 +186,8 @@ def _check_rules(
     such as "a person" poorly, so a phrase that names a tag of the picture also gets that tag's
     score. The tags are selected here, because the detector ``tags`` may be off, and skips views.
     """
-    min_tag = min(parameters.min_tag, DEFAULT_MIN_SCORE)  # showing fewer tags weakens no rule
+    # A preset may raise min_tag to show fewer tags. That must not make its rules miss photos.
+    min_tag = min(parameters.min_tag, DEFAULT_MIN_SCORE)
     tagged = detect(model, picture, {"score": min_tag}, parameters)
     scores = list(_scores_by_tags(tagged, parameters))
     for name, phrases in parameters.rules.items():
@@ -192,9 +198,10 @@ def _check_rules(
 
 
 def with_tagged_rules(facts: Facts, parameters: DetectParameters) -> dict[str, Any]:
-    """Return the *facts* of all detectors, with the rules that name a tag that clients will see.
+    """Return the *facts* of all detectors, and add each rule that names one of the final tags.
 
-    The detector ``rules`` cannot know that a face or a label gives the photo the tag ``person``.
+    Clients also see tags that come from other detectors: a face gives the tag ``person``, for
+    example. The detector ``rules`` runs without those results, so it cannot check such tags.
     """
     if RULES not in facts:
         return dict(facts)

@@ -42,7 +42,8 @@ from photo_pipeline.imaging.scale import BILINEAR, shrink
 SAMPLES: Final = Path(__file__).parents[1] / "samples"
 MARQO_REVIEW, MARQO_BLOCK = 0.5, 0.9  # probabilities; chosen, not measured
 MARQO_SCALE: Final = {0.0: 0.0, MARQO_REVIEW: 0.2, MARQO_BLOCK: 0.8, 1.0: 1.0}
-"""Maps Marqo's probabilities to scores, so that the thresholds of presets keep their meaning."""
+"""Maps Marqo's probabilities to scores, with linear interpolation between these points. The
+thresholds of presets were made for Open-NSFW's scores, and so keep their meaning."""
 
 # Open-NSFW's input:
 RESIZED_SIDE: Final = 256
@@ -87,7 +88,10 @@ def _marqo_score(classifier: TimmClassifier, picture: Image.Image) -> float:
 
 
 def _checked_scorer(weights: Path, config: Path) -> Scorer:
-    """Load a model like Marqo's. Swapped classes or a wrong conversion fail the self-check."""
+    """Load a model with Marqo's architecture, and check that it passes the harmless samples.
+
+    This self-check detects swapped classes or a wrong conversion.
+    """
     classifier = TimmClassifier(weights, config, model_settings().unsafe_labels)
     for path in sorted(SAMPLES.glob("*.jpg")):
         with Image.open(path) as sample:
@@ -129,7 +133,7 @@ def _load() -> Loaded[Scorer]:
         try:
             return _load_marqo()
         except Exception:
-            if open_nsfw_problem():
+            if open_nsfw_problem():  # the fallback below cannot run either
                 raise
     return _load_open_nsfw()
 

@@ -44,7 +44,8 @@ def judge_views(views: Views, found: Detections) -> None:
 def fingerprint_views(luma: Image.Image, views: Views) -> dict[str, str]:
     """Return the encoded fingerprints of the main picture *luma* and of its *views*, by name.
 
-    Crops take most of the time and space, so only pictures that can become an entry have them.
+    A full fingerprint includes the hashes of crops, which take most of its time and space. So only
+    the pictures that can become blocklist entries get one: the main and the unedited picture.
     """
     found = {MAIN_VIEW: fingerprint(luma)}
     for name, picture in views.pictures.items():

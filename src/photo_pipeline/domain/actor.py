@@ -8,7 +8,8 @@ from typing import Any, Final
 class Actor:
     """A caller, or a job that a caller has created.
 
-    It never has an owner's id, so that an erasure need not look for that id in other places.
+    An actor never contains an owner's id. So the erasure of an owner need not search the places
+    where actors are stored.
     """
 
     name: str | None = None  # of a key or a person; None without access control

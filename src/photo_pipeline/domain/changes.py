@@ -2,6 +2,11 @@
 
 The store applies each change as one conditional update. So the rules of the state machine stay
 out of the store and its fakes.
+
+A *run* is one pass of a photo through its stages. A *slot* is the part of the document with one
+stage's status and results. The *outbox* marks messages that must still be published. A *gate* is a
+preset's rule for holding flagged photos, and a *band* is the class of an NSFW score: ``ok``,
+``review`` or ``block``.
 """
 
 import json
@@ -106,7 +111,11 @@ class Change:
     purge: PurgeCause | None = None  # the same update records a pending purge
 
     def all_sets(self, photo: Photo | None) -> dict[str, Any]:
-        """Return ``sets``, the time of a takedown, and the texts from ``of_file`` and *photo*."""
+        """Return every field that the update sets.
+
+        Besides ``sets``, a takedown records its time. A change with ``of_file`` also sets the texts
+        that clients see, which combine the file's own texts with those that *photo* already has.
+        """
         sets = dict(self.sets)
         if self.purge is PurgeCause.TAKEDOWN:
             sets.setdefault("taken_down_at", self.entry.at)
@@ -207,7 +216,8 @@ def stage_done(
             verdict = after_detection(before, facts, at, moves=moves, known=blocklist_label)
             sets["moderation"] = verdict.model_dump(mode="python") if verdict else None
             expects = same_verdict(moderation)
-            # A photo that was served before this run must stay held after a restore.
+            # An earlier run may have served the photo. Record a takedown, so that the photo stays
+            # held even if the database is restored from an older backup.
             is_flagged_now = not first_run and _waits(verdict) and not _waits(moderation)
             if is_flagged_now or _begins_to_hold(moderation, verdict):
                 purge = PurgeCause.TAKEDOWN
@@ -255,12 +265,13 @@ def with_new_watermark(done: Change, photo: Photo, earlier_facts: Mapping[str, A
 def swapped(photo: Photo) -> dict[str, int]:
     """Record when a picture under review changed, so that nobody approves the new one unseen."""
     verdict = photo.moderation and photo.moderation.verdict
-    is_looked_at = verdict in (*WAITING, Verdict.REJECTED) or photo.report_count
-    return {"swapped_after": photo.revision} if is_looked_at else {}
+    is_under_review = verdict in (*WAITING, Verdict.REJECTED) or bool(photo.report_count)
+    return {"swapped_after": photo.revision} if is_under_review else {}
 
 
 def _begins_to_hold(before: Moderation | None, after: Moderation | None) -> bool:
-    return (before is None or before.released) and after is not None and not after.released
+    was_served = before is None or before.released
+    return was_served and after is not None and not after.released
 
 
 def _waits(moderation: Moderation | None) -> bool:
@@ -351,8 +362,9 @@ def photo_requeued(
     if DETECT not in pipeline:
         search_terms["found"] = None
     if DETECT in repeated and photo.detection.text and not stores_text(preset.stages):
-        repeated[DETECT] = _without_text(repeated[DETECT])  # at once, because blurring may fail
-        if photo.found:  # an edit has already removed the search terms
+        # A preset that blurs faces stores no OCR text. Remove the text now, as the run may fail.
+        repeated[DETECT] = _without_text(repeated[DETECT])
+        if photo.found:  # None if an edit has already removed the search terms
             search_terms["found"] = photo.found.model_dump(exclude={"text"})
     repeated[from_stage] = repeated[from_stage].model_copy(update={"queued_at": at})
     moderation = awaiting(preset.gate, photo.moderation, known=blocklist_label, at=at)
@@ -424,7 +436,10 @@ def same_verdict(moderation: Moderation | None) -> dict[str, Any]:
 
 
 def same_preservation(photo: Photo) -> dict[str, Any]:
-    """Return the precondition that protects a concurrent preservation, which has no revision."""
+    """Return the precondition that no moderator has changed the photo's preservation meanwhile.
+
+    Expecting the revision is not enough, because a preservation does not increment it.
+    """
     return {"preservation.at": photo.preservation and photo.preservation.at}
 
 
@@ -516,8 +531,10 @@ def decision_withdrawn(
     """Withdraw the moderators' decision, so that the verdict of detection applies again.
 
     *blocklist_label* is the label of a matching blocklist entry. Like a decision, the change
-    requires the revision of *photo*, closes the open reports and publishes an event. If none are
-    open, it only undoes the decision, so the reports that the decision had closed are open again.
+    requires the revision of *photo* and publishes an event.
+
+    If the photo has open reports, the change closes them. Otherwise it reopens the reports that the
+    withdrawn decision had closed.
     """
     before = photo.moderation or Moderation(gate=Gate.OFF)
     undecided = Moderation(gate=before.gate)

@@ -71,9 +71,10 @@ async def stream_photo(
         # Use the hint only if it leaves no gap and the owner is the same. After a change of owner,
         # only the store knows whether the client may still follow.
         if hint is not None and hint.revision <= seen + 1 and hint.owner == photo.owner:
-            changes = [hint] if hint.revision > seen else []
+            is_new = hint.revision > seen
+            changes = [hint] if is_new else []
             # ends_photo is also true for a moderator's verdict, which does not end the run.
-            ended = bool(changes) and hint.ends_photo and hint.type not in WITHOUT_STATUS
+            ended = is_new and hint.ends_photo and hint.type not in WITHOUT_STATUS
         else:
             photo = await photos.get(photo_id)
             changes = status_events(photo, seen)

@@ -43,7 +43,9 @@ class RecentSummaries:
         self._lock = asyncio.Lock()
 
     async def frames(self, changes: Sequence[StatusEvent], *loaded: Photo) -> list[Frame]:
-        """Return a frame for each of *changes*; a photo's last of SUMMARY_EVENTS gets a summary.
+        """Return a frame for each of *changes*.
+
+        Each photo's summary is sent once, with the last of its changes that is in SUMMARY_EVENTS.
 
         Pass photos that are already *loaded* to save a query. Raises StoreUnavailableError.
         """

@@ -1,7 +1,7 @@
 """Accept an upload: store the photo durably, respond, and start its first run.
 
 1. Stream the file into temporary storage, under limits, while hashing it.
-2. Apply the caller's rules, and validate the picture. A replacement shares this: ``accept_file``.
+2. Apply the caller's rules, and validate the picture (``accept_file``, also for replacements).
 3. Claim the idempotency key, if there is one: every retry then gets the same photo id.
 4. Reserve the photo's share of its owner's quota, and give the file its final name.
 5. Insert the status document, with the first message in its outbox. This accepts the photo.
@@ -121,7 +121,9 @@ async def accept_assembled(request: web.Request, photo_id: str, form: Form, uplo
     sender = Sender.of_caller(caller_of(request))
     file = await accept_file(services, sender, form, upload)
     photo = await _new_photo(request, photo_id, file, sender)
-    photo = _as_direct_upload(photo)  # its id is older too, and concurrent requests may differ
+    # As with an upload URL, the id was created when the upload began, and concurrent requests may
+    # bring different files for that id.
+    photo = _as_direct_upload(photo)
     async with DailyRun(services, sender.owner) as run:
         await run.count()
         run.started = await _store(request, photo, upload, sender, repeatable=True)
@@ -182,6 +184,7 @@ async def receive(
             written = await upload.written()
             fingerprint = fingerprint_of(form, written.sha256)
             accepted = await _find_accepted(services, key, fingerprint, sender)
+            # The photo must have this file, unless its original was replaced after the upload.
             if accepted and (accepted.sha256 == written.sha256 or accepted.replaced_at):
                 return AlreadyAccepted(accepted)
         file = await accept_file(services, sender, form, upload)
@@ -203,7 +206,8 @@ async def receive(
             if accepted:
                 return AlreadyAccepted(accepted)
             raise
-    return await _created_before(services, photo, repeatable=bool(key))  # its id already existed
+    # _store has inserted nothing, because a photo with this id already exists.
+    return await _created_before(services, photo, repeatable=bool(key))
 
 
 async def _read_upload(
@@ -221,6 +225,7 @@ async def _read_upload(
 
 
 async def check_limits(sender: Sender, run: DailyRun, owner: str | None, size: int) -> None:
+    """Raise if a daily limit is reached, or if *size* more bytes exceed the quota of *owner*."""
     stores = run.services.stores
     await sender.check_daily_limit(stores.upload_counts)
     await run.check()
@@ -286,7 +291,10 @@ async def _new_photo(
 async def _store(
     request: web.Request, photo: Photo, upload: Upload, sender: Sender, *, repeatable: bool
 ) -> bool:
-    """Commit the file and insert *photo*. Return False if its id exists; it then uses no quota."""
+    """Commit the file and insert *photo*. Return False if its id exists; it then uses no quota.
+
+    *repeatable* means that a retry of the upload gets the same photo id.
+    """
     services = request.app[SERVICES]
     stores = services.stores
     usage = usage_changes(photo.bytes, before=None, after=photo.owner)

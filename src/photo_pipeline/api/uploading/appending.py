@@ -32,8 +32,11 @@ from photo_pipeline.storage.blobs import UPLOAD_PARTS
 from photo_pipeline.storage.mongo.access import resumable_uploads as records
 
 MAX_PART_BYTES: Final = 8 * 1024 * 1024
-MAX_PART_S: Final = 2.0  # a part is stored at this age or size, so a killed process loses no more
-MIN_PART_BYTES: Final = 256 * 1024  # a smaller part joins the next, which bounds their number
+MAX_PART_S: Final = 2.0
+"""A part is stored when it reaches this age or MAX_PART_BYTES. A killed process loses only the part
+that it has not stored yet."""
+MIN_PART_BYTES: Final = 256 * 1024
+"""A smaller part is merged into the next part. This limits the number of parts."""
 
 
 class Appender:
@@ -99,7 +102,9 @@ class Appender:
             await self._change(parts={})
             await asyncio.gather(*map(self._blobs.delete, keys))
             raise errors.WrongOffsetError("the stored bytes are lost; continue at the offset 0")
-        is_about_file = self._last_byte or isinstance(error, errors.UnsupportedFormatError)
+        # After the last byte, an error means that the complete file was refused.
+        is_complete = bool(self._last_byte)
+        is_about_file = is_complete or isinstance(error, errors.UnsupportedFormatError)
         if is_about_file and not error.retryable:
             await self._records.discard(self.upload.id, self._blobs)
 
@@ -113,7 +118,10 @@ class Appender:
             raise errors.BodyTooLargeError("the body goes past Upload-Length")
 
     async def _read(self, body: Body) -> bytes:
-        """Return the next bytes, except the file's last byte; b"" at the end or after a cut."""
+        """Return the next bytes of *body*, or b"" at its end or after a disconnect.
+
+        The last byte of the file is not returned, but kept in ``_last_byte``.
+        """
         if not self._missing_bytes:
             return b""
         chunk = b""
@@ -131,7 +139,7 @@ class Appender:
 
     async def _store_part(self, chunk: bytes, body: Body) -> None:
         """Store a part that begins with *chunk*, and add it to the upload."""
-        parts = dict(self.upload.parts)
+        parts = dict(self.upload.parts)  # sizes by blob key, in the order of the file
         last_key = next(reversed(parts), None)
         merged_key = None
         if last_key and parts[last_key] < MIN_PART_BYTES:

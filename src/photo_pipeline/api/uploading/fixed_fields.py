@@ -70,7 +70,8 @@ def _apply_fixed_texts(form: Form, user: EndUser) -> None:
         if user.may_write(name):
             continue
         fixed = user.fixed.get(name)
-        if form.texts.pop(name, fixed) != fixed:  # another value was sent
+        sent = form.texts.pop(name, fixed)
+        if sent != fixed:
             form.ignore(name, user.why_ignored(name))
         if fixed is not None:  # even an empty value overrides the metadata in the file or sidecar
             form.texts[name] = fixed

@@ -104,7 +104,10 @@ async def read_form(
 
 
 async def read_tus_metadata(header: str) -> Form:
-    """Parse ``Upload-Metadata``, which has the fields of a form. Other keys are no error."""
+    """Parse the tus header ``Upload-Metadata`` like a form; unknown keys are ignored.
+
+    The header is a comma-separated list. Each item is a key, a space, and a value in base64.
+    """
     form = Form()
     paths = {}
     for pair in header.split(","):
@@ -156,8 +159,10 @@ async def _read_part(part: Part, form: Form, upload: Upload, limits: FileLimits)
             _set_path(form, part.filename)
     elif part.name in _KNOWN:
         await _read_field(part, form)
-    elif await _skip_field(part):
-        _ignore_unknown(form, part.name)
+    else:
+        had_value = await _skip_field(part)
+        if had_value:
+            _ignore_unknown(form, part.name)
 
 
 async def _read_field(part: Part, form: Form) -> None:

@@ -86,12 +86,12 @@ class MultipartReader:
         delimiter = self._delimiter
         while (size := self._buffer.find(delimiter)) < 0:
             # The buffer may end with the start of a delimiter. Keep those bytes until more arrive.
-            longest_start = len(delimiter) - 1
-            size = self._buffer.rfind(b"\r", -longest_start)
-            if size < 0 or not delimiter.startswith(self._buffer[size:]):
-                size = len(self._buffer)
-            if size:
-                yield self._take(size)
+            max_tail_bytes = len(delimiter) - 1
+            tail_at = self._buffer.rfind(b"\r", -max_tail_bytes)
+            may_be_delimiter = tail_at >= 0 and delimiter.startswith(self._buffer[tail_at:])
+            safe_size = tail_at if may_be_delimiter else len(self._buffer)
+            if safe_size:
+                yield self._take(safe_size)
             await self._receive()
         if chunk := self._take(size, skip=len(delimiter)):
             yield chunk

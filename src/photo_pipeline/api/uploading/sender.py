@@ -50,7 +50,12 @@ class Sender:
         return f"{self.name}\n{self.owner}" if self.owner else self.name
 
     def check_replacement(self, plans: Plans, preset: Preset) -> None:
-        """Refuse a photo with another preset; for a token, only if that would avoid a gate."""
+        """Raise unless the sender may replace the file of a photo that has *preset*.
+
+        A key that is limited to one preset may replace only photos with that preset. An end user's
+        token may also replace other photos, unless the new file would then avoid the moderation
+        gate of the token's preset.
+        """
         if not self.limits.preset:
             return
         fixed = plans.presets.named(self.limits.preset)

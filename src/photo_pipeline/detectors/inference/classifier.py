@@ -40,7 +40,8 @@ class ImageClassifier:
             raise ValueError(NO_ONNX if folder.is_dir() else "no such folder, or not downloaded")
         config = _read_json(folder / CONFIG)
         self._preprocessor = _read_json(folder / PREPROCESSOR)
-        names = config.get("id2label") or dict(enumerate(config.get("label_names", ())))  # or timm
+        # transformers stores the class names in id2label, and timm in label_names.
+        names = config.get("id2label") or dict(enumerate(config.get("label_names", ())))
         self._class_count = len(names)
         self._indexes = list({index for label in labels for index in _find_class(label, names)})
         self._multi_label = config.get("problem_type") == "multi_label_classification"
@@ -49,10 +50,12 @@ class ImageClassifier:
 
     def score(self, picture: Image.Image) -> float:
         """Return the sum of the probabilities of the classes, at most 1."""
-        is_half = self._session.get_inputs()[0].type == "tensor(float16)"
-        pixels = preprocess(picture, self._preprocessor).astype("f2" if is_half else "f4")
+        takes_float16 = self._session.get_inputs()[0].type == "tensor(float16)"
+        pixels = preprocess(picture, self._preprocessor).astype("f2" if takes_float16 else "f4")
         values = run(self._session, pixels)[0].astype(np.float64).ravel()
         _check_output(values, self._class_count)
+        # Some exports return probabilities, and others logits. The probabilities add up to 1,
+        # unless the model scores each class independently.
         independent = self._multi_label or len(values) == 1
         are_probabilities = (
             self._session.get_outputs()[0].name != "logits"
@@ -142,15 +145,20 @@ def _resize(picture: Image.Image, config: Mapping[str, Any], processor: str) -> 
         raise ValueError(f"{PREPROCESSOR} has no size")
     crop_size = config.get("crop_size") if config.get("do_center_crop") else None
     crop_width, crop_height = _sides(crop_size or size)
+    # Find the width and height to which transformers would resize the picture before it crops.
     default_share = 0.875 if processor.startswith(("ConvNext", "Levit")) else 1
     share = config.get("crop_pct") or default_share
     width, height = (int(side / share) for side in _sides(size))
-    is_edge = KEEPS_ASPECT_RATIO.match(processor) if isinstance(size, int) else "width" not in size
+    if isinstance(size, int):
+        is_shortest_edge = bool(KEEPS_ASPECT_RATIO.match(processor))
+    else:
+        is_shortest_edge = "width" not in size
     if processor.startswith("ConvNext") and crop_width >= MIN_UNCROPPED_SIDE:
         width, height = crop_width, crop_height
-    elif is_edge:
+    elif is_shortest_edge:
         edge = width
         width, height = (edge * side // min(picture.size) for side in picture.size)
+    # Centre the crop in that size, and map its corners back to the pixels of *picture*.
     left = (width - crop_width) // 2
     top = (height - crop_height) // 2
     corners = np.array([(left, top), (left + crop_width, top + crop_height)])

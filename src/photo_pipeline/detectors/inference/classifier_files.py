@@ -24,7 +24,10 @@ NO_ONNX: Final = (
 
 
 def custom_classifier() -> str | None:
-    """Return PHOTO_UNSAFE_MODEL, unless it names a built-in model and no model's folder."""
+    """Return PHOTO_UNSAFE_MODEL, or None if it names a built-in model.
+
+    A local model folder with the same name takes precedence over the built-in model.
+    """
     source = model_settings().unsafe_model
     if source in {MARQO, OPEN_NSFW} and not os.path.isfile(Path(source, CONFIG)):  # noqa: PTH113
         return None
@@ -60,12 +63,12 @@ def weight_files(folder: Path) -> list[Path]:
     return onnx_files(folder) or list(folder.glob(WEIGHTS))
 
 
-@cache  # like the loaded model, even if the files change later
+@cache  # a process keeps its loaded model, so the hash must not follow later changes of the files
 def sha256_of(*paths: Path) -> str:
     digest = hashlib.sha256()
     for path in paths:
         with path.open("rb") as file:
-            hashlib.file_digest(file, lambda: digest)
+            hashlib.file_digest(file, lambda: digest)  # adds each file to the same digest
     return digest.hexdigest()
 
 

@@ -49,7 +49,10 @@ class HubModel:
         return f"{self.sha256[:16]}-{self.name}.incomplete"
 
     def path(self) -> Path:
-        """Return the path of the verified, converted file, or raise ModelUnavailableError."""
+        """Return the path of the verified, converted file, or raise ModelUnavailableError.
+
+        If ``problem`` finds nothing wrong with a file that cannot be used, its hash must differ.
+        """
         if path := self._converted():
             return path
         raise ModelFileError(self.problem() or ModelProblem.OTHER_HASH)

@@ -64,7 +64,9 @@ def unsafe_model_problem() -> ModelProblem | None:
     if not wants_marqo():
         return open_nsfw_problem()
     problem = marqo_problem()
-    return problem if problem and open_nsfw_problem() else None
+    if problem and open_nsfw_problem():  # the fallback cannot run either
+        return problem
+    return None
 
 
 def unsafe_model_reason() -> str | None:
@@ -74,9 +76,11 @@ def unsafe_model_reason() -> str | None:
 
 
 def is_superseded(sha256: str | None) -> bool:
-    """Return whether the other built-in model is selected instead of *sha256*, and can run.
+    """Return whether a score by the built-in model with this *sha256* is out of date.
 
-    Recipes cannot decide this: the default model may arrive while its fallback scores a photo.
+    It is if the settings select the other built-in model, and that model can run. The stage's
+    recipe, a hash of its inputs, cannot show which model ran: the download of the default model may
+    finish while the fallback is scoring a photo.
     """
     if custom_classifier():
         return False

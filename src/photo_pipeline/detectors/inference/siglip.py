@@ -70,10 +70,11 @@ def picture_vector(picture: Image.Image) -> Array:
     The model runs once for consecutive calls with the same object, so tags, rules and search share
     one run. Do not change the picture between such calls.
     """
-    if _LATEST.vector is None or _LATEST.picture is None or _LATEST.picture() is not picture:
+    latest_picture = None if _LATEST.picture is None else _LATEST.picture()  # a weak reference
+    if _LATEST.vector is None or latest_picture is not picture:
         # As in training: squeeze the whole picture into a square, with a bilinear filter.
         pixels = np.asarray(shrink(picture, (SIDE, SIDE), by=BILINEAR))
-        ((vector,),) = run(_image_session(), pixels)
+        ((vector,),) = run(_image_session(), pixels)  # one output with one row
         vector.flags.writeable = False
         _LATEST.picture = weakref.ref(picture)
         _LATEST.vector = vector

@@ -1,6 +1,9 @@
 """Input and output formats of object detectors of the YOLO family.
 
 ``recognise_layout`` identifies the format by the shapes of the outputs, and has a table of them.
+
+These models divide the picture into several grids, and propose boxes for each *cell*. A grid's
+*stride* is the side of its cells in pixels.
 """
 
 from collections.abc import Callable, Sequence
@@ -114,6 +117,7 @@ def _cells(side: int, strides: Sequence[int]) -> Array:
 
 
 def _best(boxes: Array, scores: Array) -> Objects:
+    """Give each box its best class. *scores* has a row per box and a column per class."""
     return Objects(boxes, scores.max(1), scores.argmax(1).astype(np.int64))
 
 
@@ -164,24 +168,31 @@ def _yolov10(outputs: Sequence[Array], side: int, classes: int) -> Objects:
 
 
 def _nanodet(outputs: Sequence[Array], side: int, classes: int) -> Objects:
+    # Each output is 1 x cells x values. The outputs with one value per class are the scores.
     ordered = sorted(outputs, key=lambda output: -output.shape[1])  # the finest grid first
     scores = np.concatenate([output[0] for output in ordered if output.shape[2] == classes])
     distances = np.concatenate([output[0] for output in ordered if output.shape[2] != classes])
     cells = _cells(side, STRIDES)
-    centres = (cells[:, :2] + 0.5) * cells[:, 2:]
+    positions = cells[:, :2]
+    strides = cells[:, 2:]
+    centres = (positions + 0.5) * strides
     return _best(_from_distances(centres, distances, cells), scores)
 
 
 def _nanodet_plus(outputs: Sequence[Array], side: int, classes: int) -> Objects:
     rows = outputs[0][0]
     cells = _cells(side, MORE_STRIDES)
-    boxes = _from_distances(cells[:, :2] * cells[:, 2:], rows[:, classes:], cells)
+    positions = cells[:, :2]
+    strides = cells[:, 2:]
+    distances = rows[:, classes:]
+    boxes = _from_distances(positions * strides, distances, cells)
     return _best(boxes, rows[:, :classes])
 
 
 def _from_distances(centres: Array, distances: Array, cells: Array) -> Boxes:
     """Convert distributions of the distance to each side to boxes (Li et al. 2020)."""
     bins = distances.reshape(len(distances), BOX_VALUES, -1)
+    # A softmax gives each bin a weight. The distance in cells is the weighted mean bin number.
     weights = np.exp(bins - bins.max(2, keepdims=True))
     weights /= weights.sum(2, keepdims=True)
     bin_numbers = np.arange(bins.shape[-1], dtype=np.float32)

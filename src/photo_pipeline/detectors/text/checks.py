@@ -1,4 +1,8 @@
-"""Check the text of a photo, of its views and of its watermark, and choose the lines to store."""
+"""Check the text of a photo, of its views and of its watermark, and choose the lines to store.
+
+A *view* is another picture that the file can show, such as a frame of an animation. The main
+picture has the view None. A *flag* is a reason for review, such as ``phone`` or ``url``.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
@@ -35,23 +39,27 @@ def add_text(
     parameters: DetectParameters,
 ) -> list[Flag]:
     """Add the fact ``text`` and its report to *found*, and return the flags for the text."""
-    names: list[str] = [*parameters.review_text]
+    wanted_flags: list[str] = [*parameters.review_text]
     if parameters.review_words:
-        names.append(WORD)
-    readings = _read_all(picture, views if names else {}, found)
+        wanted_flags.append(WORD)
+    views_to_read = views if wanted_flags else {}
+    readings = _read_all(picture, views_to_read, found)
     checked = [
         each._replace(view=view)
         for view, reading in readings.items()
         for each in check_lines(reading.lines, parameters)
     ]
+    # Remove the detector's raw reading from the facts. Only selected lines are stored.
     has_run = found.facts.pop(TEXT.name, None) is not None
     if has_run and not parameters.blur_faces:  # a badge or a bib number identifies a person
         found.facts[TEXT.name] = _lines_to_store(checked, parameters)
     raised = {name for each in checked for name in each.flags} | _check_watermark(parameters)
     is_complete = has_run and all(reading.is_complete for reading in readings.values())
+    # Text that was not read may contain anything. So after an incomplete reading, the flags that no
+    # line has raised are returned too, as unchecked.
     return [
         Flag(kind="text", name=name, checked=name in raised)
-        for name in names
+        for name in wanted_flags
         if name in raised or not is_complete
     ]
 
@@ -79,12 +87,13 @@ def check_lines(lines: Sequence[Line], parameters: DetectParameters) -> list[Che
     """Return *lines* in reading order, with their flags."""
     rows = _rows(lines)
     ordered = [line for row in rows for line in row]
-    # Each box is also checked alone, because a number beside a phone number would hide it.
+    # Check each line alone, and joined with the other lines of its row. Joining alone is not
+    # enough: a phone number may no longer match when other digits follow it.
     alone = _flags_by_text([[line.text] for line in ordered], parameters)
     joined = _flags_by_text([[line.text for line in row] for row in rows], parameters)
     return [
-        CheckedLine(line, sorted(first | second))
-        for line, first, second in zip(ordered, alone, joined, strict=True)
+        CheckedLine(line, sorted(flags_alone | flags_joined))
+        for line, flags_alone, flags_joined in zip(ordered, alone, joined, strict=True)
     ]
 
 
@@ -100,6 +109,7 @@ def _rows(lines: Sequence[Line]) -> list[list[Line]]:
 
 
 def _continues(first: Line, second: Line) -> bool:
+    """Return whether *second* begins at the height of *first*, within MAX_GAP of its end."""
     left, top, width, height = first.box
     next_left, next_top, _, next_height = second.box
     is_level = top < next_top + next_height / 2 < top + height
@@ -113,12 +123,13 @@ def _flags_by_text(rows: Sequence[Sequence[str]], parameters: DetectParameters) 
     page = "\n".join(map(" ".join, plain))
     findings = [each for each in find_contacts(page) if each.name in parameters.review_text]
     findings += find_words(page, parameters.review_words)
+    # Each text gets the findings that overlap its part of the page.
     flags = []
     start = 0
     for text in (text for row in plain for text in row):
         end = start + len(text)
         flags.append({each.name for each in findings if each.start < end and start < each.end})
-        start = end + 1
+        start = end + 1  # skip the space or line break
     return flags
 
 
@@ -136,8 +147,9 @@ def _lines_to_store(
     """Return at most MAX_LINES in their order. Flagged lines have priority, then tall lines."""
     lines = list(_worth_storing(checked, parameters))
     ranked = sorted(lines, key=lambda each: (not each.flags, -each.line.height))
+    kept_in_order = sorted(ranked[:MAX_LINES], key=lines.index)
     stored = []
-    for line, flags, view in sorted(ranked[:MAX_LINES], key=lines.index):
+    for line, flags, view in kept_in_order:
         optional = {"flags": flags, "view": view}
         stored.append(line._asdict() | {name: value for name, value in optional.items() if value})
     return stored

@@ -36,29 +36,38 @@ _DOMAINS: Final = (
     "|ar|cl|pe|za|it|in|at|be"
 )
 _NETWORKS: Final = "ig|insta|instagram|telegram|tiktok|snap|snapchat|wechat|twitter|discord"
-_NEXT_DIGIT: Final = r"([ ()./_-]{0,3}\d|[ ()-]{0,2}o(?=o*[ -]?\d))"  # OCR confuses 0 and o
+_NEXT_DIGIT: Final = r"([ ()./_-]{0,3}\d|[ ()-]{0,2}o(?=o*[ -]?\d))"
+"""Matches one more digit of a phone number, with the separators before it. An "o" counts if a digit
+follows, because OCR confuses it with 0."""
 _PHONE_WORDS: Final = "call|tel|telefono|tfno|phone|ph|fax|sms|whatsapp|llama|movil"
 
 _CONTACTS: Final = {
     "email": (
+        # ann@example.de
         r"[\w.+-]{1,64}@ ?[\w-]{2,63}(\.[\w-]{1,63}){0,4}\.[a-z]{2,}",
+        # ann @ example, com
         rf"[\w.+-]{{1,64}} ?@ ?[\w-]{{2,63}} ?[., ] ?({_COMMON_DOMAINS})\b",
+        # ann @ gmail
         r"[\w.+-]{1,64} ?@ ?(gmail|hotmail|outlook|yahoo|icloud)[\w.]*",
     ),
     "url": (
-        r"(https?:|www ?[.,] ?)\S{4,}",
-        rf"[\w-]{{3,63}}\.({_DOMAINS})\b",
-        r"[\w-]{3,63} ?[.,] ?(com|org)\b(?! [a-z])",
-        r"[a-z]\.[a-z]{2,6}/[\w@+]{3,}",
+        r"(https?:|www ?[.,] ?)\S{4,}",  # www, example
+        rf"[\w-]{{3,63}}\.({_DOMAINS})\b",  # example.shop
+        r"[\w-]{3,63} ?[.,] ?(com|org)\b(?! [a-z])",  # "example, com", unless a word follows
+        r"[a-z]\.[a-z]{2,6}/[\w@+]{3,}",  # a short link, such as t.me/ann
     ),
-    "handle": (r"@[a-z_][\w.]{2,}", r"@ ?[a-z\d]+[_.][a-z]\w+", rf"\b({_NETWORKS}) ?: ?\w{{3,}}"),
+    "handle": (
+        r"@[a-z_][\w.]{2,}",  # @ann
+        r"@ ?[a-z\d]+[_.][a-z]\w+",  # @ ann_lee
+        rf"\b({_NETWORKS}) ?: ?\w{{3,}}",  # such as "insta: ann"
+    ),
     "phone": (
-        rf"\+ ?\d{_NEXT_DIGIT}{{7,14}}",
-        rf"\b({_PHONE_WORDS})\W{{0,3}}\d{_NEXT_DIGIT}{{6,14}}",
-        rf"(?<!\d)00[1-9]{_NEXT_DIGIT}{{8,13}}",
+        rf"\+ ?\d{_NEXT_DIGIT}{{7,14}}",  # international, with +
+        rf"\b({_PHONE_WORDS})\W{{0,3}}\d{_NEXT_DIGIT}{{6,14}}",  # after a word such as "tel"
+        rf"(?<!\d)00[1-9]{_NEXT_DIGIT}{{8,13}}",  # international, with 00
         # Usual spellings count even beside other digits, such as a price or a second number.
-        r"\d{3}[). -] ?\d{3}[. -]\d{4}",
-        r"(?<!\d)[6-9]\d\d( \d{3} \d{3}| \d\d \d\d \d\d)",
+        r"\d{3}[). -] ?\d{3}[. -]\d{4}",  # North American
+        r"(?<!\d)[6-9]\d\d( \d{3} \d{3}| \d\d \d\d \d\d)",  # Spanish
         rf"(?<![\d.,])0[1-9]{_NEXT_DIGIT}{{8}}",  # with a trunk prefix
         r"(?<!\d)\d{9,12}(?!\d)",
         # 9 to 12 digits in any grouping. Product codes and card numbers have more.
@@ -97,6 +106,7 @@ def find_contacts(text: str) -> Iterator[TextMatch]:
 
 
 def _blanked(pattern: re.Pattern[str], text: str) -> str:
+    """Overwrite the matches with line breaks, so that the rest of *text* keeps its offsets."""
     return pattern.sub(lambda match: "\n" * len(match[0]), text)
 
 
@@ -110,4 +120,5 @@ def find_words(text: str, phrases: Sequence[str]) -> Iterator[TextMatch]:
 
 
 def _is_inside_word(text: str, index: int) -> bool:
+    """Return whether the characters before and at *index* belong to the same word."""
     return index > 0 and re.fullmatch(_SPACED * 2, text[index - 1 : index + 1]) is not None

@@ -25,7 +25,7 @@ DEVIATION: Final = np.array([0.229, 0.224, 0.225], np.float32)
 
 LINE_HEIGHT: Final = 48  # pixels, as the recognizer needs it
 PADDING: Final = 16  # pixels after a line, or its last character may be lost
-# Lengths are multiples of a line's height, which is about three characters.
+# The following lengths are multiples of a line's height. About three characters have the length 1.
 MIN_VERTICAL_LENGTH: Final = 1.5  # a shorter, upright box is a single character
 MIN_FLIPPED_LENGTH: Final = 2.5  # shorter lines are not turned over, so that 66 is not read as 99
 END_MARGIN: Final = 0.3  # without it, the model often drops a leading @
@@ -116,13 +116,15 @@ def _pieces(corners: Corners) -> Iterator[Corners]:
     if height > MIN_VERTICAL_LENGTH * width:
         corners = np.roll(corners, 1, axis=0)
         width, height = height, width
-    share = min(1, MAX_LINE_LENGTH * height / width)
+    share = min(1, MAX_LINE_LENGTH * height / width)  # of the line's width, for each piece
     count = math.ceil(2 / share - 1)  # neighbours overlap by at least half
     top_left, bottom_left, _, top_right = corners
     left_side = np.array([top_left, bottom_left, bottom_left, top_left])
     along = top_right - top_left
     for start in np.linspace(0, 1 - share, count):
-        yield left_side + np.outer([start, start, start + share, start + share], along)
+        # Move the two left corners along the line to the start, and the other two to the end.
+        end = start + share
+        yield left_side + np.outer([start, start, end, end], along)
 
 
 def _size(corners: Corners) -> tuple[int, int]:
@@ -136,12 +138,14 @@ def _read_line(model: OcrModel, picture: Image.Image, corners: Corners) -> Line:
     width, height = _size(corners)
     top_left, _, _, top_right = corners
     margin = (top_right - top_left) * END_MARGIN * height / width
+    # Move the two left corners to the left, and the two right corners to the right.
     wider = corners + np.outer([-1, -1, 1, 1], margin)
     quad = wider.ravel().tolist()
     strip = picture.transform(_size(wider), Image.Transform.QUAD, quad, Image.Resampling.BICUBIC)
     score, text = _recognize(model, strip)
     if score < CERTAIN and width > MIN_FLIPPED_LENGTH * height:
-        score, text = max((score, text), _recognize(model, strip.rotate(180)))
+        upside_down = _recognize(model, strip.rotate(180))
+        score, text = max((score, text), upside_down)  # the higher score wins
     bounds = np.concatenate([corners.min(axis=0), corners.max(axis=0)], dtype=np.float32)
     return Line(text, round(score, SCORE_DIGITS), as_fractions(bounds, picture.size))
 
@@ -149,9 +153,12 @@ def _read_line(model: OcrModel, picture: Image.Image, corners: Corners) -> Line:
 def _recognize(model: OcrModel, strip: Image.Image) -> tuple[float, str]:
     """Return the score and the text of a horizontal *strip*."""
     width = math.ceil(strip.width * LINE_HEIGHT / strip.height)
-    pixels = _bgr(strip, width, LINE_HEIGHT) * 2 - 1
-    steps = _infer(model.recognizer, np.pad(pixels, ((0, 0), (0, PADDING), (0, 0))))
-    if steps.shape[1] != len(model.alphabet):  # nonsense would pass every check
+    pixels = _bgr(strip, width, LINE_HEIGHT) * 2 - 1  # from -1 to 1
+    padded_right = np.pad(pixels, ((0, 0), (0, PADDING), (0, 0)))
+    # The model steps from left to right. Each row has one step's probability for each character.
+    steps = _infer(model.recognizer, padded_right)
+    # A wrong alphabet would turn all text into nonsense, in which moderation finds nothing.
+    if steps.shape[1] != len(model.alphabet):
         raise ValueError("the OCR model's list of characters belongs to another model")
     best = steps.argmax(axis=1)
     is_blank = best == 0

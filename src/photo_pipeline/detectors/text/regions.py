@@ -40,6 +40,7 @@ def line_corners(scores: Array) -> Iterator[Corners]:
 
 def _connected_regions(mask: NDArray[np.bool_]) -> list[list[_Run]]:
     """Group the runs of *mask* that touch each other, by union-find."""
+    # Find where the mask changes within a row. These places alternate: a run starts, the run ends.
     ys, xs = np.nonzero(np.diff(mask, axis=1, prepend=False, append=False))
     runs = list(zip(ys[::2].tolist(), xs[::2].tolist(), xs[1::2].tolist(), strict=True))
     parents = list(range(len(runs)))
@@ -50,7 +51,9 @@ def _connected_regions(mask: NDArray[np.bool_]) -> list[list[_Run]]:
             index = parents[index]
         return index
 
-    labels = np.full((len(mask) + 1, mask.shape[1]), -1, np.int32)  # row y has the runs above y
+    # Each pixel gets the index of its run, or -1. An extra row at the top shifts all rows down, so
+    # labels[y] is the row above y, even for y = 0.
+    labels = np.full((len(mask) + 1, mask.shape[1]), -1, np.int32)
     for index, (y, start, end) in enumerate(runs):
         labels[y + 1, start:end] = index
         touching = labels[y, max(0, start - 1) : end + 1]
@@ -64,17 +67,20 @@ def _connected_regions(mask: NDArray[np.bool_]) -> list[list[_Run]]:
 
 def _rectangle(runs: list[_Run]) -> Corners | None:
     """Return the smallest rectangle around *runs* with its margin, or None for a speck."""
+    # Take the centres of the first and the last pixel of each run. Rotate these points by every
+    # angle, and choose the angle at which their bounding box has the smallest area.
     ends = np.array([(x, y) for y, start, end in runs for x in (start, end - 1)]) + 0.5
-    rotated = _ROTATIONS @ ends.T
+    rotated = _ROTATIONS @ ends.T  # the axes are angle, coordinate (x or y) and point
     lows = rotated.min(axis=2)
     highs = rotated.max(axis=2)
     best = (highs - lows).prod(axis=1).argmin()
     width, height = highs[best] - lows[best]
     if min(width, height) < MIN_SIDE:
         return None
-    margin = EXPANSION * width * height / (2 * (width + height)) + 0.5
+    perimeter = 2 * (width + height)
+    margin = EXPANSION * width * height / perimeter + 0.5  # 0.5: from a pixel's centre to its edge
     left, top = lows[best] - margin
     right, bottom = highs[best] + margin
     upright = np.array([(left, top), (left, bottom), (right, bottom), (right, top)])
-    corners: Corners = upright @ _ROTATIONS[best]
+    corners: Corners = upright @ _ROTATIONS[best]  # rotate back
     return corners

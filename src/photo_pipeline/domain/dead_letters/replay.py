@@ -81,6 +81,7 @@ def decide(
         raise DeadLetterObsoleteError("the photo was deleted")
     if isinstance(message, OutcomeEvent):
         return NotifyAgain(message)
+    # If the run processes a replacement file (the candidate), decide by the stages of that file.
     return _decide_for_stage(message, with_candidate(photo), blocklist_label, at)
 
 
@@ -102,8 +103,8 @@ def is_of_run_before(case: CaseFile, run: int) -> bool:
 
 def is_of_deletion(case: CaseFile, photo: Photo) -> bool:
     """Return whether the dead letter is the event ``photo.deleted`` of *photo*."""
-    is_candidate = photo.status is PhotoStatus.DELETED and not is_of_stage(case)
-    return is_candidate and bool(re.match(deletion_message_ids(photo), case.message.id or ""))
+    may_be_deletion = photo.status is PhotoStatus.DELETED and not is_of_stage(case)
+    return may_be_deletion and bool(re.match(deletion_message_ids(photo), case.message.id or ""))
 
 
 def deletion_message_ids(tombstone: Photo) -> str:

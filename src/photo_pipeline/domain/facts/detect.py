@@ -1,4 +1,8 @@
-"""Read the facts of the stage ``detect``. ``views/detection.py`` describes them for clients."""
+"""Read the facts of the stage ``detect``. ``views/detection.py`` describes them for clients.
+
+*Facts* are the JSON results that a stage stores. A *view* is a picture that the file can show, such
+as a frame of an animation.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

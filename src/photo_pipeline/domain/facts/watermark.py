@@ -44,7 +44,7 @@ class WatermarkFacts:
         return f"{sources[0]}-watermarked" if sources else None
 
     def box(self, source: str) -> Sequence[float] | None:
-        """Return the box of the watermark on the copy of the rendition *source*, if recorded."""
+        """Return where the watermark was drawn on the rendition *source*, or None if unknown."""
         return self._marks.get(source, {}).get("box")
 
     @property

@@ -2,6 +2,8 @@
 
 Tan and Le, "EfficientNet: rethinking model scaling for convolutional neural networks" (2019),
 in the Lite variant: no squeeze-and-excite, ReLU6 instead of swish.
+
+Throughout this module, ``features`` is the name of the previous layer's output in the graph.
 """
 
 from collections.abc import Mapping
@@ -39,15 +41,15 @@ def to_onnx(weights: Weights) -> bytes:
     """
     network = _EfficientNet(weights)
     graph = network.graph
-    last = network.convolution(INPUT, "conv_stem", "bn1", stride=STEM_STRIDE)
+    features = network.convolution(INPUT, "conv_stem", "bn1", stride=STEM_STRIDE)
     for stage, stride in enumerate(STAGE_STRIDES):
-        last = _stage(network, last, f"blocks.{stage}", stride)
-    last = network.convolution(last, "conv_head", "bn2")
-    last = graph.add("GlobalAveragePool", [last])
-    last = graph.add("Flatten", [last], axis=1)
+        features = _stage(network, features, f"blocks.{stage}", stride)
+    features = network.convolution(features, "conv_head", "bn2")
+    features = graph.add("GlobalAveragePool", [features])
+    features = graph.add("Flatten", [features], axis=1)
     dense = [graph.tensor(weights[f"classifier.{part}"]) for part in ("weight", "bias")]
-    last = graph.add("Gemm", [last, *dense], transB=1)
-    graph.nodes.append(onnx.node("Softmax", [last], OUTPUT, axis=1))
+    features = graph.add("Gemm", [features, *dense], transB=1)
+    graph.nodes.append(onnx.node("Softmax", [features], OUTPUT, axis=1))
     return onnx.model(
         name="efficientnet_lite0",
         nodes=graph.nodes,
@@ -57,29 +59,31 @@ def to_onnx(weights: Weights) -> bytes:
     )
 
 
-def _stage(network: "_EfficientNet", last: str, name: str, stride: int) -> str:
+def _stage(network: "_EfficientNet", features: str, name: str, stride: int) -> str:
     """Append the blocks of a stage; all but the first have a residual connection."""
     number = 0
     while f"{name}.{number}.conv_dw.weight" in network.weights:
         if number == 0:
-            last = _block(network, last, f"{name}.{number}", stride)
+            features = _block(network, features, f"{name}.{number}", stride)
         else:
-            output = _block(network, last, f"{name}.{number}", stride=1)
-            last = network.graph.add("Add", [last, output])
+            output = _block(network, features, f"{name}.{number}", stride=1)
+            features = network.graph.add("Add", [features, output])
         number += 1
-    return last
+    return features
 
 
-def _block(network: "_EfficientNet", last: str, name: str, stride: int) -> str:
+def _block(network: "_EfficientNet", features: str, name: str, stride: int) -> str:
     """Append one block: expansion (not in the first stage), depthwise convolution, projection."""
     norms = iter(f"{name}.bn{number}" for number in (1, 2, 3))
     # timm names the projection "conv_pwl" if "conv_pw" is the expansion.
     expands = f"{name}.conv_pwl.weight" in network.weights
     if expands:
-        last = network.convolution(last, f"{name}.conv_pw", next(norms))
-    last = network.convolution(last, f"{name}.conv_dw", next(norms), stride=stride, depthwise=True)
+        features = network.convolution(features, f"{name}.conv_pw", next(norms))
+    features = network.convolution(
+        features, f"{name}.conv_dw", next(norms), stride=stride, depthwise=True
+    )
     project = f"{name}.conv_pwl" if expands else f"{name}.conv_pw"
-    return network.convolution(last, project, next(norms), relu=False)
+    return network.convolution(features, project, next(norms), relu=False)
 
 
 class _EfficientNet:
@@ -90,7 +94,7 @@ class _EfficientNet:
 
     def convolution(
         self,
-        last: str,
+        features: str,
         kernel: str,
         norm: str,
         *,
@@ -98,7 +102,7 @@ class _EfficientNet:
         depthwise: bool = False,
         relu: bool = True,
     ) -> str:
-        """Append the layers *kernel* and *norm* to the output *last*, as a single convolution."""
+        """Append the layers *kernel* and *norm* to *features*, as a single convolution."""
         values = self.weights[f"{kernel}.weight"]
         channels, _, height, width = values.shape
         pad = height // 2
@@ -110,7 +114,7 @@ class _EfficientNet:
         output = self.graph.add(
             "Conv",
             [
-                last,
+                features,
                 self.graph.tensor(values * scale[:, None, None, None]),
                 self.graph.tensor(shift - mean * scale),
             ],

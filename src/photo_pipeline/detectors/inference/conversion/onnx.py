@@ -53,11 +53,13 @@ def node(kind: str, inputs: Iterable[str], *outputs: str, **attributes: Attribut
 
 def value(name: str, shape: Sequence[Dimension], kind: str = "float32") -> bytes:
     """Return a ValueInfoProto, which describes an input or output."""
-    dimensions = b"".join(
-        _bytes(1, _text(2, size) if isinstance(size, str) else _number(1, size)) for size in shape
-    )
+    dimensions = b""
+    for size in shape:
+        dimension = _text(2, size) if isinstance(size, str) else _number(1, size)
+        dimensions += _bytes(1, dimension)
     tensor_type = _number(1, TYPES[kind]) + _bytes(2, dimensions)
-    return _text(1, name) + _bytes(2, _bytes(1, tensor_type))
+    type_proto = _bytes(1, tensor_type)
+    return _text(1, name) + _bytes(2, type_proto)
 
 
 def model(
@@ -102,6 +104,7 @@ def with_input_shape(data: bytes, shape: Sequence[Dimension]) -> bytes:
             graph += _bytes(field, declaration)
         elif field != _VALUE_INFO:  # shapes of intermediate values
             graph += encoded
+    # Replace the graph, and copy the other fields of the model.
     return b"".join(_bytes(n, graph) if n == _GRAPH else encoded for n, _, encoded in _fields(data))
 
 
@@ -113,6 +116,7 @@ class Graph:
         self.tensors: list[bytes] = []
 
     def tensor(self, values: NDArray[Any]) -> str:
+        """Add *values* as a float32 constant, and return its name."""
         return self.constant(values.astype(np.float32))
 
     def constant(self, values: NDArray[Any]) -> str:
@@ -139,9 +143,9 @@ def _fields(message: bytes) -> Iterator[tuple[int, bytes, bytes]]:
     """Yield number, content and complete encoding of each field; only varints and bytes occur."""
     start = 0
     while start < len(message):
-        key, end = _read_varint(message, start)
+        key, key_end = _read_varint(message, start)
         field, wire_type = divmod(key, 1 << _TYPE_BITS)
-        length, content_start = _read_varint(message, end)  # for _VARINT, the value itself
+        length, content_start = _read_varint(message, key_end)  # for _VARINT, the value itself
         end = content_start + (length if wire_type == _BYTES else 0)
         yield field, message[content_start:end], message[start:end]
         start = end
@@ -159,6 +163,7 @@ def _read_varint(data: bytes, start: int) -> tuple[int, int]:
 
 
 def _attribute(name: str, value: Attribute) -> bytes:
+    """Return an AttributeProto: the name, the value in the field for its type, and the type."""
     match value:
         case int():
             return _text(1, name) + _number(3, value) + _number(20, _INT)

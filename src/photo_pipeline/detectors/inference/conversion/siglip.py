@@ -95,7 +95,8 @@ def convert_token_table(data: memoryview) -> bytes:
     table = np.empty(len(embeddings), TOKEN_ROW)
     for start in range(0, len(table), TABLE_BATCH):
         rows = table[start : start + TABLE_BATCH]
-        rows["values"], rows["step"] = _quantize(embeddings[start : start + TABLE_BATCH], 127)
+        batch = embeddings[start : start + TABLE_BATCH]
+        rows["values"], rows["step"] = _quantize(batch, limit=127)
     return b"".join((data[:POSITIONS_BYTES], table.data))
 
 
@@ -125,13 +126,17 @@ def _unpack(data: memoryview, shapes: Shapes) -> dict[str, Array]:
 
 
 def _quantize(rows: Array, limit: int) -> tuple[NDArray[np.int8], Array]:
-    """Return *rows* as integers up to *limit*, and the step of each row."""
+    """Return *rows* as integers up to *limit*, and each row's step: the value of the integer 1."""
     steps = np.maximum(np.abs(rows).max(axis=1), np.float32(1e-12)) / np.float32(limit)
     return np.rint(rows / steps[:, None]).astype(np.int8), steps
 
 
 class _Network:
-    """The layers of both models. Activations have one row per token, and no batch dimension."""
+    """The layers of both models. Activations have one row per token, and no batch dimension.
+
+    The methods add nodes to an ONNX graph. They take and return the names of node outputs, and *x*
+    is the output of the previous layer.
+    """
 
     def __init__(self, weights: Mapping[str, Array], *, always_per_token: bool = False) -> None:
         self._weights = weights
@@ -168,7 +173,7 @@ class _Network:
         grid = op("Reshape", pixels, [across, PATCH, across, PATCH * 3])
         patches = op("Reshape", op("Transpose", grid, perm=[0, 2, 1, 3]), [PATCHES, -1])
         levels = op("Cast", patches, to=onnx.TYPES["float32"])
-        x = op("Sub", op("Div", levels, np.float32(127.5)), np.float32(1))
+        x = op("Sub", op("Div", levels, np.float32(127.5)), np.float32(1))  # from -1 to 1
         kernel, bias = self.parameters("embeddings.patch_embedding")
         positions = self._weights["embeddings.position_embedding.weight"]
         return self.exact(x, kernel.transpose(0, 2, 3, 1).reshape(WIDTH, -1), positions + bias)
@@ -210,6 +215,7 @@ class _Network:
         odd = list(range(1, tokens, 2))
         unit = op("LpNormalization", op("ReduceMean", keys, [0], keepdims=0))
         cosines = op("Gemm", op("Gather", unit, even), op("Gather", unit, odd), transB=1)
+        # Rank the even tokens by their similarity to their partners, the most similar first.
         best = op("ReduceMax", cosines, [1], keepdims=0)
         _, order = self._graph.add_many("TopK", self._names((best, [half])), 2)
         merged = op("Slice", order, [0], [MERGED_TOKENS])
@@ -271,6 +277,7 @@ class _Network:
     def _int8_per_token(
         self, x: str, weight: Array, bias: Array, *, after_gelu: bool = False
     ) -> str:
+        """Add a linear layer that quantizes each token with a scale of its own."""
         op = self.op
         one = np.float32(1)
         values, steps = _quantize(weight, MAX_WEIGHT)

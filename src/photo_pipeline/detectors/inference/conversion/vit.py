@@ -41,12 +41,16 @@ def convert(data: bytes) -> bytes:
 
 
 class _VisionTransformer:
-    """The layers of the model. Activations have one row per token, and no batch dimension."""
+    """The layers of the model. Activations have one row per token, and no batch dimension.
+
+    The methods add nodes to an ONNX graph. They take and return the names of node outputs, and *x*
+    is the output of the previous layer.
+    """
 
     def __init__(self, data: bytes) -> None:
         from safetensors.numpy import load  # noqa: PLC0415  # optional
 
-        self.unused = load(data)
+        self.unused = load(data)  # the weights by name; _tensor removes each one that it uses
         self.graph = onnx.Graph()
 
     def embed_patches(self, pixels: str) -> str:
