@@ -85,7 +85,8 @@ async def erase(
     await dead_letters.erase([photo.id], utc_now())
     why_kept = await remove_deleted(photo, photos, blobs)
     await publisher.outcome(messages.deletion_event(photo, publisher.public_url), trace=photo.trace)
-    await photos.clear_outbox(photo.id, photo.run, photo.revision)  # unless a restore has filled it
+    # If the photo was restored meanwhile, its revision differs, and the outbox stays pending.
+    await photos.clear_outbox(photo.id, photo.run, photo.revision)
     log.info("photo.erased", photo_id=photo.id)
     return why_kept
 

@@ -2,6 +2,9 @@
 
 One ``notify`` process, the leader, sends all purges. It calls each cache with one request at a
 time, so it can batch cache tags and keep to the cache's rate limit.
+
+A purge asks a cache, such as a CDN, to drop a photo's pictures; the photo's id is their cache tag.
+In its response, a cache may state its batch size: how many ids it accepts in one request.
 """
 
 import asyncio
@@ -72,7 +75,8 @@ class CachePurger:
             self._stated_batch = None  # the cache may now refuse several ids
             self._pause(error)
             return False
-        # A cache that no longer states its batch may have purged only the first id.
+        # Count only as many ids as this response allows. The cache may have stopped supporting
+        # batches since the previous request, and then it has purged only the first id.
         accepted = owed[: self.batch or self._stated_batch]
         self.error = None
         self._failures = 0
@@ -108,6 +112,7 @@ class _Leader:
         errors = {each.cache: each.error for each in self.purgers if each.error}
         was_leader = self.leads
         leads = was_leader
+        # The lease also stores the caches' errors, so renew it early when they change.
         if not was_leader or now >= self.renew_at or errors != self.reported:
             leads = await self.store.lead(self.process, LEASE_S, errors)
             self.renew_at = now + LEASE_S / 3

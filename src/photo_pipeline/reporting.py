@@ -14,17 +14,21 @@ from photo_pipeline.storage.photos import Applied, Photos
 async def add_report(
     photos: Photos, photo_id: str, report: Report, *, reason: str | None, actor: Actor
 ) -> Applied:
-    """Add *report*, unless its reference is known. It is *applied* if it has an event to publish.
+    """Add *report*, unless the photo already has a report with the same reference.
+
+    A photo lists up to MAX_LISTED reports, and further reports are only counted. The result is
+    ``applied`` if the report was listed, and so has an event to publish.
 
     Raises UnknownPhotoError, PhotoDeletedError or NotAppealableError.
     """
-    while True:
+    while True:  # retry if the photo changes between the read and the write
         photo = (await photos.get(photo_id)).existing()
         if await _is_repeated(photo, report, photos):
             return Applied(photo, applied=False)
         _require_appealable(photo, report)
         change = photo_reported(photo, report, reason=reason, actor=actor, at=decision_time(photo))
-        # A full list gets only the few reports that change something: the first hold or appeal.
+        # Even a full list takes the first report of its kind, and the first report that hides the
+        # photo (and therefore purges the caches).
         is_first = change.purge is not None or report.kind not in photo.report_kinds
         if is_first or photo.report_count < MAX_LISTED:
             result = await photos.apply(photo.id, photo.run, change)

@@ -22,8 +22,9 @@ async def restoring_changes(
     if photo.status is not PhotoStatus.DELETED:
         return []
     require_restorable(photo, by_owner=actor.by_owner, at=utc_now())
-    if await blobs.size(photo.original) is None:  # releases up to 0.4.0 remove it
+    # Releases up to 0.4.0 remove the original of a deleted photo, even if it is in the trash.
+    if await blobs.size(photo.original) is None:
         raise PhotoDeletedError(f"photo {photo.id} was deleted, and its original is gone")
     label = await label_to_hold(undeleted(photo), blocklist)
-    restoration, *run = photo_restored(photo, label, at=decision_time(photo))
-    return [restoration.made_by(actor), *run]
+    restoration, *run_changes = photo_restored(photo, label, at=decision_time(photo))
+    return [restoration.made_by(actor), *run_changes]

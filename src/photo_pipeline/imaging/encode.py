@@ -188,13 +188,14 @@ def no_larger_than(
 
     Messengers and optimizers compress harder than our fast defaults. A preset's quality is kept.
     """
-    is_free = encoding.quality is None and encoding.format in (AUTO, "jpeg")
-    if len(picture.data) <= len(source) or not is_free or sniff(source[:HEAD_BYTES]) != "jpeg":
+    may_change = encoding.quality is None and encoding.format in (AUTO, "jpeg")
+    if len(picture.data) <= len(source) or not may_change or sniff(source[:HEAD_BYTES]) != "jpeg":
         return picture
     quality = _quality_of_jpeg(source)
     settings = encoding.model_dump(include={"progressive", "chroma"})
     if encoding.format == AUTO and _jpeg_settings(source)["chroma"] == "4:4:4":
         settings["chroma"] = "4:4:4"
+    # Try ever stronger compression, and stop at the first result that is small enough.
     trials = [{"quality": quality, "effort": OPTIMIZED_JPEG}]  # the same pixels in fewer bytes
     if quality > QUALITY["jpeg"]:  # the pixels change anyway, so keep the fast encoding
         quality = QUALITY["jpeg"]

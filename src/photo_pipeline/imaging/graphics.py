@@ -50,6 +50,7 @@ def is_graphic(image: Image.Image) -> bool:
     if sample.getcolors(FEW):  # None if there are more colours
         return True
     pixels = np.asarray(sample, np.int16)
+    # A step is the difference between horizontal neighbours, in the channel that differs most.
     steps = np.abs(pixels[:, 1:] - pixels[:, :-1]).max(axis=2)
     different = np.count_nonzero(steps > NEAR)
     edges = np.count_nonzero(steps >= EDGE)
@@ -85,6 +86,7 @@ def _with_fewer_shades(image: Image.Image) -> Image.Image:
     rounded = image.point(_ROUNDED * len(image.mode))
     error = _largest_differences(image, rounded)
     contrast = _largest_differences(image, image.filter(ImageFilter.BoxBlur(3)))
+    # Pack each pixel into one integer, so that whole colours can be compared.
     colours = np.asarray(image.convert("RGBA")).view(np.uint32)[..., 0]
     keep = error > contrast
     for shift in (1, -1):  # a pixel is flat if it equals both neighbours on one side

@@ -63,6 +63,7 @@ def without_hidden_colours(image: Image.Image) -> Image.Image:
 
 
 def with_palette(image: Image.Image) -> Image.Image:
+    """Convert *image* (RGB or RGBA) to a palette without loss, unless it has too many colours."""
     colours = image.getcolors(PALETTE)
     if colours is None:
         return image

@@ -99,7 +99,9 @@ def release_buffers() -> None:
 def _check_memory(image: Image.Image, size: tuple[int, int]) -> None:
     """Raise MemoryError if memory is short: the resampler would abort the process."""
     premultiplied = image.width * image.height if image.mode == "RGBA" else 0
-    needed = 4 * (size[0] * image.height + premultiplied)  # bytes of its intermediate pictures
+    new_width, _ = size
+    # The resampler's intermediate pictures take up to 4 bytes per pixel.
+    needed = 4 * (new_width * image.height + premultiplied)
     if needed >= PROBED_BYTES:
         bytes(needed)  # a trial allocation
 

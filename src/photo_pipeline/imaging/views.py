@@ -65,13 +65,15 @@ def other_views(
     Raises MemoryError.
     """
     views = Views()
-    for part, found in (  # generators, which render (and may fail) only in ``update``
+    # These generators render nothing until ``update`` consumes them, so each part fails alone.
+    parts = (
         ("gain_map", _hdr(original, rendition, image, edit)),
         ("transparency", _transparency(original, rendition, image, edit)),
         ("frames", _frames(original, image, edit)),
         (UNEDITED_VIEW, _unedited(original, edit)),
         *_dng_pictures(original),
-    ):
+    )
+    for part, found in parts:
         try:
             views.pictures.update(found)
         except PhotoPipelineError:
@@ -165,7 +167,8 @@ def _has_more_pages(original: bytes) -> bool:
         return True
     if not isinstance(source, TiffImageFile):
         return source.format == "HEIF" and getattr(source, "n_frames", 1) > 1
-    with suppress(PhotoPipelineError), only_our_errors():  # another program may read a broken page
+    # A broken page counts as a further picture, because another program may be able to read it.
+    with suppress(PhotoPipelineError), only_our_errors():
         for _ in range(MAX_PREVIEWS):
             if not source.tag_v2.next:
                 return False

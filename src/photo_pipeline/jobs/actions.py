@@ -138,7 +138,8 @@ def delete_photos(
         if result.applied:
             log.info("photo.deleted", photo_id=active.id, job=job.id)
             await erase_deleted(result.photo, photos, blobs, publisher, dead_letters)
-        elif result.photo.trash:  # its owner was faster, but must not undo this deletion
+        elif result.photo.trash:
+            # The photo is in the trash already. Keep its owner from restoring it after this job.
             await photos.retention.withdraw_from_owner(result.photo)
         return DONE
 

@@ -1,4 +1,7 @@
-"""The action ``reject_copies``: reject a photo with the same file, and report a similar one."""
+"""The action ``reject_copies``, which follows a moderator's rejection of a photo.
+
+Photos with the same file are rejected too. Photos that only look similar are reported for review.
+"""
 
 from dataclasses import dataclass, replace
 from functools import partial
@@ -47,7 +50,7 @@ class RejectCopies:
         result = await update_photo(self.photos, id_, partial(_rejecting, job, rejection))
         photo = result.photo
         if photo.sha256 == rejection.sha256:
-            if photo.trash:  # its owner was faster, and must not restore it
+            if photo.trash:  # the copy is deleted already, so keep its owner from restoring it
                 await self.photos.retention.withdraw_from_owner(photo)
             return result
         if not _is_undecided(photo, job) or not _is_similar(photo, rejection):
@@ -86,5 +89,5 @@ def _is_similar(photo: Photo, rejection: Rejection) -> bool:
     """Return False if the photo has got another picture since the job has listed it."""
     own_hash = photo.found and photo.found.hash
     if not own_hash or not rejection.hash:
-        return True  # it is being edited, and a moderator should still see it
+        return True  # a photo that is being edited has no hash, but a moderator should see it
     return hamming(own_hash, rejection.hash) <= NEAR

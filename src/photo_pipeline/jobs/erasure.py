@@ -2,6 +2,9 @@
 
 ``reconcile`` erases the photo storage and the database. Only the role ``archive`` knows the URL of
 the archive, so the job sets a flag in the tombstone and waits for that role to erase its copies.
+
+A tombstone is the status document of a deleted photo. A preserved photo must keep its files, so its
+erasure is deferred until the preservation ends.
 """
 
 import asyncio
@@ -53,7 +56,8 @@ class Erase:
         photo = await find_photo(self.stores.photos, active.id)
         if photo is None:
             return SKIPPED
-        if _was_transferred(photo, job):  # record that its former owner's erasure does not apply
+        if _was_transferred(photo, job):
+            # The photo has changed hands. Record that its former owner's erasure has spared it.
             spared = Takedown(subject=photo.id, kind=TakedownKind.SPARED, at=job.created_at)
             await record_takedowns([spared], self.blobs)
             return SKIPPED
@@ -66,14 +70,14 @@ class Erase:
             if await self._defer(tombstone, job):
                 return PRESERVED
             await self._erase(tombstone, job)
-            return None
+            return None  # the runner calls again, and that step finishes the erasure
         return await self._finish(photo, erasure)
 
     async def _finish(self, photo: Photo, erasure: Erasure) -> PhotoResult | None:
         error = erasure.error
         if erasure.in_archive:
             if await self.has_archive():
-                return None
+                return None  # wait for the role ``archive`` to erase its copies
             error = error or NO_ARCHIVE_ROLE
         stores = self.stores
         await record_takedowns([removal_of(photo)], self.blobs)

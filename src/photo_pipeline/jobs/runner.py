@@ -72,7 +72,8 @@ class JobRunner:
     process: str
     role: str = "leader"
     throttle: Throttle | None = None  # for actions that need workers
-    count_purges: Callable[[StoredJob], Awaitable[int]] | None = None  # an erasure's owed purges
+    # Counts the cache purges that an erasure still waits for.
+    count_purges: Callable[[StoredJob], Awaitable[int]] | None = None
     search_progress: MongoSearchProgress | None = None  # an erasure waits for the search index
 
     async def run(self, stop: asyncio.Event) -> int:
@@ -89,7 +90,7 @@ class JobRunner:
                     jobs = [job for job in await self.jobs.to_do() if job.action in self.actions]
                     if not jobs and not busy:
                         break
-                    if now() >= leads_until:
+                    if now() >= leads_until:  # take the lease, or renew it at half time
                         if not await self.jobs.lead(self.process, LEASE_S, self.role):
                             break
                         leads_until = now() + LEASE_S / 2
@@ -98,7 +99,7 @@ class JobRunner:
                         if job.id not in busy:
                             steps[job.id] = group.create_task(self._step(job, capacity))
                     await wait_for_stop(stop, STEP_S)
-            if now() < leads_until:  # let another process take over at once
+            if now() < leads_until:  # end the lease, so that another process takes over at once
                 await self.jobs.lead(self.process, 0, self.role)
         return 0
 
@@ -160,8 +161,10 @@ class JobRunner:
             return PhotoResult(Result.FAILED, f"{type(error).__name__}: {error}")
 
     async def _count(self, job: StoredJob, ended: Mapping[str, PhotoResult]) -> None:
+        """Save the results of the *ended* photos in *job*."""
         if job.action in WORKER_ACTIONS and self.throttle is not None:
             self.throttle.add_ended(sum(end != SKIPPED for end in ended.values()))
+        # After its last photo, an erasure still waits for the caches and the search index.
         purges_owed = 0
         all_have_ended = job.left == len(ended)
         if self.count_purges and job.action is JobAction.ERASE and all_have_ended:
@@ -169,7 +172,7 @@ class JobRunner:
         search_owed_since = None
         if job.action is JobAction.ERASE and all_have_ended:
             search_owed_since = await self._search_owed_since(job, has_just_erased=bool(ended))
-        while True:
+        while True:  # retry until no concurrent change of the job prevents the save
             at = utc_now()
             updated = job.changed(purges_owed=purges_owed, search_owed_since=search_owed_since)
             updated = updated.end(ended, at).measure(at)

@@ -28,21 +28,22 @@ release 0.1.0 may still be running, and it changes photos without updating their
 def reindex_task(keys: MongoSearchKeys) -> Callable[[asyncio.Event], Awaitable[int]]:
     """Return the periodic task that adds missing search keys, and corrects outdated ones."""
     started = utc_now()
-    since = started - UPGRADE
+    since = started - UPGRADE  # the next check covers the photos that changed after this time
 
     async def renew(stop: asyncio.Event) -> int:
         nonlocal since
         updated = 0
         now = utc_now()
         in_upgrade = since < started + UPGRADE
-        # A worker that lacks the setting indexes new photos without the allowed labels.
+        # Keys can be wrong after the upgrade too: a worker without PHOTO_ALLOWED_LABELS indexes
+        # new photos without the allowed labels.
         may_differ = in_upgrade or bool(allowed_labels())
         if may_differ and (now - since).total_seconds() >= COMPARE_INTERVAL_S:
             updated = await keys.correct_since(since)
             since = now
         while not stop.is_set():
             corrected = await keys.add_missing() or await keys.apply_allowed_labels()
-            if corrected is None:
+            if corrected is None:  # no batch is left
                 break
             updated += corrected
             await wait_for_stop(stop, PAUSE_S)

@@ -71,7 +71,8 @@ class DownloadError(Exception):
 
 
 reported_failures: dict[HubModel, DownloadError] = {}
-"""The first attempts that the demo has made and reported. Its worker only retries these later."""
+"""Failed downloads that the demo has already shown to the user. ``keep_downloading`` skips its
+first attempt at these models, and only retries them after a delay."""
 
 
 def nsfw_models() -> tuple[HubModel, ...]:
@@ -120,10 +121,12 @@ async def download_missing_models(
     results = {model: task.result() for model, task in tasks.items()}
     failures = {model: failure for model, failure in results.items() if failure}
     if log_failures:  # log last, because a line would garble the bars
-        distinct = {
-            (model.needed_for, str(why)): model for model, why in reversed(failures.items())
-        }
-        for model in distinct.values():  # the files of one model usually fail alike
+        # The files of one model usually fail alike, so report one file per purpose and reason.
+        # The loop runs backwards, so that the first such file overwrites the others.
+        distinct: dict[tuple[str, str], HubModel] = {}
+        for model, why in reversed(failures.items()):
+            distinct[model.needed_for, str(why)] = model
+        for model in distinct.values():
             _report(model, failures[model])
     else:
         reported_failures.update(failures)
@@ -194,7 +197,10 @@ def _report(model: HubModel, failure: DownloadError) -> None:
 
 
 async def _download_patiently(model: HubModel, bars: "Progress | None") -> DownloadError | None:
-    """Wait out one rate limit, so that photos get their results and builds succeed."""
+    """Download *model*; if the hub's rate limit ends soon, wait for that and try once more.
+
+    Giving up at once would leave photos without their results, and make builds fail.
+    """
     failure = await _download_if_missing(model, bars)
     if not failure or not 0 < failure.reset_s <= MAX_RESET_S or _has_fallback(model):
         return failure

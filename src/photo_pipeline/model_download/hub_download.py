@@ -92,7 +92,8 @@ def install(model: HubModel, interval_s: float) -> None:
             except ModelUnavailableError:
                 if not resumed:
                     raise
-                _download_and_convert(model, partial, interval_s)  # again, from the first byte
+                # The resumed part may have been damaged. The file is empty now, so start over.
+                _download_and_convert(model, partial, interval_s)
         # Delete only on success: after a failure, a process waiting for the lock resumes this file.
         path.unlink(missing_ok=True)
 
@@ -205,7 +206,9 @@ def _download(model: HubModel, partial: BinaryIO, interval_s: float) -> None:
                         offset += len(chunk)
                         if offset >= end:
                             break
-                    if not is_range or offset == first:  # a 206 may have only a part of the range
+                    # A 206 may have only a part of the range, so the loop asks for the rest. That
+                    # cannot help after a whole file, or after a response without any bytes.
+                    if not is_range or offset == first:
                         return
             except utils.httpx.TransportError:
                 if not responded:
@@ -253,5 +256,6 @@ def _requiring_progress(interval_s: float) -> Iterator[Callable[[int], None]]:
 
 
 if __name__ == "__main__":
-    use_model_settings(WorkSettings(models_dir=Path(sys.argv[3]) if sys.argv[3] else None))
-    sys.exit(main(sys.argv[1], float(sys.argv[2])))
+    model_name, interval, models_dir = sys.argv[1:4]
+    use_model_settings(WorkSettings(models_dir=Path(models_dir) if models_dir else None))
+    sys.exit(main(model_name, float(interval)))

@@ -148,6 +148,7 @@ class SupersededCases:
             return 0
         runs = await self.photos.runs(photo_ids)
         done_runs = {id_: run for id_, (run, status) in runs.items() if status is PhotoStatus.DONE}
+        # For each stage, map the id of each superseded case to the run that has succeeded.
         by_stage: defaultdict[str, dict[str, int]] = defaultdict(dict)
         for case in cases:
             run = done_runs.get(case.photo_id or "")
@@ -155,7 +156,8 @@ class SupersededCases:
                 by_stage[case.stage][case.id] = run
         closed = 0
         for stage, later_runs in by_stage.items():
-            try:  # first, because nothing looks for the message of a closed case
+            # Remove the messages first: once a case is closed, nothing would retry their removal.
+            try:
                 await self.remove_dead_messages(stage, list(later_runs))
             except BrokerUnavailableError as error:
                 log.warning("dead_letter.not_taken_out", stage=stage, error=error.message)

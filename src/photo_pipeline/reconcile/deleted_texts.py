@@ -58,7 +58,7 @@ class DeletedTexts:
                     return changed
                 changed += await erase_of_deleted(photo_ids, self.dead_letters, self.photos)
             self.scanned_at = now
-            self.since = _NEVER
+            self.since = _NEVER  # so that the messages of all erased cases are removed below
         await self._remove_messages(stop)
         self.since = now - OVERLAP
         return changed

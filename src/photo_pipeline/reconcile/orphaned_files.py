@@ -57,8 +57,9 @@ def sweep_task(
         deleted = await blobs.drop_stale(before=before)
         metrics.reconciled.labels("stale").inc(deleted)
         if (position := await bookmark.take(MIN_PAUSE)) is None:
-            return deleted
-        shard, _, after = (position or SHARDS[0]).partition("/")  # <shard>[/<last photo id>]
+            return deleted  # the last round, perhaps of another process, was too recent
+        # The position is "<shard>" or "<shard>/<last photo id>", and empty in the first round.
+        shard, _, after = (position or SHARDS[0]).partition("/")
         budget = PHOTOS_PER_ROUND
         async with aclosing(aged_pages(blobs, shard, before, after)) as pages:
             async for page in pages:

@@ -1,4 +1,8 @@
-"""Remove the files that the trash or the archive no longer needs."""
+"""Remove the files that the trash or the archive no longer needs.
+
+A preservation keeps a deleted photo in the trash, and defers its erasure. A former original is the
+file that a photo had before its picture was replaced.
+"""
 
 import asyncio
 from typing import Final
@@ -45,7 +49,8 @@ async def empty_expired(stores: Stores, blobs: Blobs, stop: asyncio.Event) -> in
 
 async def _resume_erasure(tombstone: Photo, stores: Stores) -> None:
     """Start the erasure that has waited for the end of a preservation, if there is one."""
-    # Read the photo again when it can no longer be preserved, and so no erasure can be deferred.
+    # Once emptying has begun, the photo cannot be preserved again, and no erasure can be deferred.
+    # So reading the photo after that point cannot miss a deferred erasure.
     if not await stores.photos.retention.begin_emptying(tombstone):
         return
     current = await stores.photos.get(tombstone.id)

@@ -1,5 +1,8 @@
 """Write the takedown records that the photo storage lacks.
 
+A takedown is a removal, such as a deletion or a rejection. It is recorded in the photo storage too,
+so that restoring an older backup of the database does not undo it.
+
 A record is missing if an earlier release made the takedown, if the storage was unavailable, or if
 the API died before writing it. The task reads photos in the order of their last change, so its
 first rounds go through the whole library.
@@ -48,7 +51,8 @@ class TakedownRecorder:
             async for photo_ids, page_end in pages:
                 written += await self._record_photos(photo_ids)
                 pages_left -= 1
-                # Ending the round at the time where it began would make the next round repeat it.
+                # Many photos may have changed at the same time. Continue until the bookmark can
+                # move forward, or the next round would read the same pages again.
                 has_advanced = page_end > since
                 if stop.is_set() or (pages_left <= 0 and has_advanced):
                     until = min(until, page_end)

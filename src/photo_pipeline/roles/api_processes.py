@@ -109,6 +109,7 @@ async def _running_children(settings: Settings) -> AsyncIterator[SharedPort]:
         mailboxes = [new_mailbox() for _ in range(http.api_processes)]
         for each in chain(listeners, *mailboxes):
             sockets.enter_context(each)
+        # Start a supervisor for each child, and wait until each child is ready or has failed.
         first_starts = []
         supervisors = []
         for index in range(1, http.api_processes):

@@ -60,7 +60,8 @@ def _latest_outcomes(photo: Photo, public_url: PublicUrl) -> list[OutcomeEvent]:
     """Return the events to archive: the outcome of the latest run, and the verdicts after it."""
     if photo.status not in (PhotoStatus.DONE, PhotoStatus.FAILED):
         return []
-    # A deletion counts as a run, and a photo that was restored since has the outcome before that.
+    # Search the runs from the newest. A deletion counts as a run too, so the outcome of a restored
+    # photo belongs to an earlier run.
     runs = range(photo.run, 0, -1)
     outcomes = (outcome_of_run(photo, run, public_url) for run in runs)
     outcome = next(filter(None, outcomes), None)
@@ -72,7 +73,10 @@ def _latest_outcomes(photo: Photo, public_url: PublicUrl) -> list[OutcomeEvent]:
 
 
 async def follow_retention(archive: Archive, usable: Usable, _: asyncio.Event) -> int:
-    """Copy the former originals that wait for the archive, and follow the emptied trash."""
+    """Archive the originals that were replaced by a new file; return how many.
+
+    Also erase the archive's copies of photos whose trash was emptied, if their erasure is due.
+    """
     photos = archive.photos
     copied = 0
     async for photo_id in photos.retention.with_former_originals(awaits_archive=True):

@@ -26,11 +26,12 @@ def is_demeaning(text: str, vector: Vector) -> bool:
 @cache
 def classifier(file: str) -> Classifier:
     values = read_vector(file)
-    return Classifier(values[:-1], float(values[-1]))
+    return Classifier(weights=values[:-1], threshold=float(values[-1]))
 
 
 @cache
 def _words() -> re.Pattern[str]:
+    """Return a pattern for the listed words and their plurals; ``*`` stands for any letters."""
     lines = (files(__package__) / "demeaning_words.txt").read_text("utf-8").splitlines()
     entries = "|".join(line.replace("; ", "|") for line in lines if line and line[0] != "#")
     words = fold(entries).replace("*", r"\w*")

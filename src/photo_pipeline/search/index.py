@@ -85,6 +85,7 @@ class VectorIndex:
             after_score, _ = query.after
             may_match &= np.minimum(estimates, 1) <= after_score + max_error
         candidates = np.flatnonzero(may_match)
+        # Score the best candidates exactly. Take more until no other candidate can beat the hits.
         count = CANDIDATES_PER_HIT * query.limit
         while count < len(candidates):
             best = candidates[np.argpartition(estimates[candidates], -count)[-count:]]
@@ -139,9 +140,8 @@ class VectorIndex:
             # Unlike ``@``, einsum needs no float copy and no threads, and a score does not depend
             # on its row, which pagination relies on.
             products[in_block] = np.einsum("ij,j->i", chosen["values"], vector) * chosen["step"]
-        return products + float(
-            self.mean @ vector
-        )  # a row stores only its difference from the mean
+        # A row stores only its difference from the mean, so add the mean's product.
+        return products + float(self.mean @ vector)
 
     def _remove(self, photo_id: str) -> None:
         """Remove the photo's row, and fill the gap with the last row."""

@@ -32,7 +32,8 @@ class LiveIndex:
         self._vectors = vectors
         self._thread = thread
         self._since: datetime | None = None
-        self._applied: dict[str, datetime] = {}  # the changes within the overlap
+        # Polls overlap in time. Remember the recent changes by photo id, to apply each only once.
+        self._applied: dict[str, datetime] = {}
         self._poller = Poller(self._poll)
 
     async def wait_until_loaded(self) -> None:

@@ -101,6 +101,7 @@ class PgvectorFollower:
         state = await tables.state(installation)
         raise_if_foreign(state, installation)
         generation = await self._progress.generation()
+        # If the index may have missed changes, fill it again: compare it with all vectors.
         if state.generation != generation or began - state.polled_at > MAX_PAUSE:
             await tables.begin_filling(generation, began)
             state = await tables.state(installation)
@@ -146,7 +147,7 @@ class PgvectorFollower:
         if not changed:
             return
         vectors = await self._vectors.get_all(changed)
-        differences = subtract_mean(vectors.values(), self._mean).astype(">f2")
+        differences = subtract_mean(vectors.values(), self._mean).astype(">f2")  # float16
         new_rows = [
             VectorRow(photo_id, changes[photo_id], values.tobytes())
             for photo_id, values in zip(vectors, differences, strict=True)

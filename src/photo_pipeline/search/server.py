@@ -100,7 +100,10 @@ class SearchServer:
         return reply(hits=tuple(ranking.hits), demeaning=demeaning, incomplete=ranking.incomplete)
 
     async def _rank(self, query: Query) -> Ranking:
-        """Rank with the index; if that lacks vectors, rank a selection from MongoDB instead."""
+        """Rank with the index, unless it is incomplete and the query names its photos.
+
+        In that case, load those photos' vectors from MongoDB, and rank them in a temporary index.
+        """
         ranking = await self.index.rank(query)
         if not ranking.incomplete or query.among is None:
             return ranking

@@ -41,7 +41,8 @@ class TextModelProcess:
 
     def __init__(self, models_dir: Path | None) -> None:
         self._models_dir = models_dir
-        self.loading, self.settled = asyncio.Event(), asyncio.Event()
+        self.loading = asyncio.Event()
+        self.settled = asyncio.Event()
         self._settle(_NOT_WANTED)
         self._process: asyncio.subprocess.Process
         self._lock = asyncio.Lock()
@@ -97,7 +98,8 @@ class TextModelProcess:
         """
         failures = 0
         while (reason := await self._serve()) is not None:
-            if (failures := failures + 1) == 1:
+            failures += 1
+            if failures == 1:
                 log.warning("search.no_text_model", reason=reason)
             self._settle(f"is unavailable: {reason}")
             await asyncio.sleep(backoff_s(failures, first_s=FIRST_PAUSE_S, longest_s=MAX_PAUSE_S))

@@ -36,7 +36,8 @@ def mean_vector() -> Vector:
 def subtract_mean(vectors: Iterable[bytes], mean: Vector) -> Vector:
     """Return one row for each of the stored *vectors*, with its difference from *mean*."""
     values = as_array(b"".join(vectors)).reshape(-1, DIMENSIONS)
-    # The vectors come from the sandbox, which is not trusted. A valid one has the norm 1.
+    # The vectors come from the sandbox, which is not trusted. A valid vector has the length 1, so
+    # replace values that are not finite, and vectors that are far too long, by zeros.
     finite = np.nan_to_num(values, posinf=0, neginf=0)
     lengths = np.linalg.norm(finite, axis=1, keepdims=True)
     usable = np.where(lengths < 2, finite, 0)  # noqa: PLR2004

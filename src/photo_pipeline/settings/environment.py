@@ -136,6 +136,7 @@ def _variables(environment: Environment) -> Iterator[_SetVariable]:
 
 def _messages(error: ValidationError) -> Iterator[str]:
     errors = error.errors(include_url=False, include_input=False)
+    # An error's location is (field,), or (field, index, …) for an item of a list.
     with_invalid_items = {each["loc"][:1] for each in errors if len(each["loc"]) > 1}
     for each in errors:
         # Pydantic drops invalid items, and may then also report their list as too short.
@@ -147,7 +148,8 @@ def _messages(error: ValidationError) -> Iterator[str]:
 def _message(error: ErrorDetails) -> str:
     message = validation_message(error)
     if error["type"] == "int_parsing":
-        message = f"must be a whole number, such as {_FIELDS[str(error['loc'][0])].default}"
+        field_name = str(error["loc"][0])
+        message = f"must be a whole number, such as {_FIELDS[field_name].default}"
     match error["loc"]:
         case (str(name), int(index), *_):
             return f"{_variable(name)}: item {index + 1} {message}"

@@ -96,13 +96,15 @@ Hosts = Annotated[
 def _parse_ratios(text: str) -> list[str]:
     """Return the different aspect ratios in *text* as whole numbers, such as ``16:9``."""
     ratios: dict[Fraction, str] = {}
-    for item in [] if text.lower() == "none" else split_list(_RATIO_SIGN.sub(":", text)):
+    items = [] if text.lower() == "none" else split_list(_RATIO_SIGN.sub(":", text))
+    for item in items:
         across, _, down = item.partition(":")
         is_valid = _RATIO_TERM.fullmatch(across) and _RATIO_TERM.fullmatch(down)
         value = Fraction(across) / Fraction(down) if is_valid else None
         if value is None or max(value, 1 / value) > MAX_RATIO:
             raise ValueError(f"must list ratios such as 16:9, from 1:{MAX_RATIO} to {MAX_RATIO}:1")
-        ratios.setdefault(value, f"{value.numerator}:{value.denominator}" if "." in item else item)
+        in_whole_numbers = f"{value.numerator}:{value.denominator}" if "." in item else item
+        ratios.setdefault(value, in_whole_numbers)  # of equal ratios, the first spelling wins
     return list(ratios.values())
 
 
@@ -157,8 +159,9 @@ def _has_valid_query(url: str) -> bool:
 
 def _has_encoded_password(url: str) -> bool:
     """Return whether every parser finds the same end of the password, so that none shows it."""
-    has_one_separator = url.count("@") == urlsplit(url).netloc.count("@") <= 1
-    return has_one_separator and " " not in url
+    at_signs = url.count("@")
+    at_signs_before_path = urlsplit(url).netloc.count("@")
+    return at_signs <= 1 and at_signs == at_signs_before_path and " " not in url
 
 
 _WITH_HOST: Final = _check(

@@ -69,6 +69,7 @@ def open_noted(
     except UnreadableImageError:
         if not _lacks_only_eoi(data):
             raise
+        # Retry with an end marker.
         opened = _open(data.rstrip(b"\xff") + EOI, box, tolerance, edit, strict=False)
         note = Note("truncated_accepted", "The end of the file is missing, but no pixel.")
         return replace(opened, notes=(note, *opened.notes))
@@ -105,6 +106,8 @@ def _open(
     if not first_frame and is_playable(source):
         with only_our_errors():
             source.seek(still_frame(data))
+
+    # Read orientation and colour space from the header, and plan the crop.
     turn = orientation.orientation(source)
     deep_colour = deep_colours(source)
     crop = None
@@ -113,6 +116,8 @@ def _open(
     if isinstance(source, TiffImageFile):
         turn = orientation.UPRIGHT  # Pillow rotates a TIFF while decoding
     area = crop and ORIENTATIONS[turn].unturned_area(crop)  # the crop in the stored orientation
+
+    # Decode and crop the pixels.
     with only_our_errors():
         # A reduced JPEG would be too small for a crop, and mix its edges with what lies outside.
         decoding_box = None if area else box
@@ -130,6 +135,8 @@ def _open(
             image = plain(cut(image, area))  # drops the alpha if the crop is opaque
         if is_negative(source):
             image = ImageChops.invert(image)
+
+    # Shrink first, so that colour conversion and rotation have fewer pixels to process.
     image = shrink(image, size, region)
     notes: tuple[Note, ...] = ()
     if "icc_profile" in source.info and not is_usable(profile or b"", image.mode):

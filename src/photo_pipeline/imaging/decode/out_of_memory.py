@@ -13,7 +13,7 @@ def is_out_of_memory() -> bool:
     soft_limit, _ = resource.getrlimit(resource.RLIMIT_AS)
     if soft_limit == resource.RLIM_INFINITY:
         return False
-    # ``ctypes.get_errno`` would return only a private copy.
+    # Ask libc for the address of ``errno``: ``ctypes.get_errno`` would return only a private copy.
     location = ctypes.CFUNCTYPE(ctypes.c_void_p)(("__errno_location", ctypes.pythonapi))
     return ctypes.c_int.from_address(location()).value == errno.ENOMEM
 

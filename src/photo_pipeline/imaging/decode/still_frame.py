@@ -12,7 +12,8 @@ from photo_pipeline.imaging.decode.header import only_our_errors, reopened
 
 MAX_PLAIN_RANGE: Final = 4  # lossy formats do not keep a plain colour exactly
 MAX_SEARCHED_PIXELS: Final = 50_000_000  # of all frames together: about a second of decoding
-MIN_CONTRAST: Final = 10.0  # the channels' standard deviations in sum; less is compression noise
+MIN_CONTRAST: Final = 10.0
+"""Contrast is the sum of the channels' standard deviations. Less than this is compression noise."""
 SAMPLE_SIZE: Final = (64, 64)
 
 
@@ -35,7 +36,8 @@ def still_frame(data: bytes) -> int:
         if not _is_plain(source):
             return 0
         best_contrast = MIN_CONTRAST
-        for index in range(1, MAX_SEARCHED_PIXELS // (source.width * source.height) + 1):
+        max_frames = MAX_SEARCHED_PIXELS // (source.width * source.height)
+        for index in range(1, max_frames + 1):
             source.seek(index)
             contrast = _contrast(source)
             if contrast > best_contrast:

@@ -37,6 +37,7 @@ def to_standard(
 
 
 def _headroom(packet: bytes, photo: Image.Image) -> float:
+    """Read the headroom from the XMP *packet*, or else compute it from the photo's maker note."""
     for path, _, text in read_packet(packet).values:
         if path[-1:] == (HEADROOM,):
             return log2(float(text))

@@ -55,15 +55,18 @@ def joined(parts: Parts, metadata: GainMapMetadata) -> bytes:
     Returns the picture unchanged if its XMP segment has no room for the directory.
     """
     picture, gain_map = parts
+    # The second picture in the file is the map, with its metadata in both forms.
     packet = with_description(b"", metadata.xmp())
     second = SOI + _segment(APP1, XMP + packet) + _segment(APP2, ISO + metadata.iso())
     second += gain_map[len(SOI) :]
+    # The first picture announces the map in its XMP, and in an ISO segment.
     start, end = _xmp(picture)
     old_packet = picture[start + SEGMENT_HEAD + len(XMP) : end]
     packet = with_description(old_packet, DIRECTORY.format(len(second)))
     if len(XMP + packet) > MAX_PAYLOAD:
         return picture
     before = picture[:start] + _segment(APP1, XMP + packet) + _segment(APP2, ISO + VERSION)
+    # The MPF index follows. An entry has a picture's type, size and offset, and two unused fields.
     index_size = SEGMENT_HEAD + len(TWO_PICTURES) + 2 * ENTRY.size
     first_size = len(before) + index_size + len(picture) - end
     origin = len(before) + SEGMENT_HEAD + BYTE_ORDER_AT

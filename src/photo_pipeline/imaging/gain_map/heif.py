@@ -79,6 +79,7 @@ def _find(data: bytes, boxes: Mapping[bytes, Box]) -> tuple[int, GainMapMetadata
         properties = heif_items.read_properties(data, boxes[b"iprp"], number)
         if any(box.kind == b"auxC" and APPLE in data[box.start : box.end] for box in properties):
             xmp_ids = (item.number for item in items if item.kind == b"mime")
+            # A ``cdsc`` reference leads from an XMP item to the image that it describes.
             packets = (content(n) for n in xmp_ids if number in references.get((b"cdsc", n), ()))
             return number, next(packets, b"")
     return None

@@ -70,7 +70,7 @@ class GainMapMetadata(NamedTuple):
                     ">III" + "iiIii" * count, data, HEAD.size
                 )
                 numbers = [number / denominator for number in numerators]
-            else:
+            else:  # each number is a numerator, followed by its own denominator
                 pairs = struct.unpack_from(">IIII" + "iIiIIIiIiI" * count, data, HEAD.size)
                 numbers = [a / b for a, b in zip(pairs[::2], pairs[1::2], strict=True)]
         except (struct.error, ZeroDivisionError) as error:
@@ -98,6 +98,7 @@ class GainMapMetadata(NamedTuple):
                 raise ValueError(f"no {name}")
             return found.get(name) or [_DEFAULTS[name]]
 
+        # A row has one field of Gain: a number for each channel, or one number for all channels.
         rows = [numbers(name) for name in _NAMES]
         count = max(map(len, rows))
         if any(len(row) not in {1, count} for row in rows):

@@ -96,6 +96,7 @@ def read_gain_map(data: bytes, side: float, edit: PhotoEdit | None = None) -> Ga
         image = image.getchannel(0)
     else:
         image = image.convert("RGB")
+        # Repeat a single Gain for each channel.
         metadata = metadata._replace(gains=(metadata.gains * CHANNELS)[:CHANNELS])
     image.info = {}
     photo_size = displayed_size(photo, orientation(photo))

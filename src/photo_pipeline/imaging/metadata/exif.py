@@ -136,6 +136,7 @@ def _read(data: bytes, *, is_file: bool) -> Iterator[Item | Block]:
 
 def _load(file: io.BytesIO, offset: int | None = None) -> ImageFileDirectory_v2:
     file.seek(0)
+    # The header has 8 bytes, or 16 in a BigTIFF. It points to the first directory.
     head = file.read(8)
     if head[2] == BIG_TIFF:
         head += file.read(8)

@@ -110,29 +110,43 @@ _Found = dict[str, dict[_Rank, str]]
 
 def read_blocks(blocks: Iterable[Block], *, verbatim: bool = False) -> Metadata:
     """Return the metadata in *blocks*, without cameras' default values unless *verbatim*."""
+    found, groups = _collect(blocks, verbatim=verbatim)
+
+    parse = capture_time.parse_capture_time if verbatim else capture_time.parse_device_time
+    times = {name: _time(found, prefix, parse) for name, prefix in _TIME_PREFIXES.items()}
+
+    # Take the best value of each field, and normalise the capture time and the lists.
+    fields = {name: _best(found[name]) for name in FIELDS if name in found}
+    fields["captured_at"], fields["captured_offset"] = capture_time.as_exif(times[TAKEN_AT])
+    for name in LISTS & fields.keys():
+        fields[name] = as_field(name, fields[name])
+    if KEYWORD_PATHS in found:  # the levels of hierarchical keywords count as keywords too
+        fields[KEYWORDS] = join_keywords([fields.get(KEYWORDS, ""), _best(found[KEYWORD_PATHS])])
+
+    details = {name: _best(found[name]) for name in found if name in _DETAILS}
+    return Metadata(
+        fields={name: text for name, text in fields.items() if text},
+        groups=frozenset(groups - IGNORED),
+        details={name: text for name, text in (details | times).items() if text},
+    )
+
+
+def _collect(blocks: Iterable[Block], *, verbatim: bool) -> tuple[_Found, set[Group]]:
+    """Return the values in *blocks* by field and rank, and the groups of all their metadata."""
     found: _Found = {}
     groups: set[Group] = set()
     for block in blocks:
         for standard, item in block_items(block):
             groups.add(item.group)
             name = item.field or item.read_as
-            if name and item.value and (verbatim or not is_camera_default(name, item.value)):
-                rank = _Rank(is_substitute=not item.field, standard=_STANDARDS.index(standard))
-                found.setdefault(name, {}).setdefault(rank, item.value)
-    parse = capture_time.parse_capture_time if verbatim else capture_time.parse_device_time
-    times = {name: _time(found, prefix, parse) for name, prefix in _TIME_PREFIXES.items()}
-    fields = {name: _best(found[name]) for name in FIELDS if name in found}
-    fields["captured_at"], fields["captured_offset"] = capture_time.as_exif(times[TAKEN_AT])
-    for name in LISTS & fields.keys():
-        fields[name] = as_field(name, fields[name])
-    if KEYWORD_PATHS in found:
-        fields[KEYWORDS] = join_keywords([fields.get(KEYWORDS, ""), _best(found[KEYWORD_PATHS])])
-    details = {name: _best(found[name]) for name in found if name in _DETAILS}
-    return Metadata(
-        {name: text for name, text in fields.items() if text},
-        frozenset(groups - IGNORED),
-        {name: text for name, text in (details | times).items() if text},
-    )
+            if not name or not item.value:
+                continue
+            if not verbatim and is_camera_default(name, item.value):
+                continue
+            rank = _Rank(is_substitute=not item.field, standard=_STANDARDS.index(standard))
+            values = found.setdefault(name, {})
+            values.setdefault(rank, item.value)  # of values with equal rank, the first wins
+    return found, groups
 
 
 def _best(values: Mapping[_Rank, str]) -> str:
@@ -146,6 +160,8 @@ def _best(values: Mapping[_Rank, str]) -> str:
 
 def _time(found: _Found, prefix: str, parse: Callable[[str], str]) -> str:
     """Return the time from the best standard, completed by the other standards, or ""."""
+    # IPTC stores the time of day apart from the date, and EXIF the UTC offset. Append such a suffix
+    # to the date of the same standard, unless the result is invalid.
     suffixes = found.get(f"{prefix}_time", {}) | found.get(f"{prefix}_offset", {})
     dates = found.get(f"{prefix}_at", {})
     times = []
@@ -153,7 +169,8 @@ def _time(found: _Found, prefix: str, parse: Callable[[str], str]) -> str:
         whole = f"{dates[rank]} {suffixes.get(rank, '')}"
         text = whole if capture_time.parse_capture_time(whole) else dates[rank]
         times.append(parse(text))
-    return reduce(capture_time.refine, [time for time in times if time] or [""])
+    valid_times = [time for time in times if time]
+    return reduce(capture_time.refine, valid_times) if valid_times else ""
 
 
 def file_blocks(data: bytes, *, every_byte: bool) -> Iterator[Block]:

@@ -72,7 +72,10 @@ def join_keywords(texts: Iterable[str]) -> str:
     joined = SEPARATOR.join(unique_keywords(texts)[: metadata.MAX_KEYWORDS])
     if len(joined) <= metadata.MAX_KEYWORDS_LENGTH:
         return joined
-    return joined[: metadata.MAX_KEYWORDS_LENGTH + len(SEPARATOR)].rpartition(SEPARATOR)[0]
+    # Leave room for a separator, so that a keyword that ends exactly at the limit is kept.
+    truncated = joined[: metadata.MAX_KEYWORDS_LENGTH + len(SEPARATOR)]
+    whole_keywords, _, _ = truncated.rpartition(SEPARATOR)
+    return whole_keywords
 
 
 def as_field(name: str, text: str) -> str:

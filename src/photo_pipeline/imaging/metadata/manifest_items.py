@@ -41,7 +41,7 @@ def manifest_items(store: bytes) -> Iterator[Item]:
     items = chain.from_iterable(map(_box_items, boxes))
     try:
         yield from islice(items, MAX_ITEMS)
-        if next(items, None):
+        if next(items, None):  # there are more than MAX_ITEMS
             yield Item(Group.UNKNOWN)
     except (ValueError, RecursionError):
         yield Item(Group.UNKNOWN)
@@ -57,6 +57,7 @@ def _box_items(box: Content) -> Iterator[Item]:
 
 
 def _values(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Any]]:
+    """Yield each scalar in the nested *value*, with the keys that lead to it."""
     if isinstance(value, dict):
         for key, each in value.items():
             yield from _values(each, (*path, str(key)))
@@ -68,6 +69,7 @@ def _values(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...]
 
 
 def _is_ours(path: tuple[str, ...], value: Any) -> bool:
+    """Return whether a manifest that we sign could have *value* at *path*."""
     if not path or not OUR_KEYS.issuperset(path):
         return False
     match value:

@@ -153,6 +153,8 @@ _Path = tuple[tuple[str, str], ...]
 
 
 class _Packet:
+    """The handlers for expat, which collect the path, language and text of each value."""
+
     def __init__(self) -> None:
         self.values: list[tuple[_Path, str, str]] = []
         self._path: list[tuple[str, str]] = []
@@ -267,11 +269,13 @@ def xmp_items(data: bytes) -> Iterator[Item]:
         else:
             fields.setdefault(field, []).append(value)
     for field, values in fields.items():
-        # Several values of a field that is not a list are translations.
-        value, *translations = ["; ".join(values)] if field in LISTS else values
+        # Several values of a field that is not a list are translations of the first value.
+        is_list = field in LISTS
+        value = "; ".join(values) if is_list else values[0]
+        has_translations = not is_list and len(values) > 1
         text = as_field(field, value)
         yield Item(FIELD_GROUPS[field], field, text)
-        if translations or text.split() != value.split():
+        if has_translations or text.split() != value.split():
             yield Item(Group.XMP)  # the packet holds more than the field's text
 
 
@@ -288,6 +292,7 @@ def _read_only_items(packet: Packet) -> Iterator[Item]:
         if values := found.get(name, []):
             text = one_line("; ".join(values) if field == "people" else values[0])
             yield Item(Group.TECHNICAL, value=text, read_as=field)
+    # Each level of a keyword path, such as "Animals|Birds", becomes a keyword.
     paths = [path.split(sep) for name, sep in KEYWORD_TREES.items() for path in found.get(name, ())]
     user_paths = [path for path in paths if path[0] not in INTERNAL_TREES]
     if levels := list(chain.from_iterable(user_paths)):

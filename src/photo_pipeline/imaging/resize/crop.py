@@ -1,4 +1,9 @@
-"""Choose the crop that fills a box of another aspect ratio."""
+"""Choose the crop that fills a box of another aspect ratio.
+
+A crop spans the picture on one axis, and can move along the other. On that other axis, *start* is
+its position and *extent* its length, in fractions of the picture. *shares* has the share of the
+saliency in each cell (column or row) along that axis.
+"""
 
 from collections.abc import Sequence
 from typing import Final
@@ -36,14 +41,15 @@ BLURRED_CELLS: Final = 1  # Blurring widens the subject by this many rows or col
 OBJECT_LEVEL: Final = 0.4
 """In front of a busy background, an object reaches as far as the saliency exceeds this share."""
 MIN_OBJECT_SALIENCY: Final = 0.03
-"""A crop moves only for an object that equals one of the highest contrast with this share of the
-picture. A fainter peak may be just the body of an animal, whose head the move would cut off."""
+"""A crop moves only for an object with this much saliency. Saliency is contrast times area: 0.03 is
+a full-contrast object that covers 3 % of the picture. A fainter peak may be just the body of an
+animal, whose head the move would cut off."""
 OBJECT_MARGIN: Final = 0.08  # The space beside such an object, as a share of the crop.
 FACE_WEIGHT: Final = 10
-"""A face counts as much as an object of the highest contrast that is this many times as large."""
+"""A face's area times this factor is its weight, which is compared with the subject's saliency."""
 MIN_LOST_SALIENCY: Final = 0.01
-"""A subject clearly stands out if it equals an object of the highest contrast with this share of
-the picture. Clouds and hills count less, so they do not displace a distant person."""
+"""The subject overrides the faces only if a crop around the faces would lose more saliency than
+this. Clouds and hills have less, so they do not displace a distant person."""
 MAX_SHIFT: Final = 0.3  # How far a crop may move for a watermark, as a share of the crop.
 CLEARANCE: Final = 0.01  # The distance from such a crop's edge to the watermark.
 
@@ -81,16 +87,18 @@ def crop_region(
 
 def without_cutting(box: Box, region: Region, faces: Sequence[Box]) -> Region:
     """Move *region* a little, so that *box* is wholly inside or outside, unless it costs a head."""
-    axis = 0 if region[2] - region[0] < 1 else 1
-    start, end = region[axis], region[axis + 2]
+    left, top, right, bottom = region
+    horizontal = right - left < 1  # the direction in which the crop can move
+    start, end = (left, right) if horizontal else (top, bottom)
     heads = [_with_hair_and_ears(face) for face in faces]
     heads += faces  # a head that does not fit must not trade its chin for its hair
-    box_start = box[axis]
-    box_end = box_start + box[axis + 2]
+    x, y, width, height = box
+    box_start, box_end = (x, x + width) if horizontal else (y, y + height)
+    # Each shift puts one side of the region next to one edge of the box. Try the smallest first.
     edges = box_start - CLEARANCE, box_end + CLEARANCE
     shifts = [_clamped(edge - side, -start, 1 - end) for edge in edges for side in (start, end)]
     for shift in sorted([0, *shifts], key=abs):
-        moved = _shifted(region, axis, shift)
+        moved = _shifted(region, shift, horizontal=horizontal)
         keeps_heads = all(shown_share(head, moved) >= shown_share(head, region) for head in heads)
         if keeps_heads and shown_share(box, moved) in (0, 1):
             max_shift = MAX_SHIFT * (end - start)
@@ -103,9 +111,9 @@ def _with_hair_and_ears(face: Box) -> Box:
     return x - EAR * width, y - HAIR * height, (1 + 2 * EAR) * width, (1 + HAIR) * height
 
 
-def _shifted(region: Region, axis: int, shift: float) -> Region:
+def _shifted(region: Region, shift: float, *, horizontal: bool) -> Region:
     left, top, right, bottom = region
-    x, y = (0, shift) if axis else (shift, 0)
+    x, y = (shift, 0) if horizontal else (0, shift)
     return left + x, top + y, min(right + x, 1), min(bottom + y, 1)
 
 
@@ -135,8 +143,10 @@ def surrounding_region(size: tuple[int, int], shape: tuple[int, int]) -> Region:
 def _extent(size: tuple[int, int], shape: tuple[int, int]) -> tuple[float, float]:
     """Return the width and height of the largest region in fractions; one of them is 1."""
     # The aspect ratios are cross-multiplied, so that they compare exactly.
-    wanted = shape[0] * size[1]
-    actual = shape[1] * size[0]
+    width, height = size
+    shape_width, shape_height = shape
+    wanted = shape_width * height
+    actual = shape_height * width
     return (wanted / actual, 1.0) if wanted < actual else (1.0, actual / wanted)
 
 
@@ -162,12 +172,12 @@ def _around(faces: Sequence[Box], extent: float, *, horizontal: bool) -> float:
 
     A head scores its face's area times its visible share ** 4, so a cut-off head hardly counts.
     """
-    boxes = np.array(faces, np.float64)  # left, top, width, height
-    axis = 0 if horizontal else 1
-    boxes[:, 2:] = np.maximum(boxes[:, 2:], MIN_FACE)
+    lefts, tops, widths, heights = np.array(faces, np.float64).T
+    widths = np.maximum(widths, MIN_FACE)
+    heights = np.maximum(heights, MIN_FACE)
     before, after = (EAR, EAR) if horizontal else (HAIR, CHIN)
-    face_starts = boxes[:, axis]
-    face_sizes = boxes[:, axis + 2]
+    face_starts = lefts if horizontal else tops
+    face_sizes = widths if horizontal else heights
     head_starts = np.maximum(face_starts - before * face_sizes, 0)
     head_ends = np.minimum(face_starts + (1 + after) * face_sizes, 1)
     if not horizontal:  # a head that does not fit loses its hair, and keeps its chin
@@ -177,7 +187,7 @@ def _around(faces: Sequence[Box], extent: float, *, horizontal: bool) -> float:
     crop_starts = starts[:, None]  # a column, to compare every position with every head
     inside = np.minimum(head_ends, crop_starts + extent) - np.maximum(head_starts, crop_starts)
     visible_shares = np.clip(inside / (head_ends - head_starts), 0, 1)
-    face_areas = boxes[:, 2] * boxes[:, 3]
+    face_areas = widths * heights
     scores = visible_shares**4 @ face_areas
     good = starts[scores >= NEARLY * scores.max()]
     position = 0.5 if horizontal else UPPER
@@ -206,7 +216,7 @@ def _at_subject(shares: Map, extent: float, *, horizontal: bool) -> float:
 def _with_whole_object(start: float, shares: Map, strength: float, extent: float) -> float:
     """Move the region at *start* if it cuts a single, prominent object that would fit into it."""
     cells = np.flatnonzero(shares > OBJECT_LEVEL * shares.max())
-    is_single = len(cells) == cells[-1] - cells[0] + 1
+    is_single = len(cells) == cells[-1] - cells[0] + 1  # the cells have no gap between them
     is_prominent = strength * shares[cells].sum() >= MIN_OBJECT_SALIENCY
     if not (is_single and is_prominent):
         return start

@@ -76,9 +76,9 @@ def framed(
     """Plan each rendition of a photo whose displayed size is *displayed*.
 
     *image* is the photo at any size. Crops follow the focal point of *subject*, or else *framing*.
-    The default of *framing* has the faces of *subject* and the saliency of *image*. With *uncut*
-    and no faces, it pads the photo like a graphic. *ratio* is the aspect ratio that the boxes had
-    before they were rounded to pixels.
+    If *framing* is None, it is built from the faces of *subject* and the saliency of *image*. In
+    that case, *uncut* treats a photo without faces as a graphic, which is padded if possible.
+    *ratio* is the aspect ratio that the renditions had before they were rounded to pixels.
     """
     if framing is None:
         saliency = None if image is None else saliency_profile(image)
@@ -94,7 +94,7 @@ def framed(
         if shape != displayed:
             is_smart = rendition.gravity == "smart"
             centre = subject.focal_point or _centre(framing, ratio or shape, is_smart=is_smart)
-            if centre is None:
+            if centre is None:  # pad the photo instead of cropping it
                 region = surrounding_region(displayed, shape)
                 left, top, right, bottom = region
                 padded_width = round(displayed[0] * (right - left))

@@ -57,6 +57,7 @@ def shares_along(profile: SaliencyProfile, *, horizontal: bool) -> Map:
 
 
 def _encoded(sums: Map) -> str:
+    """Return *sums* in hexadecimal, one byte each, scaled so that the largest is 255."""
     levels = np.round(255 * sums / (sums.max() or 1))
     return levels.astype(np.uint8).tobytes().hex()
 

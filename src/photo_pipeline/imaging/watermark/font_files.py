@@ -34,6 +34,19 @@ _UNICODE_MAPS: Final = ((3, 10), (0, 4), (3, 1), (0, 3))
 """Platform and encoding ids of character maps: full Unicode first, then the basic plane only."""
 _SEGMENTS, _GROUPS = 4, 12  # formats of character maps
 
+# The structures of a font file. The comments name the fields that are read; "x" skips a byte.
+_COLLECTION_HEADER: Final = struct.Struct(">12xI")  # the offset of the first font
+_FONT_HEADER: Final = struct.Struct(">4xH6x")  # the number of tables
+_TABLE_RECORD: Final = struct.Struct(">4s4xI")  # tag and offset
+_TABLE_RECORD_BYTES: Final = 16  # including the table's length, which is not read
+_CMAP_HEADER: Final = struct.Struct(">2xH")  # the number of character maps
+_MAP_RECORD: Final = struct.Struct(">HHI")  # platform, encoding and offset
+_GROUPS_HEADER: Final = struct.Struct(">12xI")  # the number of groups
+_GROUP: Final = struct.Struct(">II")  # the first and last code point
+_GROUP_BYTES: Final = 12  # including the first glyph, which is not read
+_SEGMENTS_HEADER: Final = struct.Struct(">6xH")  # the size of each array in bytes
+_SEGMENTS_HEADER_BYTES: Final = 14  # including search hints, which are not read
+
 
 class Font:
     """A TrueType or OpenType font, or the first font of a collection."""
@@ -90,38 +103,57 @@ def system_fonts() -> tuple[Font, ...]:
 
 def _ranges(data: bytes) -> Iterator[tuple[int, int]]:
     """Yield the first and last code point of each range, in order (OpenType 1.9, ``cmap``)."""
-    is_collection = data.startswith(b"ttcf")
-    (start,) = struct.unpack_from(">I", data, 12) if is_collection else (0,)  # of the first font
-    (count,) = struct.unpack_from(">H", data, start + 4)  # numTables
-    # A 12-byte header is followed by 16 bytes for each table: tag, checksum, offset and length.
-    tables = dict(struct.unpack_from(">4s4xI", data, start + 12 + 16 * i) for i in range(count))
-    cmap = tables[b"cmap"]
-    (count,) = struct.unpack_from(">H", data, cmap + 2)  # the number of character maps
-    records = (struct.unpack_from(">HHI", data, cmap + 4 + 8 * i) for i in range(count))
-    maps = {(platform, encoding): cmap + offset for platform, encoding, offset in records}
+    maps = _character_maps(data)
     for table in (maps[kind] for kind in _UNICODE_MAPS if kind in maps):
         (format_,) = struct.unpack_from(">H", data, table)
         if format_ == _GROUPS:
-            (count,) = struct.unpack_from(">I", data, table + 12)  # numGroups
-            return (struct.unpack_from(">II", data, table + 16 + 12 * i) for i in range(count))
+            (group_count,) = _GROUPS_HEADER.unpack_from(data, table)
+            groups_at = table + _GROUPS_HEADER.size
+            offsets = (groups_at + index * _GROUP_BYTES for index in range(group_count))
+            return (_GROUP.unpack_from(data, offset) for offset in offsets)
         if format_ == _SEGMENTS:
             return ((code, code) for code in _segment_codes(data, table))
     raise LookupError("no Unicode character map")
 
 
+def _table_offsets(data: bytes) -> dict[bytes, int]:
+    """Return the offset of each table of the first font in *data*, by tag."""
+    font_at = 0
+    if data.startswith(b"ttcf"):
+        (font_at,) = _COLLECTION_HEADER.unpack_from(data)
+    (table_count,) = _FONT_HEADER.unpack_from(data, font_at)
+    records_at = font_at + _FONT_HEADER.size
+    offsets = (records_at + index * _TABLE_RECORD_BYTES for index in range(table_count))
+    return dict(_TABLE_RECORD.unpack_from(data, offset) for offset in offsets)
+
+
+def _character_maps(data: bytes) -> dict[tuple[int, int], int]:
+    """Return the offset of each character map, by platform and encoding."""
+    cmap_at = _table_offsets(data)[b"cmap"]
+    (map_count,) = _CMAP_HEADER.unpack_from(data, cmap_at)
+    maps = {}
+    for index in range(map_count):
+        record_at = cmap_at + _CMAP_HEADER.size + index * _MAP_RECORD.size
+        platform, encoding, offset = _MAP_RECORD.unpack_from(data, record_at)
+        maps[platform, encoding] = cmap_at + offset
+    return maps
+
+
 def _segment_codes(data: bytes, table: int) -> Iterator[int]:
     """Yield the code points that have a glyph in the character map of format 4 at *table*."""
-    (size,) = struct.unpack_from(">H", data, table + 6)  # bytes of each of the four arrays
-    # The arrays are endCode (followed by 2 reserved bytes), startCode, idDelta and idRangeOffset.
-    for at in range(table + 14, table + 14 + size, 2):
-        first_at = at + size + 2
-        delta_at = first_at + size
-        offset_at = delta_at + size
-        fields_at = (at, first_at, delta_at, offset_at)
+    (array_size,) = _SEGMENTS_HEADER.unpack_from(data, table)
+    arrays_at = table + _SEGMENTS_HEADER_BYTES
+    # A segment is a range of code points. It has a 2-byte entry in each of four arrays: endCode
+    # (followed by 2 reserved bytes), startCode, idDelta and idRangeOffset.
+    for last_at in range(arrays_at, arrays_at + array_size, 2):
+        first_at = last_at + array_size + 2
+        delta_at = first_at + array_size
+        offset_at = delta_at + array_size
+        fields_at = (last_at, first_at, delta_at, offset_at)
         last, first, delta, offset = (struct.unpack_from(">H", data, p)[0] for p in fields_at)
         for code in range(first, min(last, 0xFFFE) + 1):
             glyph = code
-            if offset:
+            if offset:  # the segment has a list of glyphs, this far behind the offset's own entry
                 glyph_at = offset_at + offset + 2 * (code - first)
                 (glyph,) = struct.unpack_from(">H", data, glyph_at)
             if glyph and (glyph + delta) % 0x10000:  # glyph 0 means "missing"

@@ -60,6 +60,7 @@ def zones(mask: Image.Image, halo: Image.Image, reach: int) -> Zones:
     either watermark or surroundings are ignored.
     """
     alpha = np.asarray(mask)
+    # Find the row and column of each pixel's cell, and number the cells row by row.
     rows, columns = np.indices(alpha.shape) // (2 * reach + 1)
     cells = (rows * (columns.max() + 1) + columns).ravel()
     solid = alpha.ravel() >= MIN_CORE_ALPHA
@@ -67,6 +68,7 @@ def zones(mask: Image.Image, halo: Image.Image, reach: int) -> Zones:
     is_usable = np.bincount(cells, solid) * np.bincount(cells, surrounding) > 0
     core = np.flatnonzero(solid & is_usable[cells])
     clear = np.flatnonzero(surrounding & is_usable[cells])
+    # Sample a large watermark with an odd step: see MAX_MEASURED.
     step = 2 * ((core.size + clear.size) // MAX_MEASURED) + 1
     core = core[::step]
     clear = clear[::step]
@@ -99,12 +101,13 @@ def contrasts(marked: Image.Image, where: Zones) -> NDArray[np.float64]:
     # These sums are integers below 2**53, so floats hold them exactly on every CPU.
     mean = np.bincount(where.clear_cells, clear, cells) / where.clear_counts
     mean_square = np.bincount(where.clear_cells, clear * clear, cells) / where.clear_counts
-    spread = TEXTURE_PENALTY * np.sqrt(np.maximum(0, mean_square - mean * mean))
-    around = mean[where.core_cells]
-    spread = spread[where.core_cells]
-    around = np.where(
-        core > around, np.minimum(around + spread, core), np.maximum(around - spread, core)
-    )
+    cell_spread = TEXTURE_PENALTY * np.sqrt(np.maximum(0, mean_square - mean * mean))
+    # From here on, each array has one value for each pixel of the watermark.
+    background = mean[where.core_cells]
+    spread = cell_spread[where.core_cells]
+    raised = np.minimum(background + spread, core)
+    lowered = np.maximum(background - spread, core)
+    around = np.where(core > background, raised, lowered)
     flare = FLARE * _SCALE
     lighter = np.maximum(core, around)
     darker = np.minimum(core, around)

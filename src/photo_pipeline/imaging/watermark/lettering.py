@@ -51,9 +51,10 @@ def missing_glyphs(text: str, fonts: Sequence[str] = ()) -> str:
 
 
 def simplified(text: str, fonts: Sequence[str] = ()) -> str:
-    """Return *text* with plain forms of the characters that no font has, and without such emoji.
+    """Replace the characters of *text* that no font has by their plain forms (NFKC).
 
-    Other letters stay, because a name would be wrong without them.
+    Emoji and symbols that still cannot be drawn are removed. Such letters stay, because a name
+    would be wrong without them.
     """
     clusters = CharacterBreaker(text, "")
     text = "".join(" " if _is_missing_emoji(each, fonts) else each for each in clusters)
@@ -121,6 +122,7 @@ def letters(text: str, size: float, fonts: Sequence[str] = (), align: float = 0)
     """
     lines = list(_lines(text, size, fonts))
     widths = [sum(run.advance for run in runs) for runs in lines]
+    # Lay out the runs first, to find the size of the mask. The anchor "ls" is left, baseline.
     placed = []
     boxes = []
     for number, (runs, width) in enumerate(zip(lines, widths, strict=True)):
@@ -155,6 +157,7 @@ def _lines(text: str, size: float, fonts: Sequence[str]) -> Iterator[list[_Run]]
     stack = font_stack(fonts)
     by_script = _script_fonts(text, stack)
     for line in text.split("\n"):
+        # Choose a font for each character.
         chosen: list[Font] = []
         for char in line:
             # Take accents, spaces and joiners from the font of the character before.
@@ -165,6 +168,7 @@ def _lines(text: str, size: float, fonts: Sequence[str]) -> Iterator[list[_Run]]
         levels = [0] * len(line)
         if shaped:
             levels = bidi.embedding_levels(line, right_to_left=right_to_left)
+        # Join neighbouring characters with the same font and level into runs.
         runs = []
         run_levels = []
         styled = zip(line, chosen, levels, strict=True)

@@ -172,6 +172,7 @@ def stamp(picture: Image.Image, mark: Mark) -> None:
         if picture.mode == "RGB":
             picture.paste(mark.layer, (x, y), mark.layer)
             continue
+        # Skip the part of the layer that lies left of or above the picture.
         left, top = max(0, -x), max(0, -y)
         if left < mark.layer.width and top < mark.layer.height:
             picture.alpha_composite(mark.layer, (x + left, y + top), (left, top))
@@ -190,6 +191,7 @@ def _samples(picture: Image.Image, shape: Shape, corners: tuple[Point, ...]) -> 
     width, height = shape.size
     max_x, max_y = picture.width - width, picture.height - height
     inside = [(x, y) for x, y in corners if 0 <= x <= max_x and 0 <= y <= max_y] or corners
+    # Pick evenly spaced copies. If there are few, some are picked twice, but cropped only once.
     sampled = [inside[i * len(inside) // MAX_SAMPLES] for i in range(MAX_SAMPLES)]
     return [picture.crop((x, y, x + width, y + height)) for x, y in dict.fromkeys(sampled)]
 

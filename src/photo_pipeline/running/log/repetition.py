@@ -17,6 +17,7 @@ class OncePerSecond(logging.Filter):
 
     def __init__(self) -> None:
         super().__init__()
+        # For each kind of warning: when it last passed, and how many were dropped since.
         self._seen: dict[tuple[object, ...], tuple[float, int]] = {}
 
     def filter(self, record: logging.LogRecord) -> bool:

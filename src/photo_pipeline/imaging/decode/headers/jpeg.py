@@ -16,6 +16,7 @@ from photo_pipeline.imaging.containers.jpeg_segments import (
 )
 from photo_pipeline.imaging.decode.readers.jpeg import check_scans
 
+# The start-of-frame markers. DHT, JPG and DAC lie in the same range, but start no frame.
 FRAME_MARKERS: Final = frozenset(range(0xC0, 0xD0)) - {0xC4, 0xC8, 0xCC}
 WITHOUT_LENGTH: Final = frozenset({0xC8, *range(0xD0, 0xDA), *range(0xF0, 0xFE)})
 """Markers that Pillow reads without a length: restarts, start and end of image, and extensions."""

@@ -21,6 +21,7 @@ def read_jpeg_xl(source: IO[bytes]) -> WithoutPixels:
     bits = int.from_bytes(head[len(CODESTREAM) :], "little")
 
     def take(count: int) -> int:
+        """Consume the next *count* bits of the header, which are the lowest in ``bits``."""
         nonlocal bits
         bits, value = divmod(bits, 1 << count)
         return value

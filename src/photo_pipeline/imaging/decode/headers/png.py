@@ -28,7 +28,9 @@ def read_png(source: IO[bytes]) -> PngImageFile:
     Visits every chunk, so that the caller's limit on reads refuses a file with too many chunks.
     """
     data = FileBytes(source)
-    chunks: dict[tuple[bytes, bool], bytes] = {}  # the last chunk by (name, after the pixels?)
+    # The key is a chunk's name, and whether it follows the pixels. So a repeated chunk replaces
+    # the earlier one, and all IDAT chunks become a single empty chunk.
+    chunks: dict[tuple[bytes, bool], bytes] = {}
     at = PNG_FIRST_CHUNK
     after_pixels = False
     while True:

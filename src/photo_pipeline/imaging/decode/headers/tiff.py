@@ -65,6 +65,7 @@ class Directories:
         count, number = ("Q", "Q") if BIG_TIFF in data[2:4] else ("H", "I")
         self._count = struct.Struct(order + count)
         self._number = struct.Struct(order + number)
+        # An entry has a tag, a type, the number of values, and the values or their offset.
         self._entry = struct.Struct(f"{order}HH{number}{self._number.size}s")
         magic_size = self._number.size  # the first offset is at byte 4 in a TIFF, 8 in a BigTIFF
         self.first = self._read(self._number, at=magic_size)
@@ -77,7 +78,8 @@ class Directories:
         byte_order = self._number.format[0]
         found = [n for (n,) in struct.iter_unpack(byte_order + UNSIGNED[type_], value)]
         if type_ == FRACTION:
-            return [a / (b or 1) for a, b in zip(found[::2], found[1::2], strict=True)]
+            fractions = zip(found[::2], found[1::2], strict=True)
+            return [numerator / (denominator or 1) for numerator, denominator in fractions]
         return found
 
     def without_pixels(self) -> bytes:
@@ -113,7 +115,8 @@ class Directories:
         for offset in range(start, end, entry.size):
             tag, type_, length, value = entry.unpack(data[offset : offset + entry.size])
             size = length * VALUE_BYTES[type_] if type_ < len(VALUE_BYTES) else 0
-            if tag not in self._kept or tag in tags or not 0 < size <= MAX_VALUE_BYTES:
+            is_wanted = tag in self._kept and tag not in tags  # ignore a tag's repetitions
+            if not is_wanted or not 0 < size <= MAX_VALUE_BYTES:
                 continue
             if size > number.size:  # the entry holds the offset of the value
                 (value_at,) = number.unpack(value)
@@ -136,4 +139,5 @@ class Directories:
                 offset_or_value = number.pack(values_at + len(values))
                 values += value
             table += self._entry.pack(tag, type_, length, offset_or_value)
-        return number.pack(header_size) + table + bytes(number.size) + values
+        no_next_directory = bytes(number.size)
+        return number.pack(header_size) + table + no_next_directory + values

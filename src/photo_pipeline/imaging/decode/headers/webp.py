@@ -40,6 +40,7 @@ def read_webp(source: IO[bytes]) -> WithoutPixels:
 
 
 def _metadata(data: FileBytes, end: int, *, flags: int) -> dict[str, bytes]:
+    """Return the EXIF and XMP that *flags* announce, and validate the chunks up to *end*."""
     found: dict[str, bytes] = {}
     at = WEBP_FIRST_CHUNK
     has_picture = False

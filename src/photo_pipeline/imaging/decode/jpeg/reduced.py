@@ -57,6 +57,7 @@ def _low_pass(source: JpegImageFile, scale: int) -> None:
     """
     if not isinstance(source.fp, io.BytesIO):  # never change a file on disk
         return
+    # ``layer`` has each channel's id, horizontal and vertical sampling factor, and table id.
     largest = max((horizontal, vertical) for _, horizontal, vertical, _ in source.layer)
     subsampled = {table for _, *sampling, table in source.layer if tuple(sampling) != largest}
     found = head(source.fp.getvalue()).found

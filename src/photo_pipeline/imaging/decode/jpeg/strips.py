@@ -76,6 +76,7 @@ class Strips(NamedTuple):
             last = min(len(self.rows) - 1, int((bottom + margin) // self.height))
             first_new = max(first, numbers[-1] + 1) if numbers else first  # spans may share rows
             numbers += range(first_new, last + 1)
+            # The span moves up by the height of the rows above it that are not decoded.
             shift = (first - numbers.index(first)) * self.height
             shifted_spans.append((top - shift, bottom - shift))
         return self.decoded(numbers, scale), shifted_spans
@@ -136,6 +137,7 @@ def strips(data: bytes) -> Strips | None:
 
 
 def _cut(data: bytes, parts: jpeg_segments.Segments) -> Strips | None:
+    """Cut *data* at the restart markers in *parts*; return None if its layout is unsupported."""
     found, restarts, end = parts
     starts = {marker: start for marker, start, _ in found}
     frame = starts.get(SOF0)
@@ -147,7 +149,9 @@ def _cut(data: bytes, parts: jpeg_segments.Segments) -> Strips | None:
     height, width, channels = struct.unpack_from(">HHB", data, height_at)
     if len(scans) != 1 or channels != CHANNELS:
         return None
-    factors = data[frame + 7 : frame + 15 : 3]  # per channel: horizontal and vertical, 4 bits each
+    # From byte 6 of the frame header, each channel has 3 bytes. The second byte holds the
+    # horizontal and the vertical sampling factor, 4 bits each.
+    factors = data[frame + 7 : frame + 15 : 3]
     mcu_width = BLOCK * (max(factors) >> 4)
     mcu_height = BLOCK * max([factor & 0xF for factor in factors])
     rows = [scans[0], *[position + MARKER_BYTES for position in restarts]]

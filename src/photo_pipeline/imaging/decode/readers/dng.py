@@ -115,6 +115,7 @@ class Dng(ImageFile):
         # LibRaw omits the sensor's margins, so shift the crop, and clamp it to what is left.
         x0, x1 = (min(max(x - sizes.left_margin, 0), sizes.width) for x in (left, right))
         y0, y1 = (min(max(y - sizes.top_margin, 0), sizes.height) for y in (top, bottom))
+        # Scale the crop to the developed picture, which may have half the size.
         top_left = x0 * image.width / sizes.width, y0 * image.height / sizes.height
         bottom_right = x1 * image.width / sizes.width, y1 * image.height / sizes.height
         return image.resize(size, box=(*top_left, *bottom_right))

@@ -23,6 +23,7 @@ class Gif(GifImageFile):
     _sub_blocks = 0
 
     def data(self) -> bytes | None:
+        """Count the sub-blocks, each of which Pillow reads with this method."""
         self._sub_blocks += 1
         if self._sub_blocks > MAX_SUB_BLOCKS:
             raise UnreadableImageError("The image cannot be read: it is cut into too many parts.")

@@ -30,6 +30,7 @@ def check_scans(image: JpegImageFile, data: Data, start: int) -> None:
     limit = min(MAX_SCANS, MAX_SCANNED_PIXELS // max(1, image.width * image.height))
     # If the file is not progressive and its first scan has all colours, the decoder reads no
     # further scans (libjpeg, jdinput.c), so they need not be counted.
+    # The header of such a scan has 6 fixed bytes, and 2 bytes for each colour channel.
     header_length = 6 + 2 * len(image.layer)
     full_scan_start = b"\xff\xda" + struct.pack(">HB", header_length, len(image.layer))
     at = max(0, start - MARKER_BYTES - header_length)  # where the marker of such a scan would be

@@ -23,7 +23,8 @@ def correct_shading(raw: Any, opcodes: bytes) -> None:
         top, left, bottom, right, y_step, x_step, *grid = MAP.unpack_from(data)
         rows, columns, y_spacing, x_spacing, y_origin, x_origin, planes = grid
         area = mosaic[top:bottom:y_step, left:right:x_step]
-        if mosaic.shape[2:] or not area.size:  # a third axis (several planes), or an empty area
+        has_several_planes = bool(mosaic.shape[2:])  # an axis besides rows and columns
+        if has_several_planes or not area.size:
             continue
         points = np.frombuffer(data, ">f4", rows * columns * planes, MAP.size)
         gains = points.reshape(rows, columns, planes)[..., 0].astype(np.float32)

@@ -86,7 +86,8 @@ def _profile(image: PngImageFile, source: IO[bytes]) -> bytes | None:
     """Build the profile from the colour chunks, in order of precedence (PNG third edition, 4.3)."""
     here = source.tell()
     source.seek(0)
-    _, found, codes = source.read(min(here, HEAD_BYTES)).partition(b"\0\0\0\4cICP")
+    head = source.read(min(here, HEAD_BYTES))
+    _, found, codes = head.partition(b"\0\0\0\4cICP")  # the chunk's length (4) and type
     source.seek(here)
     if found:
         return icc_profiles.profile_from_cicp(primaries=codes[0], transfer=codes[1])

@@ -36,6 +36,7 @@ TiffImagePlugin.READ_LIBTIFF = True
 # Pillow lists compression 50001 (WebP) as supported, but its libtiff cannot read it.
 COMPRESSION_INFO.pop(50001, None)
 # Add big-endian 16-bit WHITE_IS_ZERO greys to Pillow's table, which has only little-endian ones.
+# The key is byte order, interpretation, sample format, fill order, bits, and extra samples.
 OPEN_INFO[b"MM", WHITE_IS_ZERO, (1,), 1, (16,), ()] = "I;16B", "I;16B"
 
 
