@@ -1,4 +1,7 @@
-"""Record takedowns in the photo storage, so that a restore of the database cannot undo them."""
+"""Record takedowns in the photo storage, so that a restore of the database cannot undo them.
+
+A takedown is a decision such as a deletion, an erasure, an edit or a moderator's verdict.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator, Iterable

@@ -63,9 +63,10 @@ def _facts_are_current(facts: Mapping[str, Any]) -> bool:
 
 
 def _missing() -> dict[str, str]:
-    """Return why detectors cannot run, but omit an NSFW model whose files are missing.
+    """Return why detectors cannot run, by detector.
 
-    The API refuses gated photos if their detector is listed, and only workers have those files.
+    The API refuses a photo that needs moderation if its detector is listed here. Only workers have
+    the files of the NSFW model, so that detector is listed only if its runtime is missing.
     """
     reasons = missing()
     if not missing_runtime():
@@ -106,6 +107,7 @@ def _writes(parameters: DetectParameters) -> tuple[str, ...]:
 
 
 def _withholds(parameters: DetectParameters, earlier: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the pictures that nobody gets; *earlier* names the pictures of earlier stages."""
     if not parameters.blur_faces:
         return ()
     # Also withhold the tiny preview, which shows a large face more clearly than a blurred copy.
@@ -114,10 +116,12 @@ def _withholds(parameters: DetectParameters, earlier: tuple[str, ...]) -> tuple[
 
 
 def _reserves(parameters: DetectParameters, earlier: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the pictures that need a signed URL or an API key."""
     return earlier if parameters.blur_faces and parameters.unblurred == "signed" else ()
 
 
 def _ingredients(parameters: DetectParameters) -> Mapping[str, str]:
+    """Return the models and versions that affect the results, for the recipe hash."""
     model_hashes = chosen(parameters.wanted)
     return {**model_hashes, "blur": BLUR} if parameters.blur_faces else model_hashes
 

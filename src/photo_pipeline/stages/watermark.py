@@ -113,7 +113,11 @@ class WatermarkParameters(WatermarkStyle):
     @model_validator(mode="before")
     @classmethod
     def _keep_hashes_of_logos(cls, given: Any) -> Any:
-        """Keep the legacy text where a logo replaces it, so that these photos stay up to date."""
+        """Default to the legacy text if the watermark is a logo.
+
+        The text is part of the recipe hash even if it is not drawn. With another default, the
+        photos of earlier releases would count as outdated.
+        """
         has_logo = isinstance(given, Mapping) and given.get("image") is not None
         return {"text": LEGACY_WATERMARK_TEXT, **given} if has_logo else given
 
@@ -238,16 +242,22 @@ def _for_photo(parameters: WatermarkParameters, subject: Subject) -> WatermarkPa
 
 
 def _ingredients(parameters: WatermarkParameters) -> dict[str, str]:
-    """Return the versions that go into the recipe hash; bump one to redo the affected photos."""
+    """Return the versions that go into the recipe hash.
+
+    Each entry applies only to the photos that a certain change affects. Adding or bumping an entry
+    changes the hash of these photos, so that reprocessing draws their watermarks again.
+    """
     # Bump "original" if only copies of originals change: changed renditions are new inputs anyway.
     ingredients = {"original": "2"} if ORIGINAL in _reads(parameters) else {}
     if parameters.owner_logo_data:  # Redo results from before detection checked owners' logos.
         ingredients["owner_logo"] = "1"
     values = " ".join(parameters.placeholder_values.values())
-    if "©" in values or "(c)" in values.lower() or missing_glyphs(values):
-        ingredients["values"] = "1"  # Redo doubled signs, and fallbacks for names with emoji.
-    if "\u200d" in values and missing_glyphs(values):
-        ingredients["emoji"] = "1"  # Redo names that kept a part of an emoji sequence.
+    has_copyright_sign = "©" in values or "(c)" in values.lower()
+    if has_copyright_sign or missing_glyphs(values):
+        # Older results may have two copyright signs, or the fallback text for a name with emoji.
+        ingredients["values"] = "1"
+    if "\N{ZERO WIDTH JOINER}" in values and missing_glyphs(values):
+        ingredients["emoji"] = "1"  # Older results may show a part of an emoji sequence.
     texts = " ".join([*_templates(parameters), values])
     if dependencies := system_dependencies(texts):
         ingredients["lettering"] = " ".join(dependencies)
@@ -255,6 +265,7 @@ def _ingredients(parameters: WatermarkParameters) -> dict[str, str]:
 
 
 def _defaults(earlier: tuple[str, ...]) -> dict[str, Any]:
+    """Choose the default renditions among *earlier*, the pictures of earlier stages."""
     if set(RENDITIONS) <= set(earlier):
         return {}  # the field's own default applies
     renditions = earlier[1:]  # the first picture is the original

@@ -131,4 +131,5 @@ def _examine(look: Callable[[BinaryIO], T], file: FileIO) -> T:
 
 
 def reopened(file: FileIO) -> BinaryIO:
+    """Open *file* again to read it from the start. This also works if the file has no name."""
     return Path(f"/proc/self/fd/{file.fileno()}").open("rb")

@@ -74,7 +74,9 @@ async def unknown_photos(
             for photo_id, keys in page.items():
                 originals = [key for key in keys if key.startswith(f"{ORIGINALS}/")]
                 if originals and photo_id not in in_database and is_photo_id(photo_id):
-                    # Prefer the upload, because a replacement counts only with its record.
+                    # Choose the uploaded file, not a replacement, which lies one folder deeper.
+                    # Only a takedown record shows that a replacement was accepted. Among equally
+                    # deep files, ``reversed`` chooses the last in the listing.
                     least_nested = min(reversed(originals), key=lambda key: key.count("/"))
                     yield photo_id, least_nested
 

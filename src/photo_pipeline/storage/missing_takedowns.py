@@ -1,5 +1,8 @@
 """Find the takedowns that the photo storage records and the database lacks.
 
+A takedown is a decision that must survive a restore of the database, such as a deletion, an edit
+or a moderator's verdict. A preservation keeps the files of a photo as evidence, despite a removal.
+
 A takedown is written to the database before the storage, and this module reads the storage first.
 So a concurrent takedown is never reported as missing.
 """
@@ -23,7 +26,7 @@ class MissingTakedowns:
     """Compares *blobs* with *stores*.
 
     If the storage is *shared*, a record without a status document may be another installation's.
-    For a dry run, *assumed* has further records by photo id.
+    A dry run writes nothing, so it passes the records that it would write as *assumed*, by photo.
     """
 
     stores: Stores
@@ -103,14 +106,14 @@ class MissingTakedowns:
             if photo is None and is_active:
                 return missing  # the rest must wait until its files have a status document again
             if photo and takedowns.lacks_preservation(photo, preservation):
-                missing.append(preservation)  # before a removal, which must see it
+                missing.append(preservation)  # first, so that a removal keeps preserved files
                 is_preserved = is_active
         return missing + await self._lacking_rest(records, photo, is_preserved=is_preserved)
 
     async def _lacking_rest(
         self, records: Sequence[Takedown], photo: Photo | None, *, is_preserved: bool
     ) -> list[Takedown]:
-        """Return the missing restore, changes and removal, in this order."""
+        """Return the missing restore from the trash, changes and removal, in this order."""
         missing = []
         # A full erasure includes an erasure by the owner.
         erasure = latest(records, TakedownKind.ERASED)
@@ -124,9 +127,11 @@ class MissingTakedowns:
         removal = erasure or takedowns.standing_deletion(records)
         if removal is None or not takedowns.lacks_removal(photo, removal):
             return missing + await self._lacking_changes(records, photo)
-        if removal is not erasure:
+        if removal is not erasure:  # a deletion; its details say how long it stays in the trash
             removal = await with_details(removal, self.blobs)
-        # A restore must not publish what was taken down, and evidence must be the judged file.
+        # If the files outlast the removal, reapply the changes too. Otherwise a restore from the
+        # trash would publish what was taken down, and a preservation could keep another file than
+        # the moderator has judged.
         if is_preserved or takedowns.keeps_in_trash(removal):
             missing += await self._lacking_changes(records, photo)
         return [*missing, removal]
@@ -134,6 +139,7 @@ class MissingTakedowns:
     async def _lacking_erasure(
         self, records: Sequence[Takedown], photo: Photo | None, erasure: Takedown
     ) -> list[Takedown]:
+        """Return *erasure* if it is missing, after a missing verdict that outlasts the erasure."""
         missing = []
         verdict = latest(records, *takedowns.VERDICTS)
         keeps_verdict = erasure.kind is TakedownKind.ERASED_BY_OWNER

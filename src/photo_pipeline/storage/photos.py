@@ -1,4 +1,8 @@
-"""The interface of the store of status documents."""
+"""The interface of the store of status documents.
+
+A *run* is one pass of a photo through the pipeline. A photo's *outbox* is the work that is left
+after a change, such as publishing its next message.
+"""
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,4 +1,8 @@
-"""The interface for the reports that are only counted; see ``domain/reports.py``."""
+"""The interface for counting the reports about a photo.
+
+A photo's timeline lists only its first reports, and further reports are only counted. A *reference*
+is the client's id for a report. See ``domain/reports.py``.
+"""
 
 from typing import Protocol
 

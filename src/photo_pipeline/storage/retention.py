@@ -1,4 +1,8 @@
-"""The interface for the files that outlast their use: trash, former originals, evidence."""
+"""The interface for the files that outlast their use: trash, former originals, evidence.
+
+A tombstone is the status document of a deleted photo. A former original is a file that another file
+has replaced. A preservation keeps the files of a photo as evidence, even after its deletion.
+"""
 
 from collections.abc import AsyncIterator
 from datetime import datetime
@@ -27,13 +31,13 @@ class Retention(Protocol):
         """Begin, change or end a preservation; return False if the files are being removed."""
 
     async def defer_erasure(self, tombstone: Photo, scope: ErasureScope) -> bool:
-        """Note an erasure for the end of the preservation; return False if it has ended."""
+        """Postpone an erasure until the preservation ends; return False if it has already ended."""
 
     async def end_emptying(self, tombstone: Photo) -> None:
         """Record that the files are removed, and that an archive may erase its copies."""
 
     async def limit_trash(self, owner: str, max_photos: int | None, max_bytes: int | None) -> None:
-        """End the time of the oldest photos that *owner* has deleted, until the rest fits."""
+        """Expire the oldest photos that *owner* has put in the trash, until the rest fits."""
 
     async def withdraw_from_owner(self, tombstone: Photo) -> None:
         """Let the owner's token no longer restore a photo that it has deleted."""
@@ -45,7 +49,7 @@ class Retention(Protocol):
         """Record that the archive has seen the end of a photo's time in the trash."""
 
     def with_former_originals(self, *, awaits_archive: bool) -> AsyncIterator[str]:
-        """Yield the ids of the photos that have such a former original."""
+        """Yield the ids of the photos with a former original whose flag equals *awaits_archive*."""
 
     async def note_archived(self, photo_id: str, key: str) -> None:
         """Record that the former original *key* no longer waits for the archive."""

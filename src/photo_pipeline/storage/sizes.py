@@ -9,7 +9,8 @@ from photo_pipeline.domain.pictures.on_demand import Size
 from photo_pipeline.storage.blobs import Blobs, is_size, photo_prefixes
 from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 
-MAX_CUSTOM_SIZES: Final = 100  # per photo; standard widths are few, so only their bytes count
+MAX_CUSTOM_SIZES: Final = 100
+"""The limit per photo. Standard widths are few, so only the budget of bytes limits them."""
 BUDGET_FACTOR: Final = 10  # times the bytes of a photo's original and renditions
 MIN_BUDGET_BYTES: Final = 20_000_000
 
@@ -23,10 +24,10 @@ def budget_bytes(photo: Photo) -> int:
 async def make_room(
     photo: Photo, new_key: str, new_bytes: int, blobs: Blobs, uses: MongoSizeUses
 ) -> None:
-    """Remove other sizes of *photo* until its limits hold with the size *new_key*.
+    """Remove other sizes of *photo*, so that the size *new_key* fits within two limits.
 
-    The oldest sizes go first. For the budget, all sizes that were requested only once go before
-    those that are in use.
+    Above MAX_CUSTOM_SIZES, the oldest custom sizes are removed. Above the budget of bytes, sizes
+    that were requested only once are removed first, and then the sizes that are in use.
     """
     others = await stored_sizes(photo.id, blobs)
     others.pop(new_key, None)
@@ -39,7 +40,8 @@ async def make_room(
     excess_bytes = new_bytes + sum(others[key] for key in kept) - budget_bytes(photo)
     if excess_bytes > 0:
         in_use = await uses.used(kept)
-        for key in sorted(kept, key=lambda key: key in in_use):  # the sort is stable
+        unused_first = sorted(kept, key=lambda key: key in in_use)  # each group stays oldest first
+        for key in unused_first:
             removed.append(key)
             excess_bytes -= others[key]
             if excess_bytes <= 0:

@@ -1,5 +1,8 @@
 """Store the records of takedowns in the photo storage.
 
+A takedown is a decision that must survive a restore of the database, such as a deletion. Its
+subject is a photo's id or an owner's hash.
+
 The key is ``takedowns/<shard>/<subject>.<Unix milliseconds>.<kind>.json``, so a listing shows
 everything except the details. The files lie outside the folders of their photos, which a deletion
 removes.

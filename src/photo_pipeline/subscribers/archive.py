@@ -96,7 +96,7 @@ class Archive:
         and BlobUnavailableError if either storage fails.
         """
         photo = await self.photos.get(event.photo_id)
-        while True:
+        while True:  # retry if the photo changes while its files are copied
             if reason := _reason_to_skip(event, photo):
                 log.info("archive.skipped", event_id=event.event_id, reason=reason)
                 break
@@ -116,7 +116,10 @@ class Archive:
         await self.erase_if_due(photo)  # it may have been deleted or erased while it was copied
 
     async def erase_if_due(self, photo: Photo) -> None:
-        """Remove the copies of *photo* if it is erased, or with ``erases``, deleted for good."""
+        """Remove the copies of an erased *photo*.
+
+        With ``erases``, also remove the copies of a photo that is permanently deleted.
+        """
         if photo.fully_erased or (self.erases and may_remove_files(photo)):
             await self.archive.delete_under(archived_folder(photo))
             log.info("archive.erased", photo_id=photo.id)
@@ -243,9 +246,9 @@ def _files(event: OutcomeEvent, photo: Photo, blobs: Blobs) -> Iterator[File]:
     stored = {(r.name, r.sha256): r for r in photo.renditions}
     # The event leaves out withheld renditions, but the archive is private and keeps them.
     withheld = (r for r in photo.renditions if photo.withholds(r.name, r.stage))
-    renditions = {r.name: r.sha256 for r in withheld}
-    renditions |= {r.name: r.sha256 for r in event.photo.renditions}
-    for name, sha256 in renditions.items():
+    sha256_by_name = {r.name: r.sha256 for r in withheld}
+    sha256_by_name |= {r.name: r.sha256 for r in event.photo.renditions}
+    for name, sha256 in sha256_by_name.items():
         rendition = stored.get((name, sha256))
         if rendition is None:
             raise ArchiveCorruptError(

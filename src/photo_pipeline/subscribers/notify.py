@@ -88,7 +88,11 @@ class WebhookTarget:
 
 
 def _raise_anew(error: errors.PhotoPipelineError) -> Never:
-    """Raise *error* without its traceback, so that all failed calls get the same fingerprint."""
+    """Raise *error* without its traceback.
+
+    Dead letters are grouped by a fingerprint that includes the function that raised. Raising here
+    puts all failed calls into the same group.
+    """
     if isinstance(error, errors.WebhookTimeoutError):  # the fingerprint depends on the type too
         error = errors.WebhookFailedError(error.message)
     raise error.with_traceback(None) from None
@@ -109,6 +113,11 @@ async def open_subscriber(tools: Tools) -> AsyncIterator[Handle | Mapping[str, H
 
 @asynccontextmanager
 async def _open_purges(tools: Tools) -> AsyncIterator[Mapping[str, Handle]]:
+    """Yield a handler for each purge URL.
+
+    With a store of purges, the handlers only record a purge, and a background task sends it.
+    Without a store, each handler calls its cache itself.
+    """
     settings = tools.settings.notify
     store = tools.purges
     if not settings.purge_urls:  # nothing can be purged, so stop counting purges as pending

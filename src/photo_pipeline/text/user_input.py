@@ -102,9 +102,10 @@ _DAY: Final = re.compile(r"\d{4}-?\d\d-?\d\d", re.ASCII)
 _ZONE_AFTER_SPACE: Final = re.compile(r"(:[\d.]+) (?=\d\d:?\d\d$)", re.ASCII)
 """Matches the space in ``18:30 01:00``: it was a ``+`` that the client did not URL-encode."""
 
-_SPELLING: Final = re.compile(
-    r"(?<=[^\s./\\\u200c\u200d])[\u200c\u200d]|[\U0001f000-\U0001faff]"
-    r"|(?<=[\U0001f3f4\U000e0061-\U000e007a])[\U000e0061-\U000e007f]"
+_PART_OF_NAME: Final = re.compile(
+    r"(?<=[^\s./\\\u200c\u200d])[\u200c\u200d]"  # a joiner or non-joiner within a word
+    r"|[\U0001f000-\U0001faff]"  # an emoji, which Python may not know yet
+    r"|(?<=[\U0001f3f4\U000e0061-\U000e007a])[\U000e0061-\U000e007f]"  # a tag of a flag
 )
 """Matches unprintable characters that belong to a name: joiners, new emoji and the tags of flags.
 It excludes a joiner after a dot, which could disguise ``..`` because macOS ignores joiners."""
@@ -155,7 +156,7 @@ def clean(text: str) -> str:
 def printable(text: str, replacement: str = " ") -> str:
     """Replace control characters and undecodable bytes; keep what spells a word or an emoji."""
     return "".join(
-        each if each.isprintable() or _SPELLING.match(text, index) else replacement
+        each if each.isprintable() or _PART_OF_NAME.match(text, index) else replacement
         for index, each in enumerate(text)
     )
 
@@ -204,6 +205,7 @@ def split_lines(text: str) -> list[str]:
     lines = [_LINE_COMMENT.sub("", _strip(line)) for line in text.splitlines()]
     names = [clean(_BULLET_OR_TRAILING_COMMA.sub("", line)) for line in lines if line]
     numbered = [match for match in map(_NUMBERED_LINE.fullmatch, names) if match]
+    # The numbers are line numbers only if every line has one, and they run 0, 1, 2 and so on.
     if len(names) > 1 and [int(match["number"]) for match in numbered] == list(range(len(names))):
         return [clean(match["name"]) for match in numbered]
     return names
@@ -241,6 +243,7 @@ def _parse_whole(text: str, units: Mapping[str, float], wanted: str) -> int:
 
 
 def _parse_quantity(text: str, units: Mapping[str, float], wanted: str) -> float:
+    """Return the sum of the parts of *text*, such as ``1m30s``; *wanted* is for the error."""
     text = clean(text).casefold()
     text = _MILLIONS.sub(lambda number: re.sub("[.,]", "", number[0]), text)
     text = _THOUSANDS.sub("", text).removeprefix("+")

@@ -41,4 +41,5 @@ def validation_message(error: ErrorDetails) -> str:
     message = _MESSAGES.get(error["type"], error["msg"]).removeprefix("Value error, ")
     if message.startswith("Value should have"):  # pydantic's words for a SecretStr
         message = message.replace("items", "characters")
-    return _SUFFIX.sub("", re.sub(r"^\w+ should ", "must ", message))
+    message = re.sub(r"^\w+ should ", "must ", message)  # such as "Input should be"
+    return _SUFFIX.sub("", message)

@@ -98,7 +98,8 @@ class StorageIdentity:
 
     async def needs_recovery(self) -> bool:
         """Return whether the database is known to lack takedowns; wait for a first comparison."""
-        if not self._has_result and not isinstance(self._last_error, BlobUnavailableError):
+        storage_has_failed = isinstance(self._last_error, BlobUnavailableError)
+        if not self._has_result and not storage_has_failed:
             with suppress(RetryableError):
                 await self.refresh()
         return self._problem is RESTORED
@@ -169,7 +170,7 @@ class StorageIdentity:
         With *may_claim*, record this storage if the database has no record yet, or if the recorded
         storage has no photos and no running role uses it.
         """
-        while True:
+        while True:  # start again if another role changes the record before the claim below
             record = await self.records.find()
             marker_size = None if record is None else await self.blobs.size(key_of(record.id))
             if record is not None and marker_size is not None:  # this is the right storage
@@ -185,6 +186,7 @@ class StorageIdentity:
             starts_empty = record is None and self.purpose.one_per_url
             if photos and not starts_empty and not await self._holds_any(photos):
                 return self._describe_lost(record)
+            # Without photos to judge by, the recorded storage wins while a role still uses it.
             if not photos and record is not None and utc_now() - record.used_at < UNUSED:
                 return self._describe_other(record)
             if not may_claim or await self._claim(record, has_photos=bool(photos)):
@@ -202,7 +204,8 @@ class StorageIdentity:
     async def _claim(self, record: StorageRecord | None, *, has_photos: bool) -> bool:
         """Make this the right storage; return False if another role was faster.
 
-        If the storage *has_photos*, it was restored without its marker and keeps the recorded id.
+        A storage that *has_photos* was restored without its marker, so it keeps the recorded id.
+        Any other storage gets a new id, whose marker is removed again if the claim fails.
         """
         keeps_id = record is not None and has_photos
         storage_id = record.id if record is not None and has_photos else self._new_id

@@ -26,8 +26,9 @@ async def require_room(blobs: Blobs) -> int:
 class ConfirmedBlobs:
     """Wraps *blobs*, and raises WrongStorageError while that is the wrong storage.
 
-    Most methods rely on the last comparison, which costs nothing. They compare again before an
-    irreversible step: reporting a blob as missing, or listing blobs for deletion.
+    *identity* regularly compares the storage with a record in the database. Most methods rely on
+    the last result, which costs nothing. They compare again before an irreversible step: reporting
+    a blob as missing, or listing blobs for deletion.
     """
 
     def __init__(self, blobs: Blobs, identity: StorageIdentity) -> None:

@@ -1,5 +1,6 @@
 """Notice that the database was restored from a backup, and lacks takedowns.
 
+A takedown is a decision that must survive a restore, such as a deletion or a rejection.
 Each takedown record increments a number in the database. The storage then gets a file with that
 number in its name, which a restore leaves in place. So the storage has a higher number only if the
 database has gone back in time. Comparing the records themselves would take minutes at each start.
@@ -13,7 +14,9 @@ from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
 
 FOLDER: Final = f"{TAKEDOWNS}/count"
-KEPT_FILES: Final = 100  # more than are written at the same time, so that none is left behind
+KEPT_FILES: Final = 100
+"""Each new file deletes the file whose number is this much lower. The distance exceeds the number
+of concurrent writes, so that a file is not deleted before it has been written."""
 
 _ID: Final = "takedown count"  # in the collection ``installation``, which every backup has
 _TEXT: Final = b"photo-pipeline compares this file's number with its database.\n"
@@ -26,7 +29,8 @@ class TakedownCount:
         self._blobs = blobs
         self._installation = database["installation"]
         self._records = MongoStorageRecords(database)
-        self._confirmed: int | None = None  # a number of the database that was not too low
+        # The database's number at the last comparison; None unless the database was up to date.
+        self._confirmed: int | None = None
 
     async def increment(self) -> None:
         """Count a takedown that the database has."""
@@ -48,7 +52,9 @@ class TakedownCount:
             if count >= self._confirmed:
                 self._confirmed = count
                 return False
-        stored = await self._in_storage()  # first, because a takedown reaches the storage last
+        # Read the storage first. A takedown is counted in the database before the storage, so in
+        # the other order a concurrent takedown would look like a restore.
+        stored = await self._in_storage()
         count = await self._in_database()
         self._confirmed = count if count >= stored else None
         return count < stored

@@ -36,9 +36,10 @@ def write_durably(root: Path, blobs: Mapping[str, bytes]) -> None:
     Write all files before syncing the first, and sync each folder once: then the disk works on all
     of them at once, and the first sync commits most of the file system's journal for the others.
     """
-    folder = root / TEMPORARY
-    folder.mkdir(parents=True, exist_ok=True)
-    temporary_paths = {root / checked_key(key): folder / uuid4().hex for key in blobs}
+    temporary_folder = root / TEMPORARY
+    temporary_folder.mkdir(parents=True, exist_ok=True)
+    # Map the final path of each file to its temporary path.
+    temporary_paths = {root / checked_key(key): temporary_folder / uuid4().hex for key in blobs}
     unsynced = _make_folders(target.parent for target in temporary_paths)
     try:
         with ExitStack() as stack:

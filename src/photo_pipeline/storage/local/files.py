@@ -129,12 +129,14 @@ class FileBlobs:
 
     async def bytes_under(self, prefix: str) -> dict[str, int]:
         with os_errors(prefix):
+            # ``_written`` is lazy, so the thread both lists the files and sorts them, oldest first.
             found = await asyncio.to_thread(sorted, _written(self._root, self._path(prefix)))
         return {key: size for _, key, size in found}
 
     async def aged(
         self, shard: str, before: datetime, after: str = ""
     ) -> AsyncGenerator[tuple[str, list[str]], None]:
+        """Yield each photo id beyond *after*, with the keys of its files older than *before*."""
         folders = [self._root / kind / shard for kind in (ORIGINALS, RENDITIONS)]
         with os_errors(f"shard {shard}"):
             while names := await asyncio.to_thread(_next_names, folders, after):

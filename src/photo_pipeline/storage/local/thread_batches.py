@@ -18,9 +18,11 @@ class ThreadBatches(Generic[T]):
 
     def __init__(self) -> None:
         self._calls: list[Callable[[], T]] = []
+        # The task that will run ``_calls``; None if no batch is open for more calls.
         self._results: asyncio.Task[list[T | Exception]] | None = None
 
     async def call(self, function: Callable[[], T]) -> T:
+        """Add *function* to the open batch, or to a new batch, and return its result."""
         if self._results is None or len(self._calls) == MAX_CALLS:
             self._calls = []
             self._results = asyncio.create_task(self._run(self._calls))  # runs next iteration

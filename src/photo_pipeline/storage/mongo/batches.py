@@ -27,7 +27,10 @@ class MongoBatches:
         await create_indexes(self._collection, [IndexModel(_NEWEST)])
 
     async def add(self, batch: str, sender: str | None) -> None:
-        """Skip the write if this process has just made it, so that most uploads cost nothing."""
+        """Record that *sender* sends photos of *batch*.
+
+        Skip the write if this process has just made it, so that most uploads cost nothing.
+        """
         if time.monotonic() < self._next_write_at.get((batch, sender), 0):
             return
         update: Document = {"$setOnInsert": {"place": new_photo_id()}}

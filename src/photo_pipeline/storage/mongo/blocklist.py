@@ -1,4 +1,9 @@
-"""Store the blocklist in MongoDB."""
+"""Store the blocklist in MongoDB.
+
+A lookup has two steps. Indexes on parts of the hashes ("keys") select a few candidate entries, and
+``matching_label`` then compares the picture with each candidate. The *variants* of a picture are
+its hashes as it is, mirrored, and without its borders.
+"""
 
 from collections.abc import Mapping, Sequence
 from typing import Final
@@ -26,7 +31,7 @@ _UNEDITED_KEYS: Final = "unedited_keys"  # like ``keys``, for the original of an
 _CROP_KEYS: Final = "crop_keys"  # the keys of an entry's fingerprints
 
 MAX_CANDIDATES: Final = 20
-"""Each index nominates only its nearest entries, because comparing crops takes about 1 ms."""
+"""The most candidates per index. Comparing the crops of one candidate takes about 1 ms."""
 
 
 class MongoBlocklist:
@@ -60,6 +65,7 @@ class MongoBlocklist:
         return matching_label(picture, map(BlocklistEntry.model_validate, found))
 
     async def _find_by_hash(self, variants: Sequence[Likeness], among: Document) -> list[Document]:
+        """Rank the similar hashes from the index alone, then read only the nearest entries."""
         similar = {**among, "keys": _similar_keys(variants)}
         hashes = [
             Likeness(each["sha256"], each["hash"])

@@ -45,6 +45,7 @@ INDEXING_TIMEOUT_S: Final = 3600.0
 
 READ_URL_INTERVAL_S: Final = 5.0  # a new password in the URL's file is used within this time
 
+_MAX_ERROR_CHARS: Final = 300
 _DETAILS: Final = re.compile(r"\[SSL: \w+\] | \(_ssl\.c:\d+\)| \(configured timeouts: [^)]*\)")
 """Details in the driver's error messages that operators do not need."""
 _HOST: Final = re.compile(r"(?:^|,)(\S+?:\d+): ")
@@ -87,9 +88,11 @@ def _one_line(error: PyMongoError) -> str:
     text = _DETAILS.sub("", cause)
     before_hosts, *parts = _HOST.split(text)  # parts: host, reason, host, reason, …
     if before_hosts or not parts:
-        return plain_reason(text)[:300]
-    reasons = zip(parts[::2], parts[1::2], strict=True)
-    return "; ".join(f"{host}: {plain_reason(reason)}" for host, reason in reasons)[:300]
+        return plain_reason(text)[:_MAX_ERROR_CHARS]
+    hosts = parts[::2]
+    reasons = parts[1::2]
+    pairs = zip(hosts, reasons, strict=True)
+    return "; ".join(f"{host}: {plain_reason(reason)}" for host, reason in pairs)[:_MAX_ERROR_CHARS]
 
 
 def one_or_any(value: object) -> object:
@@ -136,6 +139,7 @@ async def insert(collection: Collection, document: Document) -> bool:
 
 
 async def upsert(collection: Collection, id_: str, update: Document | list[Document]) -> Document:
+    """Update or create the document *id_*, and return its new state. Retry once after a race."""
     options: Document = {"upsert": True, "return_document": ReturnDocument.AFTER}
     with mongo_errors():
         with suppress(DuplicateKeyError):  # a concurrent upsert was first, so now the id exists

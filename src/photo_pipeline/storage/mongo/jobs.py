@@ -1,4 +1,8 @@
-"""Store jobs in MongoDB."""
+"""Store jobs in MongoDB.
+
+A job may have millions of photos, too many for one document. So their ids are stored apart, in
+numbered "lists" of PHOTOS_PER_LIST ids each.
+"""
 
 import json
 from collections.abc import AsyncIterator, Mapping, Sequence
@@ -19,7 +23,7 @@ PHOTOS_PER_LIST: Final = 5000
 """A list of this many ids has about 250 kB; MongoDB allows 16 MB."""
 
 LIST_AGE: Final = timedelta(hours=1)
-"""The minimum age for deleting a list, because lists are stored before their job."""
+"""A younger list is never deleted: lists are stored first, so its job may not exist yet."""
 
 JOBS_KEPT: Final = timedelta(days=90)
 """How long a job is kept after its end, for reference."""
@@ -82,6 +86,7 @@ class MongoJobs:
     async def _store_lists(
         self, job_id: int, photo_ids: AsyncIterator[Sequence[str]], field: str
     ) -> int:
+        """Store *photo_ids* in the *field* of numbered lists; return the number of ids."""
         full_lists = 0
         unsaved: list[str] = []
         async for batch in photo_ids:
@@ -100,6 +105,7 @@ class MongoJobs:
             await self._lists.insert_one(stored)
 
     async def _detached(self, plan: RerunPlan) -> client.Document:
+        """Return *plan* as a document, with hashes in place of long values such as logos."""
         document = plan.model_dump(mode="python")
         for planned in _planned(document):
             planned["preset"] = await self._long_values.detach(planned["preset"])

@@ -29,6 +29,7 @@ def filter_for(changes: Sequence[Change]) -> Document:
 
 
 def search_fields(document: Mapping[str, Any]) -> Document:
+    """Return the indexed fields for searches: a list of keys per source field, and the sort key."""
     return {
         "found_by": [{"keys": keys} for keys in keys_of(document)],
         SHORT_SORT_KEY: short_sort_key(document.get("listed_as") or document["_id"]),

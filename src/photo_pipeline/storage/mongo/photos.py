@@ -104,8 +104,10 @@ def _picture_keys(document: Document) -> set[str]:
     if document.get("status") == PhotoStatus.DELETED:
         return set()
     picture_keys = {document.get("original", "")}
-    for stage in document.get("keys") or ():  # [rendition keys, credential keys]
-        for keys in stage:
+    # The projection _RENDITION_KEYS gives two lists for each stage: the keys of its renditions, and
+    # the keys of their Content Credentials.
+    for key_lists in document.get("keys") or ():
+        for keys in key_lists:
             picture_keys.update(filter(None, keys or ()))
     return picture_keys
 
@@ -191,6 +193,7 @@ class MongoPhotos:
         return result
 
     async def _update(self, photo_id: str, run: int, changes: Sequence[Change]) -> Applied:
+        """Apply *changes* atomically; retry while other writers change the texts to be merged."""
         matching = {"_id": photo_id, "run": run, **filter_for(changes)}
         has_texts = any(change.of_file is not None for change in changes)
         # Texts from the file, such as a caption, must be merged with the stored texts. To save a
@@ -248,6 +251,7 @@ class MongoPhotos:
         return photos
 
     async def horizon(self, selection: Selection) -> Horizon | None:
+        """Return how far a page of *selection* can be searched quickly; None if to the end."""
         if not await self._library.is_large():
             return None
         matching = await query_for(selection, self._collection)
@@ -353,8 +357,8 @@ class MongoPhotos:
         if seen is not None:
             # Require that no timeline entry after the revision *seen* has an event to publish.
             later_events = {"$slice": ["$timeline.type", seen, {"$size": "$timeline"}]}
-            later_verdicts = {"$setIntersection": [later_events, list(OUTBOX_EVENTS)]}
-            unchanged["$expr"] = {"$eq": [later_verdicts, []]}
+            unpublished = {"$setIntersection": [later_events, list(OUTBOX_EVENTS)]}
+            unchanged["$expr"] = {"$eq": [unpublished, []]}
         with client.mongo_errors():
             await self._collection.update_one(unchanged, {"$unset": {"owed_since": ""}})
 
@@ -405,6 +409,7 @@ class MongoPhotos:
         await client.update_one(self._collection, pending, {"$set": {"position.since": at}})
 
     async def begun(self, stage: str) -> list[datetime]:
+        """Return the queueing time of each photo that *stage* has recently started."""
         running = {"position.stage": stage, "position.status": StageStatus.RUNNING}
         started = {
             f"stages.{stage}.attempts": {"$gt": 0},
@@ -443,6 +448,7 @@ class MongoPhotos:
         self, selection: Selection, matching: Document, limit: int, reading: _Reading[T]
     ) -> list[T]:
         if bounds := page_bounds(selection):
+            # The bounds limit the time of the upload, although the page is sorted by date taken.
             matching["$or"] = [query for query, _ in UploadOrder.queries({}, bounds)]
         photos: list[T] = []
         after = selection.after_taken

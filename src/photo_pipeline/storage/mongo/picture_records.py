@@ -129,6 +129,7 @@ def _lacks_primary(servers: Collection[ServerDescription]) -> bool:
 def _read_unless_silent(
     collection: Any, photo_ids: list[str], session: ClientSession | None = None
 ) -> dict[str, bytes]:
+    """Read with a short time limit. If that fails but the server responds to a ping, read again."""
     with suppress(StoreUnavailableError), pymongo.timeout(FIRST_TRY_S):
         return _read(collection, photo_ids, session)
     _ping(collection)

@@ -1,4 +1,7 @@
-"""Count reports in the status documents, and remember their references."""
+"""Count reports in the status documents, and remember their references.
+
+A reference is the client's id for a report, by which a repeated report is recognized.
+"""
 
 from typing import Final
 
@@ -23,6 +26,7 @@ class MongoCountedReports:
         await client.create_indexes(self._references, [IndexModel("photo_id")])
 
     async def add(self, photo: Photo, reference: str | None) -> bool:
+        """Count a report; return False if *photo* has changed, or already has this *reference*."""
         unchanged: Document = {"_id": photo.id, "revision": photo.revision}
         update: Document = {"$inc": {"report_count": 1}}
         if reference is None:
@@ -33,7 +37,8 @@ class MongoCountedReports:
         update["$push"] = {"counted_references": latest}
         if not await client.update_one(self._photos, unchanged, update):
             return False
-        # Afterwards, so that a report is not taken for a repetition if its count has failed.
+        # Store the reference only after counting. Otherwise, if counting failed, the retry would be
+        # ignored as a repeated report.
         document = {"_id": _id(photo.id, reference), "photo_id": photo.id}
         await client.insert(self._references, document)
         return True

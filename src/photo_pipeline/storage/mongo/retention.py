@@ -1,4 +1,9 @@
-"""Store the trash and the former originals of photos in their status documents."""
+"""Store the trash and the former originals of photos in their status documents.
+
+A tombstone is the status document of a deleted photo. *Closing* its trash entry makes a restore
+impossible, and *emptying* then removes its texts and files. A preservation keeps them as evidence,
+and so delays the emptying. ``storage/retention.py`` describes each method.
+"""
 
 from collections.abc import AsyncIterator
 from datetime import datetime
@@ -62,12 +67,13 @@ class MongoRetention:
 
     async def defer_erasure(self, tombstone: Photo, scope: ErasureScope) -> bool:
         preserved = _in_trash(tombstone) | {PRESERVED_UNTIL: {"$gt": utc_now()}}
-        update = {**_CLOSE, "$min": {"trash.erasure": scope}}  # the wider scope stays
+        # The wider scope sorts first, so $min never narrows an erasure that is already waiting.
+        update = {**_CLOSE, "$min": {"trash.erasure": scope}}
         return await client.update_one(self._photos, preserved, update)
 
     async def end_emptying(self, tombstone: Photo) -> None:
         update: Document = {"$unset": {"trash": ""}}
-        if await self._subscribers.last("archive"):
+        if await self._subscribers.last("archive"):  # this installation has used an archive
             update["$set"] = {_EMPTIED: True}
         await client.update_one(self._photos, _in_trash(tombstone), update)
 
@@ -77,9 +83,10 @@ class MongoRetention:
         own = {"owner": owner, **BY_OWNER}
         totals = {"_id": None, "photos": {"$sum": 1}, "bytes": {"$sum": "$bytes"}}
         summing: list[Document] = [{"$match": own}, {"$group": totals}]
-        while True:
+        while True:  # close the oldest entry, until the rest fits the limits
             with client.mongo_errors():
-                # Choose before counting, so that concurrent calls do not each empty another photo.
+                # Find the oldest entry before counting. Concurrent calls that see the same excess
+                # then close the same entry, instead of one entry each.
                 oldest = await self._photos.find_one(own, ["_id"], sort=[(UNTIL, ASCENDING)])
                 sums = await self._photos.aggregate(summing).to_list(1)
             if oldest is None or not sums:

@@ -1,5 +1,6 @@
 """Give search keys to photos that earlier releases have stored or changed.
 
+Search keys are the indexed words and values by which a photo is found, in its field ``found_by``.
 The keys of labels are also renewed when PHOTO_ALLOWED_LABELS has changed.
 """
 
@@ -88,7 +89,7 @@ class MongoSearchKeys:
         labels = sorted(allowed_labels())
         with mongo_errors():
             scan = await self._installation.find_one(_LABEL_SCAN) or {"labels": [], "after": None}
-            if scan["labels"] != labels:
+            if scan["labels"] != labels:  # the setting has changed, so restart the scan
                 scan = {"labels": labels, "after": ""}
                 await self._installation.update_one(_LABEL_SCAN, {"$set": scan}, upsert=True)
             if scan["after"] is None:
@@ -113,6 +114,7 @@ class MongoSearchKeys:
                 return None
 
     async def _correct(self, documents: list[Document]) -> int:
+        """Update the *documents* whose stored keys or tags are outdated; return their number."""
         await self._long_values.attach(documents)
         updates = []
         for document in documents:
@@ -130,7 +132,10 @@ class MongoSearchKeys:
 
 
 def _has_other_tags(document: Document, correct: Document) -> bool:
-    """Compare the tags themselves: `rifle` adds no search key to those of `assault rifle`."""
+    """Return whether the stored tags differ from the *correct* tags.
+
+    Equal search keys do not imply equal tags: `rifle` adds no key to those of `assault rifle`.
+    """
     if "found.tags" not in correct:
         return False
     return list(correct["found.tags"]) != list(document["found"].get("tags", ()))
@@ -147,6 +152,7 @@ def _computed_keys(document: Document, *, unlimited: bool) -> set[str]:
 
 
 def _keys_and_version(document: Document) -> dict[str, Any]:
+    """Return the ``$set`` fields with a photo's current search keys, tags and preset version."""
     try:
         preset = Preset.model_validate(document["preset"]).document()
         current = {**document, "preset": preset}

@@ -12,7 +12,8 @@ from photo_pipeline.storage.mongo.client import Database, expire, mongo_errors, 
 
 KEPT_FOR: Final = timedelta(days=30)
 """How long a size stays after its last use. Behind a CDN, even popular sizes are rarely read."""
-CLAIMED_FOR: Final = timedelta(seconds=20)  # then another worker replaces one that has died
+CLAIMED_FOR: Final = timedelta(seconds=20)
+"""A claim expires after this time, so that another worker can take over if its worker has died."""
 
 
 class MongoSizeUses:
@@ -24,7 +25,8 @@ class MongoSizeUses:
 
     def __init__(self, database: Database) -> None:
         self._collection = database["size_uses"]
-        self._claims = self._collection.with_options(write_concern=WriteConcern(w=1))  # no sync
+        # Do not wait for replicas: a lost claim only repeats work.
+        self._claims = self._collection.with_options(write_concern=WriteConcern(w=1))
 
     async def ensure_indexes(self) -> None:
         await expire(self._collection, "expires_at", timedelta())
@@ -39,10 +41,12 @@ class MongoSizeUses:
     async def claim(self, key: str, worker: str) -> bool:
         """Reserve the making of a size for *worker*; return False if another worker has done so."""
         now = utc_now()
-        free = [{"worker": worker}, {"claimed_at": {"$not": {"$gt": now - CLAIMED_FOR}}}]
+        own_claim = {"worker": worker}
+        no_recent_claim = {"claimed_at": {"$not": {"$gt": now - CLAIMED_FOR}}}
+        claimable = {"_id": _hash(key), "$or": [own_claim, no_recent_claim]}
         claim = {"worker": worker, "claimed_at": now}
         update = {"$set": claim, "$max": {"expires_at": now + CLAIMED_FOR}}
-        return await upsert_if(self._claims, {"_id": _hash(key), "$or": free}, update)
+        return await upsert_if(self._claims, claimable, update)
 
     async def used(self, keys: Collection[str]) -> set[str]:
         """Return the *keys* that were recorded within KEPT_FOR."""

@@ -20,7 +20,7 @@ _TAKEN_DOWN: Final = {
     "$or": [
         {"taken_down_at": {"$ne": None}},
         {"preservation": {"$ne": None}},
-        # Releases up to 0.4.0 do not set that field.
+        # Releases up to 0.4.0 do not set ``taken_down_at``, so look for events and edits too.
         {"timeline.type": {"$in": _EVENTS}},
         {"last_edit": {"$ne": None}},
     ]
@@ -43,7 +43,8 @@ class MongoTakedownSources:
         photos = self._database["photos"]
         order = [("updated_at", ASCENDING)]
         changed = {"updated_at": {"$gte": since}}
-        # In two steps, because a query for rare takedowns would run into MongoDB's time limit.
+        # Page through all changed photos, and then filter each page. Takedowns are rare, so a
+        # single query could run into MongoDB's time limit before it has filled a page.
         async for page in read_pages(photos, changed, order, [], size=_PAGE_SIZE):
             these = {"_id": {"$in": [each["_id"] for each in page]}}
             with mongo_errors():
@@ -51,14 +52,17 @@ class MongoTakedownSources:
             yield photo_ids, page[-1]["updated_at"]
 
     async def note_takedown(self, photo_id: str, at: datetime) -> None:
-        """Record that a photo has all effects of its takedown *at* this time."""
+        """Record that the takedown from the time *at* has been fully applied to a photo."""
         update = {"$max": {"taken_down_at": at}}
         await update_one(self._database["photos"], {"_id": photo_id}, update)
 
     async def note_recovery(self) -> None:
-        """Give the later events of every photo ids that no lost event had.
+        """Mark every photo as recovered, after the database was restored from a backup.
 
-        Also let no token restore a photo, because an API key may have deleted it again since.
+        Revisions since the backup are lost, and their numbers will be used again. The field
+        ``recovered_at_revision`` gives new events other ids than the lost events had. Owners'
+        tokens also lose the right to restore photos from the trash, because an API key may have
+        deleted these photos again since the backup.
         """
         photos = self._database["photos"]
         update = [{"$set": {"recovered_at_revision": "$revision"}}]
@@ -69,7 +73,7 @@ class MongoTakedownSources:
                 await photos.update_many({**these, **BY_OWNER}, WITHDRAW_FROM_OWNER)
 
     async def upload_parts(self) -> set[str]:
-        """Return the keys of the parts that an erasure finds through the records of uploads."""
+        """Return the blob keys of the parts of all resumable uploads that have a record."""
         uploads = self._database["resumable_uploads"]
         keys: set[str] = set()
         async for page in read_pages(uploads, {}, [("_id", ASCENDING)], ["parts"], size=_PAGE_SIZE):

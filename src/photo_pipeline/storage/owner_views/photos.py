@@ -27,6 +27,7 @@ def narrowed(selection: Selection, owners: Ids) -> Selection:
 
 
 def _both(wanted: Ids | None, allowed: Ids) -> Ids:
+    """Return the *wanted* owners that are *allowed*; None asks for all allowed owners."""
     return allowed if wanted is None else tuple(owner for owner in wanted if owner in allowed)
 
 

@@ -104,20 +104,19 @@ class PostgresSession:
     async def _connect_to(self, url: str) -> Connection:
         try:
             return await self._open(url)
-        except _DRIVER_ERRORS:
+        except _DRIVER_ERRORS:  # some are also ValueErrors, which the next clause would hide
             raise
         except ValueError:  # its text may have a part of the password
             raise asyncpg.ClientConfigurationError("PHOTO_SEARCH_URL is invalid") from None
 
     async def _open(self, url: str) -> Connection:
+        host_kind = SessionAttribute.read_write if self._writes else SessionAttribute.any
         return await asyncpg.connect(
             url,
             timeout=CONNECT_TIMEOUT_S,
             command_timeout=self._timeout_s,
             server_settings=self._settings,
-            target_session_attrs=SessionAttribute.read_write
-            if self._writes
-            else SessionAttribute.any,
+            target_session_attrs=host_kind,
         )
 
 

@@ -1,4 +1,7 @@
-"""Build the graph of the search index, and clear deleted vectors from it."""
+"""Build the graph of the search index, and clear deleted vectors from it.
+
+The graph is pgvector's HNSW index, which finds near vectors without comparing all of them.
+"""
 
 from typing import Final
 
@@ -10,7 +13,7 @@ from photo_pipeline.storage.postgres.state import read_state
 log = structlog.get_logger()
 
 TIMEOUT_S: Final = 24 * 3600.0  # the server finishes a statement even if this process has ended
-_LOCK: Final = 0x70686F746F02
+_LOCK: Final = 0x70686F746F02  # the key of an advisory lock: "photo" in ASCII, and a number
 _SETTINGS: Final = {"statement_timeout": "0", "idle_session_timeout": "30s"}
 
 

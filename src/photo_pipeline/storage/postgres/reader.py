@@ -1,4 +1,7 @@
-"""Query the search index. A replica will do for that."""
+"""Query the search index. A replica will do for that.
+
+The graph is pgvector's HNSW index, which finds near vectors without comparing all of them.
+"""
 
 from collections.abc import Collection, Sequence
 from contextlib import suppress
@@ -14,8 +17,9 @@ from photo_pipeline.storage.postgres.state import IndexState, read_state
 TIMEOUT_S: Final = 5.0  # half of what the API waits for a search
 MAX_GRAPH_HITS: Final = 10_000  # each page walks the graph from its best hit again
 SPARE_CANDIDATES: Final = 1000
-"""The graph gives its rows in rounds of ``ef_search``. A text lies far from all photos, so a second
-round still finds some of its best hits."""
+"""How many rows are read beyond the limit, before sorting. The graph returns rows in rounds of
+``ef_search``, only roughly in order. The vector of a search text is far from those of all photos,
+so some of its best hits appear only in the second round."""
 MAX_SAMPLE: Final = 200_000  # comparing these takes a fraction of a second
 
 SETTINGS: Final = {
@@ -30,7 +34,10 @@ SETTINGS: Final = {
     "statement_timeout": f"{TIMEOUT_S:g}s",
 }
 
-_SCALE: Final = 10**SCORE_DIGITS
+_SCALE: Final = 10**SCORE_DIGITS  # the queries scale scores to whole numbers
+
+# The parameters of the queries come from RowQuery: $1 vector, $2 offset, $3 among, $4 weights,
+# $5 threshold, $6 and $7 the score and the id of ``after``, $8 limit.
 
 # The operator <#> is the negative dot product. Unlike least(), float8smaller() can run on a shard.
 _DISTANCE: Final = "vector <#> $1::real[]::halfvec"
@@ -111,7 +118,8 @@ class VectorReader:
         self._session.close()
 
     async def state(self) -> IndexState | None:
-        # The connection's host may have just failed. A new connection tries the other hosts too.
+        # Retry once: the connection's host may have just failed, and a new connection tries the
+        # other hosts too.
         with suppress(SearchUnavailableError):
             async with self._session.use() as connection:
                 return await read_state(connection)

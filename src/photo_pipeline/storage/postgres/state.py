@@ -1,4 +1,8 @@
-"""Read the state of the search index."""
+"""Read the state of the search index.
+
+The index is first filled with all vectors from MongoDB, and then polls MongoDB for changes. Its
+graph is pgvector's HNSW index.
+"""
 
 from dataclasses import dataclass
 from datetime import datetime
@@ -8,6 +12,7 @@ import asyncpg
 
 from photo_pipeline.storage.postgres.connection import Connection
 
+# relkind 'p' means a partitioned table.
 _READ_STATE: Final = """
     SELECT installation, generation, indexed_until, polled_at, is_filled, size,
         (SELECT relkind = 'p' FROM pg_class WHERE oid = 'photo_vectors'::regclass)
@@ -26,7 +31,7 @@ class IndexState:
     installation: str  # the id of the photo storage
     generation: str  # see ``MongoSearchProgress.generation``
     indexed_until: datetime | None  # the index has all earlier changes of vectors
-    polled_at: datetime  # when the last complete poll began, or else the filling
+    polled_at: datetime  # when the last complete poll began; before that, when filling began
     is_filled: bool
     size: int  # the number of vectors
     has_graph: bool  # assumed for a partitioned table, whose shards have their own graphs

@@ -1,4 +1,4 @@
-"""Create and change the tables of the search index. One process at a time does."""
+"""Create and change the tables of the search index, in one process at a time."""
 
 import struct
 from collections.abc import AsyncIterator, Mapping, Sequence
@@ -12,7 +12,7 @@ from photo_pipeline.storage.postgres.state import IndexState, read_state
 
 TIMEOUT_S: Final = 60.0
 ROWS_PER_STATEMENT: Final = 100  # adding a row to the graph takes 6 ms, or more from a cold disk
-_LOCK: Final = 0x70686F746F01
+_LOCK: Final = 0x70686F746F01  # the key of an advisory lock: "photo" in ASCII, and a number
 
 # The server releases the lock of a process that is frozen or cut off, by ending its connection.
 _SETTINGS: Final = {
@@ -39,6 +39,7 @@ _CREATE_TABLES: Final = f"""
         vacuumed_at timestamptz NOT NULL DEFAULT now()
     )
 """
+# pgvector's binary format begins with two 16-bit numbers: the dimensions, and an unused zero.
 _HALFVEC_HEADER: Final = struct.pack(">HH", DIMENSIONS, 0)
 
 
@@ -64,7 +65,7 @@ class LockedTables:
     async def state(self, installation: str) -> IndexState:
         """Return the state of the index; create its tables for *installation* if necessary."""
         while (state := await read_state(self.connection)) is None:
-            self._can_send_vectors = False  # a new extension has a new type
+            self._can_send_vectors = False  # a recreated extension needs its codec registered again
             await self.connection.execute(f"BEGIN; {_CREATE_TABLES}")
             await self.connection.execute(
                 "INSERT INTO photo_vectors_state (installation) VALUES ($1)", installation
@@ -125,6 +126,7 @@ class LockedTables:
         await self.connection.execute("COMMIT")
 
     async def _register_halfvec(self) -> None:
+        """Register the codec with which asyncpg sends pgvector's type ``halfvec``, if necessary."""
         if self._can_send_vectors:
             return
         schema = await self.connection.fetchval(

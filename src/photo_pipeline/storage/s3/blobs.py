@@ -169,6 +169,7 @@ class S3Blobs:
             yield b"", size
         with s3_errors(key):
             async for chunk in found.stream(CHUNK_BYTES):
+                # obstore treats the size as a minimum, so split larger chunks.
                 for at in range(0, len(chunk), CHUNK_BYTES):
                     yield chunk[at : at + CHUNK_BYTES], size
 
@@ -228,6 +229,7 @@ class S3Blobs:
         return bool(self._keeps_versions)
 
     async def why_deleted_remain(self) -> str | None:
+        """Write and delete a test object; return why S3 keeps its bytes, or None."""
         await self._put(DELETED, b"photo-pipeline check")
         await self._hide(DELETED)
         return await self._versions.delete(DELETED) if self._keeps_versions else None
@@ -270,10 +272,12 @@ class S3Blobs:
     async def aged(
         self, shard: str, before: datetime, after: str = ""
     ) -> AsyncGenerator[tuple[str, list[str]], None]:
+        """Yield each photo id beyond *after*, with the keys of its blobs older than *before*."""
         # S3 lists keys in order, so the two folders can be merged while they are read.
         listings = [
             self._aged(f"{kind}/{shard}", before, after) for kind in (ORIGINALS, RENDITIONS)
         ]
+        # ``heads`` has the next blob of each listing, or None once that listing has ended.
         heads = [await anext(listing, None) for listing in listings]
         while any(heads):
             photo_id = min(head.photo_id for head in heads if head)

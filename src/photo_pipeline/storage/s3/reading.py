@@ -30,6 +30,7 @@ from photo_pipeline.storage.s3.errors import s3_errors
 from photo_pipeline.text.connection_errors import plain_reason
 
 _NEXT: Final = "{*}NextContinuationToken"
+# Matches a leading, trailing or double slash, the segments "." and "..", and control characters.
 _UNUSUAL_KEY: Final = re.compile(r"^/|/$|//|(^|/)\.\.?(/|$)|[\x00-\x1f\x7f]")
 
 

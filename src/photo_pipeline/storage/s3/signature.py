@@ -58,11 +58,13 @@ def sign(
     canonical_query = urlencode(sorted(query.items()), quote_via=quote, safe="")
     base = urlsplit(folder.bucket_url)
     path = f"{base.path}/{quote(key)}"
+    # The empty line ends the headers, and the line after it names the signed headers.
     canonical_request = "\n".join(
         (method, path, canonical_query, f"host:{base.netloc}", "", "host", "UNSIGNED-PAYLOAD")
     )
     digest = hashlib.sha256(canonical_request.encode()).hexdigest()
     string_to_sign = "\n".join((_ALGORITHM, moment, "/".join(scope), digest))
+    # Derive the key with a chain of HMACs, one for each part of the scope.
     signing_key = reduce(_mac, scope, f"AWS4{credentials.secret}".encode())
     signature = _mac(signing_key, string_to_sign)
     return f"{folder.origin}{path}?{canonical_query}&X-Amz-Signature={signature.hex()}"

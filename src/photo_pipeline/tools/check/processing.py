@@ -46,7 +46,8 @@ async def check_presets(settings: Settings) -> Finding:
         try:
             plans.usable(preset)
         except DetectionUnavailableError as error:
-            return _incomplete(error.message, [detector for _, detector in plans.judges(preset)])
+            moderating_detectors = [detector for _, detector in plans.judges(preset)]
+            return _incomplete(error.message, moderating_detectors)
         for source in renditions_to_blur(preset.stages):
             copy = blurred_name(source)
             if preset.withholds(copy, DETECT):

@@ -17,8 +17,8 @@ _DISPLAY_VALUES: Final = {"None": "not set", "()": "not set", "True": "yes", "Fa
 
 HIDDEN: Final = "****"
 
-_PASSWORD: Final = re.compile(r"(?<=://)([^/?#@:\s]*):[^/?#\s]*@")
-_PARAMETER: Final = re.compile(r"(?<=[?&])([^=&#\s]+)=([^&#\s]*)")
+_PASSWORD: Final = re.compile(r"(?<=://)([^/?#@:\s]*):[^/?#\s]*@")  # user:password@
+_PARAMETER: Final = re.compile(r"(?<=[?&])([^=&#\s]+)=([^&#\s]*)")  # name=value in a query
 _SECRET_NAME: Final = re.compile(
     r"pass|secret|token|sig|cred|(^|[^a-z])key|(access|api)key|properties", re.IGNORECASE
 )

@@ -75,6 +75,7 @@ def stacked_table(console: Console, lines: Sequence[Line]) -> Table:
     is_stacked = all(len(group) == 1 for group in header)
     if is_stacked or not console.is_terminal or fits(console, table):
         return table
+    # The table is too wide, so build it again with one column for each group of cells.
     width = max(_ID_WIDTH, console.width - _OTHER_WIDTH)
     return stacked_table(console, [_stacked(line, width) for line in lines])
 

@@ -1,4 +1,8 @@
-"""Keep resumable uploads between requests: a record in MongoDB, and parts in the photo storage."""
+"""Keep resumable uploads between requests: a record in MongoDB, and parts in the photo storage.
+
+An upload's *holder* is the key or owner that may continue it. A *hold* is an entry in the owner's
+document that reserves quota for an unfinished upload.
+"""
 
 import asyncio
 from collections.abc import Collection
@@ -16,7 +20,7 @@ from photo_pipeline.storage.mongo.client import Database, Document
 UPLOAD_LIFETIME: Final = timedelta(days=1)  # the sweep for orphans deletes older parts anyway
 MAX_UNFINISHED: Final = 2000  # per owner; this bounds the holds in the owner's document
 IDLE_AFTER_S: Final = 60.0
-"""An upload that has received nothing for this long gives way to a new one that needs its room."""
+"""An upload that has received nothing for this long is ended if a new upload needs its quota."""
 EXPIRY_INTERVAL_S: Final = 10.0
 CLEARED: Final[Document] = {"form": {}, "metadata_header": "", "writer": None}
 
@@ -56,7 +60,8 @@ class MongoResumableUploads:
         self._owners = database["owners"]
 
     async def ensure_indexes(self) -> None:
-        # After a rollback, no ``reconcile`` removes expired uploads. MongoDB then does, a day late.
+        # ``reconcile`` removes expired uploads, but not after a rollback to a release without
+        # resumable uploads. For that case, MongoDB removes their records a day after they expire.
         await client.expire(self._uploads, "expires_at", UPLOAD_LIFETIME)
         indexes = [IndexModel(["holder", "finished"]), IndexModel("owner")]
         await client.create_indexes(self._uploads, indexes)
@@ -97,7 +102,11 @@ class MongoResumableUploads:
         return ended is not None
 
     async def change(self, upload: ResumableUpload, **values: Any) -> bool:
-        """Set *values*, unless the upload has ended or changed. A new writer replaces any other."""
+        """Set *values*, unless the upload has ended or changed; return whether they were set.
+
+        If *values* name a ``writer``, that request takes the upload over from any other request.
+        All other changes require that the writer is still the same.
+        """
         unchanged = {"_id": upload.id, "parts": upload.parts, "finished": False}
         if not values.get("writer"):
             unchanged["writer"] = upload.writer
@@ -117,7 +126,10 @@ class MongoResumableUploads:
                 await self._uploads.delete_one({"_id": upload_id})
 
     async def discard_expired(self, blobs: Blobs, stop: asyncio.Event) -> int:
-        """Remove the expired uploads, the latest first. Return 0, because no photo is repaired."""
+        """Remove the expired uploads, the latest first.
+
+        The periodic tasks of ``reconcile`` return how many photos they have repaired, so return 0.
+        """
         expired = {"expires_at": {"$lte": utc_now()}}
         order = [("expires_at", -1)]
         with client.mongo_errors():
@@ -134,7 +146,9 @@ def _held_by(holder: str | Document | None) -> Document:
 
 
 def _idle() -> Document:
+    """Return the filter for unfinished uploads that have received nothing for IDLE_AFTER_S."""
     since = utc_now() - timedelta(seconds=IDLE_AFTER_S)
     # Release 0.4.0 stores no ``active_at``, so its uploads are idle from their creation.
+    # Their creation time is ``expires_at`` minus UPLOAD_LIFETIME.
     created_before = {"active_at": None, "expires_at": {"$lte": since + UPLOAD_LIFETIME}}
     return {"finished": False, "$or": [{"active_at": {"$lte": since}}, created_before]}

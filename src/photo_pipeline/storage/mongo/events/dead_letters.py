@@ -1,4 +1,8 @@
-"""Store case files of dead letters in MongoDB."""
+"""Store case files of dead letters in MongoDB.
+
+A case file records one dead letter: its message, its error, and what operators did about it. Cases
+with the same kind of error share a fingerprint.
+"""
 
 import json
 from collections import Counter
@@ -92,7 +96,10 @@ class MongoDeadLetters:
         return Estimate(count) if count > estimates.EXACT_UP_TO else count
 
     async def groups(self, selection: CaseSelection) -> list[CaseGroup]:
-        """Group the cases by fingerprint; return at most GROUPS groups, largest first."""
+        """Group the cases by fingerprint; return at most GROUPS groups, largest first.
+
+        Only the newest EXACT_UP_TO cases are grouped. If there are more, each count is an Estimate.
+        """
         matching = _filter(selection)
         limit = estimates.EXACT_UP_TO
         # Group the newest cases by fingerprint and uploader, and then by fingerprint alone.
@@ -129,19 +136,20 @@ class MongoDeadLetters:
             if not counted_all:  # look for one more case beyond the limit
                 beyond_limit = await self._collection.count_documents(matching, skip=limit, limit=1)
                 exceeds_limit = beyond_limit > 0
-            ids = {"_id": {"$in": [group["latest"]["id"] for group in found]}}
-            latest = {each["_id"]: _case(each) async for each in self._collection.find(ids)}
+            latest_ids = [group["latest"]["id"] for group in found]
+            cursor = self._collection.find({"_id": {"$in": latest_ids}})
+            case_by_id = {each["_id"]: _case(each) async for each in cursor}
         return [
             CaseGroup(
                 fingerprint=group["_id"],
                 count=Estimate(group["count"]) if exceeds_limit else group["count"],
                 first_died_at=group["first"],
                 last_died_at=group["last"],
-                latest=latest[group["latest"]["id"]],
+                latest=case_by_id[group["latest"]["id"]],
                 uploaders=_counts(group["uploaders"]),
             )
             for group in found
-            if group["latest"]["id"] in latest  # unless that case was removed in the meantime
+            if group["latest"]["id"] in case_by_id  # unless that case was removed in the meantime
         ]
 
     async def oldest(self, selection: CaseSelection) -> AsyncIterator[CaseFile]:

@@ -1,5 +1,6 @@
 """Store pending purges in the field ``purge`` of status documents.
 
+A purge asks a cache, such as a CDN, to drop a photo's pictures. It is "owed" while it is pending.
 A change that outdates a photo's pictures records a purge in the same atomic update. So no outage of
 a cache, of the role ``notify`` or of RabbitMQ can lose the purge.
 
@@ -104,7 +105,8 @@ class MongoPurges:
         waiting = [*caches, *map(_repetition, caches)]
         unassigned: client.Document = {_WAITING: ALL_CACHES}
         if reassign:  # include the purges that wait for a removed cache
-            unassigned = {"$and": [_OWED, {_WAITING: {"$elemMatch": {"$nin": waiting}}}]}
+            waits_for_other_cache = {_WAITING: {"$elemMatch": {"$nin": waiting}}}
+            unassigned = {"$and": [_OWED, waits_for_other_cache]}
         while found := await self._find(unassigned, _ASSIGN_BATCH, order=None):
             these = {"_id": {"$in": [purge.photo_id for purge in found]}}
             with client.mongo_errors():

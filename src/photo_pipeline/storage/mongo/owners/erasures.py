@@ -1,5 +1,6 @@
 """Erase photos and owners from every collection of MongoDB.
 
+A tombstone is the status document of a deleted photo. Some collections need no erasure:
 ``deliveries``, ``retries``, ``job_photos``, ``sessions``, ``revocations``, ``installation`` and
 ``size_uses`` hold only ids and hashes.
 """
@@ -103,29 +104,33 @@ class MongoErasures:
         by_id = {"_id": tombstone.id}
         document = photo.model_dump(mode="python", by_alias=True, exclude={"owed_since"})
         document["preset"] = photo.preset.document()
-        keep_only_hashes = {"$set": {"label": ERASED, "by": None, "photo_id": None}}
+
         # Jobs may overlap, so replace only an older erasure. An erasure that the owner requested
         # is partial: a full erasure always replaces it, and it never replaces a full erasure.
         older = {"erasure.job": {"$not": {"$gte": erasure.job}}}
         replaceable: client.Document = {"$or": [older, _BY_OWNER]}
         if erasure.by_owner:
             replaceable = {"$or": [{"erasure": None}, older | _BY_OWNER]}
+
         # Earlier releases did not record purges, so purge again if the tombstone has no record.
         fallback_purge = {"$literal": new_purge(photo.updated_at, PurgeCause.TAKEDOWN)}
-        kept = {
+        kept = {  # these fields record pending work, so they survive the erasure
             "owed_since": "$owed_since",
             "purge": {"$ifNull": ["$purge", fallback_purge]},
             "trash_emptied": "$trash_emptied",  # the archive has yet to see it
         }
         erased = {"$literal": document | search_fields(document)}
         replacement = {"$replaceWith": {"$mergeObjects": [erased, kept]}}
+
         with client.mongo_errors():
             await self._database["idempotency_keys"].delete_many({"photo_id": photo.id})
             await self._database[REFERENCES].delete_many({"photo_id": photo.id})
             await self._database["upload_addresses"].delete_one(by_id)
             await self._uploads.update_one(by_id, end_upload(owner=None))
             if not erasure.by_owner:
-                entries = {"_id": re.compile(f"^{photo.id}")}  # also of replaced pictures
+                # The blocklist entries of replaced pictures also have ids with this prefix.
+                entries = {"_id": re.compile(f"^{photo.id}")}
+                keep_only_hashes = {"$set": {"label": ERASED, "by": None, "photo_id": None}}
                 await self._database["known_pictures"].update_many(entries, keep_only_hashes)
             await self._photos.update_one(by_id | replaceable, [replacement])
 

@@ -1,6 +1,6 @@
 """Keep the logos that an owner has replaced, while photos still show them.
 
-A crop that is made later needs the logo of its rendition.
+A crop of a watermarked rendition may be made later, and must show the same logo as the rendition.
 """
 
 import re
@@ -46,16 +46,17 @@ class FormerLogos:
             for path in _DRAWN_LOGOS:
                 digests = await self._photos.distinct(path, {"owner": owner})
                 shown += [_logo_id(owner, digest) for digest in digests]
-            await self._collection.delete_many({"_id": {"$in": [_all_ids(owner)], "$nin": shown}})
+            unused = {"_id": {"$in": [_id_pattern(owner)], "$nin": shown}}
+            await self._collection.delete_many(unused)
 
     async def erase(self, owner: str) -> None:
         with client.mongo_errors():
-            await self._collection.delete_many({"_id": _all_ids(owner)})
+            await self._collection.delete_many({"_id": _id_pattern(owner)})
 
 
 def _logo_id(owner: str, digest: str) -> str:
     return f"{owner_hash(owner)} {digest}"
 
 
-def _all_ids(owner: str) -> re.Pattern[str]:
+def _id_pattern(owner: str) -> re.Pattern[str]:
     return re.compile(f"^{owner_hash(owner)} ")

@@ -86,7 +86,8 @@ class MongoOwners:
     async def check_quota(self, owner: str, size: int, added: int = 1) -> None:
         """Raise QuotaExceededError if the owner has no room for *added* photos and *size* bytes.
 
-        Idle uploads do not count. They end only when their room is really reserved.
+        Idle resumable uploads do not count, because ``reserve`` would end them to make room. This
+        check itself ends no upload.
         """
         if found := await self._usage.read(owner):
             await self._usage.check(found, Usage(added, size))

@@ -4,7 +4,7 @@ A standalone server has no transactions. So a write that changes an owner's usag
 entry to ``pending`` in the owner's document, and afterwards replaces the entry with an increment of
 ``usage``. Quotas count both. A crash leaves its entry behind, which causes a recount.
 Quotas also count ``holds``: the unfinished resumable uploads, until they expire. An idle upload
-gives way to a write that needs its room.
+is ended if a write needs its share of the quota.
 """
 
 from collections.abc import AsyncIterator, Mapping
@@ -70,6 +70,7 @@ class OwnerUsage:
             return await self._owners.find_one({"_id": owner}, WITHOUT_LOGO)
 
     async def create(self, owner: str) -> Document:
+        """Return the owner's document; create it first if it is missing."""
         while (document := await self.read(owner)) is None:
             counted = await self._count(owner)
             await insert(self._owners, {"_id": owner, "version": 0, **counted})
@@ -81,6 +82,7 @@ class OwnerUsage:
         counted_at = document["counted_at"]
         may_expire = recount_old and document["usage"]["photos"] <= estimates.EXACT_UP_TO
         has_expired = may_expire and counted_at and counted_at < now - RECOUNT_INTERVAL
+        # A pending entry was left behind by a crash, unless its write is still in progress.
         in_doubt = document["pending"] or not counted_at or has_expired
         if not in_doubt or is_busy(document):
             return document
@@ -98,25 +100,26 @@ class OwnerUsage:
     async def check(
         self, document: Document, change: Usage, photo_id: str | None = None
     ) -> list[str]:
-        """Return the idle uploads that must give way to *change*, or raise QuotaExceededError.
+        """Return the idle uploads that must end so that *change* fits.
 
-        With a *photo_id*, the pending uploads of other photos count too.
+        With a *photo_id*, the pending uploads of other photos count too. Raises QuotaExceededError.
         """
         document = await self.verify(document)
         if not _refusal(document, change, photo_id):
             return []
+        # The change does not fit. Recount old usage, then leave out idle uploads until it fits.
         document = await self.verify(document, recount_old=True)
         owner = StoredOwner.model_validate(document)
-        others = _pending_bytes(document, photo_id)
-        held = others.keys() & owner.reserved.keys()
-        idle = await self._uploads.find_idle(held) if held else []
+        pending_bytes = _pending_bytes(document, photo_id)
+        upload_ids = pending_bytes.keys() & owner.reserved.keys()
+        idle = await self._uploads.find_idle(upload_ids) if upload_ids else []
         displaced = []
-        while refusal := owner.refusal(change.bytes, _total(others), change.photos):
+        while refusal := owner.refusal(change.bytes, _total(pending_bytes), change.photos):
             if not idle:
                 raise refusal
             upload_id = idle.pop(0)
             displaced.append(upload_id)
-            del others[upload_id]
+            del pending_bytes[upload_id]
         return displaced
 
     async def _make_room(self, document: Document, change: Usage, photo_id: str) -> None:
@@ -128,6 +131,7 @@ class OwnerUsage:
         """Count an unfinished upload against the owner's quotas, or raise QuotaExceededError."""
         entry = {"photo": photo_id, "bytes": size, "until": until}
         push = {"$push": {"holds": {"$each": [entry], "$slice": -MAX_UNFINISHED}}}
+        # Retry if a concurrent upload takes the room between the check and the update.
         while document := await self.read(owner):  # an owner without a document has no quota
             await self._make_room(document, Usage(1, size), photo_id)
             with mongo_errors():
@@ -224,11 +228,14 @@ def _has_room(photo_id: str, change: Usage) -> Document:
 
     It must agree with ``_refusal``: each other pending photo counts once, if it adds bytes.
     """
-    adds_another = {"$and": [{"$ne": ["$$this.photo", photo_id]}, {"$gt": ["$$this.bytes", 0]}]}
+    is_other_photo = {"$ne": ["$$this.photo", photo_id]}
+    adds_bytes = {"$gt": ["$$this.bytes", 0]}
+    adds_another = {"$and": [is_other_photo, adds_bytes]}
     unexpired = {"$gt": ["$$this.until", utc_now()]}
     holds = {"$filter": {"input": {"$ifNull": ["$holds", []]}, "cond": unexpired}}
     entries = {"$filter": {"input": {"$concatArrays": ["$pending", holds]}, "cond": adds_another}}
     pairs = {"$map": {"input": entries, "in": {"photo": "$$this.photo", "bytes": "$$this.bytes"}}}
+    distinct_pairs = {"$setUnion": [pairs]}  # the expressions below read this as $$others
     needed = {  # by quota: the usage, plus the other pending photos, plus this photo
         "$max_photos": ["$usage.photos", {"$size": "$$others"}, 1],
         "$max_bytes": ["$usage.bytes", {"$sum": "$$others.bytes"}, change.bytes],
@@ -239,5 +246,4 @@ def _has_room(photo_id: str, change: Usage) -> Document:
         {"$lte": [{"$add": terms}, {"$ifNull": [quota, float("inf")]}]}
         for quota, terms in needed.items()
     ]
-    distinct_pairs = {"$setUnion": [pairs]}
     return {"$expr": {"$let": {"vars": {"others": distinct_pairs}, "in": {"$and": fits}}}}

@@ -16,9 +16,11 @@ async def distinct_keys(
     *at_once* is the number of index keys per query. More than 1 is faster, but may miss values,
     because a query returns only the first matching key of each photo.
     """
-    if is_sharded(photos):  # a shard reads the document of each key, and only one key is used
+    # With shards, only the lowest key of each query is used. More keys would be wasted work,
+    # because a shard reads the document of each key.
+    if is_sharded(photos):
         at_once = 1
-    found: dict[str, None] = {}
+    found: dict[str, None] = {}  # an ordered set
     after: Document = {"$gte": prefix}
     with mongo_errors():
         while limit is None or len(found) < limit:

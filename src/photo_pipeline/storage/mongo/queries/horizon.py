@@ -50,7 +50,8 @@ async def upload_horizon(
         ordered = [term for term in terms if has_keys({"$and": [term]})]
     else:
         ordered = [term for term in terms if term.keys() <= _IN_UPLOAD_ORDER]
-    if await _any_rare(photos, [term for term in terms if term not in ordered]):
+    unordered = [term for term in terms if term not in ordered]
+    if await _any_rare(photos, unordered):
         return None
     direction = ASCENDING if oldest_first else DESCENDING
     times = await asyncio.gather(
@@ -90,6 +91,7 @@ async def taken_horizon(
             sort_field, _ = order[0]
             if sort_field == TAKEN_AT:  # stop before this time; the next page begins with it
                 return TakenKey(last[TAKEN_AT])
+            # This range is sorted by id, because its photos have the same time, or no time.
             return TakenKey(query[TAKEN_AT] or "", last["_id"])
     return None
 
@@ -114,6 +116,7 @@ async def _any_rare(photos: Collection, terms: list[Document]) -> bool:
     cursors = (for_counting(photos).aggregate(count_stages(term, MAX_CANDIDATES)) for term in terms)
     with mongo_errors():
         counts = await asyncio.gather(*(cursor.to_list(1) for cursor in cursors))
+    # Each result is ``[{"photos": number}]``, or ``[]`` if no photo matches.
     return any(not count or count[0]["photos"] < MAX_CANDIDATES for count in counts)
 
 

@@ -34,22 +34,25 @@ async def read_pages(
     field, direction = order[0]
     projection = None if fields is None else [*fields, field]
     remaining = query
-    last: Any = None
-    tied: list[Any] = []  # the ids of the documents read so far whose value is *last*
+    last_value: Any = None
+    tied_ids: list[Any] = []  # the ids of the documents read so far whose value is *last_value*
     while True:
         cursor = collection.find(remaining, projection, sort=order, limit=size, batch_size=size)
         with mongo_errors(), pymongo.timeout(timeout_s):
             page = await cursor.to_list(size)
         for document in page:
             value = reduce(getitem, field.split("."), document)  # follow the dotted path
-            if value != last:
-                last = value
-                tied = []
-            tied.append(document["_id"])
+            if value != last_value:
+                last_value = value
+                tied_ids = []
+            tied_ids.append(document["_id"])
         if page:
             yield page
         if len(page) < size:
             return
+        # More documents may have the last value. So the next page includes that value, and excludes
+        # the documents that were already read.
         comparison = "$gte" if direction == ASCENDING else "$lte"
-        from_last = {field: {comparison: last}}
-        remaining = {"$and": [query, from_last], "$nor": [{field: last, "_id": {"$in": tied}}]}
+        from_last = {field: {comparison: last_value}}
+        already_read = {field: last_value, "_id": {"$in": tied_ids}}
+        remaining = {"$and": [query, from_last], "$nor": [already_read]}

@@ -125,7 +125,10 @@ class MongoPhotoCounts:
         }
         limit = MAX_BATCH_KEYS // (len(batches) or 1)
         counts = await self._count_or_estimate(
-            queries, limit, owners, lambda photo: [(photo.get("batch", ""), photo["status"])]
+            queries,
+            limit,
+            owners,
+            matched_by=lambda photo: [(photo.get("batch", ""), photo["status"])],
         )
         found: dict[str, dict[PhotoStatus, int]] = {batch: {} for batch in batches}
         for (batch, status), photos in counts.items():
@@ -160,7 +163,7 @@ class MongoPhotoCounts:
                 failed_count = await self._for_counting.count_documents(failed, hint=BY_END)
                 sample = await latest.limit(DURATION_SAMPLE).to_list(DURATION_SAMPLE)
             except OperationFailure as error:
-                if error.code == BAD_HINT:
+                if error.code == BAD_HINT:  # the index is not built yet
                     return None
                 raise
         durations = [each["finished_at"] - each["created_at"] for each in sample]
@@ -190,6 +193,7 @@ class MongoPhotoCounts:
         return {**counts, Verdict.REJECTED: rejected}
 
     async def _held(self, matching: Document) -> Mapping[Verdict, int]:
+        """Count the *matching* photos that wait for a moderator or were rejected, by verdict."""
         counts = {}
         with mongo_errors():
             for verdict in (*WAITING, Verdict.REJECTED):
@@ -265,10 +269,12 @@ class MongoPhotoCounts:
 
 
 def _counted(query: Document, number: int, limit: int | None) -> list[Document]:
+    """Return a pipeline that counts *query*, and labels the result with the query's *number*."""
     return [*count_stages(query, limit), {"$set": {"query": number}}]
 
 
 async def _in_time(counting: Awaitable[int]) -> int | None:
+    """Return the result of *counting*, or None if it takes longer than COUNT_TIMEOUT_S."""
     try:
         with pymongo.timeout(COUNT_TIMEOUT_S):
             return await counting

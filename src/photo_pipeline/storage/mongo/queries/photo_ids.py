@@ -1,4 +1,8 @@
-"""Select all photos of a job or a download, also while stored search keys are outdated."""
+"""Select all photos of a job or a download, also while stored search keys are outdated.
+
+Search keys are the indexed words and values of a photo. Their *sources* are the fields that they
+come from, such as the caption.
+"""
 
 from collections.abc import AsyncIterator, Collection, Sequence
 from dataclasses import replace
@@ -55,6 +59,7 @@ class MongoPhotoIds:
                 if selection.excluded:
                     ids = await self._check_long_texts(selection, ids)
                 yield ids
+            # Check again: an earlier release may have written outdated keys in the meantime.
             if not await self._is_indexed(sources):
                 raise StoreUnavailableError("an older process has just changed photos; try again")
             return
@@ -74,7 +79,9 @@ class MongoPhotoIds:
 
     async def _check_long_texts(self, selection: Selection, ids: list[str]) -> list[str]:
         """Return *ids* without the photos that have an excluded word beyond the indexed words."""
-        query = {"_id": {"$in": ids}, f"{KEYS}.{MAX_KEYS}": {"$exists": True}}
+        # Only the first MAX_KEYS words of a text are indexed, so a full list may lack some words.
+        has_full_key_list: Document = {f"{KEYS}.{MAX_KEYS}": {"$exists": True}}
+        query = {"_id": {"$in": ids}, **has_full_key_list}
         with_long_texts = await find_all(self._collection, query, list(_sources(selection)))
         wanted = await self._matching(selection, with_long_texts)
         unwanted = {each["_id"] for each in with_long_texts}.difference(wanted)
@@ -133,6 +140,8 @@ def _sources(selection: Selection) -> set[str]:
 
 
 def _matches(selection: Selection, keys: set[str], tags: Sequence[str]) -> bool:
+    """Return whether a photo with these search *keys* and *tags* matches *selection*."""
+    # Words that were read in the picture have a prefix. Without it, they match like other words.
     with_picture_text = {key.removeprefix(picture_key("")) for key in keys}
 
     def found(word: str, *, picture_text: bool = True) -> bool:

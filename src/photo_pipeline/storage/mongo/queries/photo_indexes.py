@@ -1,4 +1,8 @@
-"""The indexes of the collection ``photos``."""
+"""The indexes of the collection ``photos``.
+
+A direct upload gets its id in advance, with its upload URL. So lists sort such a photo by its field
+``listed_as``, an id that was made at the time of the upload.
+"""
 
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime

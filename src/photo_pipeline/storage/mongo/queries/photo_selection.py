@@ -1,4 +1,8 @@
-"""Turn the filters for photos into a query."""
+"""Turn the filters for photos into a query.
+
+The field KEYS has a photo's search keys: the words of its texts, and exact values such as its
+preset. A search word matches as a prefix. Its *completions* are the stored keys that begin with it.
+"""
 
 import asyncio
 from collections.abc import Mapping, Sequence
@@ -129,7 +133,7 @@ async def _having(word: str, selection: Selection, photos: Collection) -> list[D
     if not labels:
         return [text]
     label = {TAGS: one_or_any(tuple(labels))}
-    if not words:
+    if not words:  # no stored text has the word
         return [label]
     either = {"$or": [text, label]}
     if not is_expanded or len(labels) > MAX_LABELS:
@@ -141,6 +145,7 @@ async def _having(word: str, selection: Selection, photos: Collection) -> list[D
 
 
 def _as_keys(words: Sequence[str], *, picture_text: bool = True) -> list[str]:
+    """Return the search keys of *words*; with *picture_text*, also for text in the picture."""
     return [*words, *map(picture_key, words)] if picture_text else list(words)
 
 
@@ -153,7 +158,10 @@ def _starting(prefix: str) -> Regex[str]:
 
 
 def _excluded(words: Sequence[str], selection: Selection) -> Document:
-    """Return the condition for photos with all *words*. Expanding a prefix might miss a key."""
+    """Return the condition for photos with all *words*.
+
+    Each word is matched as a prefix, because its list of completions might miss a key.
+    """
     conditions = []
     for word in words:
         prefixes = map(_starting, _as_keys([word]))
@@ -165,6 +173,8 @@ def _excluded(words: Sequence[str], selection: Selection) -> Document:
 
 def _keys_for(labels: Sequence[str]) -> list[str]:
     """Return a few search keys that include at least one word of each of the *labels*."""
+    # Start with the labels that have the fewest words. Unless a chosen word already covers a label,
+    # choose its longest word.
     chosen: dict[str, None] = {}
     for words in sorted(map(split_words, labels), key=len):
         if chosen.keys().isdisjoint(words):

@@ -31,10 +31,13 @@ def waiting_for(cause: ReviewCause) -> Document:
 
 
 def decisions(selection: DecisionSelection, field: str) -> Document:
-    """Return the query for the decisions in *field*; in the trash, only of preserved photos."""
+    """Return the query for moderators' decisions in *field*: MODERATION or MODERATION_IN_TRASH.
+
+    A photo in the trash matches only while it is preserved as evidence.
+    """
     matching: Document = {
         f"{field}.verdict": {"$in": list(selection.verdicts)},
-        f"{field}.by": selection.by or {"$gt": ""},
+        f"{field}.by": selection.by or {"$gt": ""},  # by default, any moderator
     }
     if field == MODERATION_IN_TRASH:
         matching[PRESERVED_UNTIL] = {"$gt": utc_now()}
@@ -42,7 +45,7 @@ def decisions(selection: DecisionSelection, field: str) -> Document:
         matching["owner"] = selection.owner
     if selection.photo_id is not None:
         matching["_id"] = selection.photo_id
-    if selection.before is not None:
+    if selection.before is not None:  # continue after the previous page; the id breaks ties
         at, photo_id = selection.before
         matching[f"{field}.at"] = {"$lte": at}
         matching["$or"] = [{f"{field}.at": {"$lt": at}}, {"_id": {"$lt": photo_id}}]

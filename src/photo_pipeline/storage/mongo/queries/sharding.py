@@ -31,9 +31,9 @@ def for_counting(photos: Collection) -> Collection:
 
 def count_stages(query: Document, limit: int | None) -> list[Document]:
     """Return a pipeline that counts up to *limit* photos; it has no result if none matches."""
-    # mongos applies the limit. Without a projection, the shards would send it each photo's _id.
-    limited: list[Document] = [
-        {"$project": {"_id": False, "photo": {"$literal": 1}}},
-        {"$limit": limit},
-    ]
-    return [{"$match": query}, *(limited if limit else ()), {"$count": "photos"}]
+    stages: list[Document] = [{"$match": query}]
+    if limit:
+        # mongos applies the limit. Without a projection, the shards would send it each photo's _id.
+        stages.append({"$project": {"_id": False, "photo": {"$literal": 1}}})
+        stages.append({"$limit": limit})
+    return [*stages, {"$count": "photos"}]

@@ -2,6 +2,9 @@
 
 A burst, the photos of one second, is sorted in memory by EXIF's fractions of a second. They are
 not part of ``taken_at``, because clients and earlier releases rely on its format.
+
+A TakenKey is a position in this order. ``TakenKey(time)`` lies before all photos with that time,
+and ``TakenKey(time, "")`` lies after them.
 """
 
 from collections.abc import Iterator
@@ -30,12 +33,12 @@ async def page_by_taken(
     until: TakenKey | None = None,
 ) -> list[Document]:
     """Return at most *limit* matching documents that follow the position *after*, up to *until*."""
-    if fields:
+    if fields:  # the projection must not exclude EMBEDDED, which has the fractions of a second
         fields = {name: shown for name, shown in fields.items() if name != EMBEDDED}
     search = _TakenSearch(photos, matching, fields)
     page: list[Document] = []
     with mongo_errors():
-        if after:
+        if after:  # if the previous page ended within a burst, finish that burst first
             page = await search.as_burst(after.taken_at, [], is_part=True)
             if page:
                 page = _following(after.id, page)
@@ -43,6 +46,7 @@ async def page_by_taken(
         rest = await search.read(after, until, limit - len(page))
         for taken_at, group in groupby(rest, lambda document: document.get(TAKEN_AT) or ""):
             tied = list(group)
+            # The first and the last second may have more photos outside of this page.
             is_first = after is not None and taken_at == after.taken_at
             is_last = tied[-1] is rest[-1]
             burst = await search.as_burst(taken_at, tied, is_part=is_first or is_last)
@@ -71,7 +75,11 @@ class _TakenSearch:
     async def as_burst(
         self, taken_at: str, tied: list[Document], *, is_part: bool
     ) -> list[Document]:
-        """Return the photos of one second, the latest first; [] if their ids decide the order."""
+        """Return the photos of one second, the latest first; [] if their ids decide the order.
+
+        *tied* has the photos of that second that were already read. With *is_part*, the second may
+        have more photos, which are then read too.
+        """
         if not taken_at or taken_at.endswith("T00:00:00"):  # a day without a time
             return []
         whole_second = tied

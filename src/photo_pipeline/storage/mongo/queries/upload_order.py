@@ -60,6 +60,7 @@ class UploadOrder:
             return await self._sorted(SHORT_SORT_KEY, matching, bounds, limit, fields, direction)
         if not await self._is_indexed():
             return await self._sorted(_ID, matching, bounds, limit, fields, direction)
+        # Read the direct uploads and the other photos from separate indexes, and merge them.
         direct_bounds = {"$gt": "", **bounds}  # only direct uploads have the field
         direct = await self._sorted(_LISTED, matching, direct_bounds, limit, fields, direction)
         if len(direct) == limit:  # the page cannot reach beyond the last direct upload

@@ -23,7 +23,7 @@ _COMMENT_PREFIXES: Final = ("#", "//", ";")
 
 _BAD_COLUMNS: Final = ("perceptual_hash", "dhash", "dhash64", "pdq", "md5", "sha1", "photodna")
 _GOOD_COLUMNS: Final = ("sha256", "dct_hash", "phash", "phash64")
-_OTHER_HASHES: Final = {32: "an MD5 hash", 40: "a SHA-1 hash", 96: "a SHA-384 hash"}
+_UNSUPPORTED_BY_LENGTH: Final = {32: "an MD5 hash", 40: "a SHA-1 hash", 96: "a SHA-384 hash"}
 
 Hashes = Mapping[str, str]
 """The fields ``sha256`` and ``hash`` of a picture, at least one of them."""
@@ -39,25 +39,27 @@ def read_hash_list(path: Path) -> list[Hashes]:
     found: list[Hashes] = []
     problems: list[str] = []
     # Lines above the first hash may be a title or header. Their problems are collected here, and
-    # reported only if the file has no hash at all. The first hash sets this list to None.
-    heading_problems: list[str] | None = []
+    # reported only if the file has no hash at all.
+    heading_problems: list[str] = []
+    has_seen_hash = False
     for number, line in _lines(path):
         words = [word for word in _DELIMITERS.split(line.lower()) if word]
         if not words or line.lstrip().startswith(_COMMENT_PREFIXES):
             continue
         hashes = [match["digits"] for match in map(_HASH.fullmatch, words) if match]
         position = f"{path.name}, line {number}"
-        may_be_heading = heading_problems is not None and len(heading_problems) <= MAX_TITLE_LINES
+        may_be_heading = not has_seen_hash and len(heading_problems) <= MAX_TITLE_LINES
         if hashes:
             found += _pictures(hashes)
-            heading_problems = None
+            has_seen_hash = True
         elif problem := _problem(words, line, may_be_heading=may_be_heading):
             problems.append(f"{position}: {problem}")
-        elif heading_problems is not None:  # Record what is wrong if this line is no heading.
-            heading_problems.append(f"{position}: {_problem(words, line, may_be_heading=False)}")
+        else:  # the line passes as a heading; record its problem in case no hash follows
+            problem_as_row = _problem(words, line, may_be_heading=False)
+            heading_problems.append(f"{position}: {problem_as_row}")
         if len(found) > MAX_BLOCKED:
             raise SettingsError(f"{path.name}: more than {MAX_BLOCKED:,} pictures")
-    if heading_problems and not problems:
+    if not has_seen_hash and not problems:
         problems = heading_problems[1:]  # skip the header: a list without rows is valid
     if problems:
         more = len(problems) - MAX_LISTED
@@ -100,8 +102,8 @@ def _problem(words: list[str], line: str, *, may_be_heading: bool) -> str | None
             return None
         return f"{unusable} is not supported; use sha256 or dct_hash"
     for word in words:
-        if len(word) in _OTHER_HASHES and re.fullmatch("[0-9a-f]+", word):
-            return f"{_OTHER_HASHES[len(word)]} is not supported; use SHA-256 or dct_hash"
+        if len(word) in _UNSUPPORTED_BY_LENGTH and re.fullmatch("[0-9a-f]+", word):
+            return f"{_UNSUPPORTED_BY_LENGTH[len(word)]} is not supported; use SHA-256 or dct_hash"
     text = line.strip()
     shown = text if len(text) <= 80 else f"{text[:79]}…"  # noqa: PLR2004  # a line of a terminal
     return f"{shown!r} has neither a SHA-256 (64 hexadecimal digits) nor a 64-bit hash (16)"
