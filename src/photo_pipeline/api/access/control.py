@@ -172,10 +172,11 @@ async def wait_until_refused(request: web.Request) -> bool:
         await asyncio.sleep(TOKEN_RECHECK_INTERVAL_S if owner else RECHECK_INTERVAL_S)
         try:
             caller = await identify(request)
-            is_allowed = caller.scopes & needed and caller.owner == owner
+            is_allowed = bool(caller.scopes & needed) and caller.owner == owner
             if not (is_allowed or await upload_url_user(request)):
                 return False
-            if caller.person and not owner and loop.time() > ends_at:
+            signed_in_at_proxy = caller.person and not owner
+            if signed_in_at_proxy and loop.time() > ends_at:
                 return True
         except NotAuthenticatedError:
             return False
@@ -207,10 +208,14 @@ async def authorize_by(rule: Rule, request: web.Request, handler: Handler) -> we
     if caller.owner and not rule.for_owners:
         raise MissingScopeError("this endpoint is not made for owners: it needs a key, not a token")
     lacks_scope = bool(needed) and not caller.scopes & needed
-    # The token of an upload URL makes up for a missing scope, and overrides an owner's token.
-    url_user = await upload_url_user(request) if lacks_scope or caller.owner else None
+    # The request may have the token of an upload URL. That token grants access without the scope.
+    # If the request also has an owner's token, the upload URL takes precedence.
+    url_user = None
+    if lacks_scope or caller.owner:
+        url_user = await upload_url_user(request)
     if url_user:
-        caller = replace(UNKNOWN if caller.owner else caller, end_user=url_user)
+        without_owner_token = UNKNOWN if caller.owner else caller
+        caller = replace(without_owner_token, end_user=url_user)
     elif lacks_scope:
         raise signature_error or _refusal(caller, needed)
     if rule.second_scope and rule.second_scope not in caller.scopes:

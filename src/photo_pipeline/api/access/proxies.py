@@ -34,8 +34,10 @@ class TrustedProxies:
         if not name:
             return None
         groups = _BETWEEN_GROUPS.split(_only_value(request, self.groups_header))
-        allowed = [self.scopes.get(group.strip(), frozenset()) for group in (EVERYONE, *groups)]
-        return Caller(name[:MAX_NAME_LENGTH], frozenset().union(*allowed), person=True)
+        scopes: set[Scope] = set()
+        for group in (EVERYONE, *groups):
+            scopes.update(self.scopes.get(group.strip(), ()))
+        return Caller(name[:MAX_NAME_LENGTH], frozenset(scopes), person=True)
 
     def _trusts(self, remote: str | None) -> bool:
         try:

@@ -34,8 +34,11 @@ class Endpoint:
 
     Use it as the decorator of its handler. In the documentation, the handler's name becomes the
     operation id, and the first line of its docstring the summary. Endpoints without a *tag* are not
-    documented. For the others, ``all_endpoints`` sets the fields from *text* to *errors* from
-    ``API_DOCS``. *errors* need not list the errors that parameters, body and access rule imply.
+    documented.
+
+    The decorator leaves *text*, *parameters*, *query*, *body*, *responses* and *errors* empty.
+    ``all_endpoints`` copies them from ``API_DOCS``. *errors* need not list the errors that the
+    parameters, the body and the access rule imply.
     """
 
     call: str

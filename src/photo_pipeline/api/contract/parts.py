@@ -90,7 +90,8 @@ def in_query(name: str, description: str, schema: Json) -> Json:
 def in_header(name: str, description: str, example: str) -> Json:
     """Describe an optional request header.
 
-    The example goes into the schema, because Swagger UI sends an example on the parameter itself.
+    The example goes into the schema. If it were on the parameter itself, Swagger UI would fill in
+    the header and send it.
     """
     schema = {**TEXT, "examples": [example]}
     return {"in": "header", "name": name, "description": description, "schema": schema}

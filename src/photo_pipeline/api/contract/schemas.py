@@ -43,5 +43,6 @@ def with_schemas(
     components["schemas"] = {**schemas["$defs"], **components.get("schemas", {})}
     text = json.dumps(resolved)
     for name, released in RELEASED_NAMES.items():
-        text = text.replace(f'{name}"', f'{released}"')  # ends a key, title or reference
+        # With the closing quote, the name matches at the end of a key, a title or a reference.
+        text = text.replace(f'{name}"', f'{released}"')
     return cast("Json", json.loads(text))

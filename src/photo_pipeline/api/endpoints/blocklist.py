@@ -181,7 +181,11 @@ async def add_known(request: web.Request) -> web.Response:
 async def _keep_fingerprints(
     entries: Sequence[BlocklistEntry], blocklist: MongoBlocklist
 ) -> list[BlocklistEntry]:
-    """Return one entry per id. A picture keeps its fingerprint if a hash list names it again."""
+    """Return the last of the *entries* for each id, without losing a known fingerprint.
+
+    An imported hash list has no fingerprints. If it names a picture that is already blocked, the
+    new entry takes over the stored fingerprint. A new fingerprint overrides the stored one.
+    """
     unique = {entry.id: entry for entry in entries}
     stored = await blocklist.entries(list(unique))
     for entry in (*stored.values(), *entries):

@@ -129,6 +129,7 @@ async def create_job(request: web.Request) -> web.Response:
 
 
 def _plan_and_first_stage(body: JobBody, plans: Plans) -> tuple[RerunPlan, str | None]:
+    """Return the presets and the first stage for a reprocess job; other jobs get an empty plan."""
     if body.action != JobAction.REPROCESS:
         if body.to or body.from_stage:
             raise _invalid("only for reprocess", "to" if body.to else "from_stage")
@@ -142,6 +143,7 @@ def _plan_and_first_stage(body: JobBody, plans: Plans) -> tuple[RerunPlan, str |
 
 
 def _planned(preset: Preset, plans: Plans) -> PlannedPreset:
+    """Return *preset* with its stages, and with the reason if it cannot be used now."""
     problem = None
     try:
         plans.usable(preset)  # only to check the preset
@@ -178,7 +180,8 @@ async def change_job(request: web.Request) -> web.Response:
     body = await read_body(request, JobStateBody)
     jobs = request.app[SERVICES].stores.jobs
     saved = None
-    while saved is None:  # save returns None if the job has changed since it was read
+    # Retry on a conflict: save() returns None if the job has changed since it was read.
+    while saved is None:
         job = await jobs.get(_job_id(request))
         changed = job.change_state(JobState(body.state), utc_now())
         saved = await jobs.save(changed)

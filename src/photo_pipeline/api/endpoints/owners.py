@@ -187,7 +187,8 @@ async def erase_owner(request: web.Request) -> web.Response:
     services = request.app[SERVICES]
     actor = caller_of(request).actor
     job = await start_owner_erasure(owner_in_path(request), services.stores, actor)
-    async with unless_unavailable():  # after an outage, the role reconcile does both
+    # If a server is unavailable, skip these two steps. The role reconcile repeats them later.
+    async with unless_unavailable():
         await record_owner_erasure(job, services.all_stores, services.blobs)
         await services.stores.resumable_uploads.discard_expired(services.blobs, services.stopping)
     return json_response(JobDocument.of(job), status=202)

@@ -9,7 +9,7 @@ from typing import Final
 
 _SMALLEST_FIRST: Final = ("avif", "webp", "jpeg", "png")
 _COVERED_BY_WILDCARDS: Final = ("jpeg", "png")
-"""Clients that cannot decode AVIF or WebP send ``image/*`` and ``*/*`` too."""
+"""Wildcards allow only these formats: even clients without AVIF or WebP send ``image/*``."""
 _WEIGHT: Final = re.compile(r";\s*q\s*=\s*(?P<q>\d*\.?\d+)")
 
 
@@ -27,4 +27,5 @@ def accepted_formats(header: str) -> tuple[str, ...]:
         default = wildcard if name in _COVERED_BY_WILDCARDS else 0
         format_weights[name] = weights.get(f"image/{name}", default)
     accepted = [name for name, q in format_weights.items() if q > 0]
+    # The sort is stable, so formats of equal weight stay in the order of _SMALLEST_FIRST.
     return tuple(sorted(accepted, key=lambda name: -format_weights[name]))

@@ -46,7 +46,8 @@ def requested_part(request: web.Request, etag: str, size: int) -> ByteRange:
     found = _ONE_RANGE.fullmatch(request.headers.get(hdrs.RANGE, ""))
     if request.method != hdrs.METH_GET or found is None:
         return whole_file
-    if request.headers.get(hdrs.IF_RANGE, f'"{etag}"') != f'"{etag}"':
+    if_range = request.headers.get(hdrs.IF_RANGE)
+    if if_range is not None and if_range != f'"{etag}"':
         return whole_file  # the file has changed since the client got its part
     first, last = found["first"], found["last"]
     if first:

@@ -10,8 +10,10 @@ from photo_pipeline.errors import PreconditionFailedError
 def require_match(request: web.Request, photo: Photo, *, since: int | None = None) -> None:
     """Raise PreconditionFailedError if ``If-Match`` does not name the revision of *photo*.
 
-    With *since*, any revision from *since* on matches. The caller's update must expect the current
-    revision, and the caller must repeat this check if the update is not applied.
+    With *since*, any revision from *since* on matches.
+
+    The photo can still change after this check. So the caller must update it only if its revision
+    is unchanged, and otherwise read the photo and check again.
     """
     accepted = range(photo.revision if since is None else since, photo.revision + 1)
     if not names_revision(request, accepted):
@@ -24,6 +26,6 @@ def names_revision(request: web.Request, revisions: range) -> bool:
     """Return whether ``If-Match`` is missing, or names one of the *revisions*."""
     if request.if_match is None:
         return True
-    # An ETag is "REVISION", or "REVISION-SUFFIX" if the status document can change without one.
+    # An ETag is "REVISION" or "REVISION-SUFFIX". Only the revision matters here.
     sent = {tag.value.partition("-")[0] for tag in request.if_match}
     return not sent.isdisjoint({*map(str, revisions), ETAG_ANY})

@@ -13,9 +13,15 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
+# A string in double or single quotes, which may contain backslash escapes.
 _STRING: Final = r""""(?:\\[\s\S]|[^"\\\n])*"|'(?:\\[\s\S]|[^'\\\n])*'"""
 _COMMENT: Final = r"/\*(?>[\s\S]*?\*/)"
-_REGEX: Final = r"(?:[(,=:\[!&|?>;]|\breturn)\s*/(?![/*])(?:\\.|\[(?:\\.|[^]\\])*]|[^/\\\n[])+/"
+_REGEX: Final = (
+    r"(?:[(,=:\[!&|?>;]|\breturn)\s*"  # a token after which "/" cannot be a division
+    r"/(?![/*])"  # the opening slash, unless it begins a comment
+    r"(?:\\.|\[(?:\\.|[^]\\])*]|[^/\\\n[])+"  # escapes, character classes and other characters
+    r"/"
+)
 """A regex literal with the token before it, which distinguishes it from a division."""
 _SCRIPT_TOKEN: Final = re.compile(
     # The group "redundant" matches a line without code, indentation, or a trailing "//" comment.
@@ -77,6 +83,7 @@ def join_modules(entry: str, modules: Mapping[str, str]) -> str:
     parts: list[str] = []
 
     def add(path: str, importers: tuple[str, ...]) -> None:
+        """Append the module *path* after its imports. *importers* is the chain that led to it."""
         if path in importers:
             raise ValueError(f"import cycle: {' > '.join((*importers, path))}")
         if path in names:
@@ -90,6 +97,7 @@ def join_modules(entry: str, modules: Mapping[str, str]) -> str:
             imported_names = re.findall(r"(\w+)(?: as \w+)?", wanted)
             if missing := set(imported_names) - set(exports[source]):
                 raise ValueError(f"{path}: {source} does not export {', '.join(sorted(missing))}")
+            # ``import { a as b } from "./x.js"`` becomes ``const { a: b } = $module0``.
             imports += f"const {{{wanted.replace(' as ', ': ')}}} = {names[source]};\n"
         body = _IMPORT.sub("", modules[path])
         names[path] = f"$module{len(names)}"
@@ -97,6 +105,7 @@ def join_modules(entry: str, modules: Mapping[str, str]) -> str:
         body = _EXPORT.sub("", body)
         if unsupported := _UNSUPPORTED.search(body):
             raise ValueError(f"{path}: unsupported syntax: {unsupported.group()!r}")
+        # Wrap the module in a function that runs at once and returns the module's exports.
         parts.append(
             f"// {path}\nconst {names[path]} = (() => {{\n{imports}{body}"
             f"return {{ {', '.join(exports[path])} }};\n}})();\n"

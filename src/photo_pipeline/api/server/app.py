@@ -92,8 +92,8 @@ async def _end_streams(app: web.Application) -> None:
 
 
 async def _stop_reading(app: web.Application) -> None:
-    for request in app[SERVICES].pending_sizes.values():
-        request.cancel()
+    for task in app[SERVICES].pending_sizes.values():
+        task.cancel()
     await app[SERVICES].served.close()
 
 
@@ -111,7 +111,7 @@ async def serving(
     background = app[SERVICES].background
     requests = RequestTracker()
     connections = Connections()
-    app.middlewares[:0] = [connections.track, requests.track]
+    app.middlewares[:0] = [connections.track, requests.track]  # insert before all others
     runner = ApiRunner(
         app,
         access_log=None,
@@ -122,10 +122,10 @@ async def serving(
     )
     await runner.setup()
     try:
-        bound = await listen(runner, host, port, listeners)
-        log.info("api.listening", host=host, port=bound)
+        bound_port = await listen(runner, host, port, listeners)
+        log.info("api.listening", host=host, port=bound_port)
         async with run_in_background(connections.close_unused(runner)):
-            yield local_url(host, bound)
+            yield local_url(host, bound_port)
     finally:
         connections.stop_draining()
         with suppress(TimeoutError):

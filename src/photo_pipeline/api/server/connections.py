@@ -69,13 +69,15 @@ class Connections:
                 limit.reschedule(0)
 
     async def close_unused(self, runner: web.AppRunner) -> Never:
+        """Keep closing the connections that have sent no request within FIRST_REQUEST_S."""
         unused_since: dict[web.RequestHandler, float] = {}
         while True:
             await asyncio.sleep(CHECK_INTERVAL_S)
             now = asyncio.get_running_loop().time()
             opened = set(runner.server.connections) if runner.server else set()
-            self._used &= opened
-            unused_since = {each: unused_since.get(each, now) for each in opened - self._used}
+            self._used &= opened  # forget closed connections
+            unused = opened - self._used
+            unused_since = {each: unused_since.get(each, now) for each in unused}
             for connection, at in unused_since.items():
                 if now - at >= FIRST_REQUEST_S:
                     connection.force_close()
@@ -85,7 +87,7 @@ class RequestTracker:
     """The requests in progress."""
 
     def __init__(self) -> None:
-        self._ends: set[asyncio.Future[None]] = set()
+        self._ends: set[asyncio.Future[None]] = set()  # each is resolved when its request ends
 
     @web.middleware
     async def track(self, request: web.Request, handler: Handler) -> web.StreamResponse:

@@ -20,14 +20,15 @@ _PICTURE_RULES: Final = {
     for endpoint in (fetching.get_original, fetching.get_rendition, fetching.get_reviewed_picture)
 }
 
-_PATH: Final = re.compile(r"/photos/(?P<id>[^/]+)/(?P<rendition>similar|upload)/?")
+_AMBIGUOUS_PATH: Final = re.compile(r"/photos/(?P<id>[^/]+)/(?P<rendition>similar|upload)/?")
 
 
 @web.middleware
 async def bypass_lookups(request: web.Request, handler: Handler) -> web.StreamResponse:
     """While MongoDB has no primary, serve public pictures anonymously and refuse the others.
 
-    This must run before ``authorize``, which would wait for the primary.
+    ``authorize`` looks up tokens and session cookies in MongoDB, and would wait for the primary.
+    So this middleware must run before it.
     """
     endpoint = request.match_info.handler
     rule = _PICTURE_RULES.get(endpoint)
@@ -43,13 +44,14 @@ async def bypass_lookups(request: web.Request, handler: Handler) -> web.StreamRe
 
 @web.middleware
 async def prefer_renditions(request: web.Request, handler: Handler) -> web.StreamResponse:
-    """Serve the rendition instead of the endpoint, if the photo has or will have one.
+    """Serve a rendition whose URL is also the path of another endpoint.
 
-    Newer endpoints have the paths of renditions named ``similar`` or ``upload``. This must run
+    A preset may name a rendition ``similar`` or ``upload``. Endpoints with these paths were added
+    later, so the rendition takes precedence if the photo has it or will have it. This must run
     before ``authorize``, because renditions need no key.
     """
     path = public_path(request).removeprefix(request.app[PUBLIC_URL].path)
-    found = _PATH.fullmatch(path)
+    found = _AMBIGUOUS_PATH.fullmatch(path)
     is_read = request.method in (hdrs.METH_GET, hdrs.METH_HEAD)
     if found is None or not is_read:
         return await handler(request)

@@ -1,4 +1,8 @@
-"""Serve nothing from a restored database until it has the takedowns since its backup."""
+"""Refuse requests after the database was restored from a backup, until it has been recovered.
+
+The backup lacks later takedowns, such as deletions and rejections. Until the recovery has applied
+them again, the API would serve photos that were taken down.
+"""
 
 from typing import Final
 
@@ -10,13 +14,18 @@ from photo_pipeline.api.endpoints.monitoring import probes
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.errors import RecoveryNeededError
 
-_WITHOUT_PHOTOS: Final = frozenset(each.__name__ for each in (documentation, probes, web_ui))
+_MODULES_WITHOUT_PHOTOS: Final = frozenset(
+    each.__name__ for each in (documentation, probes, web_ui)
+)
 
 
 @web.middleware
 async def require_recovery(request: web.Request, handler: Handler) -> web.StreamResponse:
-    """This must run before ``authorize``, because the database may have revoked tokens."""
-    shows_photos = request.match_info.handler.__module__ not in _WITHOUT_PHOTOS
+    """Raise RecoveryNeededError if a recovery is pending and the endpoint may show photos.
+
+    This must run before ``authorize``: the backup may contain tokens that were revoked since.
+    """
+    shows_photos = request.match_info.handler.__module__ not in _MODULES_WITHOUT_PHOTOS
     if shows_photos and await request.app[SERVICES].needs_recovery():
         raise RecoveryNeededError
     return await handler(request)

@@ -25,14 +25,17 @@ def routes(endpoints: Sequence[Endpoint]) -> list[web.RouteDef]:
 
 
 def _pattern(path: str, paths: Sequence[str]) -> str:
-    """Return the aiohttp pattern of *path*, whose last variable excludes fixed sibling paths.
+    """Return the aiohttp pattern of *path*. A final variable does not match other fixed *paths*.
 
     For example, ``/dead/{id}`` must not match ``/dead/replay``, whichever route is added first.
     ``DELETE /dead/replay`` then returns 405 instead of looking for a dead letter ``replay``.
     """
     folder, _, name = path.rpartition("/")
-    split_paths = (other.rpartition("/") for other in paths)
-    siblings = [last for parent, _, last in split_paths if parent == folder and "{" not in last]
+    siblings = []  # the fixed last segments of the paths in the same folder
+    for other in paths:
+        other_folder, _, other_name = other.rpartition("/")
+        if other_folder == folder and "{" not in other_name:
+            siblings.append(other_name)
     if siblings and name.startswith("{"):
         variable = name.strip("{}")
         excluded = "|".join(map(re.escape, siblings))

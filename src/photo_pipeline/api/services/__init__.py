@@ -65,6 +65,7 @@ class Services:
     picture_links: PictureLinks | None = None
     recent: RecentResponses = field(default_factory=RecentResponses)
     sizes_in_use: SizesInUse = field(default_factory=SizesInUse)
+    # The tasks that wait for on-demand sizes, by storage key and revision of the photo.
     pending_sizes: dict[tuple[str, int], asyncio.Task[int | None]] = field(default_factory=dict)
     background: BackgroundTasks = field(default_factory=BackgroundTasks)
     stopping: asyncio.Event = field(default_factory=asyncio.Event)

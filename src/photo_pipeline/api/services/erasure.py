@@ -34,7 +34,7 @@ async def start_owner_erasure(owner: str, stores: ScopedStores, actor: Actor) ->
 
 
 async def start_photo_erasure(photo_id: str, stores: ScopedStores, actor: Actor) -> StoredJob:
-    """Start a job that erases one photo; for its owner, only the data that the owner supplied.
+    """Start a job that erases one photo. If its owner asks, erase only what the owner supplied.
 
     An owner who repeats the request gets the same job, unless that job has failed.
     """

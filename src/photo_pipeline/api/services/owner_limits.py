@@ -1,5 +1,6 @@
 """Limit the runs that end users start each day, and the changes that they make to a photo.
 
+A run is one pass of a photo through the stages, as after an upload or an edit of the picture.
 Requests with an API key are neither counted nor refused, so no user can lock out the back end.
 """
 
@@ -17,7 +18,8 @@ from photo_pipeline.errors import DailyLimitError, EditLimitError, StoreUnavaila
 from photo_pipeline.storage.photos import Applied, update_photo
 
 MAX_CHANGES_PER_PHOTO: Final = 500
-"""This limits the timeline, which cannot be trimmed: a revision is the position of an entry."""
+"""Each change adds an entry to the photo's timeline. Old entries cannot be dropped, because the
+position of an entry is its revision number."""
 MAX_RUNS_PER_PHOTO: Final = 50  # each run adds an archived copy, a takedown record and a purge
 
 
@@ -65,6 +67,7 @@ class DailyRun:
         return daily_counter(self.owner or "")
 
     async def limit(self) -> int | None:
+        """Return the owner's own daily limit, or else the default. None means no limit."""
         if self.owner is None:
             return None
         limit = await self.services.stores.owners.max_per_day(self.owner)

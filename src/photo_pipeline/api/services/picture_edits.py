@@ -80,9 +80,11 @@ def preset_for_new_picture(services: Services, photo: Photo) -> Preset:
 async def owner_change(owner: str | None, photo: Photo, services: Services) -> Change | None:
     """Return the change that starts a run for a new *owner*, or None if no watermark shows owners.
 
-    Only stages whose inputs have changed do their work again. Raises NotFinishedError, because a
-    run in progress may already have drawn the former owner's name or logo, and because a pending
-    replacement would give the new owner a file of the former owner.
+    Only stages whose inputs have changed do their work again.
+
+    Raises NotFinishedError in two cases. A run in progress may already have drawn the former
+    owner's name or logo. And a pending replacement would give the new owner a file that the former
+    owner has uploaded.
     """
     if owner == photo.owner:
         return None

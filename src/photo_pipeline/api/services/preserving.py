@@ -14,7 +14,10 @@ log = structlog.get_logger()
 
 
 async def preserve(photo: Photo, until: datetime | None, by: str, services: Services) -> Photo:
-    """Keep the files of *photo* *until* then; raise PhotoDeletedError if they are gone."""
+    """Keep the files of *photo* up to the time *until*; None ends the preservation.
+
+    Raises PhotoDeletedError if the files are already gone.
+    """
     if until == photo.preserve_until:
         return photo
     photos = services.all_stores.photos
@@ -23,7 +26,9 @@ async def preserve(photo: Photo, until: datetime | None, by: str, services: Serv
         raise PhotoDeletedError(f"photo {photo.id} was deleted, and its files are gone")
     log.info("photo.preserved", photo_id=photo.id, until=until and until.isoformat(), by=by)
     photo = await photos.get(photo.id)
-    if until and photo.trash:  # a deleted photo cannot be rejected, so it must stay deleted
+    if until and photo.trash:
+        # A moderator cannot reject a photo in the trash. So keep its owner from restoring it,
+        # which would publish it again.
         await photos.retention.withdraw_from_owner(photo)
     await try_to_record(takedowns_of(photo), services.blobs)
     return photo

@@ -113,6 +113,7 @@ class ChangeFeed:
         if delivered is not None and hint.revision == delivered + 1:
             self._deliver([hint])
         else:
+            # Earlier changes may be missing, so read them from the status document.
             await self._catch_up(hint.photo_id, hint.revision)
 
     async def _sweep(self) -> None:
@@ -149,8 +150,9 @@ class ChangeFeed:
         if delivered is not None:
             return delivered
         since = self._complete_until - OVERLAP
+        # The first entry of the timeline is revision 1.
         recent = (revision for revision, entry in enumerate(photo.timeline, 1) if entry.at >= since)
-        first_needed = next(recent, photo.revision + 1)
+        first_needed = next(recent, photo.revision + 1)  # without a recent change, none is needed
         if hinted_revision is not None:
             first_needed = min(first_needed, hinted_revision)
         return first_needed - 1

@@ -16,7 +16,7 @@ from photo_pipeline.api.access.caller import Caller, Scope, parse_scopes
 
 KEY_PREFIX: Final = "photo_"  # lets people and secret scanners recognise a key
 RANDOM_BYTES: Final = 32  # too many to brute-force, so an unsalted SHA-256 is safe
-ID_DIGITS: Final = 8  # of the SHA-256, so that an operator finds an id in the list of keys
+ID_DIGITS: Final = 8  # a key's id is the start of its SHA-256, which operators see in the key list
 
 _NAME: Final = re.compile(r"[\w.@+-]{1,64}")
 _DIGEST: Final = re.compile(r"[0-9a-fA-F]{64}")

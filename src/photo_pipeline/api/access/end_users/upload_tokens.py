@@ -24,7 +24,8 @@ async def upload_url(request: web.Request) -> StoredUploadUrl:
     sent = digest_of(request.query.get(TOKEN, "")).hex()
     if url is None or not compare_digest(url.token, sent):
         raise UnknownUploadAddressError
-    # Like a token, the URL outlasts the rotation of its key, but not the removal of its name.
+    # The URL is valid while any key has the name of the key that created it. So rotating that key
+    # keeps the URL valid, and removing the key revokes the URL.
     if url.key_id and not request.app[KEYRING].named(url.sender):
         raise UnknownUploadAddressError
     log_actor(request, Actor(name=url.sender or None, key_id=url.key_id, by_owner=True))

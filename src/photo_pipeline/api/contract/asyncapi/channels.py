@@ -35,6 +35,7 @@ class Channel:
 def _channel(
     id_: str, server: str, messages: Iterable[MessageSpec], **described: object
 ) -> Channel:
+    """Build a channel. The keyword arguments become fields of its AsyncAPI object."""
     distinct = tuple(dict.fromkeys(messages))
     described["servers"] = [{"$ref": f"#/servers/{server}"}]
     described["messages"] = {
@@ -135,6 +136,7 @@ def _address(names: Names, exchange: Exchange, keys: list[str]) -> Json:
     elif exchange.kind == "topic":
         key = {"description": "The photo's id.", "location": "$message.payload#/photo_id"}
     else:
+        # The remaining exchanges delay retries.
         key = {"description": "Used by the exchange that gets the message after the delay."}
     return {"address": "{key}", "parameters": {"key": key}}
 

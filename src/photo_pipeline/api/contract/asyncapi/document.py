@@ -60,7 +60,7 @@ _API_ROLE: Final = "api"
 _RECONCILE: Final = "reconcile"
 _SEARCH: Final = "search"
 
-_Operation = tuple[str, Json]
+_Operation = tuple[str, Json]  # an operation's id, and its object in the AsyncAPI document
 
 
 @cache
@@ -165,7 +165,8 @@ def _stage_operations(names: Names, topology: Topology, stage: str) -> Iterator[
     yield _operation(stage, "send", REPLY_QUEUE, (DRY_RUN_REPLY,), bindings={})
     if stage == RESIZE:
         yield _receive(stage, queue_id(names, names.sizes), SIZE)
-    forwarded = [WORK] if stage != topology.stages[-1] else []
+    is_last_stage = stage == topology.stages[-1]
+    forwarded = [] if is_last_stage else [WORK]
     searches = [SEARCH_REQUEST] if stage == DETECT else []
     if sent := forwarded + searches:
         yield _send(names, stage, names.work, *sent)

@@ -21,7 +21,7 @@ from photo_pipeline.domain.messages import OutcomeEvent, StatusEvent
 from photo_pipeline.http.middleware import REQUEST_ID
 from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
-_EVERYWHERE: Final = "\n".join(
+_COMMON_ERROR_ROWS: Final = "\n".join(
     f"| {each.status} | `{each.code}` | {each.detail} |"
     for each in (NOT_FOUND, METHOD_NOT_ALLOWED, INTERNAL)
 )
@@ -41,7 +41,7 @@ Every endpoint may also return:
 
 | Status | Code | Meaning |
 | --- | --- | --- |
-{_EVERYWHERE}
+{_COMMON_ERROR_ROWS}
 """
 
 # The calls that the role ``notify`` makes.
@@ -95,6 +95,7 @@ def openapi_document(
             "title": "Photo Pipeline",
             "version": __version__,
             "summary": "Upload photos, follow their processing, and fetch the renditions.",
+            # Put the public URL in front of the path in each Markdown link.
             "description": _DESCRIPTION.replace("](/", f"]({public_url}/"),
             "license": {"name": "MIT", "identifier": "MIT"},
         },

@@ -32,7 +32,7 @@ _HEADERS_BY_STATUS: Final = {
     503: {"Retry-After": header(_RETRY_AFTER, errors.RetryableError.retry_after_s)},
     416: {"Content-Range": header("The size of the file in bytes.", "bytes */214310")},
 }
-_RESUMING: Final = {
+_TUS_RESUME_HEADERS: Final = {
     "Upload-Offset": header("Where to continue, unless the upload has ended.", 0, required=False),
     "Photo-Id": header("The photo, if the upload is finished.", PHOTO_ID, required=False),
 }
@@ -47,8 +47,8 @@ _HEADERS_BY_CODE: Final = {
         }
         for error in (errors.RequestInProgressError, errors.UploadInProgressError)
     },
-    errors.WrongOffsetError.code: _RESUMING,
-    errors.StalledChunkError.code: _RESUMING,
+    errors.WrongOffsetError.code: _TUS_RESUME_HEADERS,
+    errors.StalledChunkError.code: _TUS_RESUME_HEADERS,
     errors.MissingScopeError.code: {
         "WWW-Authenticate": header(
             f"With `{errors.MissingScopeError.code}`: which credentials are needed (RFC 6750).",
@@ -70,6 +70,7 @@ METHOD_NOT_ALLOWED: Final = _problem(
 )
 _NO_HANDSHAKE: Final = _problem(400, "bad_request", "The request is not a WebSocket handshake.")
 
+# The names of the security schemes.
 _KEY: Final = "key"
 _UPLOAD: Final = "uploadAddress"
 
@@ -156,6 +157,7 @@ def _problems(endpoint: Endpoint, *, with_keys: bool) -> Json:
     needs_scope = bool(endpoint.access.scopes)
     is_websocket = SWITCHING_PROTOCOLS in endpoint.responses
     checks_key = needs_scope or errors.NotAuthenticatedError in endpoint.errors
+    # The endpoint can return each of these errors if the value beside the error is truthy.
     conditions: dict[type[errors.PhotoPipelineError], object] = {
         errors.InvalidRequestError: endpoint.query or endpoint.body,
         errors.BodyTooLargeError: endpoint.body,
@@ -170,7 +172,7 @@ def _problems(endpoint: Endpoint, *, with_keys: bool) -> Json:
         errors.ForeignOriginError: endpoint.method not in SAFE_METHODS or is_websocket,
     }
     implied = [error for error, applies in conditions.items() if applies]
-    raised = dict.fromkeys([*implied, *endpoint.errors])
+    raised = dict.fromkeys([*implied, *endpoint.errors])  # in order, without duplicates
     examples = [_problem(error.http_status, error.code, error.meaning()) for error in raised]
     handshake = [_NO_HANDSHAKE] if is_websocket else []
     by_status: defaultdict[int, list[Problem]] = defaultdict(list)
@@ -193,13 +195,15 @@ def _problem_response(status: int, problems: list[Problem]) -> Json:
 
 
 def _query_parameters(query: type[BaseModel] | None) -> Iterator[Json]:
+    """Yield an OpenAPI parameter for each field of the model *query*."""
     if query is None:
         return
     described = query.model_json_schema(schema_generator=QuerySchema)
     for name, field in described["properties"].items():
-        if name.endswith(ANY_NAME):
+        if name.endswith(ANY_NAME):  # the client chooses the rest of the name: metadata.order
             yield _pairs_parameter(name.removesuffix(f".{ANY_NAME}"), field["description"])
             continue
+        # If the field refers to a shared definition, copy that definition into its schema.
         _, _, referenced_name = field.pop("$ref", "").rpartition("/")  # from "#/$defs/NAME"
         referenced_schema = described.get("$defs", {}).get(referenced_name, {})
         schema = {**referenced_schema, **field}

@@ -119,7 +119,8 @@ class DeadLetterFile(BaseModel):
 
 def letter_document(case: case_file.CaseFile, photo: Photo | None) -> DeadLetter:
     """Return the list item for *case*, the stored record of a dead letter."""
-    from_photo = {"uploaded_by", "folder", "batch", "metadata"}  # so they are erased with the photo
+    # Read these fields from the photo itself, so that erasing the photo also removes them here.
+    from_photo = {"uploaded_by", "folder", "batch", "metadata"}
     from_case = set(DeadLetter.model_fields) - {"filename", "error", *from_photo}
     photo_fields = {name: getattr(photo, name) for name in from_photo} if photo else {}
     return DeadLetter(
@@ -131,9 +132,9 @@ def letter_document(case: case_file.CaseFile, photo: Photo | None) -> DeadLetter
 
 
 def group_document(group: CaseGroup) -> DeadLetterGroup:
-    photos = group.uploaders  # the number of photos by uploader
+    counts = group.uploaders  # the number of photos by uploader
     # The uploaders with the most photos come first. Ties are sorted by name, with None last.
-    ranked = sorted(photos, key=lambda name: (-photos[name], name is None, name))
+    ranked = sorted(counts, key=lambda name: (-counts[name], name is None, name))
     return DeadLetterGroup(
         fingerprint=group.fingerprint,
         count=group.count,
@@ -143,7 +144,7 @@ def group_document(group: CaseGroup) -> DeadLetterGroup:
         first_died_at=group.first_died_at,
         last_died_at=group.last_died_at,
         example=group.latest.id,
-        uploaders=[Uploader(name=name, photos=photos[name]) for name in ranked[:MAX_UPLOADERS]],
+        uploaders=[Uploader(name=name, photos=counts[name]) for name in ranked[:MAX_UPLOADERS]],
     )
 
 
@@ -158,6 +159,7 @@ def _error(case: case_file.CaseFile) -> DeadLetterError:
 
 
 def _message(message: case_file.CaseMessage) -> DeadMessage:
+    """Show the body as JSON if possible, else as text, and as base64 if it is not UTF-8."""
     encoding: Literal["json", "text", "base64"]
     body: Any
     try:

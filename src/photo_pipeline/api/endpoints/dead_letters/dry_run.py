@@ -38,7 +38,8 @@ async def dry_run(services: Services, selection: CaseSelection) -> DeadLetterTri
     """
     case, photo = await _first_replayable(services, selection)
     queue = services.names.stage_queue(case.stage)
-    if not (await services.count_queues([queue]))[queue].consumers:
+    queue_counts = await services.count_queues([queue])
+    if not queue_counts[queue].consumers:
         raise errors.TrialUnansweredError(f"no worker is running for stage {case.stage}")
     timeout_s = services.settings.work.stage_timeout_s + MARGIN_S
     request = DryRunMessage(
@@ -50,7 +51,7 @@ async def dry_run(services: Services, selection: CaseSelection) -> DeadLetterTri
 
 async def _first_replayable(services: Services, selection: CaseSelection) -> tuple[CaseFile, Photo]:
     """Return the first case that a replay would send to a stage, with its photo."""
-    reason: errors.PermanentError = errors.UnknownDeadLetterError("no open dead letter matches")
+    last_error: errors.PermanentError = errors.UnknownDeadLetterError("no open dead letter matches")
     checked = 0
     async for case in services.stores.dead_letters.oldest(selection):
         try:
@@ -59,12 +60,12 @@ async def _first_replayable(services: Services, selection: CaseSelection) -> tup
                 case replay.RunAgain(photo) | replay.SendAgain(photo):
                     return case, photo
                 case replay.NotifyAgain() | replay.NotifyDeletion():
-                    reason = errors.NotReplayableError(
+                    last_error = errors.NotReplayableError(
                         "no dry run for events: the subscriber would act on the event"
                     )
         except errors.PermanentError as error:
-            reason = error
+            last_error = error
         checked += 1
         if checked == MAX_CASES:
             break
-    raise reason
+    raise last_error

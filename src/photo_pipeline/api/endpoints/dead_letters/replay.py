@@ -118,13 +118,13 @@ async def _replay_and_close(services: Services, case: CaseFile) -> CaseFile:
 
 async def _restart(services: Services, case: CaseFile) -> int | None:
     """Start a run or publish the message again. Return the run's number, or None for an event."""
-    while True:
+    while True:  # retry if another request changes the photo between the read and the update
         stored = await find_photo(services.stores.photos, case.photo_id)
         blocklist_label = await label_to_hold(stored, services.stores.blocklist) if stored else None
         match replay.decide(case, stored, blocklist_label=blocklist_label, at=utc_now()):
             case replay.RunAgain(photo, change):
                 result = await services.stores.photos.apply(photo.id, photo.run, change)
-                if not result.applied:  # a concurrent request has changed the photo: decide again
+                if not result.applied:
                     continue
                 start_processing(services, result.photo)
                 return result.photo.run

@@ -1,4 +1,8 @@
-"""Record a moderator's decision, and carry out what it includes."""
+"""Record a moderator's verdict on a photo.
+
+The same request can add the picture to the blocklist (``known``), reject its copies (``copies``),
+and *preserve* the photo. A preserved photo keeps its files as evidence, even if it is deleted.
+"""
 
 from collections.abc import Collection, Mapping
 from dataclasses import replace
@@ -63,7 +67,8 @@ def _parse_future(text: object) -> datetime:
     until = end if is_whole_day else begin
     if until <= utc_now():
         raise ValueError("must be in the future; null ends a preservation")
-    return until.replace(microsecond=until.microsecond // 1000 * 1000)  # as MongoDB stores it
+    milliseconds = until.microsecond // 1000  # MongoDB stores times only to the millisecond
+    return until.replace(microsecond=milliseconds * 1000)
 
 
 class ReviewBody(BaseModel, frozen=True, extra="forbid"):
@@ -137,20 +142,22 @@ async def review_photo(request: web.Request) -> web.Response:
     caller = caller_of(request)
     by = _reviewer(caller, body.by)
     photo = await services.stores.photos.get(request.match_info["id"])
-    # If its owner has just deleted the photo, the evidence matters more than the verdict.
+    # A photo in the trash cannot get a verdict. Preserve it anyway instead of refusing the request,
+    # because its owner may have deleted it to destroy the evidence.
     if body.preserves and (body.verdict is None or photo.trash):
         photo = await preserve(photo, body.preserve_until, by, services)
         unused = body.given("verdict", "statement", "known", "copies")
         return _response(request, photo, ignored=dict.fromkeys(unused, "the photo was deleted"))
     photo = await _give_verdict(request, body, by)
-    # The blocklist and the copies follow the verdict, so that a refused request changes neither.
-    # They also follow a repeated verdict, because the earlier request may have failed before.
-    unseen = [] if _has_seen_file(request, photo) else body.given("known", "copies")
-    await _update_blocklist(photo, body, by, services, may_add=not unseen)
+    # Handle the blocklist and the copies after the verdict, so that a refused request changes
+    # neither. Do so even for a repeated verdict: the earlier request may have failed halfway.
+    # But ignore both options if the file was replaced after the moderator had looked at it.
+    ignored_options = [] if _has_seen_file(request, photo) else body.given("known", "copies")
+    await _update_blocklist(photo, body, by, services, may_add=not ignored_options)
     job = None
-    if body.copies and not unseen:
+    if body.copies and not ignored_options:
         job = await start_rejecting_copies(photo, services.all_stores, caller.actor, by)
-    return _response(request, photo, job=job, ignored=dict.fromkeys(unseen, _UNSEEN_FILE))
+    return _response(request, photo, job=job, ignored=dict.fromkeys(ignored_options, _UNSEEN_FILE))
 
 
 async def _give_verdict(request: web.Request, body: ReviewBody, by: str) -> Photo:
@@ -160,17 +167,19 @@ async def _give_verdict(request: web.Request, body: ReviewBody, by: str) -> Phot
 
     async def decide(photo: Photo) -> list[Change]:
         _require_seen(request, photo.existing(), body)
-        blocks = body.known and _has_seen_file(request, photo)
-        if photo.replaced_at and (blocks or body.verdict != "reject"):
+        adds_to_blocklist = body.known and _has_seen_file(request, photo)
+        removes_from_blocklist = body.verdict != "reject"
+        if photo.replaced_at and (adds_to_blocklist or removes_from_blocklist):
             await _detach_old_entry(photo, services)
         change = await _change(photo, body, by, services.stores.blocklist)
-        if body.preserves:  # first, because the owner may react to the verdict at once
+        # Preserve before the verdict is stored, because the owner may then erase the photo at once.
+        if body.preserves:
             await preserve(photo, body.preserve_until, by, services)
         return [change.made_by(actor)] if change else []
 
     result = await update_photo(services.stores.photos, photo_id, decide)
     photo = result.photo
-    if not result.applied:  # a preservation may have changed it
+    if not result.applied:  # read the photo again, because preserve() may have changed it
         return await services.stores.photos.get(photo_id)
     log.info(
         "photo.judged",
@@ -209,12 +218,17 @@ def _response(
 
 
 async def _detach_old_entry(photo: Photo, services: Services) -> None:
-    """Give the blocklist entry of a replaced picture its own id, so that no verdict changes it."""
+    """Move the blocklist entry of the photo's former file to an id of its own.
+
+    An entry normally has the id of its photo. So a verdict on the new file would otherwise
+    overwrite or remove the entry that blocks the former file.
+    """
     blocklist = services.stores.blocklist
     entries = await blocklist.entries([photo.id])
     entry = entries.get(photo.id)
     if entry and entry.sha256 != photo.sha256:
-        own_id = f"{photo.id}-{entry.sort_key[-12:]}"
+        unique_suffix = entry.sort_key[-12:]  # the last group of digits of a UUID
+        own_id = f"{photo.id}-{unique_suffix}"
         detached = entry.model_copy(update={"id": own_id})
         await blocklist.put([detached])
         await try_to_record([blocking_of(detached)], services.blobs)
@@ -235,14 +249,14 @@ async def _change(
         label = await find_label(photo, partial(blocklist.label_of, ignore=photo.id))
         return decision_withdrawn(photo, by=by, reason=body.reason, blocklist_label=label, at=at)
     approve = body.verdict == "approve"
-    verdict = decided(
+    decision = decided(
         moderation, approve=approve, by=by, reason=body.reason, statement=body.statement, at=at
     )
-    same_verdict = verdict.verdict == moderation.verdict
-    same_statement = verdict.statement == moderation.statement
+    same_verdict = decision.verdict == moderation.verdict
+    same_statement = decision.statement == moderation.statement
     if same_verdict and same_statement and not photo.report_count:
         return None
-    return photo_judged(photo, verdict, at=at)
+    return photo_judged(photo, decision, at=at)
 
 
 def _require_seen(request: web.Request, photo: Photo, body: ReviewBody) -> None:
@@ -251,9 +265,9 @@ def _require_seen(request: web.Request, photo: Photo, body: ReviewBody) -> None:
         require_match(request, photo, since=_latest_revision(photo, VERDICT_EVENTS))
         return
     require_match(request, photo)
-    approved_at = _latest_revision(photo, {EventType.PHOTO_APPROVED})
+    approval_revision = _latest_revision(photo, {EventType.PHOTO_APPROVED})
     # swapped_after is the last revision before the held photo got a picture with new content.
-    picture_changed = photo.held and (photo.swapped_after or 0) >= approved_at
+    picture_changed = photo.held and (photo.swapped_after or 0) >= approval_revision
     if body.verdict == "approve" and picture_changed and request.if_match is None:
         raise errors.PreconditionFailedError(
             "the picture was changed while the photo was held: look at it again, and send its "
@@ -262,6 +276,7 @@ def _require_seen(request: web.Request, photo: Photo, body: ReviewBody) -> None:
 
 
 def _has_seen_file(request: web.Request, photo: Photo) -> bool:
+    """Return whether ``If-Match`` is missing, or names a revision with the current file."""
     revisions_with_this_file = range(file_since(photo), photo.revision + 1)
     return names_revision(request, revisions_with_this_file)
 
@@ -273,7 +288,7 @@ def _latest_revision(photo: Photo, types: Collection[EventType]) -> int:
 
 
 def _reviewer(caller: Caller, by: str | None) -> str:
-    """Return the moderator's name, such as ``ada (backend)`` if the key backend acts for ada."""
+    """Return the moderator's name: ``ada (backend)`` if a key named "backend" acts for "ada"."""
     if caller.name is None:
         if by is None:
             raise errors.InvalidRequestError("invalid request body: by: is missing")

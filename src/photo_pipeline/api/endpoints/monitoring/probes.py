@@ -49,7 +49,8 @@ async def _may_operate(request: web.Request) -> bool:
 
 def _health_schema(*statuses: str, **more: Json) -> dict[str, Json]:
     properties = {"status": {"type": "string", "enum": [*statuses]}, **more}
-    required = [name for name in properties if name != "expires"]
+    optional = {"expires"}
+    required = [name for name in properties if name not in optional]
     return {JSON: {"type": "object", "required": required, "properties": properties}}
 
 

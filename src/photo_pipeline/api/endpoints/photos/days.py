@@ -2,6 +2,9 @@
 
 A page is counted in steps. Each step ends at a horizon: the oldest position that MongoDB can reach
 quickly. If the time is up before the page is full, the page is marked ``incomplete``.
+
+Photo ids sort by upload time, so a day of uploads is a range of ids. In the order by date taken,
+a position is a ``TakenKey``.
 """
 
 import asyncio
@@ -155,6 +158,7 @@ async def _count_days(
 
 def _is_full(days: Sequence[Day], limit: int) -> bool:
     """Return whether the step must end, because it has *limit* days or too many photos."""
+    # A count of None means that the day has too many photos to count.
     counted = sum(MAX_COUNTED if day.photos is None else day.photos for day in days)
     return len(days) == limit or counted >= MAX_COUNTED
 
@@ -162,6 +166,7 @@ def _is_full(days: Sequence[Day], limit: int) -> bool:
 async def _count_requested(
     photos: ScopedPhotos, selection: Selection | None, query: DayQuery
 ) -> DayPage:
+    """Count the uploads of the days that the query lists in ``day``; omit empty days."""
     days = sorted(set(query.day), reverse=True)
     zone = ZoneInfo(query.zone)
     counted = await asyncio.gather(*(_count_day(photos, selection, day, zone) for day in days))
@@ -190,7 +195,7 @@ async def _count_taken_days(photos: ScopedPhotos, selection: Selection, query: D
             start = TakenKey.before_day(day).cursor
             return DayPage(items=days, next_cursor=start, incomplete=len(days) < query.limit)
         days.append(await _count_taken_day(photos, selection, day))
-        after = TakenKey.before_day(day - _DAY)
+        after = TakenKey.before_day(day - _DAY)  # continue with the next older day
     if not isinstance(until, TakenKey):  # there is no horizon, so all days are counted
         return DayPage(items=days, next_cursor=None, incomplete=False)
     # The next step begins at the horizon or after the last counted day, whichever is older.
@@ -203,7 +208,8 @@ async def _count_taken_day(photos: ScopedPhotos, selection: Selection, day: date
     first = selection.taken_from or ""
     last = selection.taken_to or ""
     # *first* and *last* are date prefixes, such as "2024" or "2024-06"; "" means no limit.
-    if first <= text and (text <= last or text.startswith(last)):
+    is_in_period = first <= text and (text <= last or text.startswith(last))
+    if is_in_period:
         one_day = replace(selection, taken_from=text, taken_to=text)
         found = await photos.counts.selected(one_day)
     else:

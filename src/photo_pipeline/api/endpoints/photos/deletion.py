@@ -85,22 +85,33 @@ async def delete_photo(request: web.Request) -> web.Response:
 
 
 async def _update_trash(photo: Photo, services: Services, *, erase: bool, by_owner: bool) -> Photo:
-    """Apply what a deletion means for the trash, even a repeated one; return the tombstone."""
+    """Update the trash for the deleted *photo*, and return the photo with the result.
+
+    This also runs for a repeated deletion, which may come from another caller or ask for erasure.
+    """
     if photo.trash is None:
         return photo
     retention = services.all_stores.photos.retention
     if erase:
         await retention.begin_emptying(photo)
-    elif not by_owner:  # otherwise an owner could undo a removal by deleting the photo first
+    elif not by_owner:
+        # The owner may no longer restore the photo. Otherwise an owner who had deleted it first
+        # could undo its removal by an operator.
         await retention.withdraw_from_owner(photo)
     elif owner := await services.stores.owners.get(photo.owner or ""):
+        # Keep the owner's trash within the owner's quotas, by dropping its oldest photos.
         await retention.limit_trash(owner.id, owner.max_photos, owner.max_bytes)
     current = await services.stores.photos.get(photo.id)
+    # These updates keep the revision. A newer revision comes from another request, such as a
+    # restore, and does not belong in the response to this deletion.
     return current if current.revision == photo.revision else photo
 
 
 def _wants_erasure(request: web.Request) -> tuple[bool, list[IgnoredField]]:
-    """Return ``erase``, and report it as ignored if invalid: older clients may send any query."""
+    """Return the query parameter ``erase``, and the fields to report as ignored.
+
+    An invalid value is ignored instead of refused, because older clients may send any query.
+    """
     given = [(name, value) for name, value in request.query.items() if name.lower() == "erase"]
     try:
         return parse_query(given, DeletionQuery).erase, []

@@ -64,31 +64,34 @@ async def list_duplicates(request: web.Request) -> web.Response:
     photo = stored.existing()
     exact = await photos.exact_duplicates(photo, MAX_DUPLICATES)
     near = None
-    others = []
+    similar_photos = []
     # ``photo.found`` has the results of detection, including the perceptual hash.
     own_hash = photo.found.hash if photo.found else None
     if own_hash is not None:
-        others = await photos.near_duplicates(photo, MAX_DUPLICATES)
+        similar_photos = await photos.near_duplicates(photo, MAX_DUPLICATES)
         near = [
             NearDuplicate(**_summary(other, public_url), distance=hamming(_hash(other), own_hash))
-            for other in others
+            for other in similar_photos
         ]
     duplicates = Duplicates(
         id=photo.id,
         exact=[Duplicate(**_summary(other, public_url)) for other in exact],
         exact_count=await _count_exact(photo, photos, listed=len(exact)),
         near=near,
-        incomplete=isinstance(others, Incomplete),
+        incomplete=isinstance(similar_photos, Incomplete),
     )
     return json_response(duplicates, headers={hdrs.CACHE_CONTROL: "no-cache"})
 
 
 async def _count_exact(photo: Photo, photos: ScopedPhotos, *, listed: int) -> int:
+    """Count the other photos with the same bytes, of which the response has *listed* some."""
     if listed < MAX_DUPLICATES:
         return listed
     same_file = Selection(statuses=NOT_DELETED, sha256=(photo.sha256,))
     count = await photos.counts.selected(same_file)
-    return listed if count is None else count - 1
+    if count is None:  # there are too many to count quickly
+        return listed
+    return count - 1  # without the photo itself
 
 
 def _hash(photo: Photo) -> str:

@@ -140,12 +140,14 @@ async def edit_photo(request: web.Request) -> web.Response:
         raise errors.MissingScopeError("changing the owner needs the scope operate")
     body, _ = writable_part(body, current_end_user())
     merging = request.content_type == MERGE_PATCH
-    values = {} if merging else body.values()  # for a merge patch, decide() computes them
+    # The values of a merge patch depend on the stored photo, so decide() computes them.
+    values = {} if merging else body.values()
     services = request.app[SERVICES]
     by = caller_of(request).name
     run: Change | None = None  # the change that starts another run, if the edits need one
 
     async def decide(photo: Photo) -> list[Change]:
+        """Return the changes to store. After a conflict, this runs again with the newer photo."""
         nonlocal run
         require_match(request, photo.existing())
         edits = body.merged_into(photo).values() if merging else values

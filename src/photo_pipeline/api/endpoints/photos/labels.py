@@ -109,6 +109,7 @@ async def _find(
     }
     if selection is None or selection == Selection(statuses=NOT_DELETED, owners=owners):
         return found  # the search has no terms except owners, which by_tag has applied
+    # The counts so far ignore the other search terms. Count the most frequent labels again.
     frequent = sorted(found, key=lambda name: -found[name])[:MAX_RECOUNTED]
     narrowed = (replace(selection, tags=(*selection.tags, name)) for name in frequent)
     recounted = await asyncio.gather(*map(services.stores.photos.counts.selected, narrowed))

@@ -32,7 +32,7 @@ NEWEST: Final = "newest"
 OLDEST: Final = "oldest"
 
 MAX_HORIZONS: Final = 5
-"""A search that has found nothing may exceed its deadline, until it has taken this many steps."""
+"""A search that has found nothing yet continues past its deadline, up to this many steps in all."""
 
 
 class ListQuery(PhotoTerms, OrderedPageQuery):
@@ -128,8 +128,9 @@ async def _search(
         items = [listed.item for listed in found[:limit]]
         if len(found) > limit:
             return PhotoPage(items=items, next_cursor=cursor_of(found[limit - 1]))
-        if until is None:
+        if until is None:  # there is no horizon, so this step has searched all remaining photos
             return PhotoPage(items=items, next_cursor=None)
+        # The next step, or the next page, begins at the horizon.
         if isinstance(until, TakenKey):
             cursor = until.cursor
             selection = replace(selection, after_taken=until)
@@ -137,7 +138,8 @@ async def _search(
             cursor = until
             selection = replace(selection, before=until)
         steps += 1
-        if time.monotonic() >= deadline and (items or steps >= MAX_HORIZONS):
+        may_stop = bool(items) or steps >= MAX_HORIZONS
+        if time.monotonic() >= deadline and may_stop:
             return PhotoPage(items=items, next_cursor=cursor, incomplete=True)
 
 

@@ -66,13 +66,17 @@ async def get_status(request: web.Request) -> web.Response:
 
 
 def _etag(photo: Photo, signer: Signer) -> str:
-    """Return the revision, and what changes without one: such as the expiry of URLs."""
+    """Return the ETag of the status document: the photo's revision, and perhaps suffixes.
+
+    Some parts of the document change without a new revision, such as the expiry of signed URLs.
+    Each such part adds a suffix.
+    """
     etag = str(photo.revision)
     if photo.preset.signs:
         etag += f"-{signer.expiry()}"
     if photo.replacement and photo.replacement.status is ReplacementStatus.REFUSED:
         etag += f"-{photo.replacement.at.timestamp():.3f}"
-    if current_end_user() is None:  # end users must learn neither
+    if current_end_user() is None:  # end users must not learn of reports or of a preservation
         if photo.report_count > MAX_LISTED:
             etag += f"-{photo.report_count}"
         if photo.preserve_until:

@@ -1,4 +1,8 @@
-"""Correct the texts that came with an upload, for example when an import runs again."""
+"""Correct the texts that came with an upload, for example when an import runs again.
+
+A photo's texts come in *layers*: the file's own metadata, a sidecar, the upload form, and later
+edits. Each layer overrides those before it. This endpoint changes only the sidecar and the form.
+"""
 
 from typing import Any, Final
 
@@ -105,6 +109,7 @@ async def correct_upload(request: web.Request) -> web.Response:
         }
     services = request.app[SERVICES]
     by = caller_of(request).name
+    # decide() sets these to the photo's text layers before and after the correction.
     before = after = TextLayers()
 
     async def decide(photo: Photo) -> list[Change]:
@@ -122,6 +127,7 @@ async def correct_upload(request: web.Request) -> web.Response:
         log.info("photo.edited", photo_id=photo.id, fields=changed)
         publishing = services.publisher.status(latest_event(photo), trace=photo.trace)
         services.background.spawn(f"edit {photo.id}", publishing)
+    # Find the fields in which an edit hides the uploaded value.
     without_edits = after.model_copy(update={"edits": {}})
     overridden = _differences(without_edits, after)
     return json_response(

@@ -82,6 +82,7 @@ async def _respond(request: web.Request, find: Find) -> web.StreamResponse:
     services = request.app[SERVICES]
     photo_id = request.match_info["id"]
     served = await services.served.get(photo_id)
+    # First assume that the file exists, which saves a request to the storage.
     file = await _find_file(request, find, served, Lookup.ASSUME)
     try:
         response = await _send(request, file)
@@ -99,17 +100,21 @@ async def _respond_again(
     missing: StoredFile,
     error: errors.MissingBlobError,
 ) -> web.StreamResponse:
-    """Send the file that takes the place of *missing*, or raise *error* if there is none."""
+    """Try again after the storage did not have the file *missing*.
+
+    The file may be an on-demand size that a worker has yet to make. Or the photo may have changed
+    since it was read. If neither is the case, the file is lost, and this raises *error*.
+    """
     services = request.app[SERVICES]
     current = None
-    with suppress(errors.OverloadedError):  # an on-demand size may not exist yet
+    with suppress(errors.OverloadedError):  # no worker has made the size in time
         lookup = Lookup.SUBSTITUTE if served.stale else Lookup.WAIT
         current = await _find_file(request, find, served, lookup)
     # Meanwhile a run may have replaced the file, or a request may have taken the photo down.
     latest = await services.served.get(request.match_info["id"])
     if latest.photo.revision > served.photo.revision:
         return await _respond(request, find)
-    if current is None:
+    if current is None:  # look once more for a stand-in, without waiting
         current = await _find_file(request, find, served, Lookup.SUBSTITUTE)
     if current == missing:  # nothing has changed, so another attempt would fail too
         if served.stale:
@@ -122,7 +127,8 @@ async def _respond_again(
     except errors.MissingBlobError:
         if not is_size(current.key):
             raise
-    return await _respond(request, find)  # a worker has removed the size to make room
+    # A worker has just removed the on-demand size to make room for others. Start over.
+    return await _respond(request, find)
 
 
 async def _send(request: web.Request, file: StoredFile) -> web.StreamResponse:
@@ -138,7 +144,8 @@ async def _find_file(
     """Return the file. If the photo is stale, return only a file that shared caches may keep."""
     if not served.stale:
         return await find(request, served, lookup)
-    if served.photo.existing().moderation is None:  # a stale verdict cannot be trusted
+    # Never serve a stale photo that is moderated, because its verdict may have changed.
+    if served.photo.existing().moderation is None:
         # Do not report a refusal, because the current revision may allow the request.
         with suppress(errors.PhotoPipelineError):
             file = await find(request, served, lookup)
@@ -163,6 +170,7 @@ async def _find_reviewed(request: web.Request, served: Served, _: Lookup) -> Sto
     photo = served.photo
     name = request.match_info["rendition"]
     if photo.trash and photo.preserve_until:
+        # The photo was deleted, but is kept as evidence. Show it as it was before the deletion.
         preserved = await request.app[SERVICES].stores.photos.get(photo.id)
         photo = undeleted(preserved)
     if not (photo.existing().moderation or photo.report_count or photo.preserve_until):

@@ -1,4 +1,9 @@
-"""Find the stored file of a picture, if the client may have it."""
+"""Find the stored file of a picture, if the client may have it.
+
+A *grant* says what authorizes the request: the picture is public, or there is a signature or a key.
+A *reserved* picture always needs a signature or a key. A *manifest* is the file with the Content
+Credentials of a rendition.
+"""
 
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, replace
@@ -180,7 +185,8 @@ async def _is_pending_rendition(wanted: PictureRequest, photo: Photo, size: Size
     """
     if photo.status in TERMINAL or SIGNATURE in wanted.request.query:
         return False
-    if size.step and not size.ratio and sizing.next_step(wanted.name) == wanted.name:
+    is_plain_width = size.step and not size.ratio
+    if is_plain_width and sizing.next_step(wanted.name) == wanted.name:
         return False  # a standard width is served at once
     return wanted.stale or await will_have_rendition(wanted.request, photo.id, wanted.name)
 
@@ -188,7 +194,8 @@ async def _is_pending_rendition(wanted: PictureRequest, photo: Photo, size: Size
 async def will_have_rendition(request: web.Request, photo_id: str, name: str) -> bool:
     """Return whether the photo's preset makes the rendition *name*.
 
-    This reads the whole status document, because listing renditions validates all stage parameters.
+    This reads the whole status document. Listing the renditions validates all stage parameters,
+    and a picture request has read only a part of the document.
     """
     services = request.app[SERVICES]
     photo = await services.stores.photos.get(photo_id)
@@ -224,11 +231,14 @@ def _cache_policy(
     requested = request.query.get(VERSION)
     current = version(source) if source else picture_version(photo)
     if requested not in (None, current):
-        legacy = legacy_picture_version(photo)  # applications may have stored it
+        # The URL does not have the expected version, but it may have another one that is still
+        # valid. That includes the version of release 0.4.0, which applications may have stored.
+        legacy = legacy_picture_version(photo)
         if isinstance(source, Rendition) and requested in (picture_version(photo), legacy):
-            current = requested
+            current = requested  # a version of the whole photo also identifies this picture
         elif requested in (legacy, *map(version, photo.renditions)):
-            requested = None  # such a version says nothing about this picture
+            # The version is valid only for other pictures of the photo: treat it as missing.
+            requested = None
     settings = request.app[SERVICES].settings.http
     return rendition_cache(requested, current, grant, settings, moderated=photo.moderated)
 

@@ -52,11 +52,12 @@ async def send_file(request: web.Request, file: StoredFile) -> web.StreamRespons
     if not_modified(request, file.sha256):
         headers = {hdrs.ETAG: f'"{file.sha256}"', **file.vary}
         return with_policy(web.Response(status=304, headers=headers), file.cache)
-    links = services.picture_links
+    links = services.picture_links  # set if clients are redirected to the storage
     is_head = request.method == hdrs.METH_HEAD
-    is_only_assumed = file.size == UNKNOWN_SIZE  # an on-demand size that may not exist yet
-    # Check the file now: HEAD and redirects do not read it, and a range needs its size.
-    if is_head or (is_only_assumed and (links or hdrs.RANGE in request.headers)):
+    is_unverified = file.size == UNKNOWN_SIZE  # an on-demand size that may not exist yet
+    # HEAD never reads the file, so look it up now. Also look up an unverified file before a
+    # redirect, which does not read it either, and before a range, which needs the file's size.
+    if is_head or (is_unverified and (links or hdrs.RANGE in request.headers)):
         size = await stored_size(services.blobs, file.key)
         file = replace(file, size=_checked_size(file, size))
     part = requested_part(request, file.sha256, file.size)
@@ -131,6 +132,7 @@ async def _send(
 
 
 def _checked_size(file: StoredFile, size: int | None) -> int:
+    """Return the *size* that the storage reports; raise MissingBlobError if it is unexpected."""
     if size is None or file.size not in (size, UNKNOWN_SIZE):
         raise errors.MissingBlobError(f"{file.key} is missing")
     return size

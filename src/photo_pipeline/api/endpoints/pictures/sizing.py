@@ -1,4 +1,7 @@
-"""Serve on-demand sizes, which a worker makes on the first request."""
+"""Serve on-demand sizes, which a worker makes on the first request.
+
+If the worker takes too long, the client gets a *stand-in*: the same picture in another size.
+"""
 
 import asyncio
 from collections.abc import Collection, Sequence
@@ -37,7 +40,8 @@ _REPEAT_AFTER_S: Final = (2, 2, 4, 8, 8, 12, 12, 12, 12)
 So the API repeats a request for a minute."""
 _MIN_POLL_S: Final = 0.05  # hardly any size is ready sooner
 _MAX_POLL_S: Final = 2.0
-_LONG_WAIT_FACTOR: Final = 14  # without a stand-in, because browsers never retry a failed image
+_LONG_WAIT_FACTOR: Final = 14
+"""Without a good stand-in, wait this many times as long: browsers never retry a failed image."""
 
 
 class Lookup(Enum):
@@ -78,7 +82,10 @@ def check_spelling(name: str) -> None:
 
 
 def check_ratio(size: Size, public: Sequence[str]) -> None:
-    """Refuse an aspect ratio unless it is *public*, as the operator wrote it or in lowest terms."""
+    """Refuse *size* if it has an aspect ratio that is not among the *public* ratios.
+
+    A public ratio also counts in lowest terms: ``16:10`` allows ``8:5``.
+    """
     listed = [tuple(map(int, ratio.split(":"))) for ratio in public]
     in_lowest_terms = [Fraction(*ratio).as_integer_ratio() for ratio in listed]
     if size.ratio not in (None, *listed, *in_lowest_terms):
@@ -118,13 +125,16 @@ async def _file_or_stand_in(
     lookup: Lookup,
     formats: Collection[str],
 ) -> StoredFile:
-    """Wait briefly for *picture* if a good stand-in exists, and otherwise for long."""
+    """Return the file of *picture* if a worker makes it in time, and otherwise a stand-in.
+
+    The wait is short if a good stand-in exists: a rendition, or a stored size that is large enough.
+    """
     services = app[SERVICES]
-    making = None
+    request_task = None
     if lookup is Lookup.WAIT:
         if byte_count := await stored_size(services.blobs, size_key(picture)):
             return stored_file.sized_file(picture, byte_count, cache)
-        making = _shared_request(picture, app)
+        request_task = _shared_request(picture, app)
 
     stand_in = None
     timeout_s = SIZE_TIMEOUT_S
@@ -132,16 +142,16 @@ async def _file_or_stand_in(
     if rendition := stand_ins.find_rendition(picture, formats):
         stand_in = stored_file.rendition_file(picture.photo, rendition, uncached)
     else:
-        other = await stand_ins.find_stored_size(picture, formats, services.blobs)
-        if other:
-            stand_in = stored_file.sized_file(other.picture, other.bytes, uncached)
-        if making and not await _has_workers(services):
-            making = None
-        elif not (other and other.covers(picture)):
+        other_size = await stand_ins.find_stored_size(picture, formats, services.blobs)
+        if other_size:
+            stand_in = stored_file.sized_file(other_size.picture, other_size.bytes, uncached)
+        if request_task and not await _has_workers(services):
+            request_task = None
+        elif not (other_size and other_size.covers(picture)):
             timeout_s *= _LONG_WAIT_FACTOR
 
-    if making:
-        byte_count = await _wait_for(making, picture, services, timeout_s)
+    if request_task:
+        byte_count = await _wait_for(request_task, picture, services, timeout_s)
         if byte_count:
             return stored_file.sized_file(picture, byte_count, cache)
     if stand_in is None:
@@ -165,24 +175,27 @@ def _shared_request(picture: SizedPicture, app: web.Application) -> asyncio.Task
     All clients of a picture share one task, which continues after they have gone.
     """
     pending = app[SERVICES].pending_sizes
-    name = size_key(picture), picture.photo.revision
-    if name not in pending:
+    key = size_key(picture), picture.photo.revision
+    if key not in pending:
         limit = MAX_PENDING if picture.size.pixels <= SMALL_PIXELS else MAX_LARGE
         if len(pending) >= limit:
             log.info("size.refused", photo_id=picture.photo.id, size=picture.size.name)
             return None
-        pending[name] = asyncio.create_task(_request(picture, app))
-        pending[name].add_done_callback(lambda _: pending.pop(name))
-    return pending[name]
+        pending[key] = asyncio.create_task(_request(picture, app))
+        pending[key].add_done_callback(lambda _: pending.pop(key))
+    return pending[key]
 
 
 async def _wait_for(
-    making: asyncio.Task[int | None], picture: SizedPicture, services: Services, timeout_s: float
+    request_task: asyncio.Task[int | None],
+    picture: SizedPicture,
+    services: Services,
+    timeout_s: float,
 ) -> int | None:
     """Return the size of the picture's file in bytes, or None if it is not there in time."""
     try:
         async with asyncio.timeout(timeout_s):
-            return await asyncio.shield(making)
+            return await asyncio.shield(request_task)
     except TimeoutError:
         log.info("size.late", photo_id=picture.photo.id, size=picture.size.name)
         return await stored_size(services.blobs, size_key(picture))
@@ -202,11 +215,13 @@ async def _request(picture: SizedPicture, app: web.Application) -> int | None:
     # A custom size takes one of its owner's slots, so that no owner can keep the workers busy.
     owner = photo.owner if picture.size.is_custom(photo) else None
     try:
-        await app[UPLOAD_LIMITER].check_space()  # keep the rest for the photos in progress
+        # Make no size if the storage is nearly full: photos in progress need the remaining space.
+        await app[UPLOAD_LIMITER].check_space()
         async with app[OWNER_SLOTS].hold(SIZES, owner):
             waited_s = 0.0
             for repeat_at_s in accumulate(_REPEAT_AFTER_S):
                 await services.publisher.size(message, trace=photo.trace)
+                # Poll the storage, with growing pauses, until it is time to repeat the message.
                 while waited_s < repeat_at_s:
                     pause_s = min(max(waited_s / 4, _MIN_POLL_S), _MAX_POLL_S)
                     await asyncio.sleep(pause_s)

@@ -50,7 +50,10 @@ def find_rendition(picture: SizedPicture, formats: Collection[str]) -> Rendition
         if rendition.stage == source.stage and rendition.width == source.width
     ]
     larger = sorted(picture.larger_copies, key=lambda rendition: rendition.width)
-    return next((each for each in (source, *same_size, *larger) if each.format in formats), None)
+    for rendition in (source, *same_size, *larger):  # in order of preference
+        if rendition.format in formats:
+            return rendition
+    return None
 
 
 async def find_stored_size(
@@ -66,20 +69,26 @@ async def find_stored_size(
         if not _has_same_shape(size, picture.size):
             continue
         other = sized_picture(picture.photo, size, size.format)
-        # The file may be from before a change of the photo, such as blurring.
+        # Skip an outdated file. After a change of the photo, such as blurring, the key differs.
         if other and size_key(other) == key:
             candidates.append(StoredSize(other, byte_count))
     candidates.sort(key=lambda each: each.width)
-    covering = (each for each in candidates if each.covers(picture))
-    return next(covering, candidates[-1] if candidates else None)
+    for candidate in candidates:
+        if candidate.covers(picture):
+            return candidate
+    return candidates[-1] if candidates else None
 
 
 def _has_same_shape(size: Size, other: Size) -> bool:
-    """Compare aspect ratios. A box never equals a public crop, as it may cut the watermark off."""
-    return size.ratio == other.ratio and _box(size) == _box(other)
+    """Return whether both sizes have the same aspect ratio, and are of the same kind.
+
+    A box such as ``800x600`` never matches a public crop such as ``w800-4x3``, because the box may
+    cut the watermark off.
+    """
+    return size.ratio == other.ratio and _box_ratio(size) == _box_ratio(other)
 
 
-def _box(size: Size) -> Fraction | None:
+def _box_ratio(size: Size) -> Fraction | None:
     """Return the aspect ratio of a size such as ``800x600``, and None for other sizes."""
     if size.width and size.height and not size.ratio:
         return Fraction(size.width, size.height)

@@ -34,7 +34,7 @@ class StoredFile:
     data_mining: str | None = None
     manifest_url: str | None = None  # the URL of its Content Credentials
     by_accept: bool = False  # the Accept header has chosen the format
-    is_stand_in: bool = False  # for an on-demand size that was not ready in time
+    is_stand_in: bool = False  # the file replaces an on-demand size that was not ready in time
     reserved_rendition: str | None = None  # suggested if the file is smaller than requested
 
     @property

@@ -11,8 +11,8 @@ from photo_pipeline.api.streaming.one_photo import HEARTBEAT_S, SEND_TIMEOUT_S
 
 def _frames(snapshot: str, *events: Json) -> str:
     """Return a Markdown code block of frames, with "…" after the second event."""
-    first, second, *last = (json.dumps(event, separators=(",", ":")) for event in events)
-    return "\n".join(("```", snapshot, first, second, "…", *last, "```"))
+    first, second, *rest = (json.dumps(event, separators=(",", ":")) for event in events)
+    return "\n".join(("```", snapshot, first, second, "…", *rest, "```"))
 
 
 _EVENTS: Final[list[Json]] = EXAMPLES["streamStatus"]

@@ -64,7 +64,8 @@ async def stream_all(request: web.Request) -> web.WebSocketResponse:
     since = all_photos.read_since(request.query.get("since"))
     with_photos = all_photos.read_flag(request.query.get("photos"), "photos")
     summaries = services.summaries if with_photos else None
-    if with_photos and current_owner():  # an owner must not see the summaries of all photos
+    # The shared summaries cover all owners' photos, so an owner's stream gets its own instance.
+    if with_photos and current_owner():
         summaries = RecentSummaries(services.stores.photos, public_url)
     with services.change_feed.subscribe() as inbox:
         # A hundred tabs that reconnect after a restart need one snapshot, not a hundred.
@@ -85,7 +86,7 @@ async def _serve(request: web.Request, frames: AsyncIterator[Frame]) -> web.WebS
     tasks = [
         asyncio.create_task(_send(request, socket, frames)),
         asyncio.create_task(_close_at_shutdown(request, socket)),
-        asyncio.create_task(_close_without_key(request, socket)),
+        asyncio.create_task(_close_when_access_ends(request, socket)),
     ]
     try:
         # While it reads, aiohttp replies to pings and detects a disconnect.
@@ -128,7 +129,7 @@ async def _close_at_shutdown(request: web.Request, socket: web.WebSocketResponse
     await _close(request, socket, WSCloseCode.GOING_AWAY, "resume with since")
 
 
-async def _close_without_key(request: web.Request, socket: web.WebSocketResponse) -> None:
+async def _close_when_access_ends(request: web.Request, socket: web.WebSocketResponse) -> None:
     may_reconnect = await wait_until_refused(request)
     if may_reconnect:
         await _close(request, socket, WSCloseCode.GOING_AWAY, "resume with since")

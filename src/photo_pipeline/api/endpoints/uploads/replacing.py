@@ -1,4 +1,8 @@
-"""Accept a new original for a photo. ``domain/runs/replacing.py`` describes what follows."""
+"""Accept a new original for a photo.
+
+The new file is a *candidate* until it has passed every stage. Only then does it replace the old
+file; see ``domain/runs/replacing.py``.
+"""
 
 from contextlib import suppress
 from typing import Final
@@ -47,7 +51,8 @@ async def replace_original(request: web.Request) -> web.Response:
     require_match(request, photo.existing())  # before a large file is sent in vain
     replacing.require_replaceable(photo)
     reprocessing.require_finished(photo)
-    await check_limits(sender, DailyRun(services, sender.owner), owner=None, size=0)  # no quota yet
+    # Check only the daily limits. The owner's quota is checked once the file's size is known.
+    await check_limits(sender, DailyRun(services, sender.owner), owner=None, size=0)
     form = Form()
     try:
         candidate = await _receive(request, photo, form, sender)
@@ -56,6 +61,7 @@ async def replace_original(request: web.Request) -> web.Response:
         await services.all_stores.photos.note_refusal(photo, replacing.refusal(error))
         raise
     runs.start_processing(services, photo)
+    # Report every form field that the client has sent besides the file.
     strict_fields = [name for name in STRICT_FIELDS if getattr(form, name)]
     unused = sorted({*form.used, *form.ignored, *strict_fields})
     ignored = [runs.IgnoredField(field=name, reason="only the file is replaced") for name in unused]
@@ -90,14 +96,18 @@ async def _receive(request: web.Request, photo: Photo, form: Form, sender: Sende
 
 
 async def _start_run(request: web.Request, id_: str, file: Candidate, sender: Sender) -> Photo:
+    """Store *file* as the photo's candidate. If the request is refused, delete the file."""
     services = request.app[SERVICES]
 
     async def decide(photo: Photo) -> list[Change]:
         require_match(request, photo.existing())
         replacing.require_replaceable(photo)
-        preset = preset_for_replacement(services, sender, photo)  # it may have changed meanwhile
-        if photo.owner and file.bytes > photo.bytes:  # the swap charges the owner, and checks again
-            await services.stores.owners.check_quota(photo.owner, file.bytes - photo.bytes, added=0)
+        # Choose the preset again, because the photo may have changed during the upload.
+        preset = preset_for_replacement(services, sender, photo)
+        if photo.owner and file.bytes > photo.bytes:
+            # This is only an early check. The bytes count once the file replaces the old one.
+            extra_bytes = file.bytes - photo.bytes
+            await services.stores.owners.check_quota(photo.owner, extra_bytes, added=0)
         pipeline = services.plans.stages_of(preset)
         candidate = file.model_copy(update={"preset": preset, "pipeline": pipeline})
         return [replacing.replacement_requested(photo, candidate)]
@@ -110,7 +120,8 @@ async def _start_run(request: web.Request, id_: str, file: Candidate, sender: Se
         if not may_be_applied:
             await services.blobs.delete(file.original)
         raise
-    with suppress(errors.RetryableError):  # the file is accepted by now
+    # The file is already accepted, so a failure to count it must not fail the request.
+    with suppress(errors.RetryableError):
         await sender.count(services.stores.upload_counts)
     return result.photo
 

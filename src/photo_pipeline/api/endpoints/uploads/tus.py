@@ -1,4 +1,8 @@
-"""Resumable uploads with the protocol tus 1.0.0 (https://tus.io/protocols/resumable-upload)."""
+"""Resumable uploads with the protocol tus 1.0.0 (https://tus.io/protocols/resumable-upload).
+
+The *holder* of an upload is the caller that began it, and who alone may continue it. Its *writer*
+is the one request that is appending bytes at the moment.
+"""
 
 import asyncio
 import re
@@ -42,6 +46,7 @@ EXTENSIONS: Final = "creation,creation-with-upload,expiration,termination"
 CONTENT_TYPE: Final = "application/offset+octet-stream"
 MAX_ECHO_LENGTH: Final = 2048  # nginx refuses a response with more than 4 kB of headers
 MAX_IGNORED_LENGTH: Final = 1024  # for the same reason
+# How often HEAD reads the upload again while it waits for a writer; see _wait_for_writer.
 MIN_POLLS: Final = 3
 MAX_POLLS: Final = 30
 POLL_INTERVAL_S: Final = 0.15
@@ -71,9 +76,10 @@ async def create_resumable_upload(request: web.Request) -> web.Response:
                 appender = Appender(request, upload)
                 await _append(request, appender, offset=0)
                 upload = appender.upload
-            if request.transport is None:
+            if request.transport is None:  # the client has disconnected
                 raise ConnectionResetError
-        except (errors.PhotoPipelineError, ConnectionError):  # the client never learns the URL
+        except (errors.PhotoPipelineError, ConnectionError):
+            # The client never learns the upload's URL, so it could not resume the upload.
             await services.stores.resumable_uploads.discard(upload.id, services.blobs)
             raise
     headers = _progress_headers(upload)
@@ -115,13 +121,19 @@ async def _new_upload(request: web.Request, length: int, form: Form) -> Resumabl
         holder=_holder(request),
         owner=form.owner,
         length=length,
+        # Store the values of the form, without the parser's notes on which fields it has seen.
         form=asdict(form) | {"received": [], "used": [], "ignored": {}},
         metadata_header=metadata if can_echo else "",
     )
 
 
 async def _limit_unfinished(request: web.Request, sender: Sender, run: DailyRun) -> None:
-    """Apply the daily limits, which count photos, to the uploads that may never become photos."""
+    """Limit how many unfinished uploads the caller has.
+
+    The daily limits count only finished photos, so a caller could begin any number of uploads.
+    The same numbers therefore also limit unfinished uploads. At the limit, discard idle uploads to
+    make room, or raise DailyLimitError if none is idle.
+    """
     limits = [sender.limits.max_per_day, await run.limit()]
     if sender.owner:
         limits.append(MAX_UNFINISHED)
@@ -138,12 +150,14 @@ async def _limit_unfinished(request: web.Request, sender: Sender, run: DailyRun)
 
 
 async def _hold_quota(request: web.Request, upload: ResumableUpload) -> None:
+    """Reserve room for *upload* in the quota of its owner, if it has one."""
     if not upload.owner:
         return
     owners = request.app[SERVICES].stores.owners
     await owners.hold(upload.owner, upload.id, upload.length, upload.expires_at)
     if await owners.revoked_since(upload.owner, received_at(request)):
-        raise errors.OwnerErasedError  # the erasure may have missed the new record
+        # The owner was erased during this request, and the erasure may have missed this upload.
+        raise errors.OwnerErasedError
 
 
 def _ignored_names(form: Form) -> str:
@@ -153,7 +167,7 @@ def _ignored_names(form: Form) -> str:
         outer_name, _, _ = name.partition(".")  # "sidecar" of "sidecar.title"
         names.add(quote(outer_name or name, safe=""))
     listed = ", ".join(sorted(names))
-    if len(listed) > MAX_IGNORED_LENGTH:
+    if len(listed) > MAX_IGNORED_LENGTH:  # cut the list after the last name that fits
         listed, _, _ = listed[:MAX_IGNORED_LENGTH].rpartition(", ")
     return listed
 
@@ -183,10 +197,11 @@ async def get_upload_offset_through_cache(request: web.Request) -> web.StreamRes
 
 
 async def _wait_for_writer(request: web.Request) -> ResumableUpload:
-    """Return the upload once a request that was cut off has had time to store its bytes.
+    """Wait briefly until no request is appending to the upload, and return the upload.
 
-    That request may not even have begun. Without the wait, the client would resume at an outdated
-    offset, and send its next chunk in vain.
+    A client asks for the offset right after its PATCH was cut off. The API may still be storing
+    the bytes of that PATCH, so the offset would be outdated and the next chunk refused. The PATCH
+    may not even have registered as the writer yet, so poll at least MIN_POLLS times.
     """
     upload = await _find(request)
     for polls in range(MAX_POLLS):
@@ -247,9 +262,10 @@ async def set_tus_headers(request: web.Request, response: web.StreamResponse) ->
     """Name the protocol's version in every response, also in errors and CORS preflights."""
     if public_path(request).startswith(f"{request.app[PUBLIC_URL].path}/tus"):
         response.headers.update({"Tus-Resumable": VERSION, "Tus-Version": VERSION})
-        # If a reused connection breaks, browsers silently repeat the PATCH at its outdated offset.
+        # Do not reuse connections. If a reused connection breaks, browsers silently repeat the
+        # PATCH at its outdated offset.
         response.headers[hdrs.CONNECTION] = "close"
-        response.force_close()  # this alone is too late for the header
+        response.force_close()  # at this point, aiohttp no longer sets the header itself
 
 
 def _require_version(request: web.Request) -> None:
@@ -258,9 +274,14 @@ def _require_version(request: web.Request) -> None:
 
 
 def _holder(request: web.Request) -> str:
-    """Return the caller's name, which survives a new key or token."""
+    """Return the name under which the caller's uploads are stored.
+
+    The name stays the same if the caller gets a new key or token, so it can still resume.
+    """
     sender = Sender.of_caller(caller_of(request))
-    return daily_counter(sender.owner) if sender.owner else sender.name
+    if sender.owner:
+        return daily_counter(sender.owner)  # the text "owner <hash>", which no key has as its name
+    return sender.name
 
 
 async def _find(request: web.Request, *, of_anybody: bool = False) -> ResumableUpload:
@@ -305,7 +326,8 @@ _LENGTH: Final = in_header("Upload-Length", "The file's size in bytes.", "300000
 _OFFSET: Final = in_header("Upload-Offset", "The offset that `HEAD` reports.", "0") | _REQUIRED
 _METADATA: Final = in_header("Upload-Metadata", "Values are base64.", "name YS5qcGc=,preset d2Vi")
 _UPLOAD: Final = (in_path("id", "The upload's id, from its `Location`.", PHOTO_ID), _TUS)
-# Client generators refuse the type of the bodies, so only the texts describe them.
+# These endpoints declare no request body, because client generators refuse CONTENT_TYPE. So the
+# errors that a body would imply are listed here.
 _REFUSALS: Final = (
     errors.InvalidRequestError,
     errors.BodyTooLargeError,

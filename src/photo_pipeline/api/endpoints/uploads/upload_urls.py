@@ -164,8 +164,10 @@ async def upload_to_address(request: web.Request) -> web.StreamResponse:
     two uploads race past this check, only one of them can insert the photo.
     """
     url = await upload_url(request)
-    if await find_photo(request.app[SERVICES].stores.photos, url.photo_id):
-        if KEY not in request.headers:
+    uploaded_photo = await find_photo(request.app[SERVICES].stores.photos, url.photo_id)
+    if uploaded_photo:
+        may_be_retry = KEY in request.headers
+        if not may_be_retry:
             raise errors.UploadAddressUsedError
     elif url.expires_at <= utc_now():
         raise errors.UploadAddressExpiredError(f"the upload URL expired at {url.expires_at:%FT%TZ}")

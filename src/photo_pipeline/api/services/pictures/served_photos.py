@@ -69,7 +69,7 @@ class _CacheEntry(NamedTuple):
     record: bytes
     revision: int
     read_at: float
-    photo: Photo | None  # decoded; None after the first read, as most records are read only once
+    photo: Photo | None  # the decoded record; see ``_remember``
 
     @property
     def cost(self) -> int:
@@ -132,7 +132,11 @@ class ServedPhotos:
         return Served(photo)
 
     async def _fall_back(self, photo_id: str) -> Photo | None:
-        """Return the latest revision that is available, unless a later one is known to exist."""
+        """Return the photo from a secondary or from the cache, whichever has the later revision.
+
+        Return None if that copy is known to be outdated, or was read too long ago.
+        """
+        # Update the cache from a secondary if possible. The result then comes from the cache.
         with suppress(StoreUnavailableError):
             if record := await self._secondary.get(photo_id):
                 photo = self._decoded(photo_id, record)
@@ -153,7 +157,8 @@ class ServedPhotos:
         return ServedPhoto.of(self._decode(record))
 
     def _remember(self, photo: Photo, record: bytes) -> None:
-        decoded = photo if photo.id in self._cache else None  # kept only from the second read on
+        # Most records are read only once, so keep the large decoded photo only on a repeated read.
+        decoded = photo if photo.id in self._cache else None
         try:
             self._cache[photo.id] = _CacheEntry(record, photo.revision, self._clock(), decoded)
         except ValueError:  # the record is larger than the whole cache

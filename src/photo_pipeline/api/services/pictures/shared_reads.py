@@ -35,9 +35,9 @@ class SharedReads:
         self._read = read
         self._waiting: _Waiting = {}
         self._task: asyncio.Task[None] | None = None
-        self._failure: str | None = None
-        self._asked_at = 0.0
-        self._calls = 0
+        self._failure: str | None = None  # the error message while the server is unavailable
+        self._asked_at = 0.0  # when a request last called ``get`` during the outage
+        self._calls = 0  # counts the calls of ``get``, to notice when more requests have joined
 
     async def get(self, key: str) -> bytes | None:
         """Return the record, or None if there is none; raise StoreUnavailableError."""
@@ -93,11 +93,11 @@ class SharedReads:
     async def _probe(self, keys: Collection[str], error: StoreUnavailableError) -> None:
         """Repeat the failed read until it succeeds; a ping would not notice one failed shard."""
         log.warning("pictures.store_unavailable", member=self._name, error=error.message)
-        now = asyncio.get_running_loop().time
+        loop = asyncio.get_running_loop()
         self._failure = error.message
-        self._asked_at = now()
+        self._asked_at = loop.time()
         try:
-            while now() < self._asked_at + MAX_IDLE_S:
+            while loop.time() < self._asked_at + MAX_IDLE_S:
                 with suppress(StoreUnavailableError):
                     await self._read(keys)
                     log.info("pictures.store_available", member=self._name)

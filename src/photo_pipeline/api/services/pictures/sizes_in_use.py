@@ -23,15 +23,19 @@ class SizesInUse:
 
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
         self._clock = clock
-        self._since = clock()
+        self._interval_began_at = clock()
         self._reported: set[str] = set()
         self._pending: set[str] = set()
         self._is_writing = False
 
     def note(self, key: str, store: MongoSizeUses, background: BackgroundTasks) -> None:
+        """Queue a report that the size *key* was served, unless it was reported recently."""
         now = self._clock()
-        if now - self._since > REPORT_INTERVAL_S or len(self._reported) > MAX_REMEMBERED:
-            self._since = now
+        if (
+            now - self._interval_began_at > REPORT_INTERVAL_S
+            or len(self._reported) > MAX_REMEMBERED
+        ):
+            self._interval_began_at = now
             self._reported = set()
         if key in self._reported or len(self._pending) > MAX_REMEMBERED:
             return

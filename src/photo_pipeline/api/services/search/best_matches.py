@@ -3,8 +3,10 @@
 The index knows nothing of owners, moderation or other terms, and may be outdated. So every hit is
 checked against its status document, and a hit that fails never reaches the client.
 
-The model matches a short text such as "people" poorly. If the text names a tag, the ranking
-therefore continues below the lowest score of a hit, with only the photos that have this tag.
+A *hit* is a score and a photo id from the index. A *match* is a hit that has passed this check.
+
+The model gives low scores for a short text such as "people". So if the text names a tag, a second
+search follows once the hits run out. It ranks only the photos with this tag, at any score.
 """
 
 import asyncio
@@ -43,10 +45,10 @@ from photo_pipeline.storage.photos import Selection
 from photo_pipeline.text.user_input import clean
 from photo_pipeline.urls.public_url import PublicUrl
 
-HITS_PER_ROUND: Final = (1000, *[MAX_HITS] * 4)
+HITS_PER_ROUND: Final = (1000, MAX_HITS, MAX_HITS, MAX_HITS, MAX_HITS)
 """How many hits to request in each round, until a page is full. Later rounds are needed only if the
 search terms filter out most of the best hits."""
-SPARE_HITS: Final = 100  # a cheap first round suffices if only hidden photos are filtered out
+SPARE_HITS: Final = 100  # a small first round adds this many hits, to make up for hidden photos
 MAX_OWNER_PHOTOS: Final = 50_000
 """An owner's photos are ranked exactly up to this number. Each page lists all their ids."""
 MAX_COUNTED: Final = 500  # low, because counting reads the status document of each match
@@ -155,17 +157,18 @@ class BestMatches:
                 return Found(matches, incomplete)
             if response.hits:
                 after = response.hits[-1]
-            if len(response.hits) < hit_count:
+            if len(response.hits) < hit_count:  # the index has no further hits
                 break
         else:
+            # All rounds are used up, although the index may have further hits.
             return Found(matches, incomplete=True, stopped_at=after)
-        tagged = self._tagged()
-        if tagged is None:
+        tag_search = self._search_by_tags()
+        if tag_search is None:
             return Found(matches, incomplete)
-        more = await tagged.best(limit - len(matches), after)
+        more = await tag_search.best(limit - len(matches), after)
         return Found(matches + more.matches, incomplete or more.incomplete, more.stopped_at)
 
-    def _tagged(self) -> Self | None:
+    def _search_by_tags(self) -> Self | None:
         """Return the search that follows this one, if the text names a tag."""
         if self.request.about is None or self.tags:
             return None
@@ -180,8 +183,9 @@ class BestMatches:
 
     def _rounds(self, limit: int, among: Sequence[str] | None) -> Sequence[int]:
         """Return how many hits to request in each round."""
-        filters_hits = among is None and self._has_terms
-        if filters_hits:
+        # If the index ranks the whole library, the search terms may discard most of its hits.
+        may_discard_most = among is None and self._has_terms
+        if may_discard_most:
             return HITS_PER_ROUND
         return (limit + SPARE_HITS, *HITS_PER_ROUND)
 
@@ -198,7 +202,7 @@ class BestMatches:
             return await self.services.ask_search(request)
         hits: list[Hit] = []
         start = 0
-        while True:  # ask even for no ids, so that an outage is reported
+        while True:  # send one request even if *among* is empty, so that an outage is reported
             chunk = tuple(among[start : start + MAX_AMONG])
             update = {"request_id": uuid4().hex, "among": chunk}
             response = await self.services.ask_search(request.model_copy(update=update))
@@ -220,6 +224,7 @@ class BestMatches:
             counts = await photos.counts.by_status(owners=self.selection.owners)
             if sum(counts.values()) <= MAX_OWNER_PHOTOS:
                 return [each async for chunk in photos.ids(self.selection) for each in chunk]
+        # List the selected ids, but give up if there are too many or if listing takes too long.
         ids: list[str] = []
         with suppress(TimeoutError):
             async with asyncio.timeout(MAX_SELECTING_S):
@@ -254,6 +259,7 @@ class BestMatches:
             selection = replace(self.selection, ids=tuple(ids))
             selected = {photo_id async for chunk in photos.ids(selection) for photo_id in chunk}
             ids = [photo_id for photo_id in ids if photo_id in selected]
+        # Read the status documents in order of rank, and only as many as are still needed.
         shown = list[Match]()
         while ids and len(shown) < limit:
             count = min(limit - len(shown), MAX_PAGE)
@@ -269,6 +275,7 @@ class BestMatches:
         return shown
 
     def _may_show(self, photo: Photo, *, demeaning: bool) -> bool:
+        """Return whether *photo* may be listed; *demeaning* says that the search text insults."""
         facts = photo.facts(DETECT)
         if demeaning and shows_person(facts):
             return False
@@ -278,13 +285,17 @@ class BestMatches:
 
 
 def _continuation(found: Found, after: Hit | None) -> Hit | None:
-    """Return where a search continues that began at *after*, and stopped before a full page."""
+    """Return the position for the next cursor of a short page, or None if no page follows.
+
+    *after* is the position at which this page began. Hits are listed in descending order.
+    """
     if found.stopped_at is None:
         return None
-    # The hit may be a photo that the client must not know of, so the cursor has only its score.
+    # The last checked hit may be a photo that the client must not know of. So replace its id with
+    # the highest id: the next page then begins with the first hit that has this score.
     score, _ = found.stopped_at
     position = (score, _HIGHEST_ID)
-    if found.matches:
+    if found.matches:  # do not repeat a match of this page that has the same score
         position = min(position, found.matches[-1].hit)
     has_advanced = after is None or position < after
     return position if has_advanced else None

@@ -40,7 +40,11 @@ class OrderedPageQuery(PageQuery):
         return time.monotonic() + (0 if self.partial else MAX_SEARCH_S)
 
     def position(self, *, by_taken: bool) -> tuple[str | None, TakenKey | None]:
-        """Return (sort key, None), or (None, TakenKey) if *by_taken*; raise InvalidRequestError."""
+        """Parse the cursor into a pair of positions, of which at most one is set.
+
+        The first is for the order by upload time. The second is for the order by date taken, which
+        *by_taken* selects. Raises InvalidQueryError if the cursor does not fit that order.
+        """
         if self.cursor is None:
             return None, None
         is_taken_cursor = "_" in self.cursor  # <taken_at>_<id>

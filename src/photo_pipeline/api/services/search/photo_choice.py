@@ -45,7 +45,8 @@ def choose_photos(
     """Return the terms to show in a job, and the ids of the existing photos that they select."""
     if _IDS not in photos:
         selection = _selection(photos, services, deleting=deleting)
-        # A sign in the background, or a misread word, must not get a photo deleted.
+        # A deletion does not search the text that was read in the pictures. A street sign in the
+        # background, or a misread word, must not get a photo deleted.
         selection = replace(selection, picture_text=not deleting)
         return photos, _matching_ids(selection, services.stores.photos, deleting=deleting)
     unique = _chosen_ids(photos)
@@ -60,7 +61,8 @@ def choose_trashed(photos: Terms, services: Services) -> tuple[Terms, AsyncItera
         selection = Selection(statuses=(), ids=tuple(unique))
     else:
         for name in photos:
-            if not find_word(name, _TRASH_TERMS):  # the job would restore nothing, without a word
+            # Photos in the trash match no other terms, so the job would silently restore nothing.
+            if not find_word(name, _TRASH_TERMS):
                 raise _invalid(f"{name}: the trash has only the terms {', '.join(_TRASH_TERMS)}")
         shown = photos
         selection = _selection(photos, services)
@@ -112,13 +114,16 @@ def _selection(terms: Terms, services: Services, *, deleting: bool = False) -> S
     if query.model_fields_set == {"match"}:
         raise _invalid("match: needs a label or a color")
     words, excluded = query.words()
-    if not all(excluded):  # ignoring -★ would select the photos that the user wants to keep
+    # An exclusion such as -★ has no searchable word. Ignoring it would select the very photos that
+    # the user wants to leave out.
+    if not all(excluded):
         raise _invalid("q: a word that starts with - must have a letter or a digit")
     ambiguous = find_ambiguous_word("\n".join(query.q)) if deleting else None
     if ambiguous:
         remedy = 'remove the dash to find the word, or write -"word" to exclude it'
         raise _invalid(f"q: {ambiguous!r} is ambiguous in a deletion; {remedy}")
-    if query.model_fields_set - {"match"} == {"q"} and not words:
+    q_is_only_term = query.model_fields_set - {"match"} == {"q"}
+    if q_is_only_term and not words:
         raise _invalid("q: only excludes; add a word or another term, such as folder")
     existing = tuple(each for each in selection.statuses if each is not PhotoStatus.DELETED)
     return replace(selection, statuses=existing, folders=query.folder)
@@ -129,14 +134,17 @@ async def _matching_ids(
 ) -> AsyncIterator[Sequence[str]]:
     """Yield the ids of *selection*.
 
-    Folder names match exactly. But if one exists only with different case or accents, all names
-    match loosely, ignoring both. With *deleting*, only the case may differ, because repeating the
-    deletion of ``año`` must not delete ``ano``.
+    Folder names normally match exactly. If a requested folder exists only in another spelling,
+    case and accents are ignored for all requested folders.
+
+    With *deleting*, only the case may differ. Otherwise a repeated deletion of the now empty folder
+    ``año`` would delete the folder ``ano``.
     """
     others = []
     async for folder, other in _other_spellings(selection.folders, photos):
         if not deleting:
-            selection = replace(selection, folders=())  # selection.keys still matches loosely
+            # Drop the exact filter. ``selection.keys`` still selects the folders in any spelling.
+            selection = replace(selection, folders=())
             break
         if other.casefold() != folder.casefold():
             raise _invalid(f"folder: no photo is in {folder!r}; did you mean {other!r}?")

@@ -276,8 +276,9 @@ class PhotoTerms(BaseModel, extra="forbid"):
     def withheld(self) -> list[str]:
         """Return the withheld labels that ``label`` or ``q`` names, in English or Spanish."""
         words, _ = self.words()
-        singulars = chain.from_iterable(map(other_numbers, words))
-        names = (*self.label, " ".join(words), *words, *singulars)
+        singulars_and_plurals = chain.from_iterable(map(other_numbers, words))
+        whole_phrase = " ".join(words)
+        names = (*self.label, whole_phrase, *words, *singulars_and_plurals)
         return withheld_labels(tag for name in names for tag in label_names().meant_by(name))
 
 
@@ -293,10 +294,12 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
     tags = tuple(map(label_names().meant_by, query.label))  # a group of alternatives per label
     versions = {preset.name: preset.version for preset in services.plans.presets}
     presets = [find_word(name, versions) or clean(name) for name in query.preset]
+    # ``outdated`` compares with the current versions of the named presets, or of all presets.
     named_or_all = presets or list(versions)
     current_versions = {name: versions[name] for name in named_or_all if name in versions}
     words, excluded = query.words()
     labels = {word: label_names().labels_of(word) for word in chain(words, *excluded)}
+    # A photo needs one of the values in ``tag`` or ``colour``, but all in ``tags`` or ``colours``.
     any_tag = tuple(chain(*tags)) if match_any else ()
     any_colour = query.color if match_any else ()
     all_tags = () if match_any else tags

@@ -63,6 +63,8 @@ class _OpenFile:
 
 @dataclass(slots=True)
 class _Prefetched:
+    """The result of reading ahead. *opened* is set only for a small file that was read."""
+
     photo_id: str
     photo: Photo | None  # as it was when the file was prefetched
     file: StoredFile | None = None
@@ -86,18 +88,18 @@ class Zip:
 
     async def check(self) -> None:
         """Raise the error of the first photo if no photo has a picture."""
-        first: errors.PhotoPipelineError | None = None
+        first_error: errors.PhotoPipelineError | None = None
         async for photo_id, photo in self._documents():
             try:
                 await self.find(_existing(photo_id, photo))
             except _FATAL_ERRORS:
                 raise
             except errors.PhotoPipelineError as error:
-                first = first or error
+                first_error = first_error or error
             else:
                 return
-        if first:
-            raise first
+        if first_error:
+            raise first_error
 
     async def stream(self) -> AsyncGenerator[bytes, None]:
         """Yield the bytes of the ZIP file. A caller that stops early must close the generator.
@@ -107,7 +109,7 @@ class Zip:
         writer = ZipWriter()
         names = FileNames()
         missing: list[_Missing] = []
-        stand_ins: list[str] = []  # for sizes that were not ready
+        stand_ins: list[str] = []  # the files that are not in the requested size
         async with aclosing(self._members()) as found:
             async for each in found:
                 if isinstance(each, _Missing):

@@ -3,6 +3,9 @@
 The size and checksum of each file precede its bytes, because macOS looks for them there. ZIP64 is
 used only where a number needs it, because some programs do not support it. ``zipfile`` and
 zipstream-ng write the sizes last; stream-zip writes them first, but brings 20 MB of pycryptodome.
+
+Each record begins with a signature of four bytes, "PK" and its type. In the ``struct`` formats,
+H, L and Q are unsigned integers of 2, 4 and 8 bytes. Numbers such as 4.3.7 are APPNOTE sections.
 """
 
 from dataclasses import dataclass
@@ -11,7 +14,7 @@ from struct import pack
 from typing import Final
 
 _BASIC_VERSION: Final = 20  # version 2.0 of the format, which has folders
-_ZIP64: Final = 45  # version 4.5
+_ZIP64_VERSION: Final = 45  # version 4.5
 _ON_UNIX: Final = 3 << 8  # the high byte of "version made by"
 _UTF_8: Final = 1 << 11  # the flag for UTF-8 file names
 _READABLE_FILE: Final = 0o100644 << 16  # the Unix mode, in the high half of the external attributes
@@ -65,7 +68,7 @@ def _local_header(entry: _ZipEntry) -> bytes:
     """Return the header that precedes the bytes of a file (4.3.7)."""
     large = _large_sizes(entry)
     extra = _large_numbers(large) + _utc_time(entry.at)
-    version = _ZIP64 if large else _BASIC_VERSION
+    version = _ZIP64_VERSION if large else _BASIC_VERSION
     fields = pack("<4s5H3L2H", b"PK\3\4", version, *_shared_fields(entry), len(extra))
     return fields + entry.name + extra
 
@@ -76,7 +79,7 @@ def _directory_header(entry: _ZipEntry) -> bytes:
     if entry.offset >= _MAX_UINT32:
         large.append(entry.offset)
     extra = _large_numbers(large) + _utc_time(entry.at)
-    version = _ZIP64 if large else _BASIC_VERSION
+    version = _ZIP64_VERSION if large else _BASIC_VERSION
     fields = pack(
         "<4s6H3L5H2L",
         b"PK\1\2",
@@ -112,8 +115,8 @@ def _zip64_end_record(files: int, size: int, offset: int) -> bytes:
         "<4sQ2H2L4Q",
         b"PK\6\6",
         44,  # the remaining length of this record
-        _ON_UNIX | _ZIP64,  # made by
-        _ZIP64,  # needed to extract
+        _ON_UNIX | _ZIP64_VERSION,  # made by
+        _ZIP64_VERSION,  # needed to extract
         0,  # the number of this disk
         0,  # the disk with the directory
         files,  # on this disk
@@ -121,7 +124,13 @@ def _zip64_end_record(files: int, size: int, offset: int) -> bytes:
         size,
         offset,
     )
-    locator = pack("<4sLQL", b"PK\6\7", 0, offset + size, 1)  # on disk 0 of 1 disk
+    locator = pack(
+        "<4sLQL",
+        b"PK\6\7",
+        0,  # the disk with the ZIP64 end record
+        offset + size,  # where that record begins
+        1,  # the number of disks
+    )
     return record + locator
 
 

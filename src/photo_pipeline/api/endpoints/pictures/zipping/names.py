@@ -24,14 +24,15 @@ class FileNames:
 
     def __init__(self) -> None:
         self._used_keys: set[str] = set()
-        self._folders: dict[str, str] = {}  # paths by key
-        self._repeats = Counter[str]()
+        self._folders: dict[str, str] = {}  # the path of each folder, by its ``_key``
+        self._repeats = Counter[str]()  # how many numbered names were tried, by ``_key``
 
     def add(self, name: str, folder: str | None = None) -> str:
         """Return the path for a file that is called *name*, in *folder*."""
         parts = [_sanitize(part) for part in (folder or "").split("/") if part]
         while _utf16_length("/".join(parts)) > _MAX_FOLDER_LENGTH:
             parts.pop(0)  # drop the outermost folder
+        # Build the path folder by folder. A folder that is in the ZIP already keeps its spelling.
         parent = ""
         for part in parts:
             key = _key(parent + part)
@@ -52,7 +53,7 @@ class FileNames:
         wanted = _key(path)
         while _key(path) in self._used_keys:
             self._repeats[wanted] += 1
-            number = self._repeats[wanted] + 1
+            number = self._repeats[wanted] + 1  # the first repeat is "name (2)"
             path = f"{parent}{parsed.stem} ({number}){parsed.suffix}"
         self._used_keys.add(_key(path))
         return path
