@@ -29,7 +29,10 @@ async def add_erasure_job(
     *,
     hashed_owner: str | None = None,
 ) -> StoredJob:
-    """Start a job that erases *selection*; for an owner, only the data that the owner supplied."""
+    """Start a job that erases the photos in *selection*.
+
+    If *actor* is the photos' owner, the job erases only the data that the owner supplied.
+    """
 
     async def photo_ids() -> AsyncIterator[Sequence[str]]:
         async for chunk in stores.photos.ids(selection):

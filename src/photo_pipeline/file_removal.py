@@ -44,7 +44,8 @@ async def remove_deleted(photo: Photo, photos: Photos, blobs: Blobs) -> str | No
 
 async def empty_trash(tombstone: Photo, photos: Photos, blobs: Blobs) -> None:
     """Remove the texts and files of a photo in the trash, unless it is restored or preserved."""
-    if await photos.retention.begin_emptying(tombstone):  # first, so that no restore can follow
+    # Mark the photo first, so that nobody can restore it once its files are being removed.
+    if await photos.retention.begin_emptying(tombstone):
         await _remove_all(tombstone, photos, blobs)
         await photos.retention.end_emptying(tombstone)
         log.info("trash.emptied", photo_id=tombstone.id)

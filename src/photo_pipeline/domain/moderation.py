@@ -5,6 +5,9 @@ flags a photo or does not run, a moderator decides.
 
 Photos on the blocklist (``blocklist.py``) and rejected photos are held even without a gate. Only a
 moderator releases a held photo: another run does not, whatever its preset.
+
+In the functions below, *before* is the photo's moderation so far. *known* is the label of the
+blocklist entry that the photo matches, or None if it matches no entry.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -50,7 +53,9 @@ _WAS_KNOWN: Final = "held as a known picture in an earlier run"
 _EDITED: Final = "edited after its approval"
 _NEW_WATERMARK: Final = "its watermark has changed since its approval"
 _LOST_GATE: Final = "moved to a preset without a gate before detection had passed it"
-_TEXT_PREFIXES: Final = {True: "text: ", False: "text not checked: "}  # no rule's name has a colon
+# The prefix of a stored text flag's name, by the value of `Flag.checked`. These names cannot be
+# confused with those of real rules, which never contain a colon.
+_TEXT_PREFIXES: Final = {True: "text: ", False: "text not checked: "}
 
 
 class DoubtfulLabel(str):
@@ -164,6 +169,7 @@ def awaiting(
             return before.model_copy(update={"gate": gate})
         has_left_blocklist = known is None and bool(blocklist_label_of(before))
         if has_left_blocklist and before.held_by_report:
+            # The blocklist no longer holds the photo, but the report still does.
             before = after_hold(Moderation(gate=before.gate), at)
             has_left_blocklist = False
         if before.verdict in WAITING and not has_left_blocklist:
@@ -204,13 +210,14 @@ def after_hold(before: Moderation | None, at: datetime | None) -> Moderation:
         before = Moderation(gate=Gate.OFF)
     if before.released or before.verdict is Verdict.PENDING:
         return _for_review(before, _REPORTED, at).model_copy(update={"held_by_report": True})
-    if blocklist_label_of(before) and not before.held_by_report:  # the entry may be removed
+    if blocklist_label_of(before) and not before.held_by_report:
+        # Record the report too, so that the photo stays held if its blocklist entry is removed.
         return before.model_copy(update={"held_by_report": True, "at": at})
     return before
 
 
 def _for_review(before: Moderation, reason: str, at: datetime | None) -> Moderation:
-    undecided = dict.fromkeys(("by", "statement", "version"))
+    undecided = {"by": None, "statement": None, "version": None}
     update = {"verdict": Verdict.REVIEW, "reason": reason, "at": at}
     return before.model_copy(update=undecided | update)
 
@@ -350,7 +357,10 @@ def decided(
     statement: str | None = None,
     at: datetime,
 ) -> Moderation:
-    """Return a moderator's verdict. If it confirms an earlier one, missing texts stay."""
+    """Return a moderator's verdict.
+
+    If the verdict stays the same, a *reason* or *statement* of None keeps the earlier text.
+    """
     verdict = Verdict.APPROVED if approve else Verdict.REJECTED
     if verdict is before.verdict:
         reason = before.reason if reason is None else reason

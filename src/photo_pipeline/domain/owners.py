@@ -85,7 +85,10 @@ class StoredOwner(BaseModel, frozen=True, extra="ignore", populate_by_name=True)
     def refusal(
         self, size: int, pending: Usage | None = None, added: int = 1
     ) -> QuotaExceededError | None:
-        """Return the error if *added* photos and *size* bytes, after *pending*, exceed a quota."""
+        """Return the error if *added* more photos with *size* bytes would exceed a quota.
+
+        *pending* is the usage of unfinished uploads, which counts as already used.
+        """
         pending = pending or Usage()
         photos = self.usage.photos + pending.photos
         used = self.usage.bytes + pending.bytes

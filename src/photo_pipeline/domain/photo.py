@@ -46,7 +46,8 @@ _TIME_SHIFT: Final = 80  # the time is in the first 48 of the 128 bits of an id
 
 def new_photo_id() -> str:
     """Return a new id: a UUIDv7 (RFC 9562), so that ids sort by time."""
-    # Shift the id instead of passing a time, to keep the order of ids within a millisecond.
+    # Ids follow MongoDB's clock, so subtract the skew of the local clock from the id's time bits.
+    # Passing a time to `uuid7` instead would lose the order of ids within a millisecond.
     skew_ms = round(clock.skew_s() * 1000)
     return str(UUID(int=uuid7().int - (skew_ms << _TIME_SHIFT)))
 
@@ -368,8 +369,10 @@ class Photo(OriginalFile):
     @property
     def pending_candidate(self) -> Candidate | None:
         """The new file that the current run processes, if any."""
-        last = self.replacement
-        is_pending = last and last.run == self.run and last.status == ReplacementStatus.PENDING
+        request = self.replacement
+        if request is None or request.run != self.run:
+            return None
+        is_pending = request.status == ReplacementStatus.PENDING
         return self.candidate if is_pending and self.finished_at is None else None
 
     @property
@@ -524,11 +527,14 @@ class Photo(OriginalFile):
         texts = {
             name: text for name, text in layers.given.items() if name not in (ALT_TEXT, TAKEN_AT)
         }
-        if ALT_TEXT in self.texts:  # only after an edit, or stored stage hashes would change
+        # Include the alt text only if it was edited. Always including it would change the recipe
+        # hashes that existing photos have stored.
+        if ALT_TEXT in self.texts:
             texts[ALT_TEXT] = self.texts[ALT_TEXT]
         is_alt_text_of_file = self.alt_text == self.resizing.alt_text
         if self.alt_text == layers.inherited.get(ALT_TEXT) and ALT_TEXT not in layers.given:
-            is_alt_text_of_file = True  # so that it does not override the text of the new file
+            # The alt text comes from a replaced file, and must not override that of the new file.
+            is_alt_text_of_file = True
         return Subject(
             focal_point=self.focal_point,
             faces=self.faces,

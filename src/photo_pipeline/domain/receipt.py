@@ -11,9 +11,10 @@ MIN_SSIM: Final = 0.75
 MAX_COLOUR_DIFFERENCE: Final = 5.0
 """Both limits come from measurements of photographs and drawings in all formats, with qualities
 from 30 to 95 and sizes from 16 px. The worst correct rendition had an SSIM of 0.94 and a colour
-difference of 3.4 (for pure noise: 0.97 and 2.0). Photographs that are inverted, rotated, mirrored,
-half grey, too bright or have swapped channels break a limit. Wide-gamut colours that are misread as
-sRGB differ by only 1 to 4, which is no violation."""
+difference of 3.4 (for pure noise: 0.97 and 2.0).
+
+Photographs that are inverted, rotated, mirrored, half grey, too bright or have swapped channels
+break a limit. Wide-gamut colours that are misread as sRGB differ by only 1 to 4, so they pass."""
 
 
 class _Receipt(BaseModel):

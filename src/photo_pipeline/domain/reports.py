@@ -17,8 +17,9 @@ from photo_pipeline.domain.status import VERDICT_EVENTS, EventType
 MAX_LISTED: Final = 20
 
 MAX_COUNTED_REFERENCES: Final = 100
-"""A collection has the references of all counted reports. The status document also has the latest,
-so that one atomic update can count a report and recognize its repetition."""
+"""A status document keeps the references (the clients' ids) of this many unlisted reports. So one
+atomic update can count a report and recognize a repeated report. A separate MongoDB collection has
+the references of all unlisted reports."""
 
 
 class ReviewCause(StrEnum):
@@ -42,7 +43,7 @@ class Reports:
 
     @property
     def stored(self) -> dict[str, Any]:
-        """The fields of a photo whose open reports these are."""
+        """The fields to store in the status document if these reports are open."""
         kinds = {entry.report.kind for entry in self.entries if entry.report}
         return {"report_count": self.count, "report_kinds": sorted(kinds)}
 
@@ -71,6 +72,7 @@ def _open_and_closed(timeline: Sequence[TimelineEntry]) -> _OpenAndClosed:
         if entry.report is not None:
             still_open += (entry,)
         elif entry.type is EventType.PHOTO_UNDECIDED and not still_open:
+            # Withdrawing a decision reopens the reports that it has closed.
             still_open = closed.entries  # see ``decision_withdrawn``
             closed = Reports()
         elif entry.type in VERDICT_EVENTS:

@@ -60,10 +60,11 @@ def parse_query(
         is_cache_buster = not exact and raw in _CACHE_BUSTERS
         if name is not None:
             values[name].append(value)
-        elif not is_cache_buster and (
-            strict or user_input.find_similar(raw, fields, cutoff=user_input.MIN_SIMILARITY)
-        ):
+        elif is_cache_buster:
+            continue
+        elif strict or user_input.find_similar(raw, fields, cutoff=user_input.MIN_SIMILARITY):
             raise InvalidQueryError(f"{raw}: {unknown_field(model)}")
+
     scalars = {name for name in values if get_origin(fields[name].annotation) is not tuple}
     repeated = [name for name in scalars if len(values[name]) > 1]
     if exact and repeated:

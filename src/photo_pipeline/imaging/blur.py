@@ -57,8 +57,12 @@ def _hide(image: Image.Image, ellipse: tuple[float, float, float, float]) -> Non
     region = image.crop((left, top, right, bottom))
     ellipse_mask = Image.new("L", region.size)
     ImageDraw.Draw(ellipse_mask).ellipse((x0 - left, y0 - top, x1 - left, y1 - top), fill=255)
+
+    # Average the region to a few cells, which destroys the face.
     cells = max(1, round(region.width / cell)), max(1, round(region.height / cell))
     face = region.resize(cells, BOX).convert("RGB").resize((GRID, GRID), BILINEAR)
+
+    # Fade the cells into the surrounding colours, so that the ellipse has no hard edge.
     face_weight = ellipse_mask.resize((GRID, GRID), BOX).filter(ImageFilter.GaussianBlur(FADE))
     face_weight = face_weight.point(lambda a: max(0, 2 * a - 255))  # 0 at the edge of the ellipse
     soft = Image.composite(face, _surroundings(region, ellipse_mask, face), face_weight)

@@ -24,6 +24,7 @@ _DIGITS: Final = 6  # rounding a fraction to this many digits moves it by less t
 
 
 def _clamped(value: Any) -> Any:
+    """Clamp a float that is slightly outside 0 to 1. Other values are left to validation."""
     is_inside = isinstance(value, float) and -MAX_OVERHANG <= value <= 1 + MAX_OVERHANG
     return min(max(0.0, value), 1.0) if is_inside else value
 

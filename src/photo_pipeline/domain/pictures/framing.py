@@ -1,7 +1,8 @@
 """The facts about a photo that decide where its crops go, and whether it is padded instead.
 
-``resize`` records them once. A reduced copy would give other results, so no crop measures its own
-source. ``imaging/resize/framing.py`` turns the facts into a region.
+``resize`` records these facts once, and all crops use them. If each crop analysed its own source,
+sources of different sizes would give different regions. ``imaging/resize/framing.py`` turns the
+facts into a region.
 """
 
 from typing import Final
@@ -42,5 +43,6 @@ class Framing(BaseModel, frozen=True, extra="ignore"):
 def can_be_padded(size: tuple[int, int], shape: tuple[int, int]) -> bool:
     """Return whether a graphic of *size* is more than a thin strip if it is padded to *shape*."""
     width, height = size
-    padded_width = height * shape[0] / shape[1]
+    shape_width, shape_height = shape
+    padded_width = height * shape_width / shape_height
     return padded_width <= MAX_PADDED_WIDTH * width

@@ -1,6 +1,10 @@
 """On-demand sizes, named in the URL: ``w800``, ``w800.webp``, ``w800-16x9``, ``h600``, ``800x600``.
 
 Each size shows the same content as a public rendition, so it reveals nothing that the preset hides.
+
+A *box* is a size with both a width and a height. A *public crop* is a box that is named by its
+width and aspect ratio, such as ``w800-16x9``. The *plain* format is JPEG or PNG, which every
+browser can show.
 """
 
 import hashlib
@@ -40,7 +44,8 @@ fill the storage."""
 EXTENSIONS: Final = {"avif": "avif", "webp": "webp", "jpg": "jpeg", "jpeg": "jpeg", "png": "png"}
 MAX_SOURCE_PIXELS: Final = 25_000_000  # such a JPEG is decoded in a quarter of a second
 MAX_WATERMARK_GROWTH: Final = 1.1  # a watermark's share of the width varies, because of rounding
-MIN_ENLARGEMENT: Final = 1.5  # an AVIF from a JPEG that is this much larger equals a stored JPEG
+MIN_ENLARGEMENT: Final = 1.5
+"""An AVIF looks as good as a stored JPEG if it is made from a JPEG this many times as wide."""
 MAX_PNG_BYTES: Final = 65_536  # a larger PNG is converted, unless it is a graphic
 
 _SIDE: Final = r"([1-9]\d{0,8})"
@@ -48,6 +53,11 @@ _BOX: Final = f"{_SIDE}x{_SIDE}"
 _EXTENSION: Final = "|".join(EXTENSIONS)
 _SIZE: Final = re.compile(rf"(?:w{_SIDE}(?:-{_BOX})?|h{_SIDE}|{_BOX})(?:\.({_EXTENSION}))?")
 _UNIVERSAL_FORMATS: Final = ("jpeg", "png")
+
+# The header of a WebP file in the extended format.
+_WEBP_CHUNK_TYPE: Final = slice(12, 16)
+_WEBP_FLAGS_OFFSET: Final = 20
+_WEBP_ALPHA_FLAG: Final = 0x10
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,7 +90,10 @@ class Size:
         return size.with_width(width) if ratio else size
 
     def with_width(self, width: int) -> Self:
-        height = scaled(self.ratio, width, self.ratio[0])[1] if self.ratio else None
+        height = None
+        if self.ratio:
+            across, _ = self.ratio
+            _, height = scaled(self.ratio, width, across)
         return replace(self, width=width, height=height)
 
     def max_width(self, rendition: Rendition, *, padded: bool = False) -> int:
@@ -195,9 +208,10 @@ class SizedPicture:
 
     @cached_property
     def framing_source(self) -> Rendition | None:
-        """The rendition in which a worker finds what the run has not recorded; None if no need.
+        """The rendition that a worker analyses if the run has not recorded enough to place a crop.
 
-        It is the same for all sizes and formats, so that they show the same region.
+        It is None if no analysis is needed. All sizes and formats use the same rendition, so that
+        they show the same region.
         """
         if not self.fills_box or self.is_graphic or _focal_point(self.photo):
             return None
@@ -228,7 +242,7 @@ class SizedPicture:
         """The source of a public crop without its watermark, if that rendition is public too."""
         name = self.source.name.replace("-watermarked", "")
         others = whole_pictures(self.photo) if self.is_public_crop else ()
-        return next((r for r in others if r.name == name != self.source.name), None)
+        return next((r for r in others if r.name == name and name != self.source.name), None)
 
     @property
     def dimensions(self) -> tuple[int, int]:
@@ -338,6 +352,7 @@ def negotiated_picture(photo: Photo, size: Size, accepted: Sequence[str]) -> Siz
         unsuitable = "webp" if formats == {"jpeg"} else "avif"
         accepted = [format_ for format_ in accepted if format_ != unsuitable]
     longest = max(plain.dimensions)
+    # The options are the modern formats that the client prefers, and then the plain format.
     preferred = takewhile(lambda format_: format_ != plain.format, accepted)
     modern = (f for f in preferred if f in ("avif", "webp") and longest <= FORMATS[f].max_side)
     options = [*(_in_format(photo, size, closest, format_) for format_ in modern), plain]
@@ -369,7 +384,8 @@ def srcset_sizes(
 
 def _closest(sources: Sequence[Rendition], size: Size) -> list[Rendition]:
     """Return the smallest of *sources* that is large enough, in each format that it exists in."""
-    # Among equal sizes prefer the latest stage, whose rendition is the watermarked one.
+    # Among equal sizes prefer the latest stage, whose rendition is the watermarked one. `min` and
+    # `max` return the first of equal items, so reverse the pipeline order.
     sources = sources[::-1]
     min_width, min_height = size.width or 0, size.height or 0
     large = [r for r in sources if r.width >= min_width and r.height >= min_height]
@@ -463,7 +479,9 @@ def _has_same_watermark(photo: Photo, smaller: Rendition, larger: Rendition) -> 
     texts = facts.drawn_texts  # lacks a watermark that was omitted as illegible
     if not {small, large} <= texts.keys() or texts[small] != texts[large]:
         return False
-    # A small watermark is enlarged to be legible. The box of a tiled one does not show that.
+    # A small rendition may have an enlarged watermark, to keep it legible. So compare the widths of
+    # the boxes (left, top, width, height, as fractions). A tiled watermark has the width 1 at any
+    # scale, so it never counts as the same.
     small_box = facts.box(small)
     large_box = facts.box(large)
     small_width = small_box[2] if small_box else 1
@@ -496,7 +514,8 @@ def _is_transparent(photo: Photo) -> bool:
     """
     facts = photo.resizing
     webp = b64decode(facts.placeholder.partition(",")[2])  # the payload of the data URI
-    has_alpha_flag = webp[12:16] == b"VP8X" and bool(webp[20] & 0x10)
+    is_extended = webp[_WEBP_CHUNK_TYPE] == b"VP8X"
+    has_alpha_flag = is_extended and bool(webp[_WEBP_FLAGS_OFFSET] & _WEBP_ALPHA_FLAG)
     return facts.is_transparent or has_alpha_flag
 
 

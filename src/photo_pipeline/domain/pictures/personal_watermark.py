@@ -41,5 +41,5 @@ def shows_more(before: WatermarkFacts, after: WatermarkFacts, *, trusts_logo: bo
     for text in texts:
         if not any(text in complete for complete in complete_texts):
             return True
-    had_logo = None in drawn
+    had_logo = None in drawn  # a watermark without a text is a logo
     return logo is not None and not (trusts_logo and had_logo)

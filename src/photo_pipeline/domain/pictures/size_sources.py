@@ -28,8 +28,10 @@ class SizeSource(NamedTuple):
 def sources(picture: SizedPicture) -> Iterator[SizeSource]:
     """Yield each way to make *picture*, the best first.
 
-    The artefacts of a barely larger rendition would cost bytes and quality. So a much larger one
-    comes first, or else the original; a JPEG gains too little. ``picture.source`` comes last.
+    A source that is barely larger than the result passes on its compression artefacts, which cost
+    bytes and quality. So a much larger rendition comes first, or else the original.
+    ``picture.source`` comes last. If the result is a JPEG, a better source would gain too little,
+    so only ``picture.source`` is used.
     """
     # If a box exceeds the source, a larger file would reveal more detail than the preset does.
     if picture.format != "jpeg" and _scale(picture) <= 1:
@@ -86,7 +88,8 @@ def _parameters(picture: SizedPicture, file_width: int) -> dict[str, Any]:
     parameters = picture.parameters
     (rendition,) = parameters["renditions"]
     is_avif = picture.format == "avif"
-    # If no quality is set, ``resize`` caps the quality of a mere conversion at its source's.
+    # A conversion changes only the format, not the size. Its quality stays unset, so that
+    # ``resize`` limits it to the quality of the source.
     is_conversion = picture.dimensions == (file_width, picture.source.height)
     if is_avif and not is_conversion:
         is_reduced = _is_much_larger(file_width, picture)

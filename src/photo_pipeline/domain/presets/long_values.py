@@ -33,6 +33,7 @@ def detach(value: Any, long_values: dict[str, str]) -> Any:
 
 
 def attach(value: Any, long_values: Mapping[str, str]) -> Any:
+    """Undo ``detach``: replace the hashes in *value* by their texts."""
     return map_texts(value, lambda text: long_values.get(text, text))
 
 

@@ -4,7 +4,6 @@ Only the operator may loosen a photo's preset, by reprocessing it. But an edit m
 which should pass today's moderation, and be restricted like today's uploads.
 """
 
-from collections.abc import Iterator
 from typing import Any, Final
 
 from photo_pipeline.domain.moderation import Gate
@@ -26,10 +25,10 @@ def preset_for_owner(own: Preset, current: Preset) -> Preset:
     """
     same_moderation = moderation_parameters(current.stages) == moderation_parameters(own.stages)
     has_new_moderation = current.gate is not Gate.OFF and not same_moderation
-    current_is_stricter = has_new_moderation or any(_stricter(current, own))
+    current_is_stricter = has_new_moderation or _is_stricter_in_some_way(current, own)
     if not current_is_stricter:
         return own
-    if not any(_stricter(own, current)):
+    if not _is_stricter_in_some_way(own, current):
         return current
     fields = own.model_dump() | {
         "gate": max(own.gate, current.gate, key=_GATES.index),
@@ -42,12 +41,15 @@ def preset_for_owner(own: Preset, current: Preset) -> Preset:
     return Preset.model_validate(fields)
 
 
-def _stricter(first: Preset, second: Preset) -> Iterator[bool]:
-    """Yield, for each way to restrict pictures, whether *first* is stricter than *second*."""
-    yield _GATES.index(first.gate) > _GATES.index(second.gate)
-    yield first.serve is Serve.SIGNED and second.serve is not Serve.SIGNED
-    yield second.on_demand and not first.on_demand
-    yield from (first.restriction(name) > second.restriction(name) for name in first.withheld)
+def _is_stricter_in_some_way(first: Preset, second: Preset) -> bool:
+    """Return whether *first* has at least one restriction that goes beyond *second*."""
+    if _GATES.index(first.gate) > _GATES.index(second.gate):
+        return True
+    if first.serve is Serve.SIGNED and second.serve is not Serve.SIGNED:
+        return True
+    if second.on_demand and not first.on_demand:
+        return True
+    return any(first.restriction(name) > second.restriction(name) for name in first.withheld)
 
 
 def _detection(own: Preset, current: Preset) -> dict[str, Any]:
@@ -59,7 +61,9 @@ def _detection(own: Preset, current: Preset) -> dict[str, Any]:
         if name not in _PICTURE_PARAMETERS
     }
     parameters |= {name: before[name] for name in _PICTURE_PARAMETERS if name in before}
-    if renditions_to_blur(own.stages):  # blurring needs `faces`, and min_face >= blur_score
+    if renditions_to_blur(own.stages):
+        # Blurring is valid only with the detector `faces`, and if `min_face` is at least
+        # `blur_score`. `blur_score` comes from *own*, so take `min_face` from there too.
         parameters["min_face"] = before["min_face"]
         if "faces" not in parameters["detectors"]:
             parameters["detectors"] = [*parameters["detectors"], "faces"]

@@ -51,11 +51,12 @@ def _sources(name: str, attribution: Attribution) -> tuple[Any, ...]:
     }
     if name in named:
         return named[name]
+    # {metadata.a.b} means metadata["a.b"], or else metadata["a"]["b"].
     key = name.removeprefix(_METADATA)
     nested: Any = attribution.metadata
     for part in key.split("."):
         nested = nested.get(part) if isinstance(nested, Mapping) else None
-    return attribution.metadata.get(key), nested  # for "a.b": first the key "a.b", then b within a
+    return attribution.metadata.get(key), nested
 
 
 def _one_line(value: Any) -> str:

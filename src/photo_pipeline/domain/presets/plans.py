@@ -28,7 +28,11 @@ class Plans:
         return tuple(self._stages)
 
     def stages_of(self, preset: Preset) -> tuple[str, ...]:
-        """Return the stages of *preset* in order. "Usual" stages run unless they are left out."""
+        """Return the stages of *preset* in order.
+
+        A "usual" stage, such as a built-in stage, runs even if the preset does not name it, unless
+        the preset leaves it out explicitly.
+        """
         return tuple(
             name
             for name, stage in self._stages.items()

@@ -108,7 +108,7 @@ class Preset(BaseModel, frozen=True):
         """Return who gets *picture*, which *stage* made."""
         inherited = visibility.inherited_by_name(picture, stage, self.stages)
         if not (self.withheld or self.withheld_stages or self.reserved or self.reserved_stages):
-            return inherited  # the usual case, which a list meets hundreds of times
+            return inherited  # a shortcut: listing photos calls this method hundreds of times
         return max(
             visibility.stored_restriction(picture, self.withheld, self.reserved),
             visibility.stored_restriction(stage, self.withheld_stages, self.reserved_stages),
@@ -286,6 +286,8 @@ def _chain_stages(
             (visibility.Restriction.WITHHELD, stage.withholds(parameters, available)),
             (visibility.Restriction.RESERVED, stage.reserves(parameters, available)),
         ):
+            # A restriction of all earlier pictures is also recorded for their stages, so that it
+            # covers renditions that earlier runs made under other names.
             restricts_all_earlier = set(pictures) >= set(available)
             earlier_stages = tuple(chain.parameters) if restricts_all_earlier else ()
             chain.lineage.restrict(restriction, pictures=pictures, stages=earlier_stages)

@@ -58,7 +58,7 @@ def sets_quality(stages: StoredStages, name: str) -> bool:
     resize = stages.get("resize", {})
     name = name.removesuffix("-watermarked")
     named = (each for each in resize.get("renditions", ()) if each["name"] == name)
-    table = next(named, resize)
+    table = next(named, resize)  # the renditions in `sizes` use the quality of the stage
     return table.get("quality") is not None
 
 

@@ -73,12 +73,14 @@ class Lineage:
     def restrict(
         self, restriction: Restriction, *, pictures: Iterable[str] = (), stages: Iterable[str] = ()
     ) -> None:
+        """Raise the restriction of *pictures* and *stages* to at least *restriction*."""
         for levels, names in ((self.pictures, pictures), (self.stages, stages)):
             for name in names:
                 if restriction > levels.get(name, Restriction.NONE):
                     levels[name] = restriction
 
     def preset_fields(self) -> dict[str, tuple[str, ...]]:
+        """Return ``withheld``, ``reserved``, ``withheld_stages`` and ``reserved_stages``."""
         fields: dict[str, tuple[str, ...]] = {}
         for suffix, levels in (("", self.pictures), ("_stages", self.stages)):
             withheld = tuple(name for name in levels if levels[name] is Restriction.WITHHELD)

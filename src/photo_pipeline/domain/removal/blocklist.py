@@ -67,12 +67,13 @@ class Likeness(NamedTuple):
     @property
     def keys(self) -> tuple[str, ...]:
         """The SHA-256 and the blocks of the hash, to be indexed."""
-        return self._keys([0])
+        return self._keys(xor_masks=[0])
 
     @property
     def similar_keys(self) -> tuple[str, ...]:
         """The keys to look up. Every similar picture is indexed under at least one of them."""
-        return self._keys([0, *(1 << bit for bit in range(BLOCK_BITS))])  # 0 or 1 changed bits
+        one_bit_masks = (1 << bit for bit in range(BLOCK_BITS))
+        return self._keys(xor_masks=[0, *one_bit_masks])  # blocks with 0 or 1 changed bits
 
     def _keys(self, xor_masks: list[int]) -> tuple[str, ...]:
         keys = [self.sha256] if self.sha256 else []
@@ -184,7 +185,8 @@ def matching_label(picture: HashedPicture, entries: Iterable[BlocklistEntry]) ->
     """
     listed = [(entry.label, each) for entry in entries for each in entry.pictures]
     distances = ((picture.copy_distance(each), label) for label, each in listed)
-    if copies := [(distance, label) for distance, label in distances if distance is not None]:
+    copies = [(distance, label) for distance, label in distances if distance is not None]
+    if copies:
         _, label = min(copies)
         return label
     for label, each in listed:
@@ -195,7 +197,9 @@ def matching_label(picture: HashedPicture, entries: Iterable[BlocklistEntry]) ->
 
 def picture_hashes(photo: Photo) -> tuple[str | None, str | None]:
     """Return the perceptual hashes of the picture that detection saw last, and of the original."""
-    if not photo.detection and photo.last_edit:  # a rejection needs these until detection has run
+    if not photo.detection and photo.last_edit:
+        # An edit has cleared the results of detection. Until detection has run again, a rejection
+        # uses the hashes that the edit has saved.
         return photo.last_edit.earlier_hash, photo.last_edit.unedited_hash
     seen_hash = Likeness.of(photo).hash
     views = {view["name"]: view["dct_hash"] for view in photo.detection.views}
@@ -239,7 +243,8 @@ def listed_picture(
 ) -> BlocklistEntry:
     """Return the entry for a picture of which at least one hash is known."""
     id_ = hash_ or sha256 or ""
-    if hash_ and sha256:  # another id, so that importing only one hash cannot replace the entry
+    if hash_ and sha256:
+        # Use both hashes in the id, so that a later import of only one cannot replace this entry.
         id_ = f"{hash_}-{sha256[:16]}"
     return BlocklistEntry(
         id=id_, label=label, sha256=sha256, hash=hash_, fingerprint=fingerprint, by=by, at=at

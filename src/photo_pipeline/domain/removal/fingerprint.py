@@ -2,6 +2,10 @@
 
 ``imaging/analysis/fingerprint.py`` computes them. Blocklist entries outlive their pictures, so
 neither the computation nor the format may change without a new VERSION.
+
+A fingerprint describes a picture in two ways. For each *tile* of a grid, it has a few weighted sums
+of the pixels, which confirm that a picture is a copy. It also has the hashes of square *crops*,
+which reveal that two pictures have a part in common.
 """
 
 import math
@@ -18,16 +22,17 @@ SUMS_PER_TILE: Final = 4
 MAX_VARIANTS: Final = 3
 MAX_CROPS: Final = 64
 
-# In a copy, a tile's sums differ by at most the total of three tolerances.
+# A tile's sums form a vector, and the tile's *size* is the length of that vector. In a copy, each
+# tile's vector differs by at most the total of these three tolerances.
 BASE_TOLERANCE: Final = 4
-SIZE_TOLERANCE: Final = 0.05  # times the size of the sums
-NOISE_TOLERANCE: Final = 4  # times the noise, which is the median difference of all tiles
+SIZE_TOLERANCE: Final = 0.05  # times the size of the tile
+NOISE_TOLERANCE: Final = 4  # times the noise, which is the median difference of the tiles
 MAX_NOISE: Final = 5
-MAX_RELATIVE_NOISE: Final = 0.25  # more is no noise, but other content, such as fine print
-MAX_FLAT_SIZE: Final = 5  # tiles with smaller sums are flat, and do not show the noise
+MAX_RELATIVE_NOISE: Final = 0.25  # larger differences come from other content, such as fine print
+MAX_FLAT_SIZE: Final = 5  # tiles up to this size are flat, and do not show the noise
 
-MAX_CROP_BITS: Final = 12  # of 64, in which the hashes of the same crop differ
-MAX_SHIFT: Final = 0.3  # of a crop's radius, between its expected and its real position
+MAX_CROP_BITS: Final = 12  # two hashes of the same crop differ in at most this many of 64 bits
+MAX_SHIFT: Final = 0.3  # a crop may miss its expected position by this share of its radius
 MAX_SCALE_ERROR: Final = 0.2
 MIN_SHARED_CROPS: Final = 5
 MIN_SHARED_AREA: Final = 0.3
@@ -37,10 +42,13 @@ KEY_SHIFTS: Final = (0, 19, 38)
 KEY_BITS: Final = 26
 """A crop is indexed under three parts of its hash. A copy leaves some of the parts unchanged."""
 
+# An encoded fingerprint is a header, then the variants, then the crops.
 _HEADER: Final = struct.Struct(f">BB{TILES * TILES * SUMS_PER_TILE}b")
-_VARIANT: Final = struct.Struct(">8s")
-_CROP: Final = struct.Struct(">HHHQ")
-_ODD_COLUMNS: Final = 0x5555_5555_5555_5555  # the frequencies whose sign a mirror changes
+"""The version, the number of variants, and one signed byte for each sum of each tile."""
+_VARIANT: Final = struct.Struct(">8s")  # a perceptual hash
+_CROP: Final = struct.Struct(">HHHQ")  # x, y, radius and hash
+_ODD_COLUMNS: Final = 0x5555_5555_5555_5555
+"""The bits of a crop's hash that flip if the crop is mirrored: the odd horizontal frequencies."""
 
 
 class HashedCrop(NamedTuple):
@@ -104,7 +112,8 @@ class Fingerprint:
     def has_same_detail(self, other: "Fingerprint") -> bool:
         """Return whether every tile agrees.
 
-        Compression changes all tiles a little, whereas other words change a few tiles much.
+        Compression changes all tiles a little, whereas different text in the same layout changes a
+        few tiles a lot.
         """
         tiles = []
         for start in range(0, len(self.detail), SUMS_PER_TILE):
@@ -145,7 +154,9 @@ def _keys(crops: Sequence[HashedCrop]) -> set[int]:
 def _overlap(ours: Sequence[HashedCrop], theirs: Sequence[HashedCrop]) -> bool:
     """Return whether enough crops have similar hashes, and the same arrangement."""
     pairs = [(a, b) for a in ours for b in theirs if _distance((a, b)) <= MAX_CROP_BITS]
-    pairs = sorted(pairs, key=_distance)[:MAX_CROPS]  # in a regular pattern, all crops are alike
+    # In a regular pattern, every crop matches every other crop, so keep only the closest pairs.
+    pairs = sorted(pairs, key=_distance)[:MAX_CROPS]
+    # Each pair implies a scale and a shift between the pictures. Find the pairs that agree with it.
     for anchor in pairs:
         shared = dict(pair for pair in pairs if _is_aligned(pair, anchor))
         if len(shared) < MIN_SHARED_CROPS:

@@ -3,6 +3,9 @@
 The photo storage has a record of each takedown and of its reversal, with only ids and hashes.
 Records never change, and a subject's latest record applies. So it is safe to restore an old backup
 of the storage over them.
+
+The ``lacks_`` functions compare a restored database with a record. They return True if the
+takedown is missing from the database, and must be repeated.
 """
 
 from collections.abc import Iterable, Iterator
@@ -106,8 +109,10 @@ def takedowns_of(photo: Photo, entry: BlocklistEntry | None = None) -> Iterator[
     if photo.taken_down_at:
         yield _restriction_of(photo, photo.taken_down_at)
     if at := photo.replaced_at:
-        where = TakedownDetails(subfolder=photo.subfolder)  # no checksum: this outlasts an erasure
+        # Leave out the file's checksum, because the record remains after the photo is erased.
+        where = TakedownDetails(subfolder=photo.subfolder)
         yield Takedown(subject=photo.id, kind=TakedownKind.REPLACED, at=at, details=where)
+    # A replacement also sets `last_edit`, but it already has its own record.
     if (last := photo.last_edit) and last.at != photo.replaced_at:
         edit = TakedownDetails(edit=photo.edit, original_released=last.original_released)
         yield Takedown(subject=photo.id, kind=TakedownKind.EDITED, at=last.at, details=edit)
@@ -131,7 +136,7 @@ def removal_kind(*, erased: bool, by_owner: bool) -> TakedownKind:
 
 def removal_of(tombstone: Photo, kind: TakedownKind | None = None) -> Takedown:
     """Return a removal record with the time of the deletion; *kind* overrides the tombstone's."""
-    deferred = tombstone.trash and tombstone.trash.erasure
+    deferred = tombstone.trash and tombstone.trash.erasure  # it waits for a preservation to end
     erased = bool(tombstone.erasure or deferred)
     is_full = tombstone.fully_erased or deferred is ErasureScope.ALL
     kind = kind or removal_kind(erased=erased, by_owner=not is_full)
@@ -199,7 +204,10 @@ def preservation_of(record: Takedown) -> Preservation:
 
 
 def lacks_preservation(photo: Photo, record: Takedown) -> bool:
-    """Return whether *record*, with details, begins, changes or ends a preservation."""
+    """Return whether *record* begins, changes or ends a preservation.
+
+    The caller must have loaded the record's ``details``.
+    """
     if photo.preservation and photo.preservation.at >= record.at:
         return False
     has_files = undeleted(photo).status is not PhotoStatus.DELETED
@@ -213,7 +221,10 @@ def standing_deletion(records: Iterable[Takedown]) -> Takedown | None:
 
 
 def keeps_in_trash(deletion: Takedown) -> bool:
-    """Return whether the photo of a *deletion* with details can still be restored."""
+    """Return whether the photo of a *deletion* can still be restored.
+
+    The caller must have loaded the record's ``details``.
+    """
     until = deletion.details.restorable_until
     return deletion.kind is TakedownKind.DELETED and until is not None and until > utc_now()
 

@@ -44,6 +44,7 @@ def photo_trashed(photo: Photo, trash: Trash | None, *, at: datetime) -> Change:
         if photo.preserve_until is None:
             return deletion
         trash = Trash(until=CLOSED)
+    # The deletion sets dotted paths. Save the whole top-level field of each path.
     names = {_STATUS, *(path.partition(".")[0] for path in deletion.sets)}
     stored = photo.model_dump(mode="python", include=names)
     # A dump omits the fields that have their default.
@@ -90,7 +91,8 @@ def photo_restored(tombstone: Photo, blocklist_label: str | None, *, at: datetim
         photo_status=photo.status,
         sets=sets,
         fills_outbox=True,
-        # Emptying the trash changes this date before it removes a file.
+        # Emptying the trash changes `trash.until` before it removes any file. So expecting the
+        # same date ensures that the files still exist.
         expects={"revision": photo.revision, "trash.until": tombstone.restorable_until},
         usage=usage_changes(photo.bytes, None, photo.owner),
         purge=PurgeCause.TAKEDOWN,  # the blocklist may hold it, and caches may have kept a 410

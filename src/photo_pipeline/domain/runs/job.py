@@ -95,7 +95,8 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     to: str | None = None  # the preset to reprocess with
     from_stage: str | None = None
     trash_s: float = 0  # how long the photos that the job deletes can be restored
-    rejection: Rejection | None = None  # removed at the end, because no erasure looks here
+    # The job drops its rejection when it ends, because erasing the photo does not clear this copy.
+    rejection: Rejection | None = None
     state: JobState = JobState.RUNNING
     total: int
     done: int = 0
@@ -103,7 +104,8 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     skipped: int = 0
     preserved: int = 0  # part of `skipped`
     purges_owed: int = 0  # an erasure is not done while purges are pending
-    search_owed_since: datetime | None = None  # nor until pgvector has the changes before this time
+    # An erasure is not done until pgvector has all changes that were made before this time.
+    search_owed_since: datetime | None = None
     active: tuple[ActivePhoto, ...] = ()
     created_at: datetime
     begins_at: datetime | None = None
@@ -191,7 +193,8 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
         """Stop the job if *ended* is one failure too many."""
         if ended.result is Result.SKIPPED or self.state is not JobState.RUNNING:
             return self
-        # These continue after failures: one owner's full quota says nothing about other photos.
+        # These actions never stop the job, because one failure says nothing about other photos.
+        # For example, a restore fails if that photo's owner has a full quota.
         if self.action in (JobAction.ERASE, JobAction.RESTORE, JobAction.REJECT_COPIES):
             return self
         failed = ended.result is Result.FAILED

@@ -4,7 +4,7 @@ The new file is a *candidate* until it has passed every stage. Its run records t
 those of the photo, which is served as before. One update then swaps the candidate in, together with
 its verdict. So a run that fails or is cut off has nothing to undo.
 
-Many editors write no metadata. So the new file inherits the texts of the old file that it lacks.
+Many editors write no metadata. So if the new file lacks a text, it inherits that of the old file.
 """
 
 from dataclasses import replace
@@ -75,7 +75,9 @@ def with_candidate(photo: Photo, candidate: Candidate | None = None) -> Photo:
     facts = candidate.stages.get(RESIZE, StageSlot()).facts
     embedded = embedded_layer(facts, candidate.embedded)
     layers = photo.layers
-    if photo.embedded is not None:  # leave out the preset's default for data mining
+    if photo.embedded is not None:
+        # Inherit only what the old file says. `photo.layers` may also contain the preset's default
+        # for data mining.
         layers = layers.model_copy(update={EMBEDDED: photo.embedded})
     layers = layers.with_new_file(candidate.filename, embedded)
     # A token's fixed texts override both files, but the token cannot change what others have sent.
@@ -117,7 +119,8 @@ def file_since(photo: Photo) -> int:
         return photo.file_since
     if photo.replaced_at is None:
         return 1
-    # Release 0.4.0 has replaced the file, and recorded only the time.
+    # Release 0.4.0 has replaced the file, and recorded only the time. The timeline has one entry
+    # per revision, so the number of entries up to that time is the revision.
     return sum(entry.at <= photo.replaced_at for entry in photo.timeline)
 
 
@@ -152,7 +155,8 @@ def candidate_swapped(
 
     sets = file_fields(new, at)
     sets |= new.model_dump(include=_RESULT_FIELDS)
-    sets |= with_former_originals(photo, photo, awaits_archive=awaits_archive)
+    replaced_file: OriginalFile = photo
+    sets |= with_former_originals(photo, replaced_file, awaits_archive=awaits_archive)
     sets["preset"] = new.preset.document()
     sets["replacement.status"] = ReplacementStatus.DONE
     if new.sha256 == photo.sha256:
@@ -193,7 +197,10 @@ def _belongs_in_archive(photo: Photo) -> bool:
 
 
 def candidate_failed(error: StageError, stage: str) -> Change:
-    """Give the candidate up. This comes before its files are deleted, so that no swap follows."""
+    """Mark the replacement as failed.
+
+    Apply this change before deleting the candidate's files, so that no worker can swap them in.
+    """
     reason = PhotoError(**vars(error), stage=stage)
     return Change(
         photo_status=PhotoStatus.PROCESSING,

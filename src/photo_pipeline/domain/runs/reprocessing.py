@@ -93,8 +93,8 @@ def rerun(
 def _keeping_legacy_text(preset: Preset, own: Preset, stage: str) -> Preset:
     """Keep the photo's *own* parameters of a skipped *stage* if only the default text has changed.
 
-    That change is ours and not the operator's, so it must not refuse the run. The photo still
-    counts as outdated.
+    The default text of the watermark changed after release 0.3.0. The operator did not make that
+    change, so it is no reason to refuse the run. The photo still counts as outdated.
     """
     before = own.stages.get(stage, {})
     if before.get("text") != LEGACY_WATERMARK_TEXT:

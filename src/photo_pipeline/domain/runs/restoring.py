@@ -1,4 +1,8 @@
-"""The changes that repeat a recorded takedown in a restored database."""
+"""The changes that repeat a recorded takedown in a restored database.
+
+A takedown is a decision such as a deletion, a rejection or an edit. The photo storage keeps a
+record of each, so that ``recover`` can repeat the takedowns that a database backup lacks.
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -121,14 +125,21 @@ def repeated_restore(tombstone: Photo, record: Takedown, label: str | None) -> l
 
 
 def repeated_deletion(photo: Photo, record: Takedown) -> Change:
-    """Return the deletion of *record*. It keeps its time, so that it needs no second record."""
+    """Return the deletion of *record*.
+
+    The deletion keeps its original time, so that it needs no second record.
+    """
     until = record.details.restorable_until
     trash = Trash(until=until) if until and keeps_in_trash(record) else None
     return photo_trashed(photo, trash, at=record.at).made_by(Actor(name=MODERATOR))
 
 
 def keeping_takedown_time(photo: Photo, change: Change) -> Change:
-    """Leave ``taken_down_at`` as it is, so that the restriction of *photo* still looks missing."""
+    """Return *change*, but without updating ``taken_down_at``.
+
+    A later time would make ``lacks_restriction`` conclude that a recorded restriction has already
+    been repeated.
+    """
     return replace(change, sets={**change.sets, "taken_down_at": photo.taken_down_at})
 
 
@@ -184,6 +195,6 @@ def placeholder(photo_id: str) -> Photo:
 
 
 def recreated(photo: Photo) -> Photo:
-    """Return a new status document as that of an older photo, whose document was lost."""
+    """Mark a new status document as the substitute for a lost one, and date it by its id."""
     fields = {"created_at": created_at(photo.id), "recovered_at_revision": 0}
     return photo.model_copy(update=fields)

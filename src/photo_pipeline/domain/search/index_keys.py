@@ -111,8 +111,9 @@ def _folder_keys(folder: str) -> Iterator[str]:
 def picture_key(word: str) -> str:
     """Return the key of a word that was read in the picture.
 
-    The prefix lets deletions ignore these words, also the deletions of older processes. The keys
-    belong to the source ``found``, so every release removes them with the picture.
+    The prefix keeps these words apart from other words, so that a deletion by search does not match
+    them, even in an older release. The keys belong to the source ``found``, so every release
+    removes them with the picture.
     """
     return f"~{word}"
 

@@ -62,7 +62,7 @@ class LabelNames:
         """
         if len(word) < MIN_PREFIX_LENGTH:
             return ()
-        find = _with if word in self._english else _with_prefix
+        find = _with_exact_word if word in self._english else _with_prefix
         labels = (label for words in self._words.values() for label in find(words, word))
         return tuple(dict.fromkeys(labels))
 
@@ -101,8 +101,8 @@ def _by_word(names: Names) -> _Words:
 
 
 def _frequent(words: _Words) -> set[str]:
-    labels = Counter(word for word, _ in words)
-    return {word for word, number in labels.items() if number > MAX_LABELS_PER_WORD}
+    label_counts = Counter(word for word, _ in words)
+    return {word for word, count in label_counts.items() if count > MAX_LABELS_PER_WORD}
 
 
 def _with_prefix(words: _Words, word: str) -> Iterator[str]:
@@ -112,10 +112,10 @@ def _with_prefix(words: _Words, word: str) -> Iterator[str]:
     yield from (label for _, label in words[start:end])
     for suffix in ("s", "es"):  # as in Spanish, French and Portuguese
         if word.endswith(suffix):
-            yield from _with(words, word.removesuffix(suffix))
+            yield from _with_exact_word(words, word.removesuffix(suffix))
 
 
-def _with(words: _Words, word: str) -> Iterator[str]:
+def _with_exact_word(words: _Words, word: str) -> Iterator[str]:
     """Yield the labels of exactly *word*. Appending NUL gives the next text in sort order."""
     start = bisect_left(words, (word,))
     end = bisect_left(words, (f"{word}\0",))

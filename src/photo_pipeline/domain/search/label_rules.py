@@ -17,8 +17,10 @@ IMAGENET: Final = tuple((files(__package__) / "imagenet.txt").read_text("utf-8")
 _RULES: Final = tomllib.loads((files(__package__) / "label_rules.toml").read_text("utf-8"))
 NEVER: Final = frozenset(_RULES["never"])
 NOT_WITH_PEOPLE: Final = frozenset(_RULES["not_with_people"])
-ANIMALS: Final = frozenset((*IMAGENET[:398], *_RULES["animal_groups"]))  # animals are listed first
+_IMAGENET_ANIMALS: Final = IMAGENET[:398]  # ImageNet lists the animals first
+ANIMALS: Final = frozenset((*_IMAGENET_ANIMALS, *_RULES["animal_groups"]))
 PEOPLE: Final = frozenset(_RULES["people"])
+# The labels to withhold from a photo of a person, depending on whether it also shows an animal.
 _WITH_PERSON_AND_ANIMAL: Final = NEVER | NOT_WITH_PEOPLE
 _WITH_PERSON_ALONE: Final = _WITH_PERSON_AND_ANIMAL | ANIMALS
 
@@ -70,7 +72,7 @@ def shown_facts(facts: Mapping[str, Any]) -> dict[str, Any]:
     if shows_person(facts):
         withheld = _WITH_PERSON_AND_ANIMAL if _shows_animal(detection) else _WITH_PERSON_ALONE
         if detection.is_tagged and PERSON not in _names(detection.tags):
-            # The model's subject stays first, because the person may be a detail.
+            # Add `person` last and with the lowest score, because the person may be only a detail.
             score = min((tag["score"] for tag in detection.tags), default=LIKELY)
             shown["tags"] = [*detection.tags, {"name": PERSON, "score": score}]
     for kind in facts.keys() & {"labels", "groups"}:
@@ -95,7 +97,7 @@ def may_misname_person(facts: Mapping[str, Any], names: Iterable[str]) -> bool:
 
 
 def _shows_animal(detection: DetectFacts) -> bool:
-    if detection.is_tagged:  # unlike ImageNet, their model can tell people from animals
+    if detection.is_tagged:  # unlike ImageNet, the tagging model can tell people from animals
         return "animal" in _names(detection.tags)
     names = _names(detection.labels, CERTAIN) | _names(detection.groups, CERTAIN)
     return bool(names & (ANIMALS - NEVER))

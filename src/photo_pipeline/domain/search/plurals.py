@@ -37,6 +37,7 @@ def other_numbers(word: str) -> tuple[str, ...]:
     if word in _NO_PLURALS:
         return ()
     if counterpart := _COUNTERPART.get(word):
+        # A prefix search for "child" already finds "children".
         return () if counterpart.startswith(word) else (counterpart,)
     forms = []
     for rule, replacement in _RULES:

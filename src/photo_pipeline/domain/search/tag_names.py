@@ -88,7 +88,10 @@ def _by_name(pairs: Iterable[tuple[str, str]]) -> dict[str, set[str]]:
 
 
 def _look_up(forms: Collection[Iterable[str]], tags: _TagsByName) -> frozenset[str]:
-    """Return the tags of the first name that has one of the *forms* of each word."""
+    """Return the tags of the first combination of word forms that is a name.
+
+    *forms* has one item for each word of the phrase: the word's forms, such as "dogs" and "dog".
+    """
     if len(forms) <= MAX_WORDS:
         for words in product(*forms):
             if found := tags.get(" ".join(words)):

@@ -44,18 +44,23 @@ _SINGLE_QUOTES: Final = r"'\u2018-\u201b"
 _CLOSING: Final = rf"[{_SINGLE_QUOTES}](?!\w)"  # not an apostrophe
 _COMMAS: Final = r",;+|\u3001\u060c"
 _BLANKS: Final = r"\s\u061c\u200b\u202a-\u202e\u2066-\u2069\ufeff"  # some are invisible
+# Dashes at the start of the text or after a separator, possibly behind opening brackets or quotes.
 _LEADING_DASH: Final = (
     rf"(?<![^{_BLANKS}{_COMMAS}])[(\[{_DOUBLE_QUOTES}{_SINGLE_QUOTES}]*[{_DASHES}]+"
 )
 _WORD: Final = rf"[^\s{_DASHES}{_COMMAS}>]\S*"  # -> is an arrow
+# Text in double or single quotes. The closing quote may be missing.
 _PHRASE: Final = (
     rf"[{_DOUBLE_QUOTES}][^{_DOUBLE_QUOTES}\n]*[{_DOUBLE_QUOTES}]?"
     rf"|[{_SINGLE_QUOTES}].*?(?:{_CLOSING}|$)"
 )
+# Text between two double quotes that are not inside a word.
 _QUOTED: Final = re.compile(
     rf"(?<![^{_BLANKS}{_COMMAS}(\[])[{_DOUBLE_QUOTES}][^{_DOUBLE_QUOTES}\n]*[{_DOUBLE_QUOTES}](?!\w)"
 )
-_SIGNED: Final = rf"(?!\d{{4,}}(?![^\s{_COMMAS}]))\d"  # any number but a bare one such as a year
+# A digit that makes the dash before it a minus sign. A word that consists of four or more digits,
+# such as a year, does not match.
+_SIGNED: Final = rf"(?!\d{{4,}}(?![^\s{_COMMAS}]))\d"
 _EXCLUSION_OR_QUOTED: Final = re.compile(
     rf"{_LEADING_DASH}(?!{_SIGNED})(?:(?P<phrase>{_PHRASE})|(?P<word>{_WORD}))"
     rf"|(?P<quoted>{_QUOTED.pattern})",

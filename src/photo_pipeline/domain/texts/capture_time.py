@@ -25,7 +25,10 @@ _TIME: Final = re.compile(
     r" ?(?P<offset>Z|UTC|[+-]\d\d(?::?\d\d)?)?)?",
     re.ASCII | re.IGNORECASE,
 )
+# A date whose day is missing or 00, such as 1970, 1970-01 or 19700000.
 _WITHOUT_DAY: Final = re.compile(r"\d{4}(?:\D?\d\d)??(?:$|\D?00)")
+# The date and time in names such as "IMG_20190714_003000", "Screenshot 2019-07-14 at 9.30.00 PM"
+# and "IMG-20190714-WA0001". The groups `dash` and `dot` are separators, and `half` is AM or PM.
 _IN_FILE_NAME: Final = re.compile(
     r"""(?<![\da-f])(?P<date>(?:19|20)\d\d(?P<dash>[-_.])?\d\d(?(dash)[-_.])\d\d)
     (?: \D{0,9}(?P<hour>\d\d|\d(?=\.))(?P<dot>[-_.]?)(?P<minute>[0-5]\d)(?P=dot)(?P<second>[0-5]\d)
@@ -75,7 +78,11 @@ def _iso_time(text: str) -> str:
 
 
 def parse_device_time(text: str) -> str:
-    """Parse a time, unless it is in the future or from an unset clock; "1970" on a scan stays."""
+    """Parse a time; return "" if it is invalid, in the future, or from a clock that was never set.
+
+    An unset clock shows one of EPOCHS. But a date without a day, such as "1970" on a scan, does not
+    come from a clock, so it is valid.
+    """
     taken_at = parse_capture_time(text)
     if not taken_at:
         return ""

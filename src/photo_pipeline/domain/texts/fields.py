@@ -175,7 +175,8 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         """
         expected = self.legacy_texts
         extra = {name: text for name, text in texts.items() if text != expected.get(name)}
-        # During a run, the field still has the inherited text after the new file was read.
+        # During a run, `alt_text` may still be the inherited text although the new file has been
+        # read. That value does not come from an earlier release.
         if alt_text is None or alt_text == self.inherited.get(ALT_TEXT):
             return extra
         if alt_text != extra.get(ALT_TEXT, self.resolved.get(ALT_TEXT)):
@@ -222,7 +223,8 @@ def _completed(texts: Texts, former: Texts) -> dict[str, str]:
     if AI_SYSTEM in texts:
         outdated.add(AI_SYSTEM_VERSION)
     if SOURCE_TYPE in texts and texts[SOURCE_TYPE] not in AI_SOURCE_TYPES:
-        outdated.update((AI_SYSTEM, AI_SYSTEM_VERSION))  # a system alone would be an AI label
+        # The new file does not claim to be AI, but an inherited AI system would label it as such.
+        outdated.update((AI_SYSTEM, AI_SYSTEM_VERSION))
     kept = {name: text for name, text in former.items() if name not in outdated}
     return {**kept, **texts}
 

@@ -1,5 +1,8 @@
 """Compute the fingerprint of a picture, by which the blocklist recognizes changed copies.
 
+A fingerprint has sums of the edges in each tile of a grid, the perceptual hashes of variants such
+as the mirror image, and the hashes of small square crops.
+
 The crops lie around light and dark spots, found as in Lowe, "Distinctive image features from
 scale-invariant keypoints" (2004). A cropped or framed copy has the same spots, so it yields the
 same crops. OpenCV could find them too, but is larger than all other image libraries together.
@@ -28,8 +31,8 @@ COARSE_BLUR: Final = 2  # the difference between the two blurs leaves the edges
 DETAIL_GAIN: Final = 12  # makes the sums of most tiles fit into a byte
 
 MAX_BORDER_NOISE: Final = 3  # grey levels
-MIN_BORDER_SHARE: Final = 0.9  # of a row's pixels that have the colour of the border
-MIN_CONTENT: Final = 0.2  # of each side, which remains without the borders
+MIN_BORDER_SHARE: Final = 0.9  # a row is a border if this share of its pixels has one grey level
+MIN_CONTENT: Final = 0.2  # borders are removed only if more than this share of a side remains
 
 WORK_PIXELS: Final = 128 * 128
 MAX_WORK_SIDE: Final = 512
@@ -39,7 +42,7 @@ BLUR_LEVELS: Final = 11
 MIN_SPOT_CONTRAST: Final = 0.5  # grey levels
 MAX_ELONGATION: Final = 10  # a longer spot is an edge, along which its position is uncertain
 CROP_RADIUS: Final = 7  # in multiples of the spot's blur
-MIN_MARGIN: Final = 0.6  # of a crop's radius, between its centre and the edge of the picture
+MIN_MARGIN: Final = 0.6  # a crop's centre must be this share of its radius inside the picture
 SUBPIXELS: Final = 16  # positions are stored as integers
 
 _Pixels = NDArray[np.float32]
@@ -67,23 +70,25 @@ def detail(luma: Image.Image) -> tuple[int, ...]:
     side = TILES * TILE_SIDE
     pixels = _resized(luma, side, side)
     edges = (_blurred(pixels, FINE_BLUR) - _blurred(pixels, COARSE_BLUR)) / (pixels.std() + 1)
-    # NumPy does not promise that its random numbers stay the same.
+    # Take the signs from a hash, because NumPy's random numbers may change between its releases.
     noise = hashlib.shake_128(b"detail").digest(SUMS_PER_TILE * side * side)
     signs = np.where(np.frombuffer(noise, np.uint8) % 2, 1, -1).reshape(side, side, -1)
     tiles = (edges[..., None] * signs).reshape(TILES, TILE_SIDE, TILES, TILE_SIDE, -1)
-    sums = tiles.sum(axis=(1, 3)) * DETAIL_GAIN
+    sums = tiles.sum(axis=(1, 3)) * DETAIL_GAIN  # over the rows and columns within each tile
     return tuple(np.rint(sums).clip(-127, 127).astype(int).ravel().tolist())
 
 
 def _without_borders(luma: Image.Image) -> Image.Image:
     """Return the largest part between flat rows and columns, such as the photo in a screenshot."""
     pixels = np.asarray(luma, np.int16)
+    # Each row and each column is judged by every fourth pixel.
     top, bottom = _content_span(pixels[:, ::4])
     left, right = _content_span(pixels[top:bottom:4].T)
     return luma.crop((left, top, right, bottom))
 
 
 def _content_span(rows: NDArray[np.int16]) -> tuple[int, int]:
+    """Return start and end of the longest run of rows that are not flat; all rows if too short."""
     deviation = np.abs(rows - np.median(rows, axis=1, keepdims=True))
     has_content = (deviation <= MAX_BORDER_NOISE).mean(axis=1) < MIN_BORDER_SHARE
     changes = np.flatnonzero(np.diff(has_content, prepend=False, append=False))
@@ -112,6 +117,7 @@ def _find_spots(pixels: _Pixels) -> list[_Spot]:
     highest = np.maximum.reduce([highest[..., :-2], highest[..., 1:-1], highest[..., 2:]])
     is_peak = (contrast[1:-1, 1:-1, 1:-1] == highest) & (highest > MIN_SPOT_CONTRAST)
     spots = []
+    # `is_peak` lacks the outermost values of `contrast`, so add 1 to its indices.
     for level, row, column in (np.argwhere(is_peak) + 1).tolist():
         around = contrast[level - 1 : level + 2, row - 1 : row + 2, column - 1 : column + 2]
         same_level = around[1]
@@ -130,6 +136,7 @@ def _find_spots(pixels: _Pixels) -> list[_Spot]:
 
 def _is_edge(around: _Pixels) -> bool:
     """Return whether the peak in these 3 x 3 values is much more curved in one direction."""
+    # The second derivatives form the Hessian matrix, which Lowe tests in section 4.1.
     across = around[1, 0] - 2 * around[1, 1] + around[1, 2]
     down = around[0, 1] - 2 * around[1, 1] + around[2, 1]
     diagonal = (around[0, 0] + around[2, 2] - around[0, 2] - around[2, 0]) / 4
@@ -175,6 +182,7 @@ def _blurred(pixels: _Pixels, sigma: float) -> _Pixels:
 
 
 def _gaussian(length: int, sigma: float) -> _Pixels:
+    """Return the matrix that blurs a line of *length* pixels; row n has the weights for pixel n."""
     positions = np.arange(length, dtype=np.float32) / sigma
     exponents = (positions[:, None] - positions) ** 2 / 2
     weights: _Pixels = np.exp(-exponents.clip(max=20))  # subnormal numbers would be very slow

@@ -37,7 +37,8 @@ def dominant_colours(image: Image.Image, visible: Image.Image | None, count: int
     Counts only pixels in the mask *visible* (0 or 255, same size), if given. Shares add up to 1.
     """
     pixels = to_lab(_pixels(image, visible))
-    clusters: list[Lab] = []  # each is merged with the smaller clusters of the same colour
+    # Merge each cluster into the first larger cluster that has nearly the same colour.
+    clusters: list[Lab] = []
     for cluster in sorted(_clusters(pixels, count), key=len, reverse=True):
         for index, larger in enumerate(clusters):
             if dist(cluster.mean(0), larger.mean(0)) < SAME_COLOUR:
@@ -46,6 +47,7 @@ def dominant_colours(image: Image.Image, visible: Image.Image | None, count: int
         else:
             clusters.append(cluster)
     clusters.sort(key=len, reverse=True)
+
     colours = np.array([cluster.mean(0) for cluster in clusters])
     codes = [f"#{bytes(levels).hex()}" for levels in from_lab(colours)]
     shares = [len(cluster) / len(pixels) for cluster in clusters]
@@ -75,5 +77,5 @@ def _clusters(pixels: Lab, count: int) -> list[Lab]:
     """
     channels = np.rint(pixels + np.array([0, 128, 128])).astype(np.uint8)
     row = Image.frombytes("RGB", (len(pixels), 1), channels.tobytes())
-    labels = np.asarray(row.quantize(count, Image.Quantize.MEDIANCUT, SETTLED)).ravel()
+    labels = np.asarray(row.quantize(count, Image.Quantize.MEDIANCUT, kmeans=SETTLED)).ravel()
     return [pixels[labels == label] for label in np.unique(labels)]

@@ -66,10 +66,12 @@ def metric() -> Metric:
     cells = np.stack(np.meshgrid(steps, steps, steps, indexing="ij"), -1).reshape(-1, 3)
 
     def squared(*direction: int) -> NDArray[np.float64]:
+        """Return each cell's squared CIEDE2000 for a step of one level in this RGB *direction*."""
         half_step = np.array(direction) * PROBE_STEP / 2
         ends = (to_lab((cells + offset).astype(np.uint8)) for offset in (-half_step, half_step))
         return (ciede2000(*ends) / PROBE_STEP) ** 2
 
+    # Steps in one channel give the diagonal of S, and steps in two channels give the other entries.
     red = squared(1, 0, 0)
     green = squared(0, 1, 0)
     blue = squared(0, 0, 1)

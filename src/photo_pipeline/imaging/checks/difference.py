@@ -51,7 +51,8 @@ def differences(pairs: Sequence[Rows]) -> list[tuple[float | None, float]]:
         one, other = pixels.astype(np.float32)
         structures = ssim(one, other) if width > 1 else [None] * len(batch)
         colours = colour_difference(one, other)
-        found |= zip(batch, zip(structures, colours, strict=True), strict=True)
+        for n, structure, colour in zip(batch, structures, colours, strict=True):
+            found[n] = structure, colour
     return [found[n] for n in range(len(pairs))]
 
 
@@ -85,9 +86,11 @@ def colour_difference(one: Pixels, other: Pixels) -> list[float]:
     means = _windows(one.shape[-2]).T @ np.array((one, other))
     first, second = means
     # ``metric`` has a matrix for each cell of the RGB cube. Use the cell of each pair's mean.
-    cells = ((first + second) * (CELLS / 512)).astype(np.intp) @ _CELL_STRIDES
+    cells_per_level = CELLS / 256
+    cells = ((first + second) * (cells_per_level / 2)).astype(np.intp) @ _CELL_STRIDES
     vectors = (first - second)[..., None, :] @ metric()[cells]
-    approximate = _means(np.sqrt(vectors @ vectors.swapaxes(-1, -2)))
+    lengths = np.sqrt(vectors @ vectors.swapaxes(-1, -2))
+    approximate = _means(lengths)
     if max(approximate) <= MAX_APPROXIMATED:
         return approximate
     labs = to_lab(np.rint(means).astype(np.uint8).reshape(-1, 3))

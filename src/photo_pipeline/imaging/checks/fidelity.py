@@ -64,8 +64,9 @@ class Reference:
         """Return the watermark's middle row, from both the rendition *data* and the reference.
 
         Returns None unless the reference is a watermarked ``Strips``, and *data* has the same bytes
-        outside the watermark's rows. Those rows were encoded together, so comparing one is enough.
-        This is quicker and stricter than comparing bands, which may miss the watermark.
+        outside the watermark's rows. The watermark's rows were encoded together, so comparing one
+        of them is enough. This is quicker and stricter than comparing bands, which may miss the
+        watermark.
         """
         original = self._picture
         if not isinstance(original, Strips):
@@ -146,10 +147,13 @@ def compare(renditions: Sequence[Made], samples: Sequence[Rows | None]) -> list[
     rendition that seems wrong is compared again exactly. If it then differs no more than usual for
     lossy encoding, its receipt omits the structural similarity (SSIM), so that only colour counts.
     """
+    # Compare all samples in one batch. A rendition without a sample has no result in `found`.
     found = iter(differences([rows for rows in samples if rows]))
     receipts = [_receipt(*next(found)) if rows else UNLIKE for rows in samples]
     for n, (made, receipt) in enumerate(zip(renditions, receipts, strict=True)):
-        rows = sample(made, exactly=True) if receipt.deviations else None
+        if not receipt.deviations:
+            continue
+        rows = sample(made, exactly=True)
         if rows is None:
             continue
         structure, colour = differences([rows])[0]

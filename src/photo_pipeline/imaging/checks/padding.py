@@ -25,7 +25,7 @@ def crop_padding(made: Made) -> Made:
     The padding must have a single colour that also occurs at an edge of the photo. Otherwise the
     result is an empty file, which fails the fidelity check.
     """
-    left, top, width, height = made.region
+    left, top, relative_width, relative_height = made.region  # in multiples of the photo's size
     if left >= 0 and top >= 0:  # the region of a padded rendition starts outside the photo
         return made
     try:
@@ -34,8 +34,8 @@ def crop_padding(made: Made) -> Made:
             picture.load()
     except PhotoPipelineError:
         return replace(made, data=b"", region=WHOLE)
-    photo_width = max(1, round(picture.width / width))
-    photo_height = max(1, round(picture.height / height))
+    photo_width = max(1, round(picture.width / relative_width))
+    photo_height = max(1, round(picture.height / relative_height))
     x = (picture.width - photo_width) // 2
     y = (picture.height - photo_height) // 2
     photo_box = (x, y, x + photo_width, y + photo_height)
@@ -56,6 +56,8 @@ def _is_uniform(picture: Image.Image, photo_box: tuple[int, int, int, int], made
     padding = np.concatenate([each.reshape(-1, 3) for each in (above, below, before, after)])
     if not len(padding):
         return True
+
+    # Compare the padding's mean colour with each pixel on the four edges of the photo.
     whole = made.reference.image
     width, height = whole.size
     edge_rows = (0, 0, width, 1), (0, height - 1, width, height)

@@ -27,6 +27,7 @@ class Expected:
 
 def receipts(expected: Mapping[str, Expected]) -> dict[str, Receipt]:
     """Return a receipt for each rendition, by name; equal renditions are checked once."""
+    # Renditions are equal if they share the same bytes object, region and background.
     keys = {
         name: (id(each.made.data), each.made.region, each.made.background)
         for name, each in expected.items()

@@ -60,7 +60,8 @@ def choose_bands(size: tuple[int, int], original: tuple[float, float]) -> Bands:
     They need no band at the top, because a decoding fault continues down to the bottom edge.
     """
     if min(size) < MIN_SHORT_SIDE:
-        return Bands(1, ((0.0, 1.0),))
+        whole_height = (0.0, 1.0)
+        return Bands(width=1, spans=(whole_height,))
     width, height = original
     if max(size) >= MIN_LARGE_SIDE:
         rounded = max(1, round(width)), max(1, round(height))
@@ -71,6 +72,7 @@ def choose_bands(size: tuple[int, int], original: tuple[float, float]) -> Bands:
         middle_band = (top, top + band_height)
         bottom_band = (1 - band_height, 1.0)
         return Bands(min(columns, size[0]), (middle_band, bottom_band))
+    # A tiny picture gets bands at equal distances, from its top edge to its bottom edge.
     columns, rows = fit(size, max(1, max(size) // TINY_REDUCTION))
     band_height = min(1.0, TINY_ROWS / rows)
     count = min(TINY_BANDS, rows)

@@ -24,7 +24,8 @@ RAW_PROFILES: Final = {
 }
 """Keywords of texts that hold a block in hexadecimal, as ImageMagick and ExifTool write them."""
 
-CHUNK_HEAD: Final = 8  # the length and type of a chunk, in both PNG and WebP
+CHUNK_HEAD: Final = 8
+"""A chunk begins with two fields of 4 bytes: length and type in PNG, type and length in WebP."""
 
 PNG_FIRST_CHUNK: Final = 8  # the offset after the signature
 PNG_CHECKSUM_BYTES: Final = 4
@@ -90,7 +91,7 @@ def _png_text(kind: bytes, payload: bytes) -> Block:
         rest = rest[1:]  # skip the compression method
     elif kind == b"iTXt":
         compressed = rest[:1] == b"\1"
-        _language, _, rest = rest[2:].partition(b"\0")
+        _language, _, rest = rest[2:].partition(b"\0")  # after the compression flag and method
         _translated_keyword, _, rest = rest.partition(b"\0")
     if compressed:
         try:

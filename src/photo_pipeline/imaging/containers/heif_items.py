@@ -13,6 +13,7 @@ MAX_ENTRIES: Final = 20_000
 """Limit on the entries of each kind of list: a 100-megapixel grid has a few thousand tiles."""
 MAX_TEXTS: Final = 3  # the name of an item, the type of its content, and how that is compressed
 FIRST_TYPED_VERSION: Final = 2  # From this version on, an entry contains its item's type.
+_IN_IDAT: Final = 1  # the construction method of an item whose offsets are relative to ``idat``
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +47,7 @@ class _Numbers:
         self._data = data[box.start : box.end]
         self._at = head
         self.version = self._data[0]
-        self.flags = self._data[3]
+        self.flags = self._data[3]  # the lowest of the three bytes of flags
 
     def read(self, size: int) -> int:
         self._at += size
@@ -82,15 +83,17 @@ def read_locations(
     id_size = 4 if numbers.version > 1 else 2
     locations: dict[int, list[tuple[int, int]]] = {}
     entries = _Entries()
-    for _ in entries.count(numbers.read(id_size)):
+    item_count = numbers.read(id_size)
+    for _ in entries.count(item_count):
         item = numbers.read(id_size)
-        method = numbers.read(2) & 0xF if numbers.version else 0  # 1: the item is in ``idat``
+        construction_method = numbers.read(2) & 0xF if numbers.version else 0
         numbers.read(2)  # data reference: always the file itself
         origin = numbers.read(base_size)
-        if method == 1:
+        if construction_method == _IN_IDAT:
             origin += idat
         extents = []
-        for _ in entries.count(numbers.read(2)):
+        extent_count = numbers.read(2)
+        for _ in entries.count(extent_count):
             if numbers.version:
                 numbers.read(index_size)
             start = origin + numbers.read(offset_size)
@@ -114,6 +117,7 @@ def read_references(data: Data, iref: Box) -> Mapping[tuple[bytes, int], Sequenc
 
 
 def read_properties(data: Data, iprp: Box, item: int) -> list[Box]:
+    """Return the property boxes of *item*, such as its size and rotation."""
     available: list[Box] = []
     associations = []
     for box in read_boxes(data, iprp.start, iprp.end):
@@ -128,7 +132,8 @@ def read_properties(data: Data, iprp: Box, item: int) -> list[Box]:
         # An index has 1 or 2 bytes. The mask drops its top bit, which is the flag "essential".
         size, mask = (2, 0x7FFF) if numbers.flags & 1 else (1, 0x7F)
         id_size = 4 if numbers.version else 2
-        for _ in entries.count(numbers.read(4)):
+        item_count = numbers.read(4)
+        for _ in entries.count(item_count):
             is_wanted = numbers.read(id_size) == item
             count = numbers.read(1)
             indices = [numbers.read(size) & mask for _ in entries.count(count)]

@@ -20,7 +20,12 @@ SAMPLE_ENTRY_HEAD: Final = 78
 TRACK_SIZE_AT: Final = (76, 88)
 """The offset of width and height in a track header, by its version (8.3.2)."""
 
-UNSPECIFIED_COLOUR: Final[tuple[int, int]] = 2, 2
+# The box ``ftyp``, with which the file begins.
+_MAJOR_BRAND: Final = slice(8, 12)
+_COMPATIBLE_BRANDS_AT: Final = 16
+_MAX_FTYP_BYTES: Final = 1024
+
+UNSPECIFIED_COLOUR: Final[tuple[int, int]] = 2, 2  # the H.273 codes of primaries and transfer
 
 LEFT_RIGHT, TOP_BOTTOM = 1, 0  # what ``imir`` swaps
 ORIENTATIONS: Final = {
@@ -68,7 +73,7 @@ def main_picture(data: Data) -> HeifPicture:
     Raises one of the errors in ``blocks.DAMAGE`` if the file is damaged or truncated.
     """
     metas, moov = read_metas(data)
-    brand = data[8:12]
+    brand = data[_MAJOR_BRAND]
     # "avis" means an animation, "avif" a still. The major brand overrides the compatible brands.
     if moov and (brand == b"avis" or (brand != b"avif" and b"avis" in _brands(data))):
         return _track(data, moov)
@@ -80,7 +85,7 @@ def main_picture(data: Data) -> HeifPicture:
 
 def _brands(data: Data) -> Sequence[bytes]:
     size = int.from_bytes(data[:4], "big")
-    listed = data[16 : min(size, 1024)]
+    listed = data[_COMPATIBLE_BRANDS_AT : min(size, _MAX_FTYP_BYTES)]
     return [listed[at : at + 4] for at in range(0, len(listed), 4)]
 
 
@@ -91,6 +96,11 @@ def primary_item(data: Data, pitm: Box) -> int:
 
 
 def _item(data: Data, meta: Box) -> HeifPicture:
+    """Describe the main picture of a still image.
+
+    ``pitm`` names the main item, ``iinf`` lists all items, and ``iref`` links them. ``iprp`` has
+    their properties, such as the size (``ispe``).
+    """
     boxes = boxes_by_kind(data, meta)
     if not {b"pitm", b"iinf", b"iprp"} <= boxes.keys():
         raise BrokenContainerError("a list of items is missing")
@@ -190,12 +200,11 @@ def _transformed(
 def _aperture(content: bytes, size: tuple[int, int]) -> tuple[int, int, int, int] | None:
     """Return the part to show; None if it does not lie in the picture (14496-12, 12.1.4)."""
     numbers = struct.unpack(">IIIIiIiI", content[:32])  # four numerators with their denominators
+    numerators = numbers[::2]
     denominators = numbers[1::2]
     if not all(denominators):
         return None
-    width, height, right_of_centre, below_centre = (
-        Fraction(*numbers[at : at + 2]) for at in range(0, 8, 2)
-    )
+    width, height, right_of_centre, below_centre = map(Fraction, numerators, denominators)
     full_width, full_height = size
     left = floor(right_of_centre + Fraction(full_width - width, 2))
     top = floor(below_centre + Fraction(full_height - height, 2))

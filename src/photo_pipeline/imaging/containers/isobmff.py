@@ -56,6 +56,7 @@ def heif_blocks(data: bytes) -> Iterator[Block]:
             data_boxes.append(box)
         elif box.kind != b"ftyp":
             yield from _other(data, box)
+    # Add up the overlap of each item's byte ranges with each ``mdat`` box.
     used_bytes = sum(
         max(0, min(end, box.end) - max(start, box.start))
         for box in data_boxes
@@ -93,6 +94,7 @@ def _meta(data: bytes, meta: Box, item_extents: list[tuple[int, int]]) -> Iterat
 
 def _item(kind: bytes, content_type: bytes, payload: bytes) -> Iterator[Block]:
     if kind == b"Exif":
+        # The first 4 bytes say how many more bytes precede the TIFF structure.
         tiff_at = 4 + int.from_bytes(payload[:4], "big")
         yield Block(BlockKind.EXIF, payload[tiff_at:].removeprefix(b"Exif\0\0"))
     elif kind == b"mime" and content_type == b"application/rdf+xml":
@@ -111,7 +113,8 @@ def _properties(data: bytes, box: Box, depth: int = 1) -> Iterator[Block]:
         if name not in HANDLER_NAMES:
             yield Block(BlockKind.TEXT, name)
     elif box.kind == b"colr":
-        if data[box.start : box.start + 4] in {b"prof", b"rICC"}:
+        colour_type = data[box.start : box.start + 4]
+        if colour_type in {b"prof", b"rICC"}:
             yield Block(BlockKind.ICC, data[box.start + 4 : box.end])
     elif box.kind not in PICTURE | SEQUENCE:
         yield from _other(data, box)
@@ -138,7 +141,8 @@ def jp2_blocks(data: bytes) -> Iterator[Block]:
         inner = read_boxes(data, box.start, box.end) if box.kind == b"jp2h" else (box,)
         for part in inner:
             if part.kind == b"colr" and data[part.start] > 1:  # methods above 1 embed a profile
-                yield Block(BlockKind.ICC, data[part.start + 3 : part.end])
+                profile_at = part.start + 3  # after method, precedence and approximation
+                yield Block(BlockKind.ICC, data[profile_at : part.end])
             elif part.kind in {b"res ", b"colr"}:
                 yield Block(BlockKind.TECHNICAL)
             elif part.kind == b"xml ":

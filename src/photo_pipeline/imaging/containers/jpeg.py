@@ -10,6 +10,9 @@ from photo_pipeline.imaging.containers.blocks import Block, BlockKind, BrokenCon
 from photo_pipeline.imaging.containers.jpeg_segments import EOI, SOS, head, segments
 
 APP1: Final = 0xE1
+_APP2: Final = 0xE2
+_APP13: Final = 0xED
+_APP14: Final = 0xEE
 COM: Final = 0xFE
 PICTURE: Final = frozenset(
     {0xC4, 0xD9, SOS, 0xDB, 0xDD, *range(0xC0, 0xC4), *range(0xC5, 0xCC), *range(0xCD, 0xD0)}
@@ -24,10 +27,10 @@ SIGNATURES: Final[tuple[tuple[int, bytes, BlockKind], ...]] = (
     (APP1, b"Exif\0\xff", BlockKind.EXIF),
     (APP1, b"http://ns.adobe.com/xap/1.0/\0", BlockKind.XMP),
     (APP0, b"JFXX\0", BlockKind.THUMBNAIL),
-    (0xE2, b"ICC_PROFILE\0", BlockKind.ICC),
-    (0xE2, b"MPF\0", BlockKind.PICTURES),
-    (0xED, b"Photoshop 3.0\0", BlockKind.PHOTOSHOP),
-    (0xEE, b"Adobe", BlockKind.TECHNICAL),
+    (_APP2, b"ICC_PROFILE\0", BlockKind.ICC),
+    (_APP2, b"MPF\0", BlockKind.PICTURES),
+    (_APP13, b"Photoshop 3.0\0", BlockKind.PHOTOSHOP),
+    (_APP14, b"Adobe", BlockKind.TECHNICAL),
 )
 JUMBF_PART: Final = struct.Struct(">2sHI")
 """The header of each part of a box: the JUMBF signature, the box number, and the part number."""
@@ -52,6 +55,7 @@ def jpeg_blocks(data: bytes, *, every_byte: bool) -> Iterator[Block]:
     *every_byte* includes blocks between and after the scans. Otherwise reading stops at the first
     scan and checks only the file's end. That finds metadata, but cannot prove its absence.
     """
+    # Extended XMP and JUMBF boxes can span several segments. Their parts are joined below.
     extended: list[bytes] = []
     boxes: list[_BoxPart] = []
     found, _, end = segments(data) if every_byte else head(data)

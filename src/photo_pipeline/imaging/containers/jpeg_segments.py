@@ -69,17 +69,21 @@ def segments_of_changed(
     below = memoryview(original)[below_at:]
     if start is None or not data.startswith(above, start) or not data.endswith(below):
         return None
-    first = start + len(above)
-    last = len(data) - len(below)
+    changed_start = start + len(above)
+    changed_end = len(data) - len(below)
+    if changed_start > changed_end:
+        return None
+    # The changed rows must contain no marker but restarts, which are collected in ``between``. So
+    # the scan must end exactly at the appended end marker.
     between: list[int] = []
-    # The changed rows must contain no marker but restarts, which are collected in ``between``.
-    if first > last or _scan_end(data[first:last] + EOI, 0, between) != last - first:
+    scan_length = _scan_end(data[changed_start:changed_end] + EOI, at=0, restarts=between)
+    if scan_length != changed_end - changed_start:
         return None
     # The restart markers above, within and below the changed rows, as offsets in *data*.
     shift_above = start - rows[0]
     shift_below = len(data) - len(original)
     restarts = [row - MARKER_BYTES + shift_above for row in rows[1 : changed.start + 1]]
-    restarts += [first + offset for offset in between]
+    restarts += [changed_start + offset for offset in between]
     restarts += [row - MARKER_BYTES + shift_below for row in rows[changed.stop :]]
     _latest = _Cached(data, Segments(found, restarts, len(data)))
     return _latest.segments
@@ -94,17 +98,18 @@ def count_scans(data: Data, limit: int) -> int:
     """Return the number of scans; stop counting once it exceeds *limit*."""
     scans = 0
     at = len(SOI)
-    start = 0
+    window_start = 0
     window = b""
     for _ in range(MAX_SEGMENTS):
-        while (marker := _MARKER.search(window, max(0, at - start))) is None:
+        # Read the file one window at a time, until a window has a marker at or after `at`.
+        while (marker := _MARKER.search(window, max(0, at - window_start))) is None:
             # The next window repeats the last byte of this window, which may begin a marker.
-            start = max(at, start + len(window) - 1)
-            window = data[start : start + WINDOW_BYTES]
-            if len(window) < len(SOI):
+            window_start = max(at, window_start + len(window) - 1)
+            window = data[window_start : window_start + WINDOW_BYTES]
+            if len(window) < MARKER_BYTES:
                 return scans
         code = window[marker.end() - 1]
-        at = start + marker.end()
+        at = window_start + marker.end()
         if code == EOI_CODE or scans > limit:
             return scans
         if code == SOS:

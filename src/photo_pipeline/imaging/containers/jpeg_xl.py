@@ -47,6 +47,7 @@ def jxl_blocks(data: bytes) -> Iterator[Block]:
         skipped.add(kind)
         if kind == b"Exif":
             content = _content(data, box)
+            # The first 4 bytes say how many more bytes precede the TIFF structure.
             tiff_at = 4 + int.from_bytes(content[:4], "big")
             yield Block(BlockKind.EXIF, content[tiff_at:])
         elif kind == b"xml ":
@@ -63,7 +64,7 @@ def _content(data: bytes, box: Box) -> bytes:
     import imagecodecs  # noqa: PLC0415  # an extra, which only the sandbox loads
 
     try:
-        compressed = data[box.start + 4 : box.end]
+        compressed = data[box.start + 4 : box.end]  # after the type of the content
         return bytes(imagecodecs.brotli_decode(compressed, out=MAX_METADATA_BYTES))
     except (RuntimeError, ValueError) as exc:
         raise BrokenContainerError("a compressed box is damaged or too large") from exc

@@ -3,6 +3,9 @@
 The decoders know the colour space, but their Python bindings report only the container's. In the
 stream it follows many fields of variable length, which these parsers skip. Comments name the fields
 as the standards do (ITU-T H.265, 7.3.2.2 and E.2.1; AV1 Bitstream Specification, 5.5).
+
+One call often reads several fields at once. ``bits.read(n) & 1`` then keeps only the last flag, and
+``bits.golomb(n)`` returns only the last number.
 """
 
 from contextlib import suppress
@@ -68,9 +71,9 @@ class _Bits:
 def _find_sps(bits: _Bits) -> _Bits:
     """Return the sequence parameter set in the box ``hvcC`` (ISO/IEC 14496-15, 8.3.3.1)."""
     bits.read(8 * 22)  # the fixed fields before the arrays of NAL units
-    for _ in range(bits.read(8)):
+    for _ in range(bits.read(8)):  # numOfArrays
         kind = bits.read(8) & 0x3F  # NAL_unit_type
-        for _ in range(bits.read(16)):
+        for _ in range(bits.read(16)):  # numNalus
             size = bits.read(16)
             unit = bits.read(8 * size).to_bytes(size, "big")
             if kind == HEVC_SPS:
@@ -105,7 +108,7 @@ def _hevc_colour(bits: _Bits) -> tuple[int, int]:
     if not bits.read(3) & 1:  # temporal_mvp, strong_intra_smoothing, vui_parameters_present_flag
         return heif_picture.UNSPECIFIED_COLOUR
     if bits.read() and bits.read(8) == EXTENDED_SAR:  # aspect_ratio_info
-        bits.read(32)
+        bits.read(32)  # sar_width, sar_height
     if bits.read():  # overscan_info_present_flag
         bits.read()
     if bits.read() and bits.read(5) & 1:  # video_signal_type, colour_description_present_flag
@@ -115,7 +118,7 @@ def _hevc_colour(bits: _Bits) -> tuple[int, int]:
 
 def _skip_scaling_lists(bits: _Bits) -> None:
     for coefficients in SCALING_LIST_SIZES:
-        bits.golomb(coefficients if bits.read() else 1)
+        bits.golomb(coefficients if bits.read() else 1)  # a whole list, or a reference to one
 
 
 def _skip_short_term_references(bits: _Bits) -> None:
@@ -183,18 +186,18 @@ def _av1_colour(bits: _Bits) -> tuple[int, int]:
 def _skip_operating_points(bits: _Bits) -> None:
     delay_bits = 0
     if bits.read():  # timing_info
-        bits.read(64)
+        bits.read(64)  # num_units_in_display_tick, time_scale
         if bits.read():  # equal_picture_interval
             bits.golomb()  # num_ticks_per_picture
         if bits.read():  # decoder_model_info
             delay_bits = bits.read(5) + 1
-            bits.read(42)
+            bits.read(42)  # num_units_in_decoding_tick, and two more lengths
     has_display_delay = bits.read()
-    for _ in range(bits.read(5) + 1):
+    for _ in range(bits.read(5) + 1):  # operating_points_cnt_minus_1
         bits.read(12)  # operating_point_idc
         if bits.read(5) >> 3:  # level, which has a tier from level 4 on
             bits.read()
         if delay_bits and bits.read():  # operating_parameters_info
             bits.read(2 * delay_bits + 1)
         if has_display_delay and bits.read():
-            bits.read(4)
+            bits.read(4)  # initial_display_delay_minus_1

@@ -66,6 +66,7 @@ def is_animated(data: bytes) -> bool:
     """Return whether the file is an animation that has more than one picture."""
     source = reopened(data)
     with only_our_errors():
+        # Unlike the length, `stop` also counts the still picture that may begin an animated PNG.
         return _played(source).stop > 1
 
 

@@ -34,7 +34,10 @@ GAMMA, SRGB_LIKE = 0, 3  # function types of a parametric curve
 SRGB_CURVE: Final = (2.4, 1 / 1.055, 0.055 / 1.055, 1 / 12.92, 0.04045)
 MAX_TAGS: Final = 100  # per profile; usual ones have 10 to 20
 TAGS_AT: Final = 132  # The tag table follows the header and the number of tags.
-TAG_BYTES: Final = 12  # name, offset and size
+TAG_BYTES: Final = 12  # An entry of that table has name, offset and size, with 4 bytes each.
+_TAG_HEAD_BYTES: Final = 8  # A tag's content begins with its type and 4 reserved bytes.
+_Y_AT: Final = _TAG_HEAD_BYTES + 4  # An XYZ tag continues with X, Y and Z, with 4 bytes each.
+_ILLUMINANT_AT: Final = 68  # in the header
 FIXED_ONE: Final = 65536  # 1.0 in the 16.16 fixed-point numbers of a profile
 D50: Final = (0.9642, 1.0, 0.8249)
 TO_CONES: Final = (
@@ -69,7 +72,8 @@ def hdr_profile(profile: bytes) -> bytes | None:
     for at in range(TAGS_AT, table_end, TAG_BYTES):
         if profile[at : at + 4] == b"cicp":
             start = int.from_bytes(profile[at + 4 : at + 8], "big")
-            codes = profile[start + 8 : start + 10]  # primaries and transfer
+            codes_at = start + _TAG_HEAD_BYTES
+            codes = profile[codes_at : codes_at + 2]  # primaries and transfer
             is_hdr = len(codes) > 1 and codes[1] in HDR
             return profile_from_cicp(*codes) if is_hdr else None
     return None
@@ -85,7 +89,7 @@ def hdr_light(profile: bytes) -> tuple[Sequence[float], Vector] | None:
             # A channel's weight is the Y in its XYZ tag, whose offset is in the tag table.
             tags = [profile.index(name + b"XYZ", TAGS_AT) for name in (b"r", b"g", b"b")]
             offsets = [int.from_bytes(profile[tag + 4 : tag + 8], "big") for tag in tags]
-            y_values = [profile[start + 12 : start + 16] for start in offsets]
+            y_values = [profile[start + _Y_AT : start + _Y_AT + 4] for start in offsets]
             red, green, blue = (int.from_bytes(y, "big") / FIXED_ONE for y in y_values)
             curve = [_nits(transfer, value / 255) / WHITE for value in range(256)]
             return curve, (red, green, blue)
@@ -176,7 +180,11 @@ def _profile(tags: dict[bytes, bytes]) -> bytes:
     for name, value in tags.items():
         table += name + struct.pack(">II", at, len(value))
         at += len(value)
-    # The header: size, version 4.3, class and colour spaces, signature; the illuminant is at 68.
-    head = struct.pack(">I4xI12s12x4s", at, 0x04300000, b"mntrRGB XYZ ", b"acsp")
-    head = head.ljust(68, b"\0") + _fixed(*D50) + bytes(48)
+    size = at
+    version = 0x04300000  # 4.3
+    class_and_spaces = b"mntrRGB XYZ "  # a display profile, from RGB to XYZ
+    signature = b"acsp"
+    head = struct.pack(">I4xI12s12x4s", size, version, class_and_spaces, signature)
+    head = head.ljust(_ILLUMINANT_AT, b"\0") + _fixed(*D50)
+    head += bytes(48)  # the header's remaining fields stay empty
     return head + table + b"".join(tags.values())

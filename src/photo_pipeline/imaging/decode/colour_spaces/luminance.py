@@ -25,5 +25,6 @@ def luminance(image: Image.Image, size: tuple[int, int], profile: bytes) -> Imag
     curve, weights = hdr
     longest_side = max(1, max(size) // MAP_REDUCTION)
     small = shrink(image, fit(size, longest_side), by=BILINEAR)
-    luminances = np.array(curve, np.float32)[np.asarray(small)] @ np.array(weights, np.float32)
+    linear_rgb = np.array(curve, np.float32)[np.asarray(small)]  # look up each 8-bit value
+    luminances = linear_rgb @ np.array(weights, np.float32)
     return Image.fromarray(luminances)

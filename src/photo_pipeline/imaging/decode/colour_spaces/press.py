@@ -39,11 +39,13 @@ def _tables() -> tuple[ImageFilter.Color3DLUT, list[int], list[int]]:
     *colour_gains, black_gain = DOT_GAIN
     coverages = [np.linspace(0, 1, STEPS) ** gain for gain in colour_gains]
     yellow, magenta, cyan = (np.stack([1 - ink, ink]) for ink in coverages)
-    # Trilinear interpolation between the eight corners in FULL_INKS.
+    # Trilinear interpolation between the eight corners in FULL_INKS. The indices a, b and c choose
+    # a corner; y, m and d are the grid points of yellow, magenta and cyan; l is the Lab channel.
     mixed = np.einsum("ay,bm,cd,abcl->ymdl", yellow, magenta, cyan, np.array(FULL_INKS))
     colours = from_lab(mixed.reshape(-1, 3)) / 255
     black = [round(255 * (ink / 255) ** black_gain) for ink in range(256)]
     compensated = np.clip((LINEAR - LINEAR[BLACK]) / (1 - LINEAR[BLACK]), 0, 1)
-    levels = np.interp(compensated, LINEAR, np.arange(256)).round().astype(int).tolist() * 3
+    srgb_levels = np.interp(compensated, LINEAR, np.arange(256)).round().astype(int)
+    levels = srgb_levels.tolist() * 3  # the same table for red, green and blue
     table = ImageFilter.Color3DLUT(STEPS, colours.ravel().tolist(), target_mode="RGB")
     return table, black, levels

@@ -40,6 +40,12 @@ MAX_MID_LIGHT: Final = 0.25
 colour spaces, 0.29 in ProPhoto RGB, and 0.22 in sRGB and Adobe RGB."""
 SRGB_PROFILE: Final = profile_from_chromaticities(PRIMARIES[SRGB], None) or b""
 
+# The positions of fields within the tags of an ICC profile.
+_XYZ_VALUES: Final = slice(8, 20)
+_PARA_GAMMA: Final = slice(12, 16)
+_CURV_COUNT: Final = slice(8, 12)
+_CURV_POINTS_AT: Final = 12
+
 
 @dataclass(frozen=True, slots=True)
 class DeepColours:
@@ -110,17 +116,17 @@ def _tags(profile: bytes) -> dict[bytes, bytes]:
 
 def _to_xyz(tags: dict[bytes, bytes]) -> NDArray[np.float64]:
     names = (b"rXYZ", b"gXYZ", b"bXYZ")
-    return np.array([struct.unpack(">3i", tags[name][8:20]) for name in names]) / FIXED_ONE
+    return np.array([struct.unpack(">3i", tags[name][_XYZ_VALUES]) for name in names]) / FIXED_ONE
 
 
 def _curve(tag: bytes) -> Curve:
     """Return the curve of a tag (ICC.1:2022, 10.6 and 10.18); raise ValueError for rare kinds."""
     gamma = 0.0
     if tag.startswith(b"para\0\0\0\0\0\0"):  # function type 0: only a gamma
-        gamma = int.from_bytes(tag[12:16], "big") / FIXED_ONE
+        gamma = int.from_bytes(tag[_PARA_GAMMA], "big") / FIXED_ONE
     elif tag.startswith(b"curv"):
-        count = int.from_bytes(tag[8:12], "big")
-        points = np.frombuffer(tag, ">u2", count, offset=12)
+        count = int.from_bytes(tag[_CURV_COUNT], "big")
+        points = np.frombuffer(tag, ">u2", count, offset=_CURV_POINTS_AT)
         if len(points) > 1:
             light = np.interp(VALUES, np.linspace(0, 1, len(points)), points / 65535)
             return light.astype(np.float32)

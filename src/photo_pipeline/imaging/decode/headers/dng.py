@@ -43,6 +43,7 @@ JPEG: Final = frozenset({6, 7})  # the compressions of old-style and new-style J
 DECODABLE: Final = frozenset({1, 7, 8, 34892})
 """Compressions that LibRaw reads: none, lossless JPEG, deflate and lossy JPEG."""
 JPEG_XL: Final = 52546
+_MAIN_PICTURE: Final = 0  # a value of SUBFILE_TYPE
 
 
 class DngPage:
@@ -128,7 +129,7 @@ def read_negative(source: IO[bytes]) -> Negative:
     data = FileBytes(source)
     pages = _pages(data)
     raws = [page for page in pages if page.is_raw]
-    sensor = next((page for page in raws if page.number(SUBFILE_TYPE) == 0), None)
+    sensor = next((page for page in raws if page.number(SUBFILE_TYPE) == _MAIN_PICTURE), None)
     if sensor is None or any(span.stop > len(data) for page in pages for span in page.spans()):
         raise BrokenContainerError("pixels are missing")
     crop = _crop(sensor)
@@ -170,18 +171,21 @@ def _pages(data: FileBytes) -> list[DngPage]:
 def _crop(sensor: DngPage) -> tuple[int, int, int, int]:
     """Return the default crop, whose origin is relative to the active area."""
     width, height = sensor.size
-    top, left, bottom, right = sensor.numbers(ACTIVE_AREA) or (0, 0, height, width)
+    active_area = sensor.numbers(ACTIVE_AREA) or (0, 0, height, width)
+    active_top, active_left, active_bottom, active_right = active_area
     x, y = sensor.numbers(CROP_ORIGIN) or (0, 0)
     crop_width, crop_height = sensor.numbers(CROP_SIZE) or sensor.size
-    left, top = round(left + x), round(top + y)
-    right = min(left + crop_width, right, width)
-    bottom = min(top + crop_height, bottom, height)
+    left = round(active_left + x)
+    top = round(active_top + y)
+    right = min(left + crop_width, active_right, width)
+    bottom = min(top + crop_height, active_bottom, height)
     if round(right) <= left or round(bottom) <= top:
         raise BrokenContainerError("the picture has no size")
     return left, top, round(right), round(bottom)
 
 
 def _square_size(sensor: DngPage, width: int, height: int) -> tuple[int, int]:
+    """Return the size after stretching one side so that the sensor's pixels become square."""
     x_scale, y_scale = sensor.numbers(SCALE) or (1, 1)
     ratio = x_scale / y_scale if x_scale and y_scale else 1
     if not MIN_RATIO <= max(ratio, 1 / ratio) <= MAX_RATIO:  # square already, or implausible
