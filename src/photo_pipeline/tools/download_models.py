@@ -14,21 +14,27 @@ from photo_pipeline.settings import Settings
 
 async def download_models(settings: Settings, *, ocr: bool) -> int:
     """Return the exit status: 1 if a detector has neither its model nor a fallback."""
-    ocr_models = download.ocr_models() if ocr or any_preset_reads_text(settings) else ()
+    needs_ocr = ocr or any_preset_reads_text(settings)
+    ocr_models = download.ocr_models() if needs_ocr else ()
     await download.download_missing_models([*download.all_models(), *ocr_models], show_bars=True)
     await download.download_classifier()
     download.copy_packaged_models()
-    missing = download.all_missing()
+
+    missing = download.all_missing()  # why a detector cannot run, by its name
     for model in ocr_models:
         if problem := verification_problem(model):
             missing["text"] = f"{problem}; try again, or {OCR_REMEDY}"
             break
-    replaced: dict[str, str] = {}  # detectors that use a fallback
-    failure = None if missing_runtime() else default_model_failure()
-    if failure:
-        reasons = missing if open_nsfw_problem() else replaced
-        reasons[UNSAFE.name] = f"{failure}; try again, or {NSFW_REMEDY}"
-    for detector, reason in (missing | replaced).items():
+    using_fallback: dict[str, str] = {}
+    nsfw_failure = None if missing_runtime() else default_model_failure()
+    if nsfw_failure:
+        message = f"{nsfw_failure}; try again, or {NSFW_REMEDY}"
+        if open_nsfw_problem():  # the fallback model, Open-NSFW, is unavailable too
+            missing[UNSAFE.name] = message
+        else:
+            using_fallback[UNSAFE.name] = message
+
+    for detector, reason in (missing | using_fallback).items():
         print(f"{detector}: {reason}", file=sys.stderr)  # noqa: T201
     if missing:
         return 1

@@ -92,12 +92,16 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     data = inputs[parameters.rendition]
     image = _open(data, parameters, WORK_SIDE, ROUNDING)
     large = _open(data, parameters, DETECTOR_SIDE) if parameters.wanted else image
+
+    # Run the detectors on the photo.
     opaque = on_grey(large)
     detectors = detectors_for(parameters)
     found = run_detectors(opaque, parameters.wanted, detectors)
     found.facts = with_tagged_rules(found.facts, parameters)
     is_tagged = DetectFacts(found.facts).is_tagged
     vector = picture_vector(opaque).astype(_FLOAT16).tobytes() if is_tagged else None
+
+    # Check the other views, and flag what needs a review.
     views = other_views(inputs.get(ORIGINAL, data), data, image, parameters.edit)
     if logo := parameters.drawn_logo:
         logo_file = b64decode(logo.data) if logo.data else inputs[logo.rendition]
@@ -108,9 +112,13 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
         original = open_noted(inputs[ORIGINAL], MAX_SIDE, edit=parameters.edit).image
         add_small_codes(on_grey(original), found)
     add_flags(views, found, parameters, detectors, _picture_to_read(inputs, parameters))
+
+    # Make the copies with blurred faces.
     known = [_known_faces(large, found.facts), *_faces_before_crop(inputs, parameters)]
     copies = _blur_all({name: inputs[name] for name in parameters.blur_faces}, known, parameters)
     pictures, copies = _encode_copies(inputs, copies, parameters)
+
+    # Measure the pixels.
     visible = visible_mask(image)
     flat = on_grey(image)
     luma = flat.convert("L")

@@ -58,9 +58,9 @@ PLACEHOLDER: Final = Encoding(format="webp", quality=88, effort=9)
 EDITED_QUALITY: Final = 92
 """An edited original has a high quality, because the stage that reads it encodes it again."""
 MIN_FRAMING_SIDE: Final = 320
-"""The saliency is measured on a rendition with at least this longest side, which costs less."""
-FACE_SEARCH_SIDE: Final = 640  # the search reduces a picture further
-GRAPHIC_SIDE: Final = 2048  # a further reduced photograph can look like a graphic, and vice versa
+"""To save time, saliency is measured on the smallest rendition with at least this longest side."""
+FACE_SEARCH_SIDE: Final = 640  # enough, because the face search shrinks the picture anyway
+GRAPHIC_SIDE: Final = 2048  # at a smaller size, photographs and graphics can be confused
 
 _ENCODING: Final = set(Encoding.model_fields)
 
@@ -90,6 +90,7 @@ def resize(
     gain_maps = GainMaps(notes)
     if parameters.hdr:
         gain_maps.find(source.data, source.image, source.light, largest, source.edit)
+
     stills = _Stills(source, notes, gain_maps)
     pictures: dict[str, Picture] = {}
     expected: dict[str, Expected] = {}
@@ -111,8 +112,9 @@ def resize(
             pictures[name] = stills.make(plan)
         expected[name] = source.expected(pictures[name].data, plan, first_frame)
     checked = certified([pictures[name] for name in parameters.names], expected)
-    if parameters.size_of:
+    if parameters.size_of:  # an on-demand size needs no facts
         return Output(pictures=checked)
+
     hdr = gain_maps.facts(pictures.values())  # may also add notes
     framing = _with_saliency(source.framing, stills.whole(MIN_FRAMING_SIDE))
     facts = _facts(source, stills.smallest, notes)
@@ -222,10 +224,13 @@ def _read(
         parameters.wanted, displayed, subject, opened.image, framing=framing, ratio=parameters.ratio
     )
     if box := parameters.watermark_box:
-        kept = list(framing.faces or ())
+        # Move each crop so that it does not cut the watermark, but still shows the subject.
+        must_show = list(framing.faces or ())
         if subject.focal_point:
-            kept.append((*subject.focal_point, 0, 0))
-        plans = [replace(plan, region=without_cutting(box, plan.region, kept)) for plan in plans]
+            must_show.append((*subject.focal_point, 0, 0))  # a box without width and height
+        plans = [
+            replace(plan, region=without_cutting(box, plan.region, must_show)) for plan in plans
+        ]
     return _Source(
         data=original,
         edit=parameters.edit,
@@ -310,6 +315,7 @@ class _Stills:
         return replace(self._encoded[key], name=rendition.name)
 
     def _encode(self, plan: Framed, image: Image.Image) -> Picture:
+        """Encode *image*. If it is not scaled or cropped, the original limits quality and bytes."""
         rendition = plan.rendition
         source = self._source
         fields = self._source.fields(plan)

@@ -64,6 +64,7 @@ def watermark(
         choice = choose(wanted, size, photo.placeholder_values, photo.owner_logo_data)
         style = choice.style
         omitted = not must_mark and not is_legible(size, style)
+
         # First try to encode only the rows that the watermark covers, and to copy the other rows.
         # That works for a JPEG made by ``resize``, unless ``encoding`` differs.
         marked: MarkedRows | MarkedFrames | None = None if omitted else mark_rows(data, style)
@@ -81,6 +82,8 @@ def watermark(
             picture = gain_map.joined_to(picture)
         pictures.append(picture)
         expected[copy_name] = _expected(picture.data, marked, encoding, metadata)
+
+        # Describe the watermark in the facts.
         if marked.mark is None:
             message = f"{copy_name} has no watermark: the picture is too small for a legible one"
             notes.append(asdict(Note("watermark_omitted", message)))

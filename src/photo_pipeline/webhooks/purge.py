@@ -42,12 +42,13 @@ class Purge:
     def default_batch(self) -> int:
         """How many ids the cache accepts in one request, unless its response states a number.
 
-        A function written for release 0.3.0 reads only the first id, and still reports success.
+        An unknown cache gets one id at a time. Its purge handler may have been written for release
+        0.3.0, and would then read only the first id, but still report success.
         """
         return MAX_TAGS if urlsplit(self.url).hostname in (_CLOUDFLARE, _FASTLY) else 1
 
     async def photos(self, photo_ids: Sequence[str]) -> int:
-        """Purge these photos with one request; return how many ids the cache accepts in one.
+        """Purge these photos with one request; return how many ids the next request may have.
 
         Raises the errors of ``Send``.
         """
@@ -87,7 +88,7 @@ def outdates_pictures(event: OutcomeEvent) -> bool:
     holds while moderation is off, because its pictures were served during the run.
     """
     if event.type not in OUTCOMES:
-        # A report that holds a photo records its own purge.
+        # A report needs no purge here: if it holds the photo for review, it schedules one itself.
         return event.type not in (EventType.PHOTO_APPROVED, EventType.PHOTO_REPORTED)
     moderation = event.photo.moderation
     runs = sum(entry.type is EventType.PHOTO_QUEUED for entry in event.photo.timeline)

@@ -74,10 +74,12 @@ def _purge_batch(head: bytes) -> int | None:
 
 def _has_enough(status: int, head: bytes, body: bytes) -> bool:
     """Return whether *body* is complete, or long enough to quote it."""
-    if status in REDIRECTION or len(body) >= 2 * QUOTED_BYTES:  # 2: chunk headers add bytes
+    is_long_enough = len(body) >= 2 * QUOTED_BYTES  # doubled, because chunk headers add bytes
+    if status in REDIRECTION or is_long_enough:  # the body of a redirect is not quoted
         return True
     length = _header(head, b"Content-Length") or b""
-    return (length.isdigit() and len(body) >= int(length)) or body.endswith(_LAST_CHUNK)
+    has_announced_length = length.isdigit() and len(body) >= int(length)
+    return has_announced_length or body.endswith(_LAST_CHUNK)
 
 
 def _header(head: bytes, name: bytes) -> bytes | None:

@@ -185,6 +185,7 @@ def _target(url: str) -> URL:
 
 
 def _address_info(address: str, port: int) -> AddrInfoType:
+    """Return an entry like those of ``socket.getaddrinfo``; IPv6 adds flow info and scope id."""
     if ":" in address:
         return socket.AF_INET6, socket.SOCK_STREAM, socket.IPPROTO_TCP, "", (address, port, 0, 0)
     return socket.AF_INET, socket.SOCK_STREAM, socket.IPPROTO_TCP, "", (address, port)

@@ -31,7 +31,7 @@ class Attempt:
     redelivered: bool  # an earlier consumer received the message and did not settle it
     worker: str
     detection: PendingDetection
-    replaces: bool = False  # the run is that of a replacement
+    replaces: bool = False  # the run processes a candidate: a new file to replace the original
     current: WorkMessage = field(init=False)
     began: float = field(init=False)  # monotonic start of the latest stage, for the metrics
     result: AttemptResult = AttemptResult.REPEATED
@@ -49,7 +49,10 @@ class Attempt:
     @property
     def pending_start(self) -> Sequence[Change]:
         """The change that starts the message's stage; empty if that is already recorded."""
-        return [first for first in self.changes[:1] if first.stage_status is StageStatus.RUNNING]
+        pending = self.changes
+        if pending and pending[0].stage_status is StageStatus.RUNNING:
+            return [pending[0]]
+        return []
 
     def stage_status(self, photo: Photo) -> StageStatus | None:
         """Return the status of the message's stage, or None if the message is obsolete."""
@@ -73,12 +76,15 @@ class Attempt:
         """End the current stage, and start the next one if the photo *stays* in this process."""
         stage = self.current.stage
         photo = results.photo
-        # The verdict and the vector of a candidate take effect only when it is swapped in.
+        # A candidate's moderation verdict and search vector take effect only when it becomes the
+        # original. Until then, the vector waits in the status document.
         label = None if self.replaces else await self.detection.store_and_match(stage, results)
         at = utc_now()
         self.pictures |= results.pictures
         self.replaced |= results.replaced
         following = self.current.forward()
+
+        # ``detection`` calls this function again to build the same change with a verdict.
         make_done = partial(
             changes.stage_done,
             stage,
@@ -98,8 +104,10 @@ class Attempt:
         elif stage == DETECT:
             done = replace(done, sets={**done.sets, "vector": results.vector})
         self._changes.append(done)
+
         if following is None:
-            # If files were replaced, the consumer ends the run later, once it has deleted them.
+            # The last stage ends the run. But if old files must be deleted, or a candidate must be
+            # swapped in, the consumer does that first and then ends the run.
             if not self.replaced and not self.replaces:
                 self._changes.append(changes.photo_done(at=at, run=photo.run))
         elif stays:

@@ -16,6 +16,9 @@ downstream must tolerate repeats.
 
 Steps 4 and 5 can overlap step 3. The worker stores files while the last stage runs, and records the
 photo's progress during a slow stage, so that clients see it.
+
+The run of a replacement processes a candidate: a new file that becomes the photo's original once
+all stages have succeeded (``replacement.py``).
 """
 
 import asyncio
@@ -107,11 +110,13 @@ class StageConsumer:
     async def _advance(self, attempt: Attempt) -> AttemptResult:
         """Take the photo through its stages, from wherever an earlier attempt has left it."""
         photo = await self._begin(attempt)
-        if attempt.replaces and not photo.pending_candidate:  # only the last steps may be left
+        if attempt.replaces and not photo.pending_candidate:
+            # The candidate is already swapped in or given up, so at most the clean-up is left.
             await self._end_replacement(attempt)
             return attempt.result
         if attempt.replaces and self.name in first_message(photo).remaining:
-            # An earlier release sees no candidate, and has skipped stages. Reconcile resumes there.
+            # The candidate has not passed an earlier stage: a worker of an older release, which
+            # knows no candidates, has skipped it. The role ``reconcile`` resumes at that stage.
             return AttemptResult.OBSOLETE
         if attempt.stage_status(photo) in _STARTABLE:
             await self._transform(attempt, photo)
@@ -148,13 +153,13 @@ class StageConsumer:
     async def _transform(self, attempt: Attempt, photo: Photo) -> None:
         message = attempt.message
         stages = [self.name]
-        model_pending = self.pauses.request_models(photo.preset.stages)
-        if model_pending and self.name == DETECT:
-            raise model_pending
+        missing_model_error = self.pauses.request_models(photo.preset.stages)
+        if missing_model_error and self.name == DETECT:
+            raise missing_model_error
         # Only a first attempt runs several stages, so that a retry shows which stage is at fault.
         if message.attempt == 1 and not attempt.redelivered:
             runnable = self.runner.stages.keys() - self.pauses.stages
-            if model_pending:
+            if missing_model_error:
                 runnable.discard(DETECT)
             stages += takewhile(lambda stage: stage in runnable, message.remaining)
         if not attempt.replaces:
@@ -181,8 +186,9 @@ class StageConsumer:
             if last:
                 await self._store(attempt)
             if attempt.changes:
-                age = utc_now() - attempt.changes[0].entry.at
-                await asyncio.wait([task], timeout=self.max_record_delay_s - age.total_seconds())
+                oldest_change_age = utc_now() - attempt.changes[0].entry.at
+                time_left_s = self.max_record_delay_s - oldest_change_age.total_seconds()
+                await asyncio.wait([task], timeout=time_left_s)
                 if not task.done():
                     await self._save(attempt)
             return await task

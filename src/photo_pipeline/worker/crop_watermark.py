@@ -1,8 +1,9 @@
 """Give a public crop of a watermarked rendition a whole watermark.
 
-A crop shows only pixels that are public anyway. If it were cut from a restricted, clean rendition,
-visitors could combine several crops into a picture without a watermark. So the crop moves until
-the watermark is wholly inside or outside. Unless it is inside, the crop gets one of its own.
+A public crop must show only pixels that are public anyway. If it were cut from a restricted, clean
+rendition, visitors could combine several crops into a picture without a watermark. So the crop is
+cut from the watermarked rendition, and moved until the watermark is wholly inside or outside it.
+If the crop then lacks a whole watermark, the worker draws a new watermark on it.
 """
 
 from collections.abc import Awaitable, Callable, Sequence
@@ -20,7 +21,9 @@ from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
 from photo_pipeline.worker.sandbox.executor import Step
 
-MAX_DENSE_STEP: Final = 0.4  # if tiles repeat within this share of the width, a crop has whole ones
+MAX_DENSE_STEP: Final = 0.4
+"""If a tiled watermark repeats within this share of the width, every crop shows a whole tile."""
+
 Run = Callable[[Step, dict[str, bytes]], Awaitable[Output]]
 
 
@@ -44,15 +47,16 @@ async def watermarked_crop(
     source_data = await blobs.read(source.key)
     cropped = await run(Step(RESIZE, parameters), {ORIGINAL: source_data})
     (crop,) = cropped.pictures
-    shown_share = cropped.facts.get(WATERMARK_SHARE, 0)
+    shown_share = cropped.facts.get(WATERMARK_SHARE, 0)  # how much of the watermark the crop shows
     if shown_share == 1:
         return crop.data
 
     fields = vars(style) | await _drawn_content(photo, name, style, owners)
     fields["renditions"] = (crop.name,)
     fields["encoding"] = Encoding()
-    fields["unmarked"] = "withheld"  # so that even the smallest crop gets a watermark
-    if shown_share:  # keep clear of the rest of the first watermark
+    # With this setting, the stage draws the watermark even if the crop is too small to read it.
+    fields["unmarked"] = "withheld"
+    if shown_share:  # a part of the first watermark remains, so draw the new one elsewhere
         fields["position"] = "top-right" if "bottom" in style.position else "bottom-right"
     crop_preset = preset.model_copy(update=fields)
     step = Step(WATERMARK, crop_preset.model_dump(mode="json"))
@@ -92,7 +96,9 @@ def _shows_whole_tiles(picture: SizedPicture, style: WatermarkStyle) -> bool:
         return False
     tile_step = style.scale * (1 + style.tile.gap)
     crop_share = picture.size.max_width(picture.source) / picture.source.width
-    return tile_step <= MAX_DENSE_STEP * min(1, 2 * crop_share)  # less for a part of a panorama
+    # A crop of less than half the width, as from a panorama, needs proportionally denser tiles.
+    max_step = MAX_DENSE_STEP * min(1, 2 * crop_share)
+    return tile_step <= max_step
 
 
 def _crop_parameters(picture: SizedPicture, source_format: str) -> dict[str, Any]:
@@ -109,17 +115,20 @@ async def _drawn_content(
 ) -> dict[str, Any]:
     """Return the parameters that repeat the watermark on the copy of the rendition *name*.
 
-    The owner's current name or logo may be another, which moderation has not seen.
+    Use the text or logo that was drawn then. The owner may have changed their name or logo since,
+    and moderation has not seen the new one.
     """
     date = photo.taken_at or photo.created_at.isoformat()
     values = {"year": date[:4]}
     fields: dict[str, Any] = {"placeholder_values": values}
     text = photo.watermarking.drawn_texts[name]
     digest = photo.watermarking.owner_logo
-    if text is None:
+    if text is None:  # the watermark is a logo
         if digest and owners and photo.owner is not None:
             fields["owner_logo_data"] = await owners.drawn_logo(photo.owner, digest)
-    elif text != style.text:  # as a placeholder's value, the text is wrapped but not expanded
+    elif text != style.text:
+        # Pass the text as the value of a placeholder. The stage then wraps its lines, but does not
+        # expand any braces in it.
         fields["text"] = "{creator}"
         values["creator"] = text
     return fields

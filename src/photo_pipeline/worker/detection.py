@@ -27,6 +27,7 @@ class PendingDetection:
 
     vectors: Vectors
     blocklist: MongoBlocklist
+    # Each finished stage that can change the verdict, with the arguments of ``add_stage``.
     _finished: list[tuple[str, Results, Callable[..., Change]]] = field(default_factory=list)
     _assumed: Moderation | None = None  # the verdict that the update expects to find
     _judged: dict[str | None, Change] = field(default_factory=dict)  # the final change, by stage
@@ -69,18 +70,25 @@ class PendingDetection:
         return True
 
     def _judge(self, moderation: Moderation | None, blocklist_label: str | None) -> None:
-        self._assumed, verdict_is_set = moderation, False
+        """Build the change that ends each finished stage, starting from the verdict *moderation*.
+
+        Each stage sees the verdict of the stage before it.
+        """
+        self._assumed = moderation
+        verdict_is_set = False
         for stage, results, done in self._finished:
             if stage == DETECT:
                 change = done(moderation=moderation, blocklist_label=blocklist_label)
             else:
                 photo = results.photo.model_copy(update={"moderation": moderation})
                 change = with_new_watermark(done(), photo, results.earlier_facts or {})
-            # All changes form one update, so only the first to set a verdict checks the stored one.
+            # All changes form one update. Only the first change that sets a verdict can expect the
+            # stored verdict; later changes build on a verdict that is not stored yet.
             if verdict_is_set:
                 change = replace(change, expects={})
             if "moderation" in change.sets:
-                verdict, verdict_is_set = change.sets["moderation"], True
+                verdict_is_set = True
+                verdict = change.sets["moderation"]
                 moderation = verdict and Moderation.model_validate(verdict)
             self._judged[stage] = change
 
@@ -92,16 +100,19 @@ class PendingDetection:
         ]
 
     def clear(self) -> None:
-        self._finished, self._judged = [], {}
+        self._finished = []
+        self._judged = {}
 
 
 async def store_vector(results: Results, vectors: Vectors) -> None:
     """Store or remove the vector, before the *results* of detection are recorded."""
-    photo, vector = results.photo, results.vector
+    photo = results.photo
+    vector = results.vector
     if results.reused:
         return
     if vector is not None and expects_vector(photo):
-        if len(vector) != VECTOR_BYTES:  # from a process that has decoded untrusted files
+        # Check the length, because the vector comes from a process that decodes untrusted files.
+        if len(vector) != VECTOR_BYTES:
             raise UnexpectedError(f"a vector of {len(vector)} bytes")
         await vectors.put(photo.id, photo.run, vector, recipe=photo.stages[DETECT].recipe)
     elif photo.run > 1:

@@ -47,18 +47,18 @@ class Failures:
                     return await self._retry(attempt, retry, error)
                 case GiveUp(reason):
                     return await self._fail(attempt, reason, error)
-        except (errors.RetryableError, errors.UnroutableError) as failure:
+        except (errors.RetryableError, errors.UnroutableError) as handling_error:
             # Unroutable: one of our queues was deleted; reconnecting declares it again.
-            log.warning("stage.returned", error=str(failure), cause=str(error))
+            log.warning("stage.returned", error=str(handling_error), cause=str(error))
             return AttemptResult.RETURNED
-        except Exception as failure:
+        except Exception as handling_error:
             # The failure cannot be recorded, for example because the status document is invalid.
             # Requeueing would repeat that for ever, so keep the message as a dead letter.
-            log.exception("stage.unhandled", error=str(failure), cause=str(error))
+            log.exception("stage.unhandled", error=str(handling_error), cause=str(error))
             try:
-                await self._dead_letter(attempt, failure)
-            except Exception as last:  # noqa: BLE001  # never lose the message
-                log.warning("stage.returned", error=str(last), cause=str(failure))
+                await self._dead_letter(attempt, handling_error)
+            except Exception as publish_error:  # noqa: BLE001  # never lose the message
+                log.warning("stage.returned", error=str(publish_error), cause=str(handling_error))
                 return AttemptResult.RETURNED
             return AttemptResult.UNHANDLED
 
@@ -82,16 +82,20 @@ class Failures:
         An earlier worker may have done any of these steps before it died.
         """
         log.error("stage.failed", code=reason.code, error=reason.message)
-        if attempt.replaces:  # no dead letter, because the file to replay it with is deleted
+        if attempt.replaces:
+            # Only the candidate has failed: the new file that was to replace the photo's original.
+            # That file will be deleted, so a dead letter could not be replayed.
             failed = candidate_failed(reason, attempt.message.stage)
             recorded = await self.recorder.apply(attempt, *attempt.pending_start, failed)
             if recorded.applied:
-                await self.publisher.work(attempt.message, trace=attempt.trace)  # ends the run
+                # Publish the message again. Its consumer sees the failure, and ends the run.
+                await self.publisher.work(attempt.message, trace=attempt.trace)
                 return AttemptResult.FAILED
             if recorded.photo.finished_at or recorded.photo.run != attempt.message.run:
-                return AttemptResult.OBSOLETE  # the file is gone because the run has ended
-            await self._dead_letter(attempt, error)
+                return AttemptResult.OBSOLETE  # the run has ended, and its file is gone
+            await self._dead_letter(attempt, error)  # the failure could not be recorded
             return AttemptResult.UNHANDLED
+
         with suppress(errors.UnknownPhotoError):  # then there is no status to record
             if result := await self._record(attempt, changes.stage_failed, reason, error):
                 return result
@@ -162,7 +166,7 @@ class Failures:
                 photo_id=delivery.correlation_id,
                 headers=headers,
             )
-        except Exception as failure:  # noqa: BLE001  # never lose the message
-            log.warning("message.returned", error=str(failure))
+        except Exception as publish_error:  # noqa: BLE001  # never lose the message
+            log.warning("message.returned", error=str(publish_error))
             return Settlement.REQUEUE
         return Settlement.ACK

@@ -1,4 +1,8 @@
-"""Make on-demand sizes when they are first requested."""
+"""Make on-demand sizes when they are first requested.
+
+Sizes and uploads share the sandbox's child processes. So while uploads arrive, the worker pauses
+between sizes. The cost of a size is its number of pixels, in units of MIN_PIXELS.
+"""
 
 import asyncio
 import json
@@ -30,11 +34,12 @@ from photo_pipeline.worker.sandbox.executor import Sandbox, Step
 log = structlog.get_logger()
 
 MAX_WAITING: Final = 1000  # beyond this, the largest size is dropped
-MAX_FRAMINGS: Final = 500  # remembered for photos whose run has recorded none
+MAX_FRAMINGS: Final = 500  # the size of the cache in ``_with_framing``
 MIN_PIXELS: Final = 150_000  # the unit of cost: smaller pictures are hardly quicker to make
 SHARE: Final = 0.25
 """During uploads, the worker pauses so that sizes get only this share of a child's time."""
-CREDIT_S: Final = 3.0  # a size may start this long before a pause ends, divided by its cost
+CREDIT_S: Final = 3.0
+"""A size may start CREDIT_S / cost seconds before a pause ends, so that small sizes wait less."""
 QUIET_S: Final = 2.0  # the pauses end after this time without uploads
 FLOOD_S: Final = 10.0
 FLOOD_SIZES: Final = 50
@@ -86,25 +91,28 @@ class Sizes:
         return max(urgency, key=urgency.__getitem__)
 
     async def run(self) -> Never:
+        """Make the waiting sizes, the most urgent first, with pauses for uploads."""
         pool = self.executor.pools[RESIZE]
-        resume_at = 0.0
+        resume_at = 0.0  # when the current pause ends
         while True:
             await self._arrival.wait()
             busy_since = time.monotonic()
             while self.waiting:
                 now = time.monotonic()
-                worked_s = pool.other_work_s
+                work_before_s = pool.other_work_s
                 request = self._most_urgent(now)
                 is_flood = len(self.waiting) > FLOOD_SIZES or now - busy_since > FLOOD_S
                 quiet_s = FLOOD_S if is_flood else QUIET_S
-                if now - pool.last_upload_at > quiet_s or resume_at < now:
+                uploads_have_stopped = now - pool.last_upload_at > quiet_s
+                if uploads_have_stopped or resume_at < now:
                     resume_at = now
                 credit_s = CREDIT_S / self._cost(request)
                 if resume_at - now > credit_s:
                     await asyncio.sleep(0.1)  # then choose again
                 else:
                     await self._try(request)
-                    resume_at += (pool.other_work_s - worked_s) / SHARE
+                    work_s = pool.other_work_s - work_before_s
+                    resume_at += work_s / SHARE
             self._arrival.clear()
 
     async def _try(self, request: SizeMessage) -> None:
@@ -127,11 +135,13 @@ class Sizes:
         data = await self._render(picture)
         await make_room(photo, key, len(data), self.blobs, self.uses)
         await self.blobs.write(key, data)
+
+        # The photo may have been deleted or edited while the size was made.
         current_photo = await self.photos.get(photo.id)
         current = _requested_picture(current_photo, request)
         if not current or size_key(current) != key or current.photo.last_edit != photo.last_edit:
             await self.blobs.delete(key)  # the cleanup after a deletion or edit may have missed it
-        else:  # another worker may have stored a size meanwhile
+        else:  # make room again, because another worker may have stored a size meanwhile
             await make_room(photo, key, len(data), self.blobs, self.uses)
 
     async def _run(self, step: Step, inputs: dict[str, bytes]) -> Output:
@@ -139,7 +149,10 @@ class Sizes:
             return await anext(outputs)
 
     async def _with_framing(self, picture: SizedPicture) -> SizedPicture:
-        """Add what the run has not recorded, such as the framing of a photo of release 0.4.0."""
+        """Return *picture* with its framing: the faces and salient areas that position a crop.
+
+        Compute the framing if the photo's run has not recorded all of it, as in release 0.4.0.
+        """
         source = picture.framing_source
         if source is None:
             return picture
@@ -168,7 +181,11 @@ class Sizes:
 
 
 def _requested_picture(photo: Photo, request: SizeMessage) -> SizedPicture | None:
-    """Return the picture of *request*, with the key under which an older API expects it."""
+    """Return the picture of *request*, or None if the photo has no such size.
+
+    The framing version affects the storage key. An API of an older release requests an older
+    version, and looks for the picture under that key.
+    """
     size = Size.parse(request.size)
     picture = sized_picture(photo, size, request.format) if size else None
     if picture is None:

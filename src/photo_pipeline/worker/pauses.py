@@ -18,8 +18,11 @@ class Pauses:
     """The paused ``stages``, as this process last read them.
 
     Stages in ``downloading`` wait for their models, and are paused in this process only. If the
-    download fails, they resume. While ``awaits_face_model`` is set, photos to blur still wait.
-    While ``awaits_ocr_model`` is set, photos whose text must be read wait, and set ``ocr_wanted``.
+    download fails, these stages resume, and only the photos that need a missing model wait:
+
+    - While ``awaits_face_model`` is set, photos whose faces must be blurred wait.
+    - While ``awaits_ocr_model`` is set, photos whose text must be read wait. The first such photo
+      sets the event ``ocr_wanted``, which requests the download of that model.
     """
 
     def __init__(self, store: MongoStagePauses, metrics: Metrics) -> None:

@@ -1,4 +1,9 @@
-"""Update the status document and publish the change."""
+"""Update the status document and publish the change.
+
+The run of a replacement processes a candidate: a new file that is to replace the photo's original.
+Its stages see the photo as if the candidate were the original, and their changes are redirected to
+the candidate's part of the status document.
+"""
 
 from dataclasses import dataclass
 
@@ -61,5 +66,6 @@ class Recorder:
 
 
 def _seen_by(attempt: Attempt, photo: Photo) -> Photo:
-    # The outcome event of an earlier run must not show the candidate of this one.
+    """Return *photo* with its candidate in place, if *attempt* belongs to the current run."""
+    # An attempt of an earlier run may still publish its outcome, which must not show the candidate.
     return with_candidate(photo) if photo.run == attempt.message.run else photo

@@ -1,5 +1,9 @@
 """End the run of a replacement: swap the candidate in, delete the files left over, and publish.
 
+A replacement gives a photo a new original. The new file is the candidate: it passes through all
+stages while the photo keeps its old pictures. The swap then makes the candidate the original. If a
+stage fails, the candidate is given up, and the photo stays as it was.
+
 Every step can be repeated. The run ends last, so that no other run writes files meanwhile.
 """
 
@@ -34,24 +38,26 @@ async def end_replacement(
     blocklist: MongoBlocklist,
     has_archive: HasArchive,
 ) -> None:
-    """Call this after the last stage, or once the candidate was given up."""
+    """End the run after its last stage, or after the candidate was given up."""
     photo_id = attempt.message.photo_id
     run = attempt.message.run
-    # List before reading the photo, so that a late worker sees no files of a later run.
+    # List the files before reading the photo. If the photo is then still in this run, the list
+    # cannot contain files of a later run, which must not be deleted.
     stored_keys = await _keys_without_sizes(photo_id, blobs)
     photo = await recorder.photos.get(photo_id)
 
-    # The swap is not applied if the photo has changed since it was read.
+    # Retry the swap until it applies: it does not if the photo has changed since it was read.
     while photo.run == run and photo.pending_candidate:
         photo = await _swap(photo, attempt, recorder, blocklist, has_archive)
 
     is_running = photo.run == run and photo.status is PhotoStatus.PROCESSING
     if is_running and photo.candidate:
-        if photo.original == photo.candidate.original:
+        is_swapped_in = photo.original == photo.candidate.original
+        if is_swapped_in:
             await _complete_swap(photo, photo.candidate, recorder, blobs)
             error = None
         else:
-            error = photo.candidate.earlier_error
+            error = photo.candidate.earlier_error  # the photo's error from before the replacement
         await remove_former_originals(photo, recorder.photos, blobs)
         for key in sorted(stored_keys - needed_keys(photo)):
             await blobs.delete(key)
@@ -64,7 +70,7 @@ async def end_replacement(
 
 
 async def _keys_without_sizes(photo_id: str, blobs: Blobs) -> set[str]:
-    """List the files of a photo. Its on-demand sizes stay valid if the candidate fails."""
+    """List a photo's files, except on-demand sizes, which stay valid if the candidate fails."""
     keys = []
     for folder in photo_prefixes(photo_id):
         keys += await blobs.keys_under(folder)
@@ -80,14 +86,17 @@ async def _swap(
 ) -> Photo:
     """Try to swap the candidate in, or give it up. Return the photo as it is stored afterwards."""
     at = decision_time(photo)
-    new = replacing.after_swap(photo, at)
-    label = await label_to_hold(new, blocklist)
-    archives = await has_archive()
-    swap = replacing.candidate_swapped(photo, new, label, has_archive=archives, at=at)
+    swapped_photo = replacing.after_swap(photo, at)
+    label = await label_to_hold(swapped_photo, blocklist)
+    archive_exists = await has_archive()
+    swap = replacing.candidate_swapped(
+        photo, swapped_photo, label, has_archive=archive_exists, at=at
+    )
     try:
         replacing.require_replaceable(photo)
         result = await recorder.record(attempt, swap)
-    except (PreservedError, QuotaExceededError) as error:  # this has changed since the request
+    except (PreservedError, QuotaExceededError) as error:
+        # Since the request, the photo has been preserved, or its owner's quota has run out.
         failed = replacing.candidate_failed(stage_error(error), attempt.message.stage)
         result = await recorder.record(attempt, failed)
     return result.photo

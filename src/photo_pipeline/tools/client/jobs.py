@@ -115,7 +115,7 @@ async def _read_trash_s(url: str, headers: Headers) -> float:
 async def _warn_of_unknown_presets(
     url: str, headers: Headers, values: Sequence[str], console: Console
 ) -> None:
-    """Only warn, because photos may still have a preset that has been removed."""
+    """Warn of unknown presets. They are no error, because photos may have a removed preset."""
     async with open_service(url, headers) as service:
         document = await service.call("GET", "presets")
     known = [preset["name"] for preset in document["presets"]]
@@ -187,7 +187,7 @@ async def change_job(url: str, headers: Headers, job_id: str, state: str) -> int
 
 def _row(job: Json) -> Sequence[Sequence[str]]:
     terms = ", ".join(f"{name}={_format_term(value)}" for name, value in job["photos"].items())
-    end = job["finished_at"] or job["ends_at"]
+    end = job["finished_at"] or job["ends_at"]  # ``ends_at`` is an estimate
     estimate_prefix = "about " if end and not job["finished_at"] else ""
     began = job.get("begins_at") or job["created_at"]
     return (

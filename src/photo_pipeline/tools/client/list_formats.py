@@ -52,7 +52,8 @@ def read_entries(file: Iterator[str]) -> Iterator[Entry]:
     """Yield the entries in the lines of *file*; raise ValueError if the whole list is unusable."""
     lines = chain([next(file, "").removeprefix(_BOM)], file)
     numbered = enumerate(lines, 1)
-    head: list[tuple[int, str]] = []  # the first numbered lines, which reveal the format
+    # Read ahead to detect the format. ``head`` begins after any blank lines and comments.
+    head: list[tuple[int, str]] = []
     for number, line in numbered:
         is_comment = line.startswith(_COMMENT_PREFIXES) and not _PHOTO.search(line)
         if line.strip() and not is_comment:
@@ -60,7 +61,8 @@ def read_entries(file: Iterator[str]) -> Iterator[Entry]:
             break
     head_lines = [line for _, line in head]
     first_line = head_lines[0].strip() if head_lines else ""
-    text = (line for _, line in chain(head, numbered))
+    text = (line for _, line in chain(head, numbered))  # the head again, then all other lines
+
     if "\0" in first_line:
         yield from _numbered_entries(filter(None, _split_at_nul(text)))
         return
@@ -81,6 +83,7 @@ def read_entries(file: Iterator[str]) -> Iterator[Entry]:
 
 
 def _entry(position: str, parse: Callable[..., str | Mapping[str, Any]], *raw: Any) -> Entry:
+    """Return an entry whose value is ``parse(*raw)``, or the error that *parse* has raised."""
     try:
         return Entry(position, parse(*raw))
     except (ValueError, RecursionError) as error:
@@ -155,8 +158,8 @@ def _split_at_nul(lines: Iterable[str]) -> Iterator[str]:
 def _find_header(lines: Sequence[str]) -> _Header | None:
     """Return the header among *lines*, or None for a plain list.
 
-    Lines above the header are ignored as a title. So the search ends at a line that names a photo,
-    which would otherwise be lost.
+    Lines above the header are ignored as a title. A line that names a photo must not be ignored,
+    so the search for the header ends there.
     """
     declared_separator = ""
     has_header_without_location = False

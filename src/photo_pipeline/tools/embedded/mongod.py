@@ -23,7 +23,7 @@ BUILDS = {
     ("Linux", "x86_64"): "mongodb=7.0.34 he2e579a_0"
     "[sha256=e2523cbf427a07a7a5293eba335c6ee44c506690d69591bec095ab679e97535d]"
 }
-PORTS = 1
+PORTS = 1  # the number of ports that mongod needs
 DATABASE = "photo_pipeline"
 USER = "photo_pipeline"
 CACHE_GB = 0.25  # mongod's minimum; its default is half of the machine's memory

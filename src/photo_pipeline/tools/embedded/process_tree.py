@@ -13,6 +13,7 @@ POLL_S = 0.05  # short compared with a start; costs less than one percent of a c
 
 
 def find_process(pid: int, folder: Path) -> psutil.Process | None:
+    """Return the process *pid* if it runs in *folder*; another program may have reused the pid."""
     with suppress(psutil.Error):
         process = psutil.Process(pid)
         if process.cwd() == str(folder):

@@ -67,8 +67,11 @@ def find_rabbitmq() -> Path | None:
         folders.append(Path(on_path).resolve().parent)
     folders.extend(map(Path, OTHER_FOLDERS))
     # The real script reads the file rabbitmq-env beside it; a wrapper has none.
-    real = (folder for folder in folders if (folder / "rabbitmq-env").is_file())
-    return next((folder for folder in real if os.access(folder / "rabbitmq-server", os.X_OK)), None)
+    for folder in folders:
+        is_real = (folder / "rabbitmq-env").is_file()
+        if is_real and os.access(folder / "rabbitmq-server", os.X_OK):
+            return folder
+    return None
 
 
 async def start_rabbitmq(scripts: Path, folder: Path, first_port: int = 0) -> RabbitMQ:

@@ -17,9 +17,9 @@ FOLDERS = ("home", "log", "conf", "schema")
 AMQP_HEADER = b"AMQP\x00\x00\x09\x01"
 METHOD_FRAME = b"\x01"  # the broker responds to the header with connection.start
 PROBE_TIMEOUT_S = 2.0  # longer than a busy broker needs for one frame
-# The database, as the node reaches it through its working directory. RabbitMQ 3.10 cannot use every
-# real path: its quorum queues crash on characters beyond Latin-1, and its check of free disk space
-# fails on a space and hangs on an apostrophe.
+# This path leads to the database through the node's working directory. It replaces the real path,
+# which RabbitMQ 3.10 cannot always use: its quorum queues crash on characters beyond Latin-1, and
+# its check of free disk space fails on a space and hangs on an apostrophe.
 PLAIN_DATABASE = Path("/proc/self/cwd/mnesia")
 # Matches a queue's data_dir: a string, or a list of code points if the path is not Latin-1.
 QUEUE_FOLDER = re.compile(rb'(data_dir =>\s*)(?:"(?:[^"\\]|\\.)*"|\[[\d,\s]*\])')

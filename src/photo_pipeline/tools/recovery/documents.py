@@ -28,7 +28,9 @@ from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
 async def wait_for_new_files(photos: Photos, blobs: Blobs) -> None:
     """Wait until the originals without a document are too old to be uploads in progress."""
     unknown = {id_ async for id_, _ in unknown_photos(photos, blobs, any_age=True)}
-    old_enough = {id_ async for id_, _ in unknown_photos(photos, blobs)} if unknown else set()
+    if not unknown:
+        return
+    old_enough = {id_ async for id_, _ in unknown_photos(photos, blobs)}
     if new := unknown - old_enough:
         seconds = inventory.MIN_AGE.total_seconds()
         message = (

@@ -19,14 +19,16 @@ async def describe_recovery(missing: MissingTakedowns) -> list[str]:
     blobs = missing.blobs
     records = await missing.of_owners() + await missing.of_photos()
     kinds = Counter(record.kind for record in records)
+
     counts = {f"takedowns to reapply, {kind}": kinds[kind] for kind in TakedownKind}
-    counts["deletions to skip"] = len(missing.assumed)
+    counts["deletions to skip"] = len(missing.assumed)  # each assumed record undoes a deletion
     removable = [photo.id async for photo in deleted_with_files(photos, blobs)]
     counts["deleted photos whose files would be removed again"] = len(removable)
     incomplete = [photo.id async for photo, _ in incomplete_photos(photos, blobs)]
     counts["photos that lack files"] = len(incomplete)
     unknown = [id_ async for id_, _ in unknown_photos(photos, blobs, any_age=True)]
     counts["stored photos without a status document"] = len(unknown)
+
     lines = [f"{what}: {count}" for what, count in counts.items() if count]
     if deletions := [each for each in records if each.kind is TakedownKind.DELETED]:
         lines.append("deletions by period, for --skip-deletions:")
@@ -35,6 +37,7 @@ async def describe_recovery(missing: MissingTakedowns) -> list[str]:
 
 
 def _bursts(deletions: Sequence[Takedown]) -> Iterator[list[Takedown]]:
+    """Group *deletions* by time; a pause of more than MAX_PAUSE begins a new group."""
     burst: list[Takedown] = []
     for deletion in sorted(deletions, key=lambda each: each.at):
         if burst and deletion.at - burst[-1].at > MAX_PAUSE:

@@ -57,6 +57,7 @@ async def recover(
         if not yes:
             others = await other_databases(blobs, await MongoStorageRecords(database).find())
         missing = MissingTakedowns(mongo_stores(database), blobs, shared=bool(others))
+        # To skip a deletion, add a later takedown record that restores the photo.
         undoing = await undoing_records(missing, skip_deletions) if skip_deletions else []
         if dry_run:
             assumed = {record.subject: record for record in undoing}
@@ -98,10 +99,16 @@ async def _repair(
     *,
     skipped: int,
 ) -> int:
+    """Run the repairs, print their results, and return the exit status.
+
+    *others* names the other databases that use this storage. *skipped* counts skipped deletions.
+    """
     photos = takedowns.stores.photos
     blobs = takedowns.blobs
     archive = takedowns.archive
-    await takedowns.sources.note_recovery()  # before any change has an event
+
+    # Note the recovery before any change, so that new events do not reuse the ids of lost events.
+    await takedowns.sources.note_recovery()
     # Repeat takedowns first, so that later steps recreate nothing that was taken down.
     owners_erased = await takedowns.repeat_owner_erasures()
     repeated = await takedowns.repeat_all()
@@ -114,13 +121,15 @@ async def _repair(
             f"PHOTO_MONGO_URL names {database.name}. Correct it; or, if the other database is "
             "lost and its photos belong here, run again with --yes"
         )
-    if not others:  # their uploads are unknown here
+
+    if not others:  # in a shared storage, unknown parts may belong to another database's uploads
         await remove_lost_upload_parts(takedowns.sources, blobs)
     replaced = await replace_files(photos, blobs, archive)
     without_vector = await replace_vectors(photos)
-    await takedowns.stores.search_progress.begin_generation()
+    await takedowns.stores.search_progress.begin_generation()  # resynchronizes the search index
     # Recount usage: a dump reads collections one by one, so its counts may be inconsistent.
     await OwnerUsage(database).invalidate()
+
     created = 0
     failed = 0
     unknown = 0
@@ -129,7 +138,9 @@ async def _repair(
         created, failed = await create_documents(takedowns, settings, preset=preset)
     else:
         unknown = len([photo async for photo in unknown_photos(photos, blobs)])
-    await TakedownCount(blobs, database).catch_up()  # last, because it lets the roles work
+    # Record that the database has all takedowns again. Do this last: the roles then resume work.
+    await TakedownCount(blobs, database).catch_up()
+
     for photo in replaced.lost:
         where = "here and in the archive" if archive else "and PHOTO_ARCHIVE_URL is not set"
         print(f"{photo.id}: {photo.original} is missing {where}", file=sys.stderr)  # noqa: T201
@@ -152,4 +163,5 @@ async def _repair(
     }
     found = [f"{what}: {count}" for what, count in results.items() if count]
     print("\n".join(found or ["nothing to recover"]))  # noqa: T201  # the result
-    return 1 if replaced.lost or failed or unknown or takedowns.unknown_presets else 0
+    has_problems = replaced.lost or failed or unknown or takedowns.unknown_presets
+    return 1 if has_problems else 0

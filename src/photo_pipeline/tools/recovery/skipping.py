@@ -37,6 +37,7 @@ def parse_period(text: str) -> Period:
     if not separator:
         raise SettingsError("--skip-deletions: must be FROM..TO, such as 2026-12-24..2026-12-24")
     try:
+        # A date or time stands for a span, such as a whole day: take FROM's begin and TO's end.
         begin, _ = parse_times(first)
         _, end = parse_times(last)
     except ValueError as error:
@@ -54,14 +55,14 @@ async def undoing_records(missing: MissingTakedowns, period: Period) -> list[Tak
         records_by_photo = await list_takedowns(shard, missing.blobs)
         for photo_id, records in records_by_photo.items():
             deletion = standing_deletion(records)
-            is_erased = latest(records, TakedownKind.ERASED, TakedownKind.ERASED_BY_OWNER)
-            is_skipped = deletion and begin <= deletion.at < end and not is_erased
+            erasure = latest(records, TakedownKind.ERASED, TakedownKind.ERASED_BY_OWNER)
+            is_skipped = deletion and begin <= deletion.at < end and not erasure
             if not is_skipped:
                 continue
             photo = await find_photo(missing.stores.photos, photo_id)
-            if photo is None and missing.shared:  # it may be another installation's
-                continue
-            if await _can_return(photo_id, photo, missing.blobs):
+            if photo is None and missing.shared:
+                continue  # the storage is shared, so the photo may belong to another installation
+            if await _is_restorable(photo_id, photo, missing.blobs):
                 undoing.append(Takedown(subject=photo_id, kind=TakedownKind.RESTORED, at=utc_now()))
             else:
                 _warn(f"{photo_id}: stays deleted, because the backup does not have this photo")
@@ -71,7 +72,7 @@ async def undoing_records(missing: MissingTakedowns, period: Period) -> list[Tak
 
 
 async def stop_deleting_jobs(jobs: MongoJobs, period: Period) -> None:
-    """Stop the unfinished deletions of the backup, which would delete those photos again."""
+    """Stop the backup's unfinished deletion jobs, which would delete the restored photos again."""
     before = None
     while page := await jobs.page(before, PAGE):
         for job in page:
@@ -82,7 +83,7 @@ async def stop_deleting_jobs(jobs: MongoJobs, period: Period) -> None:
         before = page[-1].id
 
 
-async def _can_return(photo_id: str, photo: Photo | None, blobs: Blobs) -> bool:
+async def _is_restorable(photo_id: str, photo: Photo | None, blobs: Blobs) -> bool:
     if photo is None:  # it was uploaded after the backup of the database
         return await has_original(photo_id, blobs)
     return photo.status is not PhotoStatus.DELETED or photo.restorable_until is not None

@@ -84,15 +84,18 @@ class TakedownRecovery:
             records = await list_takedowns(shard, self.blobs)
             erased = {}
             for photo_id in photo_ids:
+                history = records.get(photo_id, ())
                 # Skip a photo that got a new owner during this erasure: it has a SPARED record.
-                spared = takedowns.latest(records.get(photo_id, ()), TakedownKind.SPARED)
-                if spared is None or spared.at < erasure.at:
-                    kind = TakedownKind.ERASED
-                    erased[photo_id] = [Takedown(subject=photo_id, kind=kind, at=erasure.at)]
-                    if takedowns.latest(records.get(photo_id, ()), TakedownKind.PRESERVED):
-                        # The erasure may have to wait, even for a new status document.
-                        await record_takedowns(erased[photo_id], self.blobs)
-                        erased[photo_id] += records[photo_id]
+                spared = takedowns.latest(history, TakedownKind.SPARED)
+                if spared is not None and spared.at >= erasure.at:
+                    continue
+                photo_erasure = Takedown(subject=photo_id, kind=TakedownKind.ERASED, at=erasure.at)
+                erased[photo_id] = [photo_erasure]
+                if takedowns.latest(history, TakedownKind.PRESERVED):
+                    # A preservation may postpone the erasure, and the photo may not have a status
+                    # document yet. Store the erasure's record, so that later steps find it.
+                    await record_takedowns(erased[photo_id], self.blobs)
+                    erased[photo_id] += history
             await self.repeat(await self.missing.among(erased))
 
     async def _disown(self, owner: str) -> None:
@@ -163,7 +166,10 @@ class TakedownRecovery:
         return len(records)
 
     async def _awaits_document(self, record: Takedown) -> bool:
-        """Return whether *record* moves a photo to the trash that has only its files so far."""
+        """Return whether *record* must wait until its photo's status document is recreated.
+
+        That is the case if it moves a photo to the trash that has files, but no document yet.
+        """
         if not takedowns.keeps_in_trash(record):
             return False
         if await find_photo(self.stores.photos, record.subject) is not None:
@@ -173,8 +179,10 @@ class TakedownRecovery:
     async def _remove(self, record: Takedown) -> None:
         """Delete a photo again; for an erasure, also remove its personal data."""
         stores = self.stores
+        # If the database lacks the photo, delete an empty placeholder instead. A placeholder has
+        # nothing to restore, so drop the record's details, which could keep it in the trash.
         if await stores.photos.insert(restoring.placeholder(record.subject)):
-            record = record.model_copy(update={"details": TakedownDetails()})  # nothing to restore
+            record = record.model_copy(update={"details": TakedownDetails()})
 
         async def decide(photo: Photo) -> list[Change]:
             is_deleted = photo.status is PhotoStatus.DELETED
@@ -185,7 +193,7 @@ class TakedownRecovery:
             is_full_erasure = record.kind is TakedownKind.ERASED  # else only the owner's own data
             scope = ErasureScope.ALL if is_full_erasure else ErasureScope.OWNER_DATA
             if await stores.photos.retention.defer_erasure(photo, scope):
-                return
+                return  # the photo is preserved, and will be erased when the preservation ends
             await empty_trash(photo, stores.photos, self.blobs)
             await stores.photos.vectors.remove(photo.id, photo.run)
             await stores.dead_letters.erase([photo.id], utc_now())
@@ -207,7 +215,8 @@ class TakedownRecovery:
             return
         hashes = record.details.model_dump(include=takedowns.BLOCKLIST_HASHES)
         id_ = record.subject
-        photo_id = id_ if is_photo_id(id_) else None  # else the entry of a replaced picture
+        # The blocklist entry of a replaced picture has an id that is not a photo id.
+        photo_id = id_ if is_photo_id(id_) else None
         entry = BlocklistEntry(id=id_, label=LABEL, photo_id=photo_id, at=record.at, **hashes)
         await self.stores.blocklist.put([entry])
 
@@ -225,7 +234,8 @@ class TakedownRecovery:
             change = restoring.repeated_restriction(photo, record, planned, label)
             return [change] if change else []
 
-        if not (await update_photo(stores.photos, record.subject, decide)).applied:
+        result = await update_photo(stores.photos, record.subject, decide)
+        if not result.applied:
             await stores.purges.owe(record.subject, record.at)
             await self.sources.note_takedown(record.subject, record.at)
 
@@ -265,7 +275,11 @@ class TakedownRecovery:
         return [restoring.repeated_verdict(photo, record, label)]
 
     async def _replacement(self, photo: Photo, record: Takedown) -> OriginalFile:
-        """Return the new original. If it is lost, the old picture must still not come back."""
+        """Return the original that the replacement *record* has put in place.
+
+        If that file is lost, return a file with a key that does not exist, because the replaced
+        picture must not come back.
+        """
         subfolder = record.details.subfolder
         originals, _ = photo_prefixes(photo.id)
         folder = f"{originals}/{subfolder}"

@@ -102,7 +102,8 @@ async def running_fleet(
 ) -> AsyncIterator[Mapping[str, RoleProcess]]:
     """Keep *processes* (name → roles) running; API replicas listen on *ports*."""
     free_ports = iter(ports)
-    # Other settings of this process may name the servers of a real installation.
+    # Do not pass on our own PHOTO_ settings, which may name the servers of a real installation.
+    # The only exception is the choice of the NSFW model.
     inherited = {
         name: value
         for name, value in os.environ.items()

@@ -44,7 +44,7 @@ async def connect_all(urls: Sequence[str], stack: AsyncExitStack) -> list[Client
     """
     deadline = asyncio.get_running_loop().time() + START_TIMEOUT_S
     services: list[Client] = []
-    while len(services) < len(urls):
+    while len(services) < len(urls):  # retry each URL until its replica has started
         next_url = urls[len(services)]
         try:
             services.append(await stack.enter_async_context(connected(next_url)))
@@ -75,7 +75,7 @@ async def reprocess_all(plan: Plan, services: Sequence[Client]) -> None:
     """When half of the photos are uploaded, start a job that reprocesses them."""
     await asyncio.sleep(plan.duration_s / 2)
     body = {"action": "reprocess", "photos": {}}
-    for tries, service in enumerate(cycle(services), 1):
+    for tries, service in enumerate(cycle(services), 1):  # retry until a replica accepts the job
         with suppress(RefusedError, UnreachableError, UnexpectedAnswerError):
             await service.call("POST", "jobs", body=body)
             return
@@ -92,6 +92,7 @@ def _create(seed: int, number: int, file: Path) -> str:
 async def _upload(
     file: Path, checksum: str, key: str, services: Sequence[Client], load: Load
 ) -> None:
+    """Upload *file*, retrying on each of the *services* in turn; record the result in *load*."""
     deadline = asyncio.get_running_loop().time() + UPLOAD_TIMEOUT_S
     for tries, service in enumerate(cycle(services), 1):
         try:

@@ -50,7 +50,8 @@ async def _is_finished(pipeline: RunningPipeline, load: Load) -> bool:
         return False
     if await pipeline.jobs.to_do():
         return False
-    if await pipeline.photos.page(Selection(statuses=UNFINISHED), 1):
+    unfinished_photos = await pipeline.photos.page(Selection(statuses=UNFINISHED), 1)
+    if unfinished_photos:
         return False
     messages = await _messages(pipeline)
     return not any(messages.values())

@@ -52,7 +52,7 @@ PROBE_KEY: Final = "tmp/soak"
 RETRY_DELAYS_S: Final = "0.5,1,2,4"  # growing like the defaults, but short
 READY_POLL_S: Final = 0.5
 
-NAME: Final = "soak.outcomes"
+NAME: Final = "soak.outcomes"  # the test's own queue, which receives every outcome event
 LIMITS: Final = ConsumerLimits(prefetch=100, handling_s=10.0, grace_s=5.0)
 
 

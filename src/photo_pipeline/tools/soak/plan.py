@@ -151,6 +151,7 @@ def _server_faults(rng: random.Random, duration_s: float, server: str) -> Iterat
 
 
 def _times(rng: random.Random, duration_s: float, interval_s: float) -> Iterator[float]:
+    """Divide *duration_s* into slots of about *interval_s*, and yield a random time in each."""
     count = max(1, int(duration_s / interval_s))
     slot_s = duration_s / count
     for number in range(count):
@@ -159,5 +160,6 @@ def _times(rng: random.Random, duration_s: float, interval_s: float) -> Iterator
 
 
 def _choose(rng: random.Random, durations_s: Sequence[float], max_s: float) -> float:
+    """Return a random duration of at most *max_s*, or the first duration if none is that short."""
     fitting_s = [each for each in durations_s if each <= max_s]
     return rng.choice(fitting_s or [durations_s[0]])

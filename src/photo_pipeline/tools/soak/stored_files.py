@@ -66,7 +66,7 @@ async def scan(
 
 async def _damages(blobs: Blobs, photo: Photo, uploads: Mapping[str, str]) -> list[str]:
     found = []
-    if uploads.get(photo.id, photo.sha256) != photo.sha256:
+    if photo.id in uploads and uploads[photo.id] != photo.sha256:
         found.append("the SHA-256 in the document is not that of the upload")
     for key, recorded in recorded_files(photo).items():
         try:

@@ -124,6 +124,16 @@ def judge(evidence: Evidence) -> SoakResult:
     events = evidence.events
     ended = {id_: photo for id_, photo in photos.items() if photo.status in ENDED}
     losses = {id_: list(_losses(id_, evidence)) for id_ in sorted({*accepted, *photos})}
+
+    duplicate_outcomes = {}
+    redelivered_outcomes = 0
+    for photo_id, deliveries_by_event in events.items():
+        distinct_events = len(deliveries_by_event)
+        expected_events = photos[photo_id].run if photo_id in photos else 1  # one for each run
+        if distinct_events > expected_events:
+            duplicate_outcomes[photo_id] = sorted(deliveries_by_event)
+        redelivered_outcomes += sum(deliveries_by_event.values()) - distinct_events
+
     return SoakResult(
         photos=evidence.planned,
         accepted=len(accepted),
@@ -131,11 +141,7 @@ def judge(evidence: Evidence) -> SoakResult:
         terminal=len(ended.keys() & accepted.keys()),
         lost={id_: reasons for id_, reasons in losses.items() if reasons},
         stuck=[_stuck(photo, evidence) for id_, photo in photos.items() if id_ not in ended],
-        duplicate_outcomes={
-            id_: sorted(found)
-            for id_, found in events.items()
-            if len(found) > (photos[id_].run if id_ in photos else 1)  # one event is due per run
-        },
+        duplicate_outcomes=duplicate_outcomes,
         failed={
             id_: f"{photo.error.code}: {photo.error.message}" if photo.error else "without a reason"
             for id_, photo in ended.items()
@@ -144,7 +150,7 @@ def judge(evidence: Evidence) -> SoakResult:
         unnamed_files=evidence.files.unreferenced,
         messages_left={queue: count for queue, count in evidence.messages.items() if count},
         malformed_outcomes=evidence.malformed,
-        redelivered_outcomes=sum(sum(found.values()) - len(found) for found in events.values()),
+        redelivered_outcomes=redelivered_outcomes,
         originals_of_cut_uploads=len(evidence.files.interrupted),
         temporary_files=evidence.files.temporary,
         repeated_runs=sum(photo.run - 1 for photo in photos.values()),

@@ -24,7 +24,7 @@ class UploadedPhotos:
     """Finds existing photos, and tracks which source each photo belongs to."""
 
     def __init__(self) -> None:
-        self._sources: dict[str, bytes] = {}
+        self._sources: dict[str, bytes] = {}  # the hash of the source's name, by photo id
         self._can_search = True
         self.has_journal = False
 
@@ -58,6 +58,7 @@ class UploadedPhotos:
         is_list_row = source.fields and not source.derived_folder
         if is_list_row and not (self._can_search or self.has_journal):
             notify(_NO_SEARCH_NOTICE)
+
         folder = plain_folder(identity.get("folder", ""))
         # A folder from a list must match exactly. A folder derived from the path depends on the
         # command's argument, so only its end must match. Without a folder, any folder matches.
@@ -76,7 +77,8 @@ class UploadedPhotos:
             if match := await _match(service, photo, source, identity):
                 matches.append(match)
                 if match.is_from_folder and match.is_complete:
-                    break
+                    break  # no other photo can rank higher
+
         for match in sorted(matches, key=lambda each: each.rank, reverse=True):
             if match.is_usable and self.assign(match.id, source.name):
                 return match.id
@@ -136,7 +138,11 @@ def is_same_name(one: str | None, other: str | None) -> bool:
 
 
 def _comparable(path: str | None) -> str:
-    """Return *path* without joiners, which earlier releases have replaced."""
+    """Return *path* in a form that is the same for all releases.
+
+    Earlier releases replaced invisible characters, such as the zero-width joiner. So treat these
+    characters and the replacement character U+FFFD as spaces.
+    """
     text = "".join(c if c.isprintable() and c != "\ufffd" else " " for c in path or "")
     return plain_folder(text) or ""
 
@@ -165,11 +171,12 @@ async def _match(
         photo = await service.status(summary["id"])
         point = parse_point(identity.get("focal_point", ""))
         required_metadata = json.loads(identity.get("metadata") or "{}")
-        if not (
+        has_identity_values = (
             required_metadata.items() <= photo.metadata.items()
             and identity.get("alt_text", photo.alt_text) == photo.alt_text
             and (not point or point == photo.focal_point)
-        ):
+        )
+        if not has_identity_values:
             return None
         shared = own.keys() & photo.metadata.keys()
         # Compare as text, because a table has "7" where JSON has 7.

@@ -141,6 +141,11 @@ class _SourceQueue:
 
 @dataclass(slots=True, kw_only=True)
 class _Batch:
+    """Runs two kinds of tasks, which the queue ``accepted`` connects.
+
+    Uploaders send the files. Followers wait for the outcomes of the accepted photos.
+    """
+
     service: client.Client
     fetcher: Fetcher
     options: SubmitOptions
@@ -204,7 +209,7 @@ class _Batch:
             self._report(index, replace(progress, phase=Phase.SAVING) if saving else progress)
 
         get_result = await_outcome if self.options.waits else confirm
-        while True:
+        while True:  # repeats only after a missing photo has been uploaded again
             change = PhotoChange.NEW
             if uploaded.repeated:  # an earlier upload created the photo
                 updated = await refresh(self.service, source, uploaded, self.options, report)

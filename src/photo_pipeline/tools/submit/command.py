@@ -88,6 +88,7 @@ async def submit(
                 print_message(err, skipped)
             results.print(out)
             return NOTHING_TO_UPLOAD
+
         _check_alt_text(fields or {}, photos)
         uploaded_photos = UploadedPhotos()
         save_folder = open_save_folder(save, photos, photos.base) if save else nullcontext()
@@ -104,6 +105,7 @@ async def submit(
             waits=not background,
             max_tries=BACKGROUND_TRIES if background else UPLOAD_TRIES,
         )
+
         shows_total = err.is_terminal and photos.are_countable
         total = await asyncio.to_thread(_count, photos) if shows_total else None
         stop = stack.enter_context(stopping_on_signals())
@@ -126,6 +128,7 @@ async def submit(
                     results.add(index, unreachable(source.display_location, error))
                 results.print(out)
             return 1
+
         if stop.reason is not None and photos.are_countable:
             for index, source in islice(enumerate(photos), started, None):  # files not yet started
                 results.add(

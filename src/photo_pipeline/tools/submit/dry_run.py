@@ -112,13 +112,15 @@ class _Lines:
 
 @dataclass(slots=True)
 class _EarlierImports:
+    """Looks up the photos that earlier commands have created, in the journal or the service."""
+
     service: Client
     options: SubmitOptions
 
     async def compare(self, source: Source) -> tuple[Action, str]:
         """Return the action for *source* and its reason. Raises OSError."""
         photo_id = self.options.journal and self.options.journal.photo_id(source)
-        if photo_id:
+        if photo_id:  # check that the service still has the journal's photo
             try:
                 photo = await self.service.status(photo_id)
                 if photo.status is PhotoStatus.DELETED:
@@ -126,6 +128,7 @@ class _EarlierImports:
             except RefusedError as error:
                 if error.problem_code == UnknownPhotoError.code:
                     return Action.NEW, ""
+                # If the key may not read photos, trust the journal.
                 if error.problem_code != MissingScopeError.code:
                     raise
         elif not isinstance(source.location, Path):

@@ -42,7 +42,8 @@ class Journal:
         if record is None or not record.get("id"):
             return None
         if isinstance(source.location, Path):
-            same_size_and_mtime = record.items() >= file_state(source.location).items()
+            current_state = file_state(source.location)
+            same_size_and_mtime = current_state.items() <= record.items()
             if not same_size_and_mtime and checksum(source.location) != record.get("sha256"):
                 return None
         return str(record["id"])
@@ -68,7 +69,10 @@ class Journal:
         return dict(record.get("metadata", {}))
 
     def add_metadata(self, source: Source) -> None:
-        """Record the metadata of *source*, to recognize later edits. Raises JournalError."""
+        """Record the imported metadata of *source*. Raises JournalError.
+
+        A later import can then distinguish these values from edits made in the service.
+        """
         own = own_metadata(source)
         if not own:
             return

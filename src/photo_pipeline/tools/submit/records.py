@@ -46,7 +46,7 @@ class Records:
         Remove the last line if it is incomplete, as after a full disk or a power failure.
         """
         offset = 0
-        line = b"\n"
+        line = b"\n"  # so that an empty file counts as complete
         with os.fdopen(os.dup(self._file), "rb") as lines:
             lines.seek(0)
             for line in lines:
@@ -54,13 +54,16 @@ class Records:
                     self._offsets[short_hash(record[SOURCE])] = offset
                     yield record
                 offset += len(line)
+        last_line = line
+        if last_line.endswith(b"\n"):
+            return
         # The path may name an unrelated file. Truncate it only if it has a record, or if its only
         # line begins like a record. A power failure can leave NUL bytes at the end of that line.
-        start = line.rstrip(b"\0")[: len(_RECORD_START)]
-        is_only_line = offset == len(line)
-        is_partial_first_record = is_only_line and _RECORD_START.startswith(start)
-        if not line.endswith(b"\n") and (self._offsets or is_partial_first_record):
-            os.ftruncate(self._file, offset - len(line))
+        last_line_offset = offset - len(last_line)
+        beginning = last_line.rstrip(b"\0")[: len(_RECORD_START)]
+        is_partial_first_record = last_line_offset == 0 and _RECORD_START.startswith(beginning)
+        if self._offsets or is_partial_first_record:
+            os.ftruncate(self._file, last_line_offset)
 
     def get(self, source: str) -> Record | None:
         """Return the latest record of *source*."""
@@ -83,7 +86,7 @@ class Records:
         line = f"{json.dumps(record)}\n".encode("ascii")
         written = os.write(self._file, line)
         offset = os.lseek(self._file, 0, os.SEEK_CUR) - written
-        if written < len(line):
+        if written < len(line):  # the disk is full, so remove the partial line
             os.ftruncate(self._file, offset)
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
         self._offsets[short_hash(record[SOURCE])] = offset

@@ -45,7 +45,8 @@ async def update(
     """
     changed = False
     try:
-        # Metadata first, or the merge would mistake our own correction of texts for a user's edit.
+        # Merge the metadata first. Correcting the texts marks the photo as edited, which the merge
+        # would mistake for a user's edit.
         changed = await _merge_metadata(service, source, photo_id, journal, notify, dry_run=dry_run)
         texts = await _correct_texts(service, source, photo_id, notify, dry_run=dry_run)
     except RefusedError as error:

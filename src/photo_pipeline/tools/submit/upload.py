@@ -86,7 +86,11 @@ class SubmitOptions:
         return fields
 
     def identity(self, source: Source, form: Mapping[str, str]) -> dict[str, str]:
-        """Return the fields of *form* that an existing photo must have to match *source*."""
+        """Return the fields of *form* that an existing photo must have to match *source*.
+
+        These are the IDENTIFYING fields, and the common fields and metadata values that *source*
+        does not override.
+        """
         inherited = self.fields.keys() - source.fields.keys()
         fields = {name: form[name] for name in form if name in IDENTIFYING or name in inherited}
         if "metadata" in self.fields:
@@ -128,7 +132,8 @@ async def upload(
         failure = _Failure(Ending.UNREADABLE, "invalid_entry", source.problem)
         return _failed(source.display_location, failure, report)
     try:
-        if options.journal and not options.key_salt and not deleted_id:
+        wants_new_photo = options.key_salt or deleted_id
+        if options.journal and not wants_new_photo:
             photo_id = await asyncio.to_thread(options.journal.photo_id, source)
             if photo_id is not None:
                 return Uploaded(photo_id, "", repeated=True)
@@ -185,8 +190,8 @@ async def _upload_file(
     names = file.name, *file.other_names
     notify = partial(_notify, report)
 
-    async def find_or_send() -> Uploaded:
-        if not options.key_salt:
+    async def find_or_send(key: str) -> Uploaded:
+        if not options.key_salt:  # with --again, earlier photos are ignored
             known = await options.uploaded_photos.find(
                 service, source, names, sha256, identity, notify
             )
@@ -196,12 +201,13 @@ async def _upload_file(
         sent = {**_unkeyed_fields(source, options), **fields}
         return await service.upload(file.path, name=name, idempotency_key=key, form=sent)
 
-    while True:
+    while True:  # repeat until the upload yields a photo that no other source has
         key = upload_key(source, sha256, fields, options, deleted_id)
         photo_id = options.save.photo_id(source, key) if options.save else None
         if photo_id:
             return Uploaded(photo_id, key, repeated=True)
-        uploaded, seconds = await _with_retries(find_or_send, report, options.max_tries)
+        attempt = partial(find_or_send, key)
+        uploaded, seconds = await _with_retries(attempt, report, options.max_tries)
         if options.uploaded_photos.assign(uploaded.id, source.name):
             break
         deleted_id = uploaded.id  # another source has that photo, so upload with a new key
@@ -301,6 +307,8 @@ async def confirm(
         code = error.problem_code
         message = error.message
         if code == MissingScopeError.code:
+            # The key may not read the photo. Assume that it exists, unless the journal shows that
+            # it was uploaded to another service.
             other = options.journal and options.journal.other_service(source)
             if not other:
                 _notify(report, _UNCHECKED_NOTICE)

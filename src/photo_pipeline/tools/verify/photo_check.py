@@ -38,7 +38,7 @@ class PhotoCheck:
         files: dict[str, bytes] = {}
         stored = photo.bytes, photo.sha256
         violations = await self._read(photo, ORIGINAL, photo.original, stored, files)
-        older = 0
+        older = 0  # renditions made by another version of their stage, or with other parameters
         renditions = 0
         for name in photo.pipeline:
             written = photo.stages[name].renditions
@@ -96,7 +96,10 @@ class PhotoCheck:
     async def _check(
         self, photo: Photo, name: str, files: Mapping[str, bytes], violations: list[Violation]
     ) -> bool:
-        """Check one stage's renditions; return whether its current version wrote them."""
+        """Check the renditions of the stage *name*, and append the findings to *violations*.
+
+        Return False if another version of the stage, or other parameters, made the renditions.
+        """
         stage = self.stages[name]
         renditions = photo.stages[name].renditions
         outputs = {r.name: files[r.name] for r in renditions if r.name in files}
@@ -106,6 +109,7 @@ class PhotoCheck:
             leaking = {each.rendition for each in violations if each.what == "privacy"}
             # A missing or damaged input cannot be compared. An input that only leaks metadata can.
             unusable = {each.rendition for each in violations if each.what != "privacy"}
+
             ignored_groups: frozenset[str] = frozenset()  # metadata groups not to report as leaks
             if leaking & set(reads):
                 # The stage may have copied what its input leaks, and that leak is already reported.
@@ -113,6 +117,7 @@ class PhotoCheck:
             if not same_version:
                 # The preset keeps these groups, but an older version may have read other values.
                 ignored_groups |= with_implied(listed_groups(parameters) or ())
+
             inputs = {read: files[read] for read in reads if read not in unusable}
             if not outputs or not inputs:
                 return same_version

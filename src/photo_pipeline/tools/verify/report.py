@@ -40,8 +40,8 @@ class VerificationReport:
     """The numbers of checked photos and renditions, and all violations.
 
     ``older`` counts renditions written before their texts changed, or by another version of their
-    stage: only their bytes and metadata can be findings. ``changed`` counts photos that changed
-    during their check. ``unknown`` counts originals without a status document.
+    stage. Only their bytes and metadata are checked, not their fidelity. ``changed`` counts photos
+    that changed during their check. ``unknown`` counts originals without a status document.
     """
 
     photos: int = 0

@@ -69,7 +69,9 @@ async def verify(
             missing = MissingTakedowns(stores, blobs, shared=bool(other_dbs))
             report.violations += await _check_takedowns(missing, photo_id)
             await check_all(photos, check, report, photo_id=photo_id, jobs=jobs)
-            if photo_id is None:  # new files may be uploads in progress, unless there is no photo
+            if photo_id is None:
+                # A recent file without a document may be an upload in progress. So count recent
+                # files only if the database has no photos at all.
                 async for _ in unknown_photos(photos, blobs, any_age=report.is_empty):
                     report.unknown += 1
     report.violations.sort(key=str)
@@ -120,8 +122,8 @@ async def _photo_check(
 ) -> AsyncIterator[PhotoCheck]:
     all_stages = {name: load(name) for name in stage_names()}
     stages = {name: stage for name, stage in all_stages.items() if stage.check is not None}
-    # Tags and NSFW scores are not checked, so the child processes need neither model.
-    # Open-NSFW loads fastest, and may be absent.
+    # Tags and NSFW scores are not checked, so the child processes need neither model. Turn tagging
+    # off, and choose Open-NSFW as the NSFW model: it loads fastest, and need not be installed.
     values = settings.model_dump(exclude={"unsafe_labels"})
     values.update(unsafe_model=OPEN_NSFW, concurrency=jobs, understanding="off")
     work = WorkSettings.model_construct(**values)
@@ -137,6 +139,7 @@ async def check_all(
         await _check_one(photos, check, await photos.get(photo_id), report)
         return
     remaining = (photo async for page in all_photos(photos) for photo in page)
+    lock = asyncio.Lock()
 
     async def work() -> None:
         while True:
@@ -146,7 +149,6 @@ async def check_all(
                 return
             await _check_one(photos, check, photo, report)
 
-    lock = asyncio.Lock()
     with only_first_error():  # the first error cancels the other tasks
         async with aclosing(remaining), asyncio.TaskGroup() as group:
             for _ in range(jobs):

@@ -32,9 +32,10 @@ class WithoutErasedData:
         """Handle or drop *event*; may raise StoreUnavailableError."""
         erasure, owner = await self.stores.erasures.state_of(event.photo_id)
         if erasure is None:
+            # The photo is not erased. But the event may name a former owner who has been erased.
             transferred = event.owner is not None and event.owner != owner
             if transferred and await self.stores.owners.get(event.owner or "") is None:
-                event = await self._with_current_document(event)  # the former owner was erased
+                event = await self._with_current_document(event)
         elif erasure.by_owner and event.type in REVIEW_EVENTS:
             # Deliver the event, so that owners cannot hide a report or a decision by erasing.
             event = await self._with_current_document(event)

@@ -59,8 +59,9 @@ class EventFailures:
                 if asked_s > delay_s:
                     not_before = math.ceil(clock.unix_time() + asked_s)
                 if not isinstance(error, StoreUnavailableError):  # counting needs the database
-                    # The event counts as retrying for *counted_s*, or until ``ended`` stops that.
-                    # ``ended`` ignores first attempts, so a margin would count those for too long.
+                    # The event counts as retrying until ``ended`` removes it or *counted_s* pass.
+                    # ``ended`` does not remove a postponed first attempt. So such an attempt gets
+                    # no margin, or it would still be counted after it has been handled.
                     margin_s = ATTEMPT_MARGIN_S if next_attempt > 1 else 0
                     counted_s = wait_s + margin_s
                     await self._count(_message_id(delivery, receiver), counted_s)

@@ -22,14 +22,15 @@ async def subject_for(
     The owner is read for each run and never copied to the photo, so a new name or logo applies to
     the next run.
     """
-    is_needed = stage.needs_attribution(parameters)
-    logo_source = photo.watermarking.logo_rendition
-    if not is_needed and not logo_source:
+    needs_attribution = stage.needs_attribution(parameters)
+    logo_source = photo.watermarking.logo_rendition  # a rendition that shows the owner's logo
+    if not needs_attribution and not logo_source:
         return photo.subject
     owner = await owners.get(photo.owner) if owners and photo.owner is not None else None
     logo = b64encode(owner.logo).decode() if owner and owner.logo else None
-    if logo_source and not is_needed:
-        # Pass the owner's logo only if it is still the logo that was drawn.
+    if logo_source and not needs_attribution:
+        # Detection checks the logo that was drawn. The owner may have changed the logo since, so
+        # pass the current logo only if it is still the same.
         is_same = logo is not None and logo_digest(logo) == photo.watermarking.owner_logo
         drawn_logo = DrawnLogo(logo_source, logo if is_same else None)
         return replace(photo.subject, drawn_logo=drawn_logo)

@@ -14,7 +14,8 @@ from photo_pipeline.errors import SearchUnavailableError
 
 MAX_CACHED: Final = 10_000  # 15 MB
 STARTUP_WAIT_S: Final = 10.0
-"""After a restart of all roles, wait this long for ``search``, or moderation would hold photos."""
+"""Retry for this long after the worker's start, because the role ``search`` may still be starting.
+Without the vectors, moderation would hold photos for review."""
 RETRY_INTERVAL_S: Final = 0.5
 
 

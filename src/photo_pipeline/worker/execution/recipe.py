@@ -56,11 +56,12 @@ def recipe_hash(
     stage: Stage[Any],
     parameters: Mapping[str, Any],
     signer: str | None = None,
-    ingredients: Mapping[str, str] | None = None,  # by default, the stage's current ones
+    ingredients: Mapping[str, str] | None = None,
 ) -> str:
     """Return the hash of input bytes, stage, stage version, parameters and other dependencies.
 
-    Renditions that *signer* signs also depend on its certificate.
+    *ingredients* are the other dependencies, such as the hashes of models; by default, the stage
+    reports its current ones. Renditions that *signer* signs also depend on its certificate.
     """
     parsed = stage.typed(parameters)
     recipe = {

@@ -58,6 +58,8 @@ def sign_picture(photo: Photo, picture: Picture, recipe: str, signer: Certificat
     size = picture.width, picture.height
     should_embed = wanted == "embedded" or (wanted == "auto" and max(size) >= EMBED_FROM)
     embed = should_embed and can_embed(picture.data)
+
+    # The history of a copy, such as a watermarked one, includes the edits of its source rendition.
     sources = [each for each in photo.renditions if is_copy(picture.name, each.name)]
     inherited_edits = [edit for source in sources for edit in source.edits]
     edits = [*inherited_edits, *picture.edits]

@@ -24,7 +24,9 @@ from photo_pipeline.worker.execution.recipe import edit_of_input, recipe_hash, s
 from photo_pipeline.worker.execution.signing import SignedPicture, sign_picture, usable
 from photo_pipeline.worker.sandbox.executor import Input, Sandbox, Step
 
-_Ingredients = Mapping[str, str] | None  # None: those that the stage reports now
+_Ingredients = Mapping[str, str] | None
+"""What a stage's results depend on besides inputs and parameters, such as the hash of a model.
+With None, the stage is asked for its current ingredients when the recipe hash is computed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -150,7 +152,8 @@ class StageRunner:
             inputs = [picture for picture in reads if picture not in made]
             if needs_original(name, photo):
                 inputs.append(ORIGINAL)
-            # The face model may arrive during the run, and the crops would be reused as its work.
+            # Pin the ingredients of ``resize`` now. If the face model arrived during the run, crops
+            # made without it would get a recipe hash that includes it, and would never be redone.
             pinned = stage.ingredients(parameters) if name == RESIZE else None
             plan[name] = _PlannedStep(step, for_sandbox, inputs, stage.writes(parameters), pinned)
         return photo, plan

@@ -41,7 +41,8 @@ def confine() -> tuple[Barrier, ...]:
     Call it before other threads start, because Landlock restricts only the calling thread.
     """
     libc = ctypes.CDLL(None, use_errno=True)
-    if libc.prctl(_PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0):  # both barriers require it
+    has_failed = libc.prctl(_PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0
+    if has_failed:  # both barriers require "no new privileges", so both are missing
         return "landlock", "seccomp"
     _drop_capabilities(libc)
     hide_process()  # from the other child processes, which have other people's photos
@@ -73,6 +74,8 @@ def program_files() -> Iterator[Path]:
     files = [getattr(module, "__file__", None) for module in modules]
     sources = {Path(file) for file in files if file}
     yield from {file.parent.parent if file.stem == "__init__" else file.parent for file in sources}
+
+    # Yield the folders of the shared libraries that are loaded.
     mapped = Path("/proc/self/maps").read_text(encoding="utf-8", errors="surrogateescape")
     # The sixth column of an executable mapping is the path of its library, if it has one.
     paths = (line.split(maxsplit=5)[-1] for line in mapped.splitlines() if "r-xp" in line)
@@ -81,7 +84,7 @@ def program_files() -> Iterator[Path]:
 
 def _drop_capabilities(libc: ctypes.CDLL) -> None:
     """Drop all capabilities, except the one that allows reading files of any owner."""
-    header = (ctypes.c_uint32 * 2)(_CAPABILITY_VERSION_3, 0)
+    header = (ctypes.c_uint32 * 2)(_CAPABILITY_VERSION_3, 0)  # version, pid (0: this thread)
     sets = (ctypes.c_uint32 * 6)()  # effective, permitted, inheritable: low words, then high words
     libc.capget(header, sets)
     _, permitted, *_ = sets

@@ -60,6 +60,7 @@ def main() -> None:
     for number in (signal.SIGINT, signal.SIGTERM):
         # These signals may go to a whole group of processes, but only the parent may stop a child.
         signal.signal(number, signal.SIG_IGN)
+
     _close_inherited_files()
     channel = _take_channel()
     _set_limits(arguments.memory_bytes)
@@ -80,10 +81,11 @@ def main() -> None:
     # Confine last, because models may be anywhere, and loading one may write to the cache folder.
     missing_barriers = confine() if arguments.confined else ()
     protocol.send(channel, SandboxPacket({"missing_barriers": missing_barriers}))
+
     while files := protocol.receive(channel):
         for response in _answers(stages, files):
             protocol.send(channel, response)
-            del response  # it holds the renditions
+            del response  # otherwise its renditions stay in memory while the process is idle
         heap.trim_if_grown(channel)
 
 

@@ -60,7 +60,7 @@ class Sandbox:
 
         Files among the inputs must stay open until the last output arrives. A step starts before
         the caller takes the previous output, so that storing it does not delay the next step.
-        Set *upload* to False for an on-demand size, which counts as the pool's other work.
+        Set *upload* to False for an on-demand size: the pool measures the time of such work.
 
         Raises the stage's own error, DecoderCrashedError if the child process died, or
         StageTimeoutError if the step exceeded the time limit.
@@ -109,6 +109,7 @@ async def sandbox(stages: Sequence[str], settings: WorkSettings) -> AsyncIterato
     # The worker runs no model, but needs these settings to decide whether to reuse a detection.
     use_model_settings(settings)
     use_trust_list(settings.c2pa_trust_file)  # report an invalid file before any child starts
+    # Each stage declares True or False. None means that it declares nothing, and is not confined.
     confined = {name: load(name).confined for name in stages}
     if undeclared := [name for name in stages if confined[name] is None]:
         log.warning(

@@ -36,12 +36,15 @@ def restrict_files(libc: ctypes.CDLL, readable: Iterable[Path]) -> bool:
     if version < 1:
         return False
     right_count = max(count for since, count in _FILE_RIGHTS.items() if since <= version)
-    handled = [(1 << right_count) - 1]  # a mask of all file rights that this kernel knows
+    # A ruleset denies every right that it handles, except where a rule allows it.
+    all_file_rights = (1 << right_count) - 1
+    handled = [all_file_rights]
     if version >= _TCP_SINCE:
         handled.append(_TCP)
     if version >= _SCOPES_SINCE:
         handled.append(_SCOPES)
-    attributes = struct.pack(f"={len(handled)}Q", *handled)  # older kernels know a shorter struct
+    # struct landlock_ruleset_attr has a 64-bit mask for each kind of right that the kernel knows.
+    attributes = struct.pack(f"={len(handled)}Q", *handled)
     rules = libc.syscall(_CREATE_RULESET, attributes, len(attributes), 0)
     if rules < 0:
         return False
@@ -59,5 +62,6 @@ def _allow(libc: ctypes.CDLL, rules: int, path: Path) -> None:
     except OSError:
         return
     allowed = (_READ_FILE | _READ_DIR) if path.is_dir() else _READ_FILE
-    libc.syscall(_ADD_RULE, rules, _PATH_BENEATH, struct.pack("=Qi", allowed, opened), 0)
+    rule = struct.pack("=Qi", allowed, opened)  # struct landlock_path_beneath_attr
+    libc.syscall(_ADD_RULE, rules, _PATH_BENEATH, rule, 0)
     os.close(opened)

@@ -1,4 +1,4 @@
-"""Return the free memory of a child process, and report crashes for lack of memory."""
+"""Give a child process's free memory back to the system, and report out-of-memory crashes."""
 
 import atexit
 import ctypes
@@ -13,7 +13,8 @@ from photo_pipeline.imaging.decode.out_of_memory import is_out_of_memory
 from photo_pipeline.imaging.scale import release_buffers
 from photo_pipeline.worker.sandbox.protocol import OUT_OF_MEMORY_STATUS
 
-# The next photo reuses free memory: fetching it again adds 40 % to a JPEG of 24 megapixels.
+# A busy process keeps more free memory than an idle one, because its next photo reuses that memory.
+# Getting it from the system again makes a JPEG of 24 megapixels take 40 % longer.
 MAX_BUSY_GROWTH_BYTES: Final = 192 << 20
 MAX_IDLE_GROWTH_BYTES: Final = 40 << 20
 IDLE_AFTER_S: Final = 5.0
@@ -55,14 +56,17 @@ def report_out_of_memory_crashes() -> None:
     """
     for number in (signal.SIGSEGV, signal.SIGABRT):
         _LIBC.signal(number, _on_crash)
-    _LIBC["__cxa_atexit"](_on_crash, None, _on_crash)  # function, argument, key
-    atexit.register(_LIBC["__cxa_finalize"], _on_crash)  # remove it while Python can still run it
+    # Make C's ``exit`` call _on_crash(0). The last argument is a key for removing this handler.
+    _LIBC["__cxa_atexit"](_on_crash, None, _on_crash)
+    # In a normal exit, C would call the handler after Python has shut down. So run and remove it
+    # earlier, while Python still works.
+    atexit.register(_LIBC["__cxa_finalize"], _on_crash)
 
 
 @ctypes.CFUNCTYPE(None, ctypes.c_int)  # type: ignore[untyped-decorator]
 def _on_crash(signal_number: int) -> None:
     if is_out_of_memory():
         os._exit(OUT_OF_MEMORY_STATUS)
-    if signal_number:
+    if signal_number:  # 0 if the process is exiting without a signal
         _LIBC.signal(signal_number, None)  # restore the default action
         signal.raise_signal(signal_number)

@@ -104,7 +104,10 @@ class ChildPool:
             raise errors.StageTimeoutError(f"not finished within {limit_s:g} s") from None
 
     async def _finish(self, child: ChildProcess, pending: int) -> ChildProcess:
-        """Discard the *pending* responses; return *child*. ``_take_child`` replaces a dead one."""
+        """Discard the *pending* responses, and return *child*.
+
+        After a fatal error the returned child is dead, and ``_take_child`` replaces it.
+        """
         try:
             for _ in range(pending):
                 async with self._in_time():

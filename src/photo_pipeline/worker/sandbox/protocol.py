@@ -20,9 +20,11 @@ from typing import Any, BinaryIO, Final, NamedTuple
 MAX_HEADER_BYTES: Final = 4 * 1024 * 1024  # facts are small; pictures travel as blobs
 MAX_REQUEST_BYTES: Final = 64 * 1024 * 1024  # a request's header may contain a preset's logos
 MAX_FILES: Final = 250  # unix(7): at most 253 descriptors per message
-OUT_OF_MEMORY_STATUS: Final = 127  # glibc, too, exits with it if a thread cannot get its storage
+OUT_OF_MEMORY_STATUS: Final = 127
+"""The exit status of a child process that has run out of memory. glibc exits with the same status
+if it cannot allocate thread-local storage."""
 
-_LENGTH: Final = struct.Struct("!I")
+_LENGTH: Final = struct.Struct("!I")  # a packet begins with the length of its header, in 4 bytes
 _PAYLOAD: Final = b"\0"  # a message needs at least one byte beside its descriptors
 
 # Python builds for old systems, such as conda-forge's, lack memfd_create and these constants. So we

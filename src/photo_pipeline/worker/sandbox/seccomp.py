@@ -49,9 +49,10 @@ _DATAGRAMS: Final = 2  # the bit that only SOCK_DGRAM and SOCK_RAW have, among U
 _WRITING: Final = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
 
 PLATFORMS: Final = {"x86_64": 0xC000003E, "aarch64": 0xC00000B7}
-"""The AUDIT_ARCH value of each supported platform. The pairs below list numbers in this order."""
+"""The AUDIT_ARCH value of each supported platform."""
 
-# Tables of system calls: numbers from <asm/unistd_64.h> and <asm-generic/unistd.h>.
+# Each system call below has a pair of numbers, in the order of PLATFORMS. None means that the
+# platform lacks the call. The numbers are from <asm/unistd_64.h> and <asm-generic/unistd.h>.
 # fmt: off
 REFUSED: Final = {
     # network
@@ -117,11 +118,12 @@ def restrict_calls(libc: ctypes.CDLL) -> bool:
     if machine not in PLATFORMS:
         return False
     instructions = filter_for(machine, os.getpid())
-    code = [struct.pack("=HBBI", *instruction) for instruction in instructions]
+    code = [struct.pack("=HBBI", *instruction) for instruction in instructions]  # sock_filter
     program = ctypes.create_string_buffer(b"".join(code))
-    seccomp = {"x86_64": 317, "aarch64": 277}[machine]
+    seccomp = {"x86_64": 317, "aarch64": 277}[machine]  # the number of the system call
     head = struct.pack("@HP", len(code), ctypes.addressof(program))  # struct sock_fprog
-    choices = (_ALL_THREADS | _SPEC_ALLOW, _ALL_THREADS)  # gVisor refuses _SPEC_ALLOW
+    # Try again without _SPEC_ALLOW if the first call fails, because gVisor refuses that flag.
+    choices = (_ALL_THREADS | _SPEC_ALLOW, _ALL_THREADS)
     return any(libc.syscall(seccomp, _SET_MODE_FILTER, flags, head) == 0 for flags in choices)
 
 
@@ -133,47 +135,58 @@ def filter_for(machine: str, pid: int) -> list[Instruction]:
         """Yield instructions that run *then* only for *call*; *then* must end with a result."""
         number = call[column]
         if number is not None:
-            yield Instruction(_IF_EQUAL, 0, len(then), number)
+            yield _test(_IF_EQUAL, number, skip_if_false=len(then))
             yield from then
 
     allow = _result(_ALLOW)
     refuse = _result(_FAIL | errno.EPERM)
     code = [
         _load(_PLATFORM),
-        Instruction(_IF_EQUAL, 1, 0, PLATFORMS[machine]),
+        _test(_IF_EQUAL, PLATFORMS[machine], skip_if_true=1),
         refuse,  # calls of another ABI, such as the 32-bit one, have other numbers
         _load(_NUMBER),
-        Instruction(_IF_AT_LEAST, 0, 1, FIRST_UNIFIED_CALL),
+        _test(_IF_AT_LEAST, FIRST_UNIFIED_CALL, skip_if_false=1),
         _result(_FAIL | errno.ENOSYS),
     ]
     for call in REFUSED.values():
         code += when(call, refuse)
+
     # Each test below jumps to ``allow`` or ``refuse`` as its name says, or else falls through.
-    allow_zero = Instruction(_IF_EQUAL, 2, 0, 0)  # pid 0 is this process or its group
-    allow_own_pid = Instruction(_IF_EQUAL, 1, 0, pid)
+    allow_zero = _test(_IF_EQUAL, 0, skip_if_true=2)  # pid 0 is this process or its group
+    allow_own_pid = _test(_IF_EQUAL, pid, skip_if_true=1)
     for call in SELF_ONLY.values():
         code += when(call, _argument(0), allow_zero, allow_own_pid, refuse, allow)
-    allow_unless_writing = Instruction(_IF_ANY_BIT, 0, 1, _WRITING)
+
+    allow_unless_writing = _test(_IF_ANY_BIT, _WRITING, skip_if_false=1)
     for call, flags_position in ((OPEN, 1), (OPENAT, 2)):
         code += when(call, _argument(flags_position), allow_unless_writing, refuse, allow)
-    allow_thread = Instruction(_IF_ANY_BIT, 1, 0, _CLONE_THREAD)
+
+    allow_thread = _test(_IF_ANY_BIT, _CLONE_THREAD, skip_if_true=1)
     code += when(CLONE, _argument(0), allow_thread, refuse, allow)
-    # A datagram socket can send to any socket, even if it is paired. Event loops need stream pairs.
-    refuse_unless_unix = Instruction(_IF_EQUAL, 0, 2, _AF_UNIX)
-    allow_unless_datagrams = Instruction(_IF_ANY_BIT, 0, 1, _DATAGRAMS)
+
+    # Allow pairs of Unix stream sockets, which event loops need. Refuse datagram sockets, because
+    # they can send to any other socket even if they are paired.
+    refuse_unless_unix = _test(_IF_EQUAL, _AF_UNIX, skip_if_false=2)
+    allow_unless_datagrams = _test(_IF_ANY_BIT, _DATAGRAMS, skip_if_false=1)
     pair_tests = (_argument(0), refuse_unless_unix, _argument(1), allow_unless_datagrams)
     code += when(SOCKETPAIR, *pair_tests, refuse, allow)
+
     for call, commands in _REFUSED_COMMANDS.items():
         refuse_commands = [  # a match skips the remaining tests and ``allow``
-            Instruction(_IF_EQUAL, len(commands) - n, 0, command)
-            for n, command in enumerate(commands)
+            _test(_IF_EQUAL, command, skip_if_true=len(commands) - index)
+            for index, command in enumerate(commands)
         ]
         code += when(call, _argument(1), *refuse_commands, allow, refuse)
     return [*code, allow]
 
 
+def _test(opcode: int, value: int, *, skip_if_true: int = 0, skip_if_false: int = 0) -> Instruction:
+    """Compare the loaded number with *value*, then skip the given number of instructions."""
+    return Instruction(opcode, skip_if_true, skip_if_false, value)
+
+
 def _load(offset: int) -> Instruction:
-    return Instruction(_LOAD, 0, 0, offset)
+    return Instruction(_LOAD, if_true=0, if_false=0, value=offset)
 
 
 def _argument(number: int) -> Instruction:
@@ -182,4 +195,4 @@ def _argument(number: int) -> Instruction:
 
 
 def _result(value: int) -> Instruction:
-    return Instruction(_RETURN, 0, 0, value)
+    return Instruction(_RETURN, if_true=0, if_false=0, value=value)

@@ -129,6 +129,9 @@ def _table(console: Console, *rows: Sequence[str]) -> Table:
                 records.add_row(title, cell, style="bold" if cell is row[0] else "")
             records.add_row()
         return records
-    # Every two neighbouring cells form a group, which is stacked if the table is too wide.
-    pairs = [[row[at : at + 2] for at in range(0, len(row), 2)] for row in (header, *others)]
-    return stacked_table(console, pairs)
+    # If the table is too wide, ``stacked_table`` puts the two cells of each pair in one column.
+    return stacked_table(console, [_in_pairs(row) for row in (header, *others)])
+
+
+def _in_pairs(cells: list[Text]) -> list[list[Text]]:
+    return [cells[start : start + 2] for start in range(0, len(cells), 2)]

@@ -44,7 +44,8 @@ def showing_progress(console: Console, total: int | None) -> Iterator[Watch]:
 
         def watch(index: int, progress: Progress) -> None:
             if index in latest:  # the file leaves its previous phase
-                count[latest.pop(index)] -= 1
+                previous_phase = latest.pop(index)
+                count[previous_phase] -= 1
             count[progress.phase] += 1
             if progress.phase not in SUCCESSFUL:
                 latest[index] = progress.phase

@@ -7,6 +7,7 @@ from typing import Final
 
 from rich.console import Console
 from rich.filesize import decimal
+from rich.table import Table
 from rich.text import Text
 
 from photo_pipeline.domain.document import StageDocument, StatusDocument
@@ -34,33 +35,54 @@ def print_table(console: Console, tally: Tally, base: Path | None = None) -> Non
 
     Files are named by their paths relative to *base* if these are shorter.
     """
-    groups = (*tally.errors.values(), tally.held)
-    files = {index: result.file for index, result in sorted(tally.rows.items())}
-    files |= {index: file for group in groups for index, file in group.first.items()}
-    names = dict(zip(files, labels([*files.values()], base), strict=True))
+    names = _names_by_index(tally, base)
     tables = []
     if tally.rows:
-        rows = sorted(tally.rows.items())
-        documents = [result.document for _, result in rows]
-        stages = [*dict.fromkeys(stage.name for each in documents if each for stage in each.stages)]
-        header = [
-            [Text("File"), Text("ID")],
-            [Text("Status"), Text("Time")],
-            [_right_aligned(stage) for stage in stages],
-            [_right_aligned("Renditions"), _right_aligned("Size")],
-        ]
-        lines = [_cells(names[index], result, stages) for index, result in rows]
-        tags = [_tags(document) for document in documents]
-        if any(tags):
-            # A narrow terminal stacks the cells of a group, so put the tags below the file name.
-            # In other output they come last, where scripts expect new columns.
-            tag_group = 0 if console.is_terminal else -1
-            for line, text in zip([header, *lines], ["Tags", *tags], strict=True):
-                line[tag_group].append(Text(text or "-"))
-        table = stacked_table(console, [header, *lines])
+        table = _table(console, tally, names)
         if not console.is_terminal or fits(console, table, wrapped=True):
             tables.append(table)
     print_parts(console, *tables, *_errors(tally, names), *_held(tally, names), _totals(tally))
+
+
+def _names_by_index(tally: Tally, base: Path | None) -> dict[int, str]:
+    """Return the name to print for each file in the table, the errors and the held photos."""
+    files = {index: result.file for index, result in sorted(tally.rows.items())}
+    for group in (*tally.errors.values(), tally.held):
+        files.update(group.first)
+    names = labels(list(files.values()), base)
+    return dict(zip(files, names, strict=True))
+
+
+def _table(console: Console, tally: Tally, names: Mapping[int, str]) -> Table:
+    rows = sorted(tally.rows.items())
+    documents = [result.document for _, result in rows]
+    stages = _stage_names(documents)
+    # Each inner list is a group of cells, which a narrow terminal stacks in one column.
+    header = [
+        [Text("File"), Text("ID")],
+        [Text("Status"), Text("Time")],
+        [_right_aligned(stage) for stage in stages],
+        [_right_aligned("Renditions"), _right_aligned("Size")],
+    ]
+    lines = [_cells(names[index], result, stages) for index, result in rows]
+    tags = [_tags(document) for document in documents]
+    if any(tags):
+        # In a terminal, the tags join the first group, which has the file name. In other output
+        # they join the last group, because scripts expect new columns at the end.
+        tag_group = 0 if console.is_terminal else -1
+        header[tag_group].append(Text("Tags"))
+        for line, text in zip(lines, tags, strict=True):
+            line[tag_group].append(Text(text or "-"))
+    return stacked_table(console, [header, *lines])
+
+
+def _stage_names(documents: Sequence[StatusDocument | None]) -> list[str]:
+    """Return the name of each stage once, in the order of first appearance."""
+    names: list[str] = []
+    for document in documents:
+        if document:
+            names += [stage.name for stage in document.stages]
+    return list(dict.fromkeys(names))
 
 
 def _cells(name: str, result: SubmitResult, stages: Sequence[str]) -> list[list[Text]]:
@@ -83,10 +105,12 @@ def _cells(name: str, result: SubmitResult, stages: Sequence[str]) -> list[list[
 
 def _tags(document: StatusDocument | None) -> str:
     """Return the best tags of a photo, as many as fit into a cell."""
-    tags = document.detection.get("tags", ()) if document and document.detection else ()
-    names = [printable(tag["name"]) for tag in tags]
-    texts = (", ".join(names[:count]) for count in range(1, len(names) + 1))
-    return max((text for text in texts if len(text) <= _MAX_TAGS_WIDTH), key=len, default="")
+    if not document or not document.detection:
+        return ""
+    names = [printable(tag["name"]) for tag in document.detection.get("tags", ())]
+    while len(", ".join(names)) > _MAX_TAGS_WIDTH:
+        names.pop()
+    return ", ".join(names)
 
 
 def _stage_cell(stage: StageDocument | None) -> Text:
@@ -100,6 +124,7 @@ def _stage_cell(stage: StageDocument | None) -> Text:
 
 
 def _errors(tally: Tally, names: Mapping[int, str]) -> Iterator[Text]:
+    """Yield a line for each distinct error, ordered by the first file that has the error."""
     by_first_file = sorted(tally.errors, key=lambda kind: min(tally.errors[kind].first))
     for status, error in by_first_file:
         group = tally.errors[status, error]

@@ -137,6 +137,7 @@ def _hash_suffix(text: str) -> str:
 
 
 def _name(stem: str, rendition: RenditionDocument) -> str:
+    """Return the relative path under which *rendition* is saved, such as ``trip/a-640.jpg``."""
     file_format = FORMATS.get(rendition.format)
     suffix = file_format.extension if file_format else rendition.format
     end = "-" + _UNSAFE.sub("_", f"{rendition.name}.{suffix}")

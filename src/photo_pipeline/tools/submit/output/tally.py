@@ -55,11 +55,12 @@ class Tally:
         if self.finished <= MAX_ROWS:
             self.rows[index] = result
         else:
-            self.rows.clear()
+            self.rows.clear()  # the results no longer fit a screen, so no table is printed
         if result.error is not None:
-            error = result.status, result.error
-            if error in self.errors or len(self.errors) < MAX_ERRORS:
-                self.errors.setdefault(error, ResultGroup()).add(index, result.file)
+            error_kind = (result.status, result.error)
+            if error_kind in self.errors or len(self.errors) < MAX_ERRORS:
+                group = self.errors.setdefault(error_kind, ResultGroup())
+                group.add(index, result.file)
             else:
                 self.other_errors += 1
         moderation = result.document and result.document.moderation

@@ -50,18 +50,29 @@ class ExportEntry(NamedTuple):
 
 
 def takeout_originals(stem: str) -> Iterator[tuple[str, int]]:
-    """Yield what a photo's *stem* may have been before Takeout added a suffix, and its number."""
+    """Yield each original stem and number under which the JSON for a photo's *stem* may be stored.
+
+    Takeout appends a number to a repeated name, and a word to the name of an edited copy. So
+    ``IMG-edited(1)`` may share the JSON of ``IMG`` with the number 1. 0 stands for no number.
+    """
     base, number = split_number(stem)
-    original, dash, ending = base.rpartition("-")
-    is_cut = _cut(fold_name(base), MAX_TAKEOUT_STEM - 1) != fold_name(base)  # near the limit
-    ending = fold_name(ending)
-    is_edited = any(each.startswith(ending) if is_cut else each == ending for each in _EDITED)
-    if not (number and is_cut):  # else the name of its JSON would lose the number
+    original, dash, last_word = base.rpartition("-")
+    last_word = fold_name(last_word)
+    # Takeout may have cut a name that reaches its limit, even in the middle of "-edited".
+    may_be_cut = _cut(fold_name(base), MAX_TAKEOUT_STEM - 1) != fold_name(base)
+    if may_be_cut:
+        is_edited = any(word.startswith(last_word) for word in _EDITED)
+    else:
+        is_edited = last_word in _EDITED
+    # First try the stem as it is. Skip a long stem with a number: cutting it to the length of a
+    # JSON name would remove the number, and so find the JSON of another photo.
+    if not (number and may_be_cut):
         yield stem, 0
     if number:  # the JSON of IMG(1).jpg is IMG.jpg(1).json
         yield base, number
     if dash and is_edited:
-        yield from takeout_originals(original + stem.removeprefix(base))
+        number_suffix = stem.removeprefix(base)
+        yield from takeout_originals(original + number_suffix)
 
 
 def takeout_stems(stem: str, suffix: str) -> Iterator[str]:
@@ -84,15 +95,23 @@ def _cut(text: str, length: int = MAX_TAKEOUT_STEM) -> str:
 
 
 def is_other_photo(title: str, name: str, folder: Folder) -> bool:
-    """Return whether the *title* in a JSON file means another photo of *folder* than *name*."""
-    stem, suffix = split_name(_REPLACED.sub("_", fold_name(title)))
-    uncut_length = 2 * len(stem)  # each character may count twice
+    """Return whether a JSON file with this *title* belongs to a photo other than *name*.
+
+    The title is a photo's original file name. Takeout cuts long names, so the JSON files of
+    different photos in *folder* may have names that differ only in their number.
+    """
+    title_stem, suffix = split_name(_REPLACED.sub("_", fold_name(title)))
+    # Takeout may have saved the title's photo under its whole name, or cut to one of two lengths.
+    uncut_length = 2 * len(title_stem)  # each character may count twice
     lengths = (uncut_length, MAX_TAKEOUT_NAME - len(suffix), MAX_TAKEOUT_STEM + 1)
-    names = [_cut(stem, length) + suffix for length in lengths]  # as Takeout may save the photo
-    name = _REPLACED.sub("_", fold_name(name))
-    own_stem, _ = split_name(name)
-    differs_after_cut = _cut(stem) == _cut(own_stem) and not stem.startswith(own_stem)
-    return name not in names and (differs_after_cut or any(map(folder.find, names)))
+    saved_names = [_cut(title_stem, length) + suffix for length in lengths]
+    own_name = _REPLACED.sub("_", fold_name(name))
+    if own_name in saved_names:
+        return False
+    own_stem, _ = split_name(own_name)
+    is_equal_up_to_cut = _cut(title_stem) == _cut(own_stem)
+    differs_after_cut = is_equal_up_to_cut and not title_stem.startswith(own_stem)
+    return differs_after_cut or any(map(folder.find, saved_names))
 
 
 def read_takeout(data: bytes) -> ExportEntry | None:

@@ -142,12 +142,14 @@ class Fetcher:
         raise FetchError(f"{host} has asked for a pause {MAX_PAUSES} times")
 
     async def _fetch_object(self, source_url: str, file: IO[bytes]) -> Sequence[str]:
+        """Write an S3 object to *file*; return the names of the photo."""
         try:
             missing = []
             # Try the object key percent-decoded, then as written. The key is in ``url.folder``.
             for url in S3Url.parse_source(source_url):
                 try:
-                    await _write(self._bucket(replace(url, folder="")).stream(url.folder), file)
+                    bucket = self._bucket(replace(url, folder=""))
+                    await _write(bucket.stream(url.folder), file)
                 except MissingBlobError as error:
                     missing.append(error)
                 else:

@@ -39,7 +39,7 @@ from photo_pipeline.tools.submit.sources.skipping import (
 )
 from photo_pipeline.tools.submit.sources.source import Source
 
-_is_folder: Final = os.path.isdir  # Path.is_dir raises an error without the permission to look
+_is_folder: Final = os.path.isdir  # unlike Path.is_dir, it never raises PermissionError
 
 
 class PhotoFiles(Iterable[Source]):
@@ -114,6 +114,8 @@ class _Subfolder(NamedTuple):
 
 @dataclass
 class _Search:
+    """One pass over the *given* paths and URLs. With *texts*, it also reads XMP sidecars."""
+
     given: Sequence[Path | str]
     base: Path
     exclude: Patterns
@@ -152,16 +154,15 @@ class _Search:
     def _is_excluded(self, source: Source) -> bool:
         is_file = isinstance(source.location, Path)
         path = Path(source.name if is_file else source.name.partition("?")[0])
-        # Patterns do not apply to the folders above ``base``.
-        return any(
-            self.exclude.match(each.parent, each.name)
-            for each in (path, *path.parents)
-            if not self.base.parent.is_relative_to(each)
-        )
+        for each in (path, *path.parents):
+            is_above_base = self.base.parent.is_relative_to(each)  # patterns do not apply there
+            if not is_above_base and self.exclude.match(each.parent, each.name):
+                return True
+        return False
 
     def _below(self, top: _Subfolder) -> Iterator[Source]:
         """Yield the photos in *top* and below, without recursion: there may be many levels."""
-        levels = [self._entries(*top)]
+        levels = [self._entries(*top)]  # a stack with one iterator for each open folder
         while levels:
             match next(levels[-1], None):
                 case Source() as source:
@@ -174,6 +175,7 @@ class _Search:
     def _entries(
         self, path: Path, name: str, saved: AbstractSet[Path]
     ) -> Iterator[Source | _Subfolder]:
+        """Yield the photos and subfolders directly in *path*; the arguments form a _Subfolder."""
         try:
             folder, subfolders = list_folder(path)
         except OSError:
@@ -226,6 +228,7 @@ class _Search:
     def _as_source(
         self, folder: Folder, name: str, sidecars: Sidecars, fields: dict[str, str]
     ) -> Source | None:
+        """Return the file *name* as a source, or None if it is not a photo or is skipped."""
         if file_kind(name):  # only files that are not photos have a kind
             return None
         source = Source(folder.location(name), fields, derived_folder=True)
@@ -255,7 +258,7 @@ class _Search:
         self, folder: Folder, sidecars: Sidecars, saved: AbstractSet[Path] = frozenset()
     ) -> None:
         """Report the files in *folder* that are neither photos nor their sidecars."""
-        if sidecars.with_json:
+        if sidecars.with_json:  # the folder is part of an export, so every photo should have JSON
             self.skipped.without_json += map(folder.location, sidecars.without_json)
         for name in sorted(folder.files):
             kind = file_kind(name)
@@ -312,7 +315,8 @@ def labels(files: Sequence[Path | str], base: Path | None = None) -> list[str]:
     paths = {file: _absolute(file) for file in files if isinstance(file, Path)}
     common = base or os.path.commonpath([path.parent for path in paths.values()] or [Path("/")])
     relative_paths = {str(file): os.path.relpath(path, common) for file, path in paths.items()}
-    is_shorter = sum(map(len, relative_paths.values())) < sum(map(len, relative_paths.keys()))
-    if not is_shorter:
+    relative_length = sum(map(len, relative_paths.values()))
+    given_length = sum(map(len, relative_paths.keys()))
+    if relative_length >= given_length:
         relative_paths.clear()
     return [printable(relative_paths.get(str(file), str(file))) for file in files]

@@ -35,7 +35,10 @@ class Folder:
 
     @cached_property
     def _names(self) -> dict[str, str]:
-        return {fold_name(name): name for name in self.files} | {name: name for name in self.files}
+        """The real name of each file, by its folded name and by its exact name."""
+        by_folded_name = {fold_name(name): name for name in self.files}
+        by_exact_name = {name: name for name in self.files}
+        return by_folded_name | by_exact_name
 
     def find(self, name: str) -> str | None:
         """Return the file *name*, or else one that differs only in letter case or normalization."""
@@ -110,6 +113,7 @@ def walk_bucket(
 
     ``skips(parent, name)`` is called once for each subfolder, and returns whether to skip it.
     """
+    # The stack has the folders from *url* down to the folder of the latest key.
     stack = [BucketFolder(bucket, url, f"{url.folder}/" if url.folder else "")]
     skipped_prefix = None
     for key in bucket.keys(url.folder):
@@ -124,7 +128,7 @@ def walk_bucket(
                 skipped_prefix = prefix
                 break
             stack.append(BucketFolder(bucket, url, prefix))
-        else:
+        else:  # no parent folder of the key is skipped
             if name:  # S3's web consoles create a folder as an empty object
                 stack[-1].files.append(name)
     yield from reversed(stack)

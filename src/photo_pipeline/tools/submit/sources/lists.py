@@ -90,7 +90,8 @@ def read_list(path: Path, folder: Path, name: str) -> Iterator[Source]:
 
 def without_repeats(sources: Iterable[Source]) -> Iterator[Source]:
     """Yield each file or URL once; a repetition with other values is yielded as a ``problem``."""
-    values_by_name: dict[bytes, int | None] = {}  # both as hashes; None if a source has no values
+    # To save memory, map the hash of each name to the hash of its values, or None if it has none.
+    values_by_name: dict[bytes, int | None] = {}
     for source in sources:
         name = short_hash(source.name)
         fields = () if source.derived_folder else sorted(source.fields.items())
@@ -153,5 +154,7 @@ def _text(name: str, value: object) -> str:
     if not isinstance(value, list):
         return str(value)
     text = "; ".join(map(str, value))
-    # The service splits keywords at commas if it finds no semicolon. So add one to "Rome, Italy".
-    return f"{text};" if name == "keywords" and "," in text and ";" not in text else text
+    # The service splits keywords at commas if it finds no semicolon. A trailing semicolon keeps
+    # a single keyword such as "Rome, Italy" whole.
+    would_be_split = name == "keywords" and "," in text and ";" not in text
+    return f"{text};" if would_be_split else text

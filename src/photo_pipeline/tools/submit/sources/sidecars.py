@@ -1,4 +1,8 @@
-"""Find and merge the sidecars of a photo: XMP files, and the metadata files of exports."""
+"""Find and merge the sidecars of a photo: XMP files, and the metadata files of exports.
+
+Google Takeout numbers photos that have the same name: IMG.jpg, IMG(1).jpg and so on. A series maps
+these numbers to the names of the photos' JSON files. The photo without a number has the number 0.
+"""
 
 import csv
 import re
@@ -24,7 +28,7 @@ from photo_pipeline.tools.submit.sources.folders import (
 from photo_pipeline.tools.submit.sources.skipping import SUFFIXES, split_name
 from photo_pipeline.tools.submit.sources.source import Source
 
-_COPY_SUFFIX: Final = re.compile(r"(?:-[^\d-]*)?(?:\(\d+\))?$")
+_COPY_SUFFIX: Final = re.compile(r"(?:-[^\d-]*)?(?:\(\d+\))?$")  # such as "-edited(1)"
 
 
 class UnreadableSidecarError(Exception):
@@ -78,10 +82,12 @@ class Sidecars:
         base, _ = exports.split_number(stem)
         for original, number in exports.takeout_originals(stem):
             for series in self._series(original, suffix):
-                # Edited copies have their own numbers, which fit only if all photos have a copy.
-                last = max(series) if base.startswith(f"{original}-") else number
-                is_known = number == last or self._folder.find(f"{base}({last}){suffix}")
-                if number not in series or not is_known:
+                # Takeout numbers edited copies separately. Their numbers match the series only if
+                # every photo has a copy, that is, if a copy with the series' last number exists.
+                is_edited_copy = base.startswith(f"{original}-")
+                last = max(series) if is_edited_copy else number
+                numbers_match = number == last or self._folder.find(f"{base}({last}){suffix}")
+                if number not in series or not numbers_match:
                     continue
                 if entry := self._json(series[number]):
                     self.used.add(series[number])
@@ -91,7 +97,8 @@ class Sidecars:
     def _skipped_original(self, name: str) -> str | None:
         """If *name*, which has no JSON, may be a copy of a skipped photo, return the reason.
 
-        The copy's suffix may be unknown or cut off, or several photos may have the original's name.
+        A copy is not always matched to its original's JSON: its suffix may be unknown or cut off,
+        or several photos may have the original's name. So check every possible original.
         """
         if not self._numbers:  # the folder has no JSON file
             return None
@@ -108,10 +115,11 @@ class Sidecars:
         return None
 
     def _series(self, stem: str, suffix: str) -> list[dict[int, str]]:
-        """Return the JSON files of the photos STEM, STEM(1) … by number, for each way to name them.
+        """Return a series for each way in which Takeout may name the JSON files of a photo.
 
-        Takeout numbers photos and JSON files separately, and the name of a JSON file is shorter.
-        So other photos may have some of the numbers, which only their titles show.
+        Takeout shortens the names of JSON files, and then numbers equal names. So the files of
+        other photos may take some of the numbers. These files are recognized by the title inside
+        them and left out, and the following numbers move down.
         """
         name = stem + suffix
         if name in self._known_series:
@@ -123,16 +131,21 @@ class Sidecars:
             others = 0  # how many of the numbers so far belong to other photos
             for number in self._numbers.get(fold_name(start), ()):
                 file = self._folder.find(f"{start}({number}).json" if number else f"{start}.json")
-                if file and not start.startswith(name) and self._is_other(file, name):
+                if not file:
+                    continue
+                is_shortened = not start.startswith(name)
+                if is_shortened and self._is_other(file, name):
                     others += 1
-                elif file:
+                else:
                     series[number - others] = file
             if series:
                 found.append(series)
         return found
 
     def _is_other(self, file: str, name: str) -> bool:
-        with suppress(UnreadableSidecarError):  # only the photo with its number fails
+        """Return whether the JSON *file* belongs to a photo other than *name*."""
+        # An unreadable file stays in the series, so that only the photo with its number fails.
+        with suppress(UnreadableSidecarError):
             entry = self._json(file)
             return entry is not None and exports.is_other_photo(entry.title, name, self._folder)
         return False
@@ -151,7 +164,8 @@ class Sidecars:
     def _flickr(self, name: str) -> ExportEntry | None:
         for wanted in exports.flickr_names(name):
             local_name = self._folder.find(wanted)
-            for folder in [self._folder] if local_name else self._flickr_folders():
+            folders = [self._folder] if local_name else self._flickr_folders()
+            for folder in folders:
                 with _reading(wanted), suppress(FileNotFoundError):
                     return exports.read_flickr(folder.read(local_name or wanted))
         return None

@@ -19,6 +19,7 @@ ARCHIVE_SUFFIXES: Final = (".zip", ".tgz", ".tar", ".tar.gz", ".7z", ".rar")
 MAX_LISTED: Final = 3  # skipped files of one kind to name; more are only counted
 MAX_WITHOUT_JSON: Final = 20
 
+# The kinds of skipped files and folders. Each value follows a count in the summary.
 SYSTEM: Final = "hidden or system files"
 SAVED: Final = "saved renditions"
 STORES: Final = "folders in which the service stores photos"
@@ -169,7 +170,8 @@ class Skipped:
         self._first: dict[str, list[Path | str]] = {}
         self._base = base
         self._watch = watch
-        self.without_json: list[Path | str] = []  # not skipped, though others beside them have JSON
+        # These photos are imported, but lack the JSON file that others in their folder have.
+        self.without_json: list[Path | str] = []
 
     def add(self, kind: str, location: Path | str) -> None:
         self.counts[kind] += 1

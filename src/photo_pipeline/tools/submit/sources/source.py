@@ -49,7 +49,8 @@ class Source:
 
 def normalize_s3_url(url: str) -> str:
     """Return the same text for all spellings of *url*; raise ValueError if it is invalid."""
-    return str(S3Url.parse_source(url)[0])
+    percent_decoded = S3Url.parse_source(url)[0]
+    return str(percent_decoded)
 
 
 def short_hash(name: str) -> bytes:
