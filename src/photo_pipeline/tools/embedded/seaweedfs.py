@@ -63,6 +63,7 @@ def plan(binary: Path, folder: Path, ports: Sequence[int]) -> Launch:
         "s3": "true",
         "s3.config": str(configuration),
         "s3.port.iceberg": "0",
+        "master.telemetry": "false",  # newer versions send it by default
         "master.volumeSizeLimitMB": "64",
         "volume.max": "100",
         # Keep sockets in the working directory: a killed server would leave them in /tmp.
