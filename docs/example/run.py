@@ -61,7 +61,8 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("data", type=Path, help="folder for accounts, photos and servers")
     parser.add_argument("--port", type=int, default=3000)
-    parser.add_argument("--service-port", type=int, default=8000)
+    default_port = os.environ.get("PHOTO_HTTP_PORT") or 8000
+    parser.add_argument("--service-port", type=int, default=default_port)
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: sys.exit())
     main(**vars(parser.parse_args()))

@@ -1,6 +1,7 @@
 """The example application, started as ``make example`` does, in a real browser."""
 
 import asyncio
+import os
 import re
 import sys
 from collections.abc import AsyncIterator
@@ -40,11 +41,11 @@ class Site(NamedTuple):
 @pytest.fixture
 async def site(tmp_path: Path) -> AsyncIterator[Site]:
     port, service_port = next(own_ports()), next(own_ports())
-    command = [sys.executable, EXAMPLE / "run.py", tmp_path / "data"]
-    command += ["--port", port, "--service-port", service_port]
+    command = [sys.executable, EXAMPLE / "run.py", tmp_path / "data", "--port", port]
+    environment = os.environ | {"PHOTO_HTTP_PORT": str(service_port)}
     with (tmp_path / "printed").open("wb") as output:
         arguments = die_with_parent([*map(str, command)])
-        process = await asyncio.create_subprocess_exec(*arguments, stdout=output)
+        process = await asyncio.create_subprocess_exec(*arguments, env=environment, stdout=output)
 
     def listening() -> bool:
         assert process.returncode is None
@@ -54,6 +55,7 @@ async def site(tmp_path: Path) -> AsyncIterator[Site]:
         await until(listening, within_s=120)
         printed = (tmp_path / "printed").read_text()
         ((service, key),) = re.findall(r"moderators sign in on (\S+) with the key (\S+)", printed)
+        assert service == f"http://127.0.0.1:{service_port}"
         yield Site(f"http://localhost:{port}", service, tmp_path / "data", Client(service, key))
     finally:
         process.terminate()
