@@ -1,4 +1,4 @@
-"""MongoDB 8 starts on every kernel, however it is deployed."""
+"""Every deployment sets the workaround for the kernels on which MongoDB 8 fails."""
 
 from pathlib import Path
 

@@ -2,8 +2,9 @@
 # docs/operations/kubernetes.md#production has the commands. The cluster needs:
 #
 # - at least three nodes, a network plugin that enforces network policies, and an ingress controller;
-# - the RabbitMQ cluster operator 2.12 or newer, whose Secret has the key connection_string. It must watch the namespace
-#   photo-pipeline;
+# - no Linux 6.19 to 7.0.13 on MongoDB's nodes: docs/operations/containers.md#mongodb-and-the-kernel;
+# - the RabbitMQ cluster operator 2.12 or newer, whose Secret has the key connection_string. It must run in the namespace
+#   rabbitmq-system, and watch the namespace photo-pipeline;
 # - MongoDB Controllers for Kubernetes 1.0.1 or newer. It must watch that namespace, and have its service account and
 #   roles there;
 # - metrics-server, and KEDA 2.17 or newer in the namespace keda;
@@ -12,8 +13,8 @@
 # - a storage class photo-pipeline-rwx with ReadWriteMany, fsync and atomic rename, such as NFS 4, CephFS, EFS or
 #   Filestore. The component s3 replaces it. Give the volume "archive" a different storage class than the photos.
 #
-# If KEDA, Prometheus or the ingress controller run in other namespaces, add those to base/network.yaml and
-# servers/network.yaml.
+# If RabbitMQ's operator, KEDA, Prometheus or the ingress controller run in other namespaces, add those to
+# base/network.yaml and servers/network.yaml.
 #
 # Set these in your own overlay: the image, the host (PHOTO_PUBLIC_URL, and a patch like patches/ingress.yaml) and its
 # certificate. Set the sizes and storage classes in your copy of volumes.yaml. If you set PHOTO_TOPOLOGY_PREFIX, also add it

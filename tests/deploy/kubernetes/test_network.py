@@ -159,6 +159,15 @@ def test_the_clusters_servers_reach_one_another_and_kubernetes() -> None:
         assert not _allowed(SINGLE_NODE, server, API_SERVER, 443)
 
 
+@pytest.mark.parametrize("port", [15672, 15671])
+def test_only_the_operator_reaches_rabbitmqs_management(port: int) -> None:
+    operator = Peer({COMPONENT: "rabbitmq-operator"}, "rabbitmq-system")
+    assert _allowed(PRODUCTION, operator, RABBITMQ, port)
+    assert not _allowed(PRODUCTION, operator, RABBITMQ, 5672)
+    for other in (STRANGER, NEIGHBOUR, KEDA, PROMETHEUS):
+        assert not _allowed(PRODUCTION, other, RABBITMQ, port)
+
+
 def test_with_s3_every_role_reaches_it_and_no_other_port() -> None:
     for role in ROLES:
         for ip in WEB:

@@ -50,6 +50,7 @@ spec:
           containers:
             - name: mongod
               env:
+                # Needs a newer glibc than that of the operator's default image:
                 # docs/operations/containers.md#mongodb-and-the-kernel
                 - {name: GLIBC_TUNABLES, value: glibc.pthread.rseq=1}
               resources:

@@ -21,6 +21,13 @@ spec:
             matchLabels: {kubernetes.io/metadata.name: monitoring}
       ports:
         - {protocol: TCP, port: 15692}
+    # The operator asks each node whether a quorum depends on it.
+    - from:
+        - namespaceSelector:
+            matchLabels: {kubernetes.io/metadata.name: rabbitmq-system}
+      ports:
+        - {protocol: TCP, port: 15672}
+        - {protocol: TCP, port: 15671} # with TLS
     - from: &nodes
         - podSelector:
             matchLabels: {app.kubernetes.io/name: rabbitmq}
