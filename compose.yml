@@ -1,4 +1,4 @@
-# The whole pipeline on one machine:
+# The whole pipeline on one machine, with a service for each role:
 #
 #   deploy/compose/make-env >> .env    # before the first start only
 #   docker compose up --build
@@ -17,6 +17,9 @@
 #
 # With a bind address but without keys the API refuses to start, unless PHOTO_OPEN_TO_EVERYBODY=yes is
 # set there too.
+#
+# Put any other setting in pipeline.env: docs/operations/containers.md#settings.
+# For three containers, see deploy/compose/small.yml.
 #
 # Scale a stage with: docker compose up --detach --scale resize=5
 # Stop with: docker compose down (with --volumes it also deletes all data)
@@ -49,37 +52,20 @@ x-role: &role
   extends: {file: deploy/base/image.yml, service: image}
   user: "10001:10001"
   tmpfs: ["/tmp:size=64m,mode=1777"]
-  # Only the settings in this file reach a container, whatever .env has. All settings: docs/reference/settings.md.
+  # A later file overrides an earlier one. .env is not among them, because it has MongoDB's root password.
+  env_file:
+    - &common-settings deploy/compose/settings/common.env
+    - &own-settings {path: "${PIPELINE_ENV_FILE:-pipeline.env}", required: false}
+  # These override the files, because the rest of this file depends on them.
   environment: &environment
     PHOTO_AMQP_URL: amqp://photo-pipeline:${RABBITMQ_PASSWORD:-carrier-pigeon}@rabbitmq:5672/
     PHOTO_MONGO_URL: mongodb://photo-pipeline:${MONGO_PASSWORD:-card-index}@mongo:27017/photo_pipeline?replicaSet=rs0
-    # With the profile s3 the photos are in S3: docs/operations/containers.md#photos-in-s3.
-    PHOTO_STORAGE_URL: ${PHOTO_STORAGE_URL:-file:///var/lib/photo-pipeline/photos}
-    AWS_ACCESS_KEY_ID: photo-pipeline
-    AWS_SECRET_ACCESS_KEY: ${S3_PASSWORD:-film-canister}
     TMPDIR: /var/tmp
     PHOTO_HTTP_HOST: 0.0.0.0
+    PHOTO_HTTP_PORT: "8000"
     PHOTO_HEALTH_HOST: 0.0.0.0
     PHOTO_HEALTH_PORT: "9000"
     PHOTO_SHUTDOWN_GRACE_S: "30"
-    # docs/operations/proxy.md: set them, for example in .env, behind a proxy and for pages of other websites.
-    PHOTO_PUBLIC_URL: ${PHOTO_PUBLIC_URL:-}
-    PHOTO_ALLOWED_ORIGINS: ${PHOTO_ALLOWED_ORIGINS:-}
-    # docs/operations/upgrade.md#from-010: opts an installation from an earlier release into the strict defaults.
-    PHOTO_STRICT_DEFAULTS: ${PHOTO_STRICT_DEFAULTS:-}
-    # docs/reference/access.md: for presets with signed pictures.
-    PHOTO_SIGNING_SECRETS: ${PHOTO_SIGNING_SECRETS:-}
-    # Empty: all. To leave some out, see docs/operations/running.md#subscribers.
-    PHOTO_SUBSCRIBERS: ${PHOTO_SUBSCRIBERS:-}
-    # docs/reference/search.md#search-by-description: search, tags or off.
-    PHOTO_UNDERSTANDING: ${PHOTO_UNDERSTANDING:-search}
-    # docs/reference/detection.md#labels: withheld labels to show again, or all.
-    PHOTO_ALLOWED_LABELS: ${PHOTO_ALLOWED_LABELS:-}
-    # docs/guides/moderation.md#choose-the-nsfw-model: after a change, run `docker compose up --build`.
-    PHOTO_UNSAFE_MODEL: ${PHOTO_UNSAFE_MODEL:-}
-    PHOTO_UNSAFE_LABELS: ${PHOTO_UNSAFE_LABELS:-}
-    # Empty: the model in the image. docs/reference/detection.md#models-from-a-folder
-    PHOTO_OCR_MODEL: ${PHOTO_OCR_MODEL:-}
   stop_grace_period: 40s # PHOTO_SHUTDOWN_GRACE_S, and 10 s to close connections
   volumes:
     - photos:/var/lib/photo-pipeline/photos
@@ -118,24 +104,12 @@ services:
         PHOTO_UNSAFE_MODEL: ${PHOTO_UNSAFE_MODEL:-} # `detect` cannot reach the hub
       tags: ["${PIPELINE_IMAGE:-localhost/photo-pipeline:latest}"] # the base of images with your own package
     command: [--role, api]
-    # Without API_ADDRESS the API is published on 127.0.0.1, and may start without keys.
-    env_file: ["deploy/compose/api${API_ADDRESS:+-for-others}.env"]
-    environment:
-      <<: *environment
-      PHOTO_API_KEYS: ${PHOTO_API_KEYS:-}
-      # docs/reference/http-api.md#data-mining: the web page with your terms.
-      PHOTO_TDM_POLICY_URL: ${PHOTO_TDM_POLICY_URL:-}
-      # docs/reference/pictures.md#crops. Without a colon before the hyphen, an empty value stays empty.
-      PHOTO_ASPECT_RATIOS: ${PHOTO_ASPECT_RATIOS-1:1,4:3,16:9}
-      # docs/reference/owners.md#limits: set it if end users have tokens.
-      PHOTO_OWNER_MAX_PER_DAY: ${PHOTO_OWNER_MAX_PER_DAY:-}
-      # Seconds for which a deleted photo can be restored. Empty: no trash. make-env sets seven days.
-      PHOTO_TRASH_S: ${PHOTO_TRASH_S:-}
-      # docs/guides/cdn.md: what shared caches may keep.
-      PHOTO_GATED_MAX_AGE_S: ${PHOTO_GATED_MAX_AGE_S:-}
-      PHOTO_CACHE_SIGNED_URLS: ${PHOTO_CACHE_SIGNED_URLS:-}
-      # Each process gets a CPU. Set API_MEMORY to 512m for each too.
-      PHOTO_API_PROCESSES: ${PHOTO_API_PROCESSES:-}
+    env_file:
+      - *common-settings
+      - deploy/compose/settings/api.env
+      # Without API_ADDRESS the API is published on 127.0.0.1, and may start without keys.
+      - deploy/compose/api${API_ADDRESS:+-for-others}.env
+      - *own-settings
     cpus: ${PHOTO_API_PROCESSES:-1}
     ports: ["${API_ADDRESS:-127.0.0.1}:${API_PORT:-8000}:8000"]
     networks: [inside, outside]
@@ -160,25 +134,13 @@ services:
   notify:
     <<: *role
     command: [--role, notify]
-    environment:
-      <<: *environment
-      # No webhooks are sent unless these are set, for example in .env.
-      PHOTO_WEBHOOK_URLS: ${PHOTO_WEBHOOK_URLS:-}
-      PHOTO_WEBHOOK_SECRET: ${PHOTO_WEBHOOK_SECRET:-}
-      PHOTO_WEBHOOK_ALLOWED_NETWORKS: ${PHOTO_WEBHOOK_ALLOWED_NETWORKS:-}
-      PHOTO_WEBHOOK_RETRY_DELAYS_S: ${PHOTO_WEBHOOK_RETRY_DELAYS_S:-}
-      # docs/guides/cdn.md: where to purge withdrawn pictures.
-      PHOTO_PURGE_URLS: ${PHOTO_PURGE_URLS:-}
-      PHOTO_PURGE_TOKEN: ${PHOTO_PURGE_TOKEN:-}
-      PHOTO_PURGE_BATCH: ${PHOTO_PURGE_BATCH:-}
+    env_file: [*common-settings, deploy/compose/settings/notify.env, *own-settings]
     networks: [inside, outside]
 
   archive:
     <<: *role
     command: [--role, archive]
-    environment:
-      <<: *environment
-      PHOTO_ARCHIVE_URL: file:///var/lib/photo-pipeline/archive
+    env_file: [*common-settings, deploy/compose/settings/archive.env, *own-settings]
     volumes:
       - photos:/var/lib/photo-pipeline/photos
       - temporary:/var/tmp
@@ -187,9 +149,7 @@ services:
   monitor:
     <<: *role
     command: [--role, monitor]
-    environment:
-      <<: *environment
-      PHOTO_TRACES_URL: ${PHOTO_TRACES_URL:-}
+    env_file: [*common-settings, deploy/compose/settings/monitor.env, *own-settings]
 
   reconcile:
     <<: *role
@@ -198,10 +158,6 @@ services:
   search:
     <<: *role
     command: [--role, search]
-    environment:
-      <<: *environment
-      # docs/reference/search.md#size-of-the-index: the memory limit is for the default, a million.
-      PHOTO_SEARCH_MAX_PHOTOS: ${PHOTO_SEARCH_MAX_PHOTOS:-}
     mem_limit: 1792m
 
   rabbitmq:

@@ -1,12 +1,13 @@
 # Adds Varnish to compose.yml, on port 8080: docs/guides/cdn.md.
 
 services:
-  notify:
+  notify: &purging
     environment:
       PHOTO_PURGE_URLS: http://varnish:6092 ${PHOTO_PURGE_URLS:-}
+  api: *purging # with small.yml, it runs the role notify
 
   varnish:
-    image: docker.io/library/varnish:8.0
+    image: docker.io/library/varnish:9.0
     user: varnish
     entrypoint: [varnishd, -F, -n, /tmp/varnish, -f, /etc/varnish/compose.vcl]
     command: [-a, ":8080", -a, "purge=:6092", -s, "malloc,512m"]

@@ -13,7 +13,7 @@ from uuid import uuid4
 import pytest
 
 from photo_pipeline.tools.embedded.ports import free_ports
-from support.deployment.containers import read_compose
+from support.deployment.containers import PER_ROLE, SMALL, read_compose
 from support.models import DEFAULT_NSFW_MODEL
 from support.paths import ROOT
 from support.servers.compose_stack import Stack, run, show
@@ -45,30 +45,48 @@ def image() -> None:
 @pytest.fixture(scope="module")
 def stack(request: pytest.FixtureRequest, image: None) -> Iterator[Stack]:
     """Start compose.yml as it is, as a user would."""
-    with _running(request) as stack:
+    with _running(request, PER_ROLE) as stack:
         yield stack
 
 
 @pytest.fixture(scope="module")
 def stack_in_s3(request: pytest.FixtureRequest, image: None) -> Iterator[Stack]:
     """Start compose.yml with the photos in S3."""
-    with _running(request, **IN_S3) as stack:
+    with _running(request, PER_ROLE, **IN_S3) as stack:
+        yield stack
+
+
+@pytest.fixture(scope="module")
+def small_stack(request: pytest.FixtureRequest, image: None) -> Iterator[Stack]:
+    """Start compose.yml with small.yml."""
+    with _running(request, SMALL) as stack:
+        yield stack
+
+
+@pytest.fixture(scope="module", params=[SMALL, PER_ROLE], ids=["small", "per-role"])
+def each_stack(request: pytest.FixtureRequest, image: None) -> Iterator[Stack]:
+    """Start compose.yml with and without small.yml."""
+    with _running(request, request.param) as stack:
         yield stack
 
 
 @contextmanager
-def _running(request: pytest.FixtureRequest, **environment: str) -> Iterator[Stack]:
-    """Start compose.yml; apart from *environment*, only ports and project name are its own."""
+def _running(
+    request: pytest.FixtureRequest, files: tuple[str, ...], **environment: str
+) -> Iterator[Stack]:
+    """Start *files*; apart from *environment*, only ports and project name are their own."""
     api, management = free_ports(2)
     stack = Stack(
         project=f"compose-check-{uuid4().hex[:8]}",
         url=f"http://127.0.0.1:{api}",
         management_url=f"http://127.0.0.1:{management}",
+        files=files,
         environment={
             **os.environ,
             **DEFAULT_NSFW_MODEL,
             "API_PORT": str(api),
             "MANAGEMENT_PORT": str(management),
+            "PIPELINE_ENV_FILE": os.devnull,
             **environment,
         },
     )

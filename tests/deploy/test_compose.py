@@ -383,6 +383,7 @@ def test_make_env_creates_all_passwords_once(tmp_path: Path) -> None:
     text = (ROOT / "compose.yml").read_text()
     assert f"{MAKE_ENV} >> .env" in text
     assert ".env" in (ROOT / ".gitignore").read_text().split()
+    text += (ROOT / "deploy/compose/settings/common.env").read_text()
     defaults = dict(re.findall(r"\$\{(\w*PASSWORD):-(.*?)\}", text))
     assert {*defaults, "PGVECTOR_PASSWORD"} == set(passwords)
     compose = str(read_compose(ROOT / "compose.yml", COMPOSE_PROFILES="s3", **passwords))

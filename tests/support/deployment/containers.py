@@ -14,6 +14,8 @@ from support.programs import docker_compose
 
 TOOLS: Final = Path(sysconfig.get_path("scripts"))
 CONTAINERFILE: Final = (ROOT / "Containerfile").read_text()
+PER_ROLE: Final = ("compose.yml",)
+SMALL: Final = ("compose.yml", "deploy/compose/small.yml")
 
 
 def read_compose(*files: Path, **environment: str) -> dict[str, Any]:
@@ -49,7 +51,7 @@ def copy_deployment(checkout: Path) -> None:
 
 def role_services(services: dict[str, Any]) -> dict[str, Any]:
     """Return those of *services* that run our roles."""
-    return {name: s for name, s in services.items() if "PHOTO_AMQP_URL" in s["environment"]}
+    return {name: s for name, s in services.items() if "PHOTO_AMQP_URL" in s.get("environment", {})}
 
 
 def image_environment() -> dict[str, str]:

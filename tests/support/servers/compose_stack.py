@@ -6,6 +6,7 @@ import subprocess
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any, Final
 
 from support.paths import ROOT
@@ -21,9 +22,11 @@ class Stack:
     url: str
     management_url: str
     environment: Mapping[str, str]
+    files: tuple[str, ...]
 
-    def compose(self, *arguments: str, files: tuple[str, ...] = ("compose.yml",)) -> str:
-        """Run ``docker compose`` on *files* and return what it prints."""
+    def compose(self, *arguments: str, files: tuple[str, ...] = ()) -> str:
+        """Run ``docker compose`` on *files*, or else the project's, and return what it prints."""
+        files = files or self.files
         options = [part for file in files for part in ("--file", str(ROOT / file))]
         return run(
             *("docker", "compose", "--ansi", "never", "--progress", "quiet"),
@@ -31,9 +34,17 @@ class Stack:
             environment=self.environment,
         )
 
-    def up(
-        self, *arguments: str, within_s: float, files: tuple[str, ...] = ("compose.yml",)
-    ) -> None:
+    def shell(self, commands: str, folder: Path) -> str:
+        """Run *commands* of the manual in *folder*, with this project as Compose's default."""
+        environment = {
+            **self.environment,
+            "COMPOSE_PROJECT_NAME": self.project,
+            "COMPOSE_FILE": ":".join(str(ROOT / file) for file in self.files),
+        }
+        script = f"cd {shlex.quote(str(folder))}\n{commands}"
+        return run("sh", "-exc", script, environment=environment)
+
+    def up(self, *arguments: str, within_s: float, files: tuple[str, ...] = ()) -> None:
         """Start what is not running and wait until all is healthy.
 
         `--wait` would give up on a role that is unready for long, as on a busy machine.
@@ -68,6 +79,7 @@ def run(*command: str, environment: Mapping[str, str] | None = None) -> str:
         command,
         env=environment,
         cwd=ROOT,
+        stdin=subprocess.DEVNULL,
         check=False,
         capture_output=True,
         text=True,
