@@ -7,6 +7,7 @@ pydantic's ``ByteSize`` and ``timedelta`` cover few of these spellings, and no p
 """
 
 import codecs
+import math
 import re
 import unicodedata
 from collections.abc import Iterable, Mapping
@@ -237,7 +238,7 @@ def parse_seconds(text: str) -> float:
 def _parse_whole(text: str, units: Mapping[str, float], wanted: str) -> int:
     number = _parse_quantity(text, units, wanted)
     is_fraction_without_unit = text.strip()[-1:].isdigit() and number % 1 != 0
-    if _AMBIGUOUS.search(text) or is_fraction_without_unit:
+    if _AMBIGUOUS.search(text) or is_fraction_without_unit or math.isinf(number):
         raise ValueError(f"must be {wanted}")
     return round(number)
 

@@ -90,7 +90,9 @@ def test_durations_take_units(text: str, value: float) -> None:
     assert parse_seconds(text) == value
 
 
-@pytest.mark.parametrize("text", ["", "much", "1,5 GB", "-1", "10 parsecs", "1.234 GB", "0x10"])
+@pytest.mark.parametrize(
+    "text", ["", "much", "1,5 GB", "-1", "10 parsecs", "1.234 GB", "0x10", "1e999MB"]
+)
 def test_invalid_size_error_has_an_example(text: str) -> None:
     with pytest.raises(ValueError, match="such as 104857600 or 100MiB"):
         parse_bytes(text)

@@ -145,7 +145,7 @@ def compare(renditions: Sequence[Made], samples: Sequence[Rows | None]) -> list[
 
     Call this once for all renditions of a photo, which costs little more than for one rendition. A
     rendition that seems wrong is compared again exactly. If it then differs no more than usual for
-    lossy encoding, its receipt omits the structural similarity (SSIM), so that only colour counts.
+    lossy encoding, its receipt omits the structural similarity (SSIM), so that no limit applies.
     """
     # Compare all samples in one batch. A rendition without a sample has no result in `found`.
     found = iter(differences([rows for rows in samples if rows]))

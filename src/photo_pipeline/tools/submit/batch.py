@@ -66,8 +66,9 @@ async def submit_all(
     results = [SubmitResult(file=file) for file in files]
     form = {"preset": preset} if preset else {}
     form.update(fields or {})
+    sidecars = NamedSidecars()  # shared, so that each folder is listed only once
     await submit_each(
-        (NamedSidecars().add_to(Source(file)) for file in files),
+        (sidecars.add_to(Source(file)) for file in files),
         SubmitOptions(form, save=save_in, key_salt=uuid4().hex if again else ""),
         results.__setitem__,
         url=url,
