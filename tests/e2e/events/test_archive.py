@@ -140,7 +140,7 @@ async def test_nothing_is_archived_while_the_volume_is_missing(
     first = await fleet.outcome(api, await fleet.upload(api, SMALL))
     await _until_archived(root, [first])
     moved = root.rename(root.with_name("away"))
-    root.mkdir()  # the mount point
+    root.mkdir(exist_ok=True)  # the mount point; measuring the free space also creates it
     await _until_paused(fleet, archive, f"{root.as_uri()} on ")
     second = await fleet.outcome(api, await fleet.upload(api, OTHER))
     settings = {**space.environment, "PHOTO_ARCHIVE_URL": root.as_uri()}

@@ -61,8 +61,10 @@ async def test_stages_take_no_photo_while_they_cannot_write(fleet: Fleet, space:
     api = await fleet.start_api()
     photo = await fleet.upload(api, PHOTO)
     temporary = space.storage / "tmp"
-    temporary.rmdir()
-    temporary.write_text("a file where a folder must be")
+    while not temporary.is_file():
+        temporary.rmdir()
+        with suppress(IsADirectoryError):  # a health check of the API has created it again
+            temporary.write_text("a file where a folder must be")
     worker = await fleet.start("workers", ready=False)
 
     async def paused() -> bool:
