@@ -67,7 +67,10 @@ class CachePurger:
         repeat_before = utc_now() - timedelta(seconds=purge.REPEAT_AFTER_S)
         owed = await self.store.due(self.cache, repeat_before, limit)
         is_full = len(owed) >= limit
-        if not owed or (not is_full and now() < self._batching_until):
+        if not owed:
+            return False
+        waits_for_full_batch = not is_full and now() < self._batching_until
+        if waits_for_full_batch:
             return False
         try:
             self._stated_batch = await self.purge.photos([each.photo_id for each in owed])
@@ -77,7 +80,8 @@ class CachePurger:
             return False
         # Count only as many ids as this response allows. The cache may have stopped supporting
         # batches since the previous request, and then it has purged only the first id.
-        accepted = owed[: self.batch or self._stated_batch]
+        max_accepted = self.batch or self._stated_batch  # None means all
+        accepted = owed[:max_accepted]
         self.error = None
         self._failures = 0
         if len(accepted) >= MIN_BULK_TAGS:
@@ -104,23 +108,23 @@ class _Leader:
     process: str = field(default_factory=lambda: uuid4().hex)
     renew_at: float = 0.0
     leads: bool = False
-    reported: Mapping[str, str] = field(default_factory=dict)  # the errors stored with the lease
+    stored_errors: Mapping[str, str] = field(default_factory=dict)
 
     async def lead(self, _: asyncio.Event) -> int:
         """Take or renew the lease, and assign new purges to the caches."""
         now = asyncio.get_running_loop().time()
         errors = {each.cache: each.error for each in self.purgers if each.error}
         was_leader = self.leads
-        leads = was_leader
+        is_leader = was_leader
         # The lease also stores the caches' errors, so renew it early when they change.
-        if not was_leader or now >= self.renew_at or errors != self.reported:
-            leads = await self.store.lead(self.process, LEASE_S, errors)
+        if not was_leader or now >= self.renew_at or errors != self.stored_errors:
+            is_leader = await self.store.lead(self.process, LEASE_S, errors)
             self.renew_at = now + LEASE_S / 3
-            self.reported = errors
-        if leads:
+            self.stored_errors = errors
+        if is_leader:
             # A new leader also reassigns the purges of caches that are no longer configured.
             await self.store.assign([each.cache for each in self.purgers], reassign=not was_leader)
-        self.leads = leads
+        self.leads = is_leader
         return 0  # a periodic task returns how many photos it has repaired
 
     async def send(self, purger: CachePurger, _: asyncio.Event) -> int:
@@ -141,7 +145,7 @@ async def send_purges(store: MongoPurges, purgers: Sequence[CachePurger]) -> Non
         if leader.leads:  # let another process take over at once
             with suppress(StoreUnavailableError, TimeoutError):
                 async with asyncio.timeout(RELEASE_TIMEOUT_S):
-                    await store.lead(leader.process, 0, leader.reported)  # a lease of 0 s
+                    await store.lead(leader.process, 0, leader.stored_errors)  # a lease of 0 s
 
 
 async def retire_purges(store: MongoPurges) -> None:

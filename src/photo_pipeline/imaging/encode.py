@@ -201,9 +201,12 @@ def no_larger_than(
         quality = QUALITY["jpeg"]
         trials = [{"quality": quality - 2}]
     trials += [{"quality": max(1, quality - less), "progressive": True} for less in (0, 2, 6)]
-    encodings = (Encoding(format="jpeg", **settings | trial) for trial in trials)
-    pictures = (encode(picture.name, image, each, fields) for each in encodings)
-    return next((each for each in pictures if len(each.data) <= len(source)), picture)
+    for trial in trials:
+        trial_encoding = Encoding(format="jpeg", **settings | trial)
+        trial_picture = encode(picture.name, image, trial_encoding, fields)
+        if len(trial_picture.data) <= len(source):
+            return trial_picture
+    return picture
 
 
 def encode_animation(

@@ -52,15 +52,15 @@ def is_graphic(image: Image.Image) -> bool:
     pixels = np.asarray(sample, np.int16)
     # A step is the difference between horizontal neighbours, in the channel that differs most.
     steps = np.abs(pixels[:, 1:] - pixels[:, :-1]).max(axis=2)
-    different = np.count_nonzero(steps > NEAR)
-    edges = np.count_nonzero(steps >= EDGE)
-    even = np.count_nonzero(steps <= 1)
-    shading = steps.size - even - different
-    if shading > MAX_SHADING * edges:
+    unequal_count = np.count_nonzero(steps > NEAR)
+    edge_count = np.count_nonzero(steps >= EDGE)
+    even_count = np.count_nonzero(steps <= 1)
+    shading_count = steps.size - even_count - unequal_count
+    if shading_count > MAX_SHADING * edge_count:
         return False
-    min_share = MIXED if even >= EVEN * steps.size else SHARP
-    is_flat = different <= (1 - FLAT) * steps.size
-    has_sharp_edges = edges > min_share * different
+    min_edge_share = MIXED if even_count >= EVEN * steps.size else SHARP
+    is_flat = unequal_count <= (1 - FLAT) * steps.size
+    has_sharp_edges = edge_count > min_edge_share * unequal_count
     return bool(is_flat and has_sharp_edges)
 
 
@@ -117,21 +117,21 @@ def encode_graphic(
     is_auto = encoding.format == AUTO
     if is_auto:
         encoding = encoding.model_copy(update={"chroma": "4:4:4"})
-    exact = ExactEncoding(**encoding.model_dump(include=set(Encoding.model_fields)))
+    exact_encoding = ExactEncoding(**encoding.model_dump(include=set(Encoding.model_fields)))
     if encoding.format == "png":
-        return encode(name, image, exact, fields)
-    picture = encode(name, image, encoding, fields)
+        return encode(name, image, exact_encoding, fields)
+    default_picture = encode(name, image, encoding, fields)
     may_be_lossless = is_auto or (encoding.format == "webp" and encoding.quality is None)
-    is_small_png = picture.format == "png" and len(picture.data) <= SMALL_BYTES
+    is_small_png = default_picture.format == "png" and len(default_picture.data) <= SMALL_BYTES
     if not may_be_lossless or is_small_png or max(image.size) > FORMATS["webp"].max_side:
-        return picture
+        return default_picture
     pixels = _with_fewer_shades(image) if scaled else image
-    lossless = encode(name, pixels, exact.model_copy(update={"format": "webp"}), fields)
-    if picture.format == "png" and len(lossless.data) > LARGE_BYTES:
+    lossless = encode(name, pixels, exact_encoding.model_copy(update={"format": "webp"}), fields)
+    if default_picture.format == "png" and len(lossless.data) > LARGE_BYTES:
         lossy = encode_photo(name, image, encoding, fields)
         if len(lossless.data) > MAX_LARGE_RATIO * len(lossy.data):
             return lossy
-    return lossless if len(lossless.data) <= WORTH * len(picture.data) else picture
+    return lossless if len(lossless.data) <= WORTH * len(default_picture.data) else default_picture
 
 
 def encode_photo(

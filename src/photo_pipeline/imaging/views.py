@@ -8,7 +8,6 @@ preview, and others the sensor data.
 
 from bisect import bisect
 from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import accumulate
 from typing import TYPE_CHECKING, Final, cast
@@ -73,9 +72,9 @@ def other_views(
         (UNEDITED_VIEW, _unedited(original, edit)),
         *_dng_pictures(original),
     )
-    for part, found in parts:
+    for part, part_views in parts:
         try:
-            views.pictures.update(found)
+            views.pictures.update(part_views)
         except PhotoPipelineError:
             views.missing.append(part)
     if _has_more_pages(original):
@@ -121,23 +120,29 @@ def _transparency(
     if is_opaque or not reopened(original).has_transparency_data:
         return
     # Decode at full size, because resampling would erase the colours of transparent pixels.
-    whole = open_noted(original, edit=edit).image
-    if whole.mode == "RGBA":
-        size = fit(whole.size, SIDE)
-        small = shrink(whole, size)
+    full_size = open_noted(original, edit=edit).image
+    if full_size.mode == "RGBA":
+        size = fit(full_size.size, SIDE)
+        small = shrink(full_size, size)
         yield from ((f"on_{colour}", on_background(small, colour)) for colour in BACKGROUNDS)
-        yield "without_alpha", shrink(as_mode(whole, "RGB"), size)
+        yield "without_alpha", shrink(as_mode(full_size, "RGB"), size)
 
 
 def _frames(original: bytes, image: Image.Image, edit: PhotoEdit | None) -> Iterator[View]:
     size = fit(image.size, FRAME_SIDE)
-    if is_animated(original) and holdable(original, size):
-        frames = open_frames(original, size, edit=edit)
-        ends = list(accumulate(frames.durations_ms))
-        duration = ends[-1]
-        numbers = {bisect(ends, moment * duration) for moment in MOMENTS}
-        numbers.add(len(ends) - 1)
-        yield from ((f"frame_{n + 1}", on_grey(frames.images[n])) for n in sorted(numbers))
+    if not is_animated(original):
+        return
+    fits_in_memory = holdable(original, size)
+    if not fits_in_memory:
+        return
+    frames = open_frames(original, size, edit=edit)
+    end_times_ms = list(accumulate(frames.durations_ms))
+    duration_ms = end_times_ms[-1]
+    last_index = len(end_times_ms) - 1
+    indexes = {bisect(end_times_ms, moment * duration_ms) for moment in MOMENTS}
+    indexes.add(last_index)
+    for index in sorted(indexes):
+        yield f"frame_{index + 1}", on_grey(frames.images[index])
 
 
 def _unedited(original: bytes, edit: PhotoEdit | None) -> Iterator[View]:
@@ -167,12 +172,16 @@ def _has_more_pages(original: bytes) -> bool:
         return True
     if not isinstance(source, TiffImageFile):
         return source.format == "HEIF" and getattr(source, "n_frames", 1) > 1
-    # A broken page counts as a further picture, because another program may be able to read it.
-    with suppress(PhotoPipelineError), only_our_errors():
-        for _ in range(MAX_PREVIEWS):
-            if not source.tag_v2.next:
-                return False
-            source.seek(source.tell() + 1)
-            if not is_reduced(source.tag_v2):
-                break
-    return True
+    try:
+        with only_our_errors():
+            for _ in range(MAX_PREVIEWS):
+                is_last_page = not source.tag_v2.next
+                if is_last_page:
+                    return False
+                source.seek(source.tell() + 1)
+                is_preview = is_reduced(source.tag_v2)
+                if not is_preview:
+                    return True
+    except PhotoPipelineError:
+        return True  # another program may be able to read the broken page
+    return True  # too many previews to check what follows them

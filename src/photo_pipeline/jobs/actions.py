@@ -87,15 +87,15 @@ class Reprocess:
             return SKIPPED
         if photo.status not in TERMINAL:  # another run has just started
             return None
-        plan = await self._plan_of(job)
-        planned = plan.for_photo(photo)
-        if planned.problem:
-            return PhotoResult(Result.FAILED, planned.problem)
+        job_plan = await self._plan_of(job)
+        photo_plan = job_plan.for_photo(photo)
+        if photo_plan.problem:
+            return PhotoResult(Result.FAILED, photo_plan.problem)
         try:
             change = rerun(
                 photo,
-                preset=planned.preset,
-                pipeline=planned.pipeline,
+                preset=photo_plan.preset,
+                pipeline=photo_plan.pipeline,
                 from_stage=job.from_stage,
                 blocklist_label=await label_to_hold(photo, self._blocklist),
                 at=utc_now(),

@@ -92,7 +92,10 @@ class Erase:
         """Leave the erasure of a preserved photo to a later job; return whether it is preserved."""
         stores = self.stores
         scope = ErasureScope.OWNER_DATA if job.by_owner else ErasureScope.ALL
-        if not (tombstone.trash and await stores.photos.retention.defer_erasure(tombstone, scope)):
+        if not tombstone.trash:
+            return False
+        is_deferred = await stores.photos.retention.defer_erasure(tombstone, scope)
+        if not is_deferred:
             return False
         photo = await stores.photos.get(tombstone.id)
         await record_takedowns([removal_of(photo)], self.blobs)
@@ -146,7 +149,11 @@ async def erase_from_archive(archive: Blobs, stores: Stores, stop: asyncio.Event
         await stores.erasures.record_archive(photo, error)
         log.info("archive.erased", photo_id=photo.id)
 
-    while not stop.is_set() and (ids := await stores.erasures.pending_in_archive(ARCHIVE_BATCH)):
-        await asyncio.gather(*map(erase, await stores.photos.get_all(ids)))
+    while not stop.is_set():
+        photo_ids = await stores.erasures.pending_in_archive(ARCHIVE_BATCH)
+        if not photo_ids:
+            break
+        photos = await stores.photos.get_all(photo_ids)
+        await asyncio.gather(*map(erase, photos))
         await wait_for_stop(stop, ARCHIVE_STEP_S)
     return 0

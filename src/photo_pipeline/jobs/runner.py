@@ -80,44 +80,47 @@ class JobRunner:
         """Run the jobs concurrently until none is left. May raise a RetryableError."""
         steps: dict[int, asyncio.Task[None]] = {}
         now = asyncio.get_running_loop().time
-        leads_until = now()
+        renew_lease_at = now()
         with only_first_error():
             async with asyncio.TaskGroup() as group:
                 while not stop.is_set():
                     # Every process starts due jobs, because a leader of an earlier release may not.
                     await self.jobs.begin_due()
-                    busy = {job_id for job_id, step in steps.items() if not step.done()}
+                    busy_job_ids = {job_id for job_id, step in steps.items() if not step.done()}
                     jobs = [job for job in await self.jobs.to_do() if job.action in self.actions]
-                    if not jobs and not busy:
+                    if not jobs and not busy_job_ids:
                         break
-                    if now() >= leads_until:  # take the lease, or renew it at half time
+                    if now() >= renew_lease_at:  # take the lease, or renew it at half time
                         if not await self.jobs.lead(self.process, LEASE_S, self.role):
                             break
-                        leads_until = now() + LEASE_S / 2
+                        renew_lease_at = now() + LEASE_S / 2
                     capacity = await self._capacity(jobs)
                     for job in jobs:
-                        if job.id not in busy:
+                        if job.id not in busy_job_ids:
                             steps[job.id] = group.create_task(self._step(job, capacity))
                     await wait_for_stop(stop, STEP_S)
-            if now() < leads_until:  # end the lease, so that another process takes over at once
+            if now() < renew_lease_at:  # end the lease, so that another process takes over at once
                 await self.jobs.lead(self.process, 0, self.role)
         return 0
 
     async def _capacity(self, jobs: Sequence[StoredJob]) -> float:
         """Return how many photos each job that needs workers may start; may be a fraction."""
-        active = [len(job.active) for job in jobs if job.action in WORKER_ACTIONS]
-        if not active or self.throttle is None:
+        active_counts = [len(job.active) for job in jobs if job.action in WORKER_ACTIONS]
+        if not active_counts or self.throttle is None:
             return 0
-        return await self.throttle.may_start(sum(active)) / len(active)
+        return await self.throttle.may_start(sum(active_counts)) / len(active_counts)
 
     async def _step(self, job: StoredJob, capacity: float) -> None:
         # Round at random, so that jobs that share one slot take turns.
         share = int(capacity + random.random())  # noqa: S311
         now = asyncio.get_running_loop().time
-        until = now() + STEP_S
+        deadline = now() + STEP_S
         try:
             # Advance again at once if all photos were skipped, because their slots are still free.
-            while await self.advance(job, _limit(job, share)) and now() < until:
+            while True:
+                all_were_skipped = await self.advance(job, _limit(job, share))
+                if not all_were_skipped or now() >= deadline:
+                    break
                 job = await self.jobs.get(job.id)
             if job.waits_for_copies and not job.left:  # no photo remains, so poll less often
                 await asyncio.sleep(INTERVAL_S)
@@ -133,12 +136,12 @@ class JobRunner:
 
         Return whether all active photos were skipped. Raises a RetryableError during an outage.
         """
-        begun = await self._begin(job, min(capacity, MAX_ACTIVE - len(job.active)))
-        if begun is None:
+        saved_job = await self._begin(job, min(capacity, MAX_ACTIVE - len(job.active)))
+        if saved_job is None:
             return False  # changed meanwhile: the next step reads it again
-        job = begun
-        runs = await self.photos.runs([photo.id for photo in job.active])
-        actions = (self._act(job, photo, runs.get(photo.id)) for photo in job.active)
+        job = saved_job
+        states = await self.photos.runs([photo.id for photo in job.active])
+        actions = (self._act(job, photo, states.get(photo.id)) for photo in job.active)
         results = await asyncio.gather(*actions)
         pairs = zip(job.active, results, strict=True)
         ended = {photo.id: result for photo, result in pairs if isinstance(result, PhotoResult)}

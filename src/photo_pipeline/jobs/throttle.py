@@ -58,27 +58,27 @@ class Throttle:
             counts = await self._count_queues(self._queues)
         except BrokerUnavailableError:
             return 0
-        ready = sum(count.ready for count in counts.values())
+        queued_photos = sum(count.ready for count in counts.values())
         self._measure()
-        if ready:
+        if queued_photos:
             # Photos are queued, so the workers are full: they have one slot per photo in progress.
-            in_progress = active - ready
+            in_progress = active - queued_photos
             min_slots = max(1, self.slots - 1)  # shrink slowly, because a photo may be in transit
             self.slots = max(in_progress, min_slots)
             self._probed_at = self._measured_at  # busy workers make a probe unnecessary
         else:
             self.slots = max(self.slots, active)
-        if ready > self.speed * FULL_S:
+        if queued_photos > self.speed * FULL_S:
             return 0
-        ahead = round(self.speed * AHEAD_S)
+        photos_ahead = round(self.speed * AHEAD_S)
         is_probe_due = self._measured_at - self._probed_at >= PROBE_INTERVAL_S
         if active >= self.slots and is_probe_due:
             self._probed_at = self._measured_at
-            ahead = max(1, ahead)
-        free = self.slots + ahead - active
+            photos_ahead = max(1, photos_ahead)
+        free = self.slots + photos_ahead - active
         # Photos that wait for a retry are active too, so ``slots`` may be too high. If they all end
         # together, starting ``free`` photos at once would flood the queues.
-        max_at_once = ahead + 1
+        max_at_once = photos_ahead + 1
         return max(0, min(free, max_at_once))
 
     def _measure(self) -> None:

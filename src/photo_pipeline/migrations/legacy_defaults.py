@@ -21,18 +21,18 @@ def insecure_defaults(settings: Settings, roles: Collection[str]) -> list[str]:
     """Return what the legacy defaults expose in a process with *roles*."""
     http = settings.http
     access = settings.access
-    found: list[str] = []
+    risks: list[str] = []
     if access.strict_defaults is not None:  # the operator has chosen, so no warning is needed
-        return found
+        return risks
     is_exposed = not is_loopback(http.http_host)
     has_authentication = access.api_keys or access.api_keys_file or access.trusted_proxies
     if "api" in roles and not has_authentication:
         if is_exposed and not access.open_to_everybody:
-            found.append("other machines may call the API without a key (PHOTO_OPEN_TO_EVERYBODY)")
-        found.append("web pages may call it by a name of their own (DNS rebinding)")
+            risks.append("other machines may call the API without a key (PHOTO_OPEN_TO_EVERYBODY)")
+        risks.append("web pages may call it by a name of their own (DNS rebinding)")
     if http.health_port and http.health_host is None and is_exposed:
-        found.append("other machines may read metrics at the probe port (PHOTO_HEALTH_HOST)")
-    return found
+        risks.append("other machines may read metrics at the probe port (PHOTO_HEALTH_HOST)")
+    return risks
 
 
 def notice(settings: Settings, roles: Collection[str], defaults: Defaults) -> str | None:

@@ -32,21 +32,21 @@ def reindex_task(keys: MongoSearchKeys) -> Callable[[asyncio.Event], Awaitable[i
 
     async def renew(stop: asyncio.Event) -> int:
         nonlocal since
-        updated = 0
+        total_updated = 0
         now = utc_now()
         in_upgrade = since < started + UPGRADE
         # Keys can be wrong after the upgrade too: a worker without PHOTO_ALLOWED_LABELS indexes
         # new photos without the allowed labels.
         may_differ = in_upgrade or bool(allowed_labels())
         if may_differ and (now - since).total_seconds() >= COMPARE_INTERVAL_S:
-            updated = await keys.correct_since(since)
+            total_updated = await keys.correct_since(since)
             since = now
         while not stop.is_set():
-            corrected = await keys.add_missing() or await keys.apply_allowed_labels()
-            if corrected is None:  # no batch is left
+            updated_in_batch = await keys.add_missing() or await keys.apply_allowed_labels()
+            if updated_in_batch is None:  # no batch is left
                 break
-            updated += corrected
+            total_updated += updated_in_batch
             await wait_for_stop(stop, PAUSE_S)
-        return updated
+        return total_updated
 
     return renew

@@ -121,13 +121,7 @@ async def download_missing_models(
     results = {model: task.result() for model, task in tasks.items()}
     failures = {model: failure for model, failure in results.items() if failure}
     if log_failures:  # log last, because a line would garble the bars
-        # The files of one model usually fail alike, so report one file per purpose and reason.
-        # The loop runs backwards, so that the first such file overwrites the others.
-        distinct: dict[tuple[str, str], HubModel] = {}
-        for model, why in reversed(failures.items()):
-            distinct[model.needed_for, str(why)] = model
-        for model in distinct.values():
-            _report(model, failures[model])
+        _report_distinct(failures)
     else:
         reported_failures.update(failures)
     return {model: failure for model, failure in failures.items() if not _has_fallback(model)}
@@ -186,6 +180,15 @@ def _has_fallback(model: HubModel) -> bool:
     return model is HUB_FACE_MODEL and face_model_problem() is None
 
 
+def _report_distinct(failures: dict[HubModel, DownloadError]) -> None:
+    """Report one file per purpose and reason, because the files of a model usually fail alike."""
+    first_models: dict[tuple[str, str], HubModel] = {}
+    for model, failure in reversed(failures.items()):  # so the first file overwrites the others
+        first_models[model.needed_for, str(failure)] = model
+    for model in first_models.values():
+        _report(model, failures[model])
+
+
 def _report(model: HubModel, failure: DownloadError) -> None:
     if _has_fallback(model):
         log.info("model.fallback", reason=f"slimeface replaces {model.name}, because {failure}")
@@ -202,7 +205,10 @@ async def _download_patiently(model: HubModel, bars: "Progress | None") -> Downl
     Giving up at once would leave photos without their results, and make builds fail.
     """
     failure = await _download_if_missing(model, bars)
-    if not failure or not 0 < failure.reset_s <= MAX_RESET_S or _has_fallback(model):
+    if not failure:
+        return None
+    limit_ends_soon = 0 < failure.reset_s <= MAX_RESET_S
+    if not limit_ends_soon or _has_fallback(model):
         return failure
     if bars is None:
         log.warning("model.download_delayed", **_names(model), error=str(failure))

@@ -83,14 +83,14 @@ def install(model: HubModel, interval_s: float) -> None:
             leftover.unlink(missing_ok=True)
         needs_install = verification_problem(model) is not None
         if needs_install and not _install_from_hub_cache(model):
-            resumed = partial.seek(0, os.SEEK_END) > 0
-            remaining = model.size - partial.tell()
+            is_resumed = partial.seek(0, os.SEEK_END) > 0
+            remaining_bytes = model.size - partial.tell()
             room_for_converted = model.size // 2
-            _require_space(path.parent, remaining + room_for_converted)
+            _require_space(path.parent, remaining_bytes + room_for_converted)
             try:
                 _download_and_convert(model, partial, interval_s)
             except ModelUnavailableError:
-                if not resumed:
+                if not is_resumed:
                     raise
                 # The resumed part may have been damaged. The file is empty now, so start over.
                 _download_and_convert(model, partial, interval_s)

@@ -109,13 +109,13 @@ class DeadLetterRecorder:
         selection = CaseSelection(state=CaseState.OPEN, stage=case.stage, photo_id=photo.id)
         cases = [each async for each in self.dead_letters.oldest(selection)]
         cases.sort(key=lambda each: each.died_at)
-        earlier = [each.id for each in cases[:-1]]
-        if not earlier:
+        earlier_ids = [each.id for each in cases[:-1]]
+        if not earlier_ids:
             return
         entry = CaseEntry(at=utc_now(), action=CaseState.REPLAYED, run=photo.run)
-        for case_id in earlier:
+        for case_id in earlier_ids:
             await self.dead_letters.close(case_id, entry)
-        await try_to_remove(case.stage, earlier, self.remove_dead_messages)
+        await try_to_remove(case.stage, earlier_ids, self.remove_dead_messages)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -146,24 +146,26 @@ class SupersededCases:
         photo_ids = [case.photo_id for case in cases if case.photo_id and is_of_stage(case)]
         if not photo_ids:
             return 0
-        runs = await self.photos.runs(photo_ids)
-        done_runs = {id_: run for id_, (run, status) in runs.items() if status is PhotoStatus.DONE}
+        states = await self.photos.runs(photo_ids)
+        done_runs = {
+            id_: run for id_, (run, status) in states.items() if status is PhotoStatus.DONE
+        }
         # For each stage, map the id of each superseded case to the run that has succeeded.
         by_stage: defaultdict[str, dict[str, int]] = defaultdict(dict)
         for case in cases:
             run = done_runs.get(case.photo_id or "")
             if run is not None and is_of_run_before(case, run):
                 by_stage[case.stage][case.id] = run
-        closed = 0
-        for stage, later_runs in by_stage.items():
+        closed_count = 0
+        for stage, runs_by_case_id in by_stage.items():
             # Remove the messages first: once a case is closed, nothing would retry their removal.
             try:
-                await self.remove_dead_messages(stage, list(later_runs))
+                await self.remove_dead_messages(stage, list(runs_by_case_id))
             except BrokerUnavailableError as error:
                 log.warning("dead_letter.not_taken_out", stage=stage, error=error.message)
                 continue
-            for case_id, run in later_runs.items():
+            for case_id, run in runs_by_case_id.items():
                 entry = CaseEntry(at=utc_now(), action=CaseState.REPLAYED, run=run)
                 await self.dead_letters.close(case_id, entry)
-            closed += len(later_runs)
-        return closed
+            closed_count += len(runs_by_case_id)
+        return closed_count

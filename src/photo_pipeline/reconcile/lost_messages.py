@@ -76,13 +76,13 @@ async def republish_lost(
     total = 0
     for stage, queue in search.queues.items():
         now = utc_now()  # drained_until needs a time from before the count
-        ready = await _count_ready(queue, count_queues)
-        begun = await photos.begun(stage)
-        drained = drained_until(now, ready, begun)
+        queue_length = await _count_ready(queue, count_queues)
+        queued_times = await photos.begun(stage)
+        delivered_before = drained_until(now, queue_length, queued_times)
         # Let the workers record the photos that have just left the queue.
         await wait_for_stop(stop, search.start_s)
-        republished = 0
-        async for photo in _lost(stage, drained, search, photos):
+        stage_total = 0
+        async for photo in _lost(stage, delivered_before, search, photos):
             if stop.is_set():
                 return total
             # Through the outbox, so that a crash or an outage can only delay the message.
@@ -92,10 +92,10 @@ async def republish_lost(
             await dispatch(photo, photos, publisher)
             metrics.reconciled.labels("lost").inc()
             total += 1
-            republished += 1
+            stage_total += 1
             # RabbitMQ wrongly reports 0 messages while a quorum queue has no leader. The first
             # confirmed publish proves that the queue has a leader, so count again.
-            needs_recount = republished == 1 and ready == 0
+            needs_recount = stage_total == 1 and queue_length == 0
             if needs_recount and await _count_ready(queue, count_queues) > MAX_NEW:
                 log.info("reconcile.not_empty", queue=queue)
                 break

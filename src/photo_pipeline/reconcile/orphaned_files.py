@@ -53,27 +53,27 @@ def sweep_task(
     """Return a periodic task that resumes at *bookmark*; it may raise a RetryableError."""
 
     async def sweep_next(stop: asyncio.Event) -> int:
-        before = datetime.now(UTC) - AGE  # the times of files do not come from MongoDB's clock
-        deleted = await blobs.drop_stale(before=before)
-        metrics.reconciled.labels("stale").inc(deleted)
+        written_before = datetime.now(UTC) - AGE  # file times do not come from MongoDB's clock
+        deleted_count = await blobs.drop_stale(before=written_before)
+        metrics.reconciled.labels("stale").inc(deleted_count)
         if (position := await bookmark.take(MIN_PAUSE)) is None:
-            return deleted  # the last round, perhaps of another process, was too recent
+            return deleted_count  # the last round, perhaps of another process, was too recent
         # The position is "<shard>" or "<shard>/<last photo id>", and empty in the first round.
-        shard, _, after = (position or SHARDS[0]).partition("/")
-        budget = PHOTOS_PER_ROUND
-        async with aclosing(aged_pages(blobs, shard, before, after)) as pages:
+        shard, _, last_photo_id = (position or SHARDS[0]).partition("/")
+        photos_left = PHOTOS_PER_ROUND
+        async with aclosing(aged_pages(blobs, shard, written_before, last_photo_id)) as pages:
             async for page in pages:
                 # Move the bookmark first, so that an undeletable file cannot block the sweep.
                 await bookmark.move(f"{shard}/{max(page)}")
                 size_keys = [key for keys in page.values() for key in keys if is_size(key)]
                 used = await size_uses.used(size_keys) if size_keys else set()
-                deleted += await sweep(page, photos, blobs, metrics, stop, used=used)
-                budget -= len(page)
-                if budget <= 0 or stop.is_set():
-                    return deleted
+                deleted_count += await sweep(page, photos, blobs, metrics, stop, used=used)
+                photos_left -= len(page)
+                if photos_left <= 0 or stop.is_set():
+                    return deleted_count
         next_shard = SHARDS[(SHARDS.index(shard) + 1) % len(SHARDS)]
         await bookmark.move(next_shard)
-        return deleted
+        return deleted_count
 
     return sweep_next
 
@@ -91,17 +91,19 @@ async def sweep(
 
     The *used* on-demand sizes stay, unless their photo is deleted. May raise a RetryableError.
     """
-    deleted = 0
-    pictures = await photos.picture_keys(list(aged))
-    has_unknown_photos = len(pictures) < len(aged)
+    deleted_count = 0
+    picture_keys_by_id = await photos.picture_keys(list(aged))
+    has_unknown_photos = len(picture_keys_by_id) < len(aged)
     storage_is_shared = has_unknown_photos and await is_shared(blobs)
     for photo_id, keys in aged.items():
         if stop.is_set():
             break
-        if photo_id in pictures:
-            picture_keys = pictures[photo_id]  # empty if the photo is deleted
-            in_use = used if picture_keys else ()
-            other_keys = [key for key in keys if key not in picture_keys and key not in in_use]
+        if photo_id in picture_keys_by_id:
+            picture_keys = picture_keys_by_id[photo_id]  # empty if the photo is deleted
+            sizes_to_keep = used if picture_keys else ()
+            other_keys = [
+                key for key in keys if key not in picture_keys and key not in sizes_to_keep
+            ]
             orphans = await _orphans(photo_id, other_keys, photos) if other_keys else []
         elif not storage_is_shared and await _was_never_accepted(photo_id, photos):
             orphans = list(keys)
@@ -112,8 +114,8 @@ async def sweep(
                 log.warning("reconcile.orphan", photo_id=photo_id, key=key)
             await blobs.delete(key)
             metrics.reconciled.labels("orphan").inc()
-            deleted += 1
-    return deleted
+            deleted_count += 1
+    return deleted_count
 
 
 async def _orphans(photo_id: str, keys: list[str], photos: Photos) -> list[str]:

@@ -31,20 +31,28 @@ async def empty_expired(stores: Stores, blobs: Blobs, stop: asyncio.Event) -> in
     async for photo_id in photos.retention.expired(now):
         if stop.is_set():
             break
-        for photo in await photos.get_all([photo_id]):
-            if photo.trash is None or photo.trash.until > now:
-                continue  # it was restored meanwhile, and perhaps deleted again
-            try:
-                if photo.preservation:
-                    await _resume_erasure(photo, stores)
-                await empty_trash(photo, photos, blobs)
-            except (StorageDownError, WrongStorageError):
-                raise
-            except BlobUnavailableError as error:  # one undeletable file must not block the others
-                log.warning("reconcile.not_erased", photo_id=photo.id, error=error.message)
-            else:
-                emptied += 1
+        photo = await _find_readable(photos, photo_id)
+        if photo is None:
+            continue
+        if photo.trash is None or photo.trash.until > now:
+            continue  # it was restored meanwhile, and perhaps deleted again
+        try:
+            if photo.preservation:
+                await _resume_erasure(photo, stores)
+            await empty_trash(photo, photos, blobs)
+        except (StorageDownError, WrongStorageError):
+            raise
+        except BlobUnavailableError as error:  # one undeletable file must not block the others
+            log.warning("reconcile.not_erased", photo_id=photo.id, error=error.message)
+        else:
+            emptied += 1
     return emptied
+
+
+async def _find_readable(photos: Photos, photo_id: str) -> Photo | None:
+    """Return the photo, or None if its status document is missing or invalid."""
+    matches = await photos.get_all([photo_id])
+    return matches[0] if matches else None
 
 
 async def _resume_erasure(tombstone: Photo, stores: Stores) -> None:
@@ -66,7 +74,7 @@ async def remove_archived(photos: Photos, blobs: Blobs, stop: asyncio.Event) -> 
     async for photo_id in photos.retention.with_former_originals(awaits_archive=False):
         if stop.is_set():
             break
-        for photo in await photos.get_all([photo_id]):
+        if photo := await _find_readable(photos, photo_id):
             await remove_former_originals(photo, photos, blobs)
             cleaned += 1
     return cleaned

@@ -71,21 +71,23 @@ def expand_roles(wanted: str, subscribers: Collection[str] | None = None) -> tup
     """
     stages = extensions.stage_names()
     all_subscribers = extensions.subscriber_names()
-    every = ("api", *stages, *all_subscribers, "reconcile", search_role_name())
-    groups = dict(zip(GROUPS, (stages, all_subscribers, every), strict=True))
-    known = {role: (role,) for role in every} | groups  # the roles that each name stands for
-    names = [find_word(name, known) or name for name in split_list(wanted)]
-    unknown = [name for name in names if name not in known]
-    if unknown or not names:
-        wrong = ", ".join(unknown) or "(none)"
-        raise SettingsError(f"--role: unknown role: {wrong}; known: {', '.join(known)}")
-    left_out = set() if subscribers is None else set(all_subscribers).difference(subscribers)
+    all_roles = ("api", *stages, *all_subscribers, "reconcile", search_role_name())
+    groups = dict(zip(GROUPS, (stages, all_subscribers, all_roles), strict=True))
+    roles_by_name = {role: (role,) for role in all_roles} | groups
+    names = [find_word(name, roles_by_name) or name for name in split_list(wanted)]
+    unknown_names = [name for name in names if name not in roles_by_name]
+    if unknown_names or not names:
+        listing = ", ".join(unknown_names) or "(none)"
+        raise SettingsError(f"--role: unknown role: {listing}; known: {', '.join(roles_by_name)}")
+    disabled_subscribers: set[str] = set()
+    if subscribers is not None:
+        disabled_subscribers = set(all_subscribers).difference(subscribers)
     roles: dict[str, None] = {}  # an ordered set
     for name in names:
-        chosen = [role for role in known[name] if role not in left_out]
-        if not chosen:
+        enabled_roles = [role for role in roles_by_name[name] if role not in disabled_subscribers]
+        if not enabled_roles:
             raise SettingsError(f"--role: PHOTO_SUBSCRIBERS leaves out {name}")
-        roles |= dict.fromkeys(chosen)
+        roles |= dict.fromkeys(enabled_roles)
     return tuple(roles)
 
 

@@ -39,33 +39,35 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
     settings = resources.settings
     limit_pixels(settings.work.max_pixels)
     redirects = settings.http.picture_delivery == "redirect"
-    links = open_picture_links(settings.store.storage_url) if redirects else None
-    url = settings.broker.amqp_url
+    picture_links = open_picture_links(settings.store.storage_url) if redirects else None
+    amqp_url = settings.broker.amqp_url
     names = resources.names
     topology = resources.topology
-    name = f"api@{resources.worker}"
+    connection_name = f"api@{resources.worker}"
     throughput = StageThroughput()
     subscriber_uses = MongoSubscriberUses(resources.database)
     records = MongoPictureRecords(resources.database)
-    served = ServedPhotos(records)
+    served_photos = ServedPhotos(records)
     async with AsyncExitStack() as stack:
         plans = await stack.enter_async_context(following_presets_file(settings))
         change_feed = await stack.enter_async_context(running_change_feed(resources.stores.photos))
         hint_router = HintRouter(
             change_feed.offer,
             throughput.record,
-            lambda hint: served.note_change(hint.photo_id, hint.revision),
+            lambda hint: served_photos.note_change(hint.photo_id, hint.revision),
         )
-        link = await stack.enter_async_context(
-            listening(url, names.status, hint_router.on_body, name=name, topology=topology)
+        broker_link = await stack.enter_async_context(
+            listening(
+                amqp_url, names.status, hint_router.on_body, name=connection_name, topology=topology
+            )
         )
         services = Services(
             settings=settings,
             all_stores=resources.stores,
-            served=served,
+            served=served_photos,
             blobs=resources.blobs,
-            remove_dead_messages=DeadLetterQueues(url, names).remove_dead_messages,
-            ask_worker=partial(ask_worker, url, names),
+            remove_dead_messages=DeadLetterQueues(amqp_url, names).remove_dead_messages,
+            ask_worker=partial(ask_worker, amqp_url, names),
             ask_search=resources.search.ask,
             publisher=resources.publisher,
             hint_router=hint_router,
@@ -77,12 +79,12 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
             stage_pauses=MongoStagePauses(resources.database),
             has_archive=partial(subscriber_uses.is_running, "archive"),
             needs_recovery=resources.blobs.needs_recovery,
-            count_queues=partial(_count_with_receivers, link, subscriber_uses),
+            count_queues=partial(_count_with_receivers, broker_link, subscriber_uses),
             plans=plans,
             refused_formats=refused_formats(settings.http),
             health=resources.health,
             metrics=resources.metrics,
-            picture_links=links,
+            picture_links=picture_links,
         )
         http = settings.http
         grace_s = settings.process.shutdown_grace_s
@@ -106,7 +108,7 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
         health.serves_api = True
         read_secondary = partial(records.read, [""], secondary=True)  # any id will do as a probe
         health.falls_back("mongodb", "mongodb secondary", read_secondary)
-        stack.enter_context(health.watching("status feed", link.check, needs_broker=True))
+        stack.enter_context(health.watching("status feed", broker_link.check, needs_broker=True))
         check_space = app[UPLOAD_LIMITER].check_health
         stack.enter_context(health.watching("uploads", check_space, optional=True))
         reserve_bytes = http.storage_reserve_bytes
@@ -122,9 +124,9 @@ async def _count_with_receivers(
 
     Raises BrokerUnavailableError or StoreUnavailableError.
     """
-    wanted = list(queues)
-    receivers = await uses.receivers(wanted)
-    counts = await count_messages(link, [*wanted, *chain.from_iterable(receivers.values())])
+    main_queues = list(queues)
+    receivers = await uses.receivers(main_queues)
+    counts = await count_messages(link, [*main_queues, *chain.from_iterable(receivers.values())])
     for main_queue, receiver_queues in receivers.items():
         ready = sum(counts.pop(queue).ready for queue in receiver_queues)
         counts[main_queue] = replace(counts[main_queue], ready=counts[main_queue].ready + ready)

@@ -81,14 +81,20 @@ async def follow_retention(archive: Archive, usable: Usable, _: asyncio.Event) -
     copied = 0
     async for photo_id in photos.retention.with_former_originals(awaits_archive=True):
         await usable()
-        for photo in await photos.get_all([photo_id]):
+        if photo := await _find_readable(photos, photo_id):
             copied += await _keep_former_originals(archive, photo)
     async for photo_id in photos.retention.emptied():
         await usable()
-        for photo in await photos.get_all([photo_id]):
+        if photo := await _find_readable(photos, photo_id):
             await archive.erase_if_due(photo)
         await photos.retention.forget_emptied(photo_id)
     return copied
+
+
+async def _find_readable(photos: Photos, photo_id: str) -> Photo | None:
+    """Return the photo, or None if its status document is missing or invalid."""
+    matches = await photos.get_all([photo_id])
+    return matches[0] if matches else None
 
 
 async def _keep_former_originals(archive: Archive, photo: Photo) -> int:

@@ -19,24 +19,26 @@ async def report_health(health: Health, reports: MongoHealthReports, process: st
 
     A single failure is normal while a connection opens. A healthy process writes nothing.
     """
-    previous: dict[str, str] = {}
+    previous_failures: dict[str, str] = {}
     has_report = False
     delay_s = CONFIRM_INTERVAL_S
     try:
         while True:
             await asyncio.sleep(delay_s)
             failures = await health.failures()
-            confirmed = {name: reason for name, reason in failures.items() if name in previous}
+            repeated_failures = {
+                name: reason for name, reason in failures.items() if name in previous_failures
+            }
             with suppress(StoreUnavailableError):
-                if confirmed and "mongodb" not in failures:
+                if repeated_failures and "mongodb" not in failures:
                     has_report = True  # set it first, because an interrupted write may succeed
-                    await reports.record(process, confirmed)
+                    await reports.record(process, repeated_failures)
                 elif has_report:
                     await reports.remove(process)
                     has_report = False
-            is_settled = confirmed == failures and "start-up" not in failures
+            is_settled = repeated_failures == failures and "start-up" not in failures
             delay_s = INTERVAL_S if is_settled else CONFIRM_INTERVAL_S
-            previous = failures
+            previous_failures = failures
     finally:
         if has_report:
             with suppress(StoreUnavailableError):

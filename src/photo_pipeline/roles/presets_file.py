@@ -96,17 +96,17 @@ def make_plans(file: PresetsFile, settings: Settings) -> Plans:
 
 def _check_secrets(plans: Plans, settings: Settings) -> None:
     blurred_suffix = blurred_name("")  # "-blurred"
-    signed = []
+    signed_presets = []
     for preset in plans.presets:
         # Reserved (non-public) pictures need signed URLs. Blurred copies are exempt: clients can
         # fetch them with an API key, and release 0.2.0 accepted such presets without a secret.
-        reserved = [name for name in preset.reserved if not name.endswith(blurred_suffix)]
-        if preset.serve is Serve.SIGNED or reserved:
-            signed.append(preset.name)
-    if signed and not settings.access.signing_secrets:
+        reserved_pictures = [name for name in preset.reserved if not name.endswith(blurred_suffix)]
+        if preset.serve is Serve.SIGNED or reserved_pictures:
+            signed_presets.append(preset.name)
+    if signed_presets and not settings.access.signing_secrets:
         raise SettingsError(
             "PHOTO_SIGNING_SECRETS is missing; it signs the URLs of pictures with the "
-            f"preset {signed[0]!r}"
+            f"preset {signed_presets[0]!r}"
         )
 
 

@@ -69,12 +69,12 @@ class Resources:
 
 def installed_subscribers(settings: BrokerSettings) -> tuple[str, ...]:
     """Return the subscribers in PHOTO_SUBSCRIBERS (default: all); may raise SettingsError."""
-    every = extensions.subscriber_names()
+    all_names = extensions.subscriber_names()
     if settings.subscribers is None:
-        return every
+        return all_names
     with reading_setting("PHOTO_SUBSCRIBERS"):
-        named = {parse_word(name, (*every, "none")) for name in settings.subscribers}
-    return tuple(name for name in every if name in named)
+        chosen_names = {parse_word(name, (*all_names, "none")) for name in settings.subscribers}
+    return tuple(name for name in all_names if name in chosen_names)
 
 
 @asynccontextmanager
@@ -93,8 +93,10 @@ async def _probes(
 
     host = http.health_host or http.http_host
     exposed_by_default = http.health_host is None and http.health_port and not is_loopback(host)
-    if exposed_by_default and await defaults.known(READINESS_S):  # true if they are strict
-        host = "127.0.0.1"
+    if exposed_by_default:
+        has_strict_defaults = await defaults.known(READINESS_S)
+        if has_strict_defaults:
+            host = "127.0.0.1"
     async with serving_probes(host, http.health_port, health, metrics, may_see_all=may_see_all):
         yield
 

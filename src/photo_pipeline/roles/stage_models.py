@@ -47,31 +47,35 @@ class StageModels:
     def __init__(self, stages: Mapping[str, Stage[Any]], pauses: Pauses) -> None:
         self._pauses = pauses
         self._stages = stages
-        self._missing = self._find_missing()
-        self._damaged: list[HubModel] = []
+        self._problems_by_stage = self._find_problems()
+        self._damaged_models: list[HubModel] = []
         self._ocr_failed = False
-        incomplete = {name for name in stages if _needs_download(name, self._missing[name])}
-        waiting = incomplete - {RESIZE}  # resize can run without its model
-        wanted = list(detector_models()) if waiting else []
-        if RESIZE in incomplete:
-            wanted.append(HUB_FACE_MODEL)
+        stages_to_complete = {
+            name for name in stages if _needs_download(name, self._problems_by_stage[name])
+        }
+        stages_to_pause = stages_to_complete - {RESIZE}  # resize can run without its model
+        required_models = list(detector_models()) if stages_to_pause else []
+        if RESIZE in stages_to_complete:
+            required_models.append(HUB_FACE_MODEL)
         if DETECT in stages:  # also while Open-NSFW replaces the model
-            wanted += nsfw_models()
-        self._models = _lacking(dict.fromkeys(wanted))
-        self._ocr = _lacking(ocr_models()) if DETECT in stages else []
-        self._to_renew = stages.keys() & {*incomplete, DETECT}
-        if any(model not in reported_failures for model in self._models):
-            pauses.downloading = frozenset(waiting)
-        pauses.awaits_ocr_model = bool(self._ocr)
+            required_models += nsfw_models()
+        self._startup_downloads = _select_downloads(dict.fromkeys(required_models))
+        self._ocr_downloads = _select_downloads(ocr_models()) if DETECT in stages else []
+        self._pools_to_renew = stages.keys() & {*stages_to_complete, DETECT}
+        if any(model not in reported_failures for model in self._startup_downloads):
+            pauses.downloading = frozenset(stages_to_pause)
+        pauses.awaits_ocr_model = bool(self._ocr_downloads)
         face_model_sha256()  # caches the model that the sandbox will load, for recipe hashes
 
-    def _find_missing(self) -> dict[str, dict[str, str]]:
-        return {name: _missing_parts(name, stage) for name, stage in self._stages.items()}
+    def _find_problems(self) -> dict[str, dict[str, str]]:
+        return {name: _stage_problems(name, stage) for name, stage in self._stages.items()}
 
     async def check(self) -> None:
         """Raise DetectionUnavailableError while a stage lacks a model."""
-        reasons = {part: why for parts in self._missing.values() for part, why in parts.items()}
-        for model in self._damaged:
+        reasons: dict[str, str] = {}
+        for stage_problems in self._problems_by_stage.values():
+            reasons.update(stage_problems)
+        for model in self._damaged_models:
             reasons[model.needed_for] = ModelProblem.OTHER_HASH
         if self._ocr_failed:
             reasons[TEXT] = f"{ModelProblem.NOT_DOWNLOADED.with_remedy} --ocr"
@@ -81,25 +85,26 @@ class StageModels:
 
     async def download(self, executor: Sandbox) -> None:
         """Download until all models are there. Photos wait only for the first attempts."""
-        self._missing = self._find_missing()  # the sandbox has selected the object model by now
+        # Look again, because the sandbox has selected the object model by now.
+        self._problems_by_stage = self._find_problems()
         async with asyncio.TaskGroup() as group:
-            if self._models:
+            if self._startup_downloads:
                 group.create_task(self._download_at_start(executor))
-            if self._ocr:
+            if self._ocr_downloads:
                 group.create_task(self._download_ocr(executor))
 
     async def _download_at_start(self, executor: Sandbox) -> None:
         def use_models(failed: Collection[HubModel]) -> None:
-            if any(model not in failed and not model.problem() for model in self._models):
-                for name in self._to_renew:
+            if any(_is_on_disk(model) for model in self._startup_downloads if model not in failed):
+                for name in self._pools_to_renew:
                     executor.pools[name].renew()  # a child process loads models only at its start
                 face_model_sha256.cache_clear()
-            self._missing = self._find_missing()
-            self._damaged = [model for model in failed if not model.problem()]  # its file exists
+            self._problems_by_stage = self._find_problems()
+            self._damaged_models = [model for model in failed if _is_on_disk(model)]
             self._pauses.awaits_face_model = not can_find_faces() and HUB_FACE_MODEL in failed
             self._pauses.downloading = frozenset()
 
-        await keep_downloading(self._models, use_models)
+        await keep_downloading(self._startup_downloads, use_models)
 
     async def _download_ocr(self, executor: Sandbox) -> None:
         def use_model(failed: Collection[HubModel]) -> None:
@@ -109,14 +114,19 @@ class StageModels:
             self._pauses.awaits_ocr_model = False
 
         await self._pauses.ocr_wanted.wait()
-        await keep_downloading(self._ocr, use_model)
+        await keep_downloading(self._ocr_downloads, use_model)
 
 
-def _lacking(models: Iterable[HubModel]) -> list[HubModel]:
+def _is_on_disk(model: HubModel) -> bool:
+    """Return whether the model's file and its runtime are installed. The file may be damaged."""
+    return model.problem() is None
+
+
+def _select_downloads(models: Iterable[HubModel]) -> list[HubModel]:
     return [model for model in models if verification_problem(model) in FIXED_BY_DOWNLOAD]
 
 
-def _missing_parts(name: str, stage: Stage[Any]) -> dict[str, str]:
+def _stage_problems(name: str, stage: Stage[Any]) -> dict[str, str]:
     """Return why parts of *stage*, such as detectors, cannot run in this process."""
     reasons = dict(stage.missing())
     if name == DETECT:
@@ -133,8 +143,7 @@ def _needs_download(name: str, reasons: Mapping[str, str]) -> bool:
     downloadable = {
         detector for detector, problem in problems(reasons).items() if problem in FIXED_BY_DOWNLOAD
     }
-    if lasting := {
-        detector: why for detector, why in reasons.items() if detector not in downloadable
-    }:
-        log.warning("stage.incomplete", stage=name, missing=lasting)
+    unfixable = {part: why for part, why in reasons.items() if part not in downloadable}
+    if unfixable:
+        log.warning("stage.incomplete", stage=name, missing=unfixable)
     return bool(downloadable)

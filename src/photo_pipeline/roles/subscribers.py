@@ -89,11 +89,11 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
             queue_delays_s=resources.topology.retry_delays_s,
             retries=resources.stores.retries,
         )
-        handles = handle if isinstance(handle, Mapping) else {EVERY_RECEIVER: handle}
+        handlers_by_receiver = handle if isinstance(handle, Mapping) else {EVERY_RECEIVER: handle}
         if missing_setting is None:
-            handles = {
+            handlers_by_receiver = {
                 receiver: WithoutErasedData(each, resources.stores, resources.public_url)
-                for receiver, each in handles.items()
+                for receiver, each in handlers_by_receiver.items()
             }
         consumers = {
             receiver: SubscriberConsumer(
@@ -104,7 +104,7 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
                 failures=failures,
                 metrics=resources.metrics,
             )
-            for receiver, each in handles.items()
+            for receiver, each in handlers_by_receiver.items()
         }
         prefetch = subscriber.prefetch or settings.work.concurrency
         consuming = _consuming_events(resources, name, consumers, usable, prefetch)
@@ -132,11 +132,11 @@ async def _consuming_events(
 ) -> AsyncIterator[None]:
     """Consume the queue of a subscriber, and a queue per receiver if it has several receivers."""
     names = resources.names
-    queue = names.subscriber_queue(name)
+    main_queue = names.subscriber_queue(name)
     consume = partial(consuming_queue, resources, prefetch=prefetch, usable=usable)
     if len(consumers) == 1:
         (consumer,) = consumers.values()
-        async with consume(name, queue, consumer):
+        async with consume(name, main_queue, consumer):
             yield
         return
     topology = with_receivers(resources.topology, names, name, consumers)
@@ -145,15 +145,15 @@ async def _consuming_events(
         publisher=resources.publisher,
     )
     distributing = consuming_queue(
-        resources, name, queue, distributor, prefetch=DISTRIBUTION_PREFETCH, topology=topology
+        resources, name, main_queue, distributor, prefetch=DISTRIBUTION_PREFETCH, topology=topology
     )
-    queues = {receiver: names.receiver_queue(name, receiver) for receiver in consumers}
+    receiver_queues = {receiver: names.receiver_queue(name, receiver) for receiver in consumers}
     handling = (
-        consume(f"{name} {receiver}", queues[receiver], consumer, topology=topology)
+        consume(f"{name} {receiver}", receiver_queues[receiver], consumer, topology=topology)
         for receiver, consumer in consumers.items()
     )
     heartbeats = MongoSubscriberUses(resources.database)
-    record = partial(heartbeats.record_receivers, queue, list(queues.values()))
+    record = partial(heartbeats.record_receivers, main_queue, list(receiver_queues.values()))
     recording = _record_periodically(record)
     async with _open_together(distributing, *handling), run_in_background(recording):
         yield

@@ -43,11 +43,11 @@ class VectorIndex:
         self.capacity = capacity
         self.evicted = 0
         self._blocks: list[NDArray[np.void]] = []
-        self._ids: list[str] = []
-        self._rows: dict[str, int] = {}  # in the order of insertion
+        self._id_by_row: list[str] = []
+        self._row_by_id: dict[str, int] = {}  # in the order of insertion
 
     def __len__(self) -> int:
-        return len(self._ids)
+        return len(self._id_by_row)
 
     def update(self, photo_ids: Iterable[str], vectors: Mapping[str, bytes]) -> None:
         """Remove the vectors of *photo_ids*, then add *vectors*, whose ids must be among those."""
@@ -55,14 +55,14 @@ class VectorIndex:
             self._remove(photo_id)
         rows = _quantize(subtract_mean(vectors.values(), self.mean))
         for photo_id, row in zip(vectors, rows, strict=True):
-            block, offset = divmod(len(self._ids), BLOCK_ROWS)
+            block, offset = divmod(len(self._id_by_row), BLOCK_ROWS)
             if block == len(self._blocks):
                 self._blocks.append(np.zeros(BLOCK_ROWS, _ROW))
             self._blocks[block][offset] = row
-            self._rows[photo_id] = len(self._ids)
-            self._ids.append(photo_id)
+            self._row_by_id[photo_id] = len(self._id_by_row)
+            self._id_by_row.append(photo_id)
         excess = max(0, len(self) - self.capacity)
-        for photo_id in list(islice(self._rows, excess)):  # the oldest
+        for photo_id in list(islice(self._row_by_id, excess)):  # the oldest
             self._remove(photo_id)
             self.evicted += 1
         blocks_needed = len(self) // BLOCK_ROWS + 1
@@ -71,9 +71,11 @@ class VectorIndex:
     def nearest(self, query: Query) -> list[Hit]:
         """Return the best hits of *query*."""
         if query.among is None:
-            return self._search_all(query) if self._ids else []
-        known = {self._rows[photo_id] for photo_id in query.among if photo_id in self._rows}
-        return self._rank(np.fromiter(known, np.intp), query)
+            return self._search_all(query) if self._id_by_row else []
+        row_numbers = {
+            self._row_by_id[photo_id] for photo_id in query.among if photo_id in self._row_by_id
+        }
+        return self._rank(np.fromiter(row_numbers, np.intp), query)
 
     def _search_all(self, query: Query) -> list[Hit]:
         """Estimate all scores in int8, which is cheap, and rescore only the best candidates."""
@@ -88,11 +90,12 @@ class VectorIndex:
         # Score the best candidates exactly. Take more until no other candidate can beat the hits.
         count = CANDIDATES_PER_HIT * query.limit
         while count < len(candidates):
-            best = candidates[np.argpartition(estimates[candidates], -count)[-count:]]
-            hits = self._rank(best, query)
+            best_positions = np.argpartition(estimates[candidates], -count)[-count:]
+            best_rows = candidates[best_positions]
+            hits = self._rank(best_rows, query)
             if len(hits) == query.limit:
                 last_score, _ = hits[-1]
-                highest_score_of_rest = estimates[best].min() + max_error
+                highest_score_of_rest = estimates[best_rows].min() + max_error
                 if last_score > highest_score_of_rest:
                     return hits
             count *= CANDIDATES_PER_HIT
@@ -103,10 +106,10 @@ class VectorIndex:
         query_values = np.ascontiguousarray(quantized_query["values"])
         parts = []
         for number, block in enumerate(self._blocks):
-            used = block[: len(self._ids) - number * BLOCK_ROWS]
-            if len(used):
-                products = simsimd.cdist(used["values"], query_values[None], "dot")
-                parts.append(np.asarray(products).reshape(-1) * used["step"])
+            used_rows = block[: len(self._id_by_row) - number * BLOCK_ROWS]
+            if len(used_rows):
+                products = simsimd.cdist(used_rows["values"], query_values[None], "dot")
+                parts.append(np.asarray(products).reshape(-1) * used_rows["step"])
         return np.asarray(np.concatenate(parts) * quantized_query["step"], np.float32)
 
     def _rank(self, rows: RowNumbers, query: Query) -> list[Hit]:
@@ -121,12 +124,12 @@ class VectorIndex:
             after_score, after_id = query.after
             matches &= scores <= after_score
             for tied in np.flatnonzero(matches & (scores == after_score)):
-                matches[tied] = self._ids[rows[tied]] < after_id
+                matches[tied] = self._id_by_row[rows[tied]] < after_id
         if np.count_nonzero(matches) > query.limit:
             # Keep all rows that tie for the last rank, because ids break ties.
             last_score = np.partition(scores[matches], -query.limit)[-query.limit]
             matches &= scores >= last_score
-        photo_ids = [self._ids[row] for row in rows[matches].tolist()]
+        photo_ids = [self._id_by_row[row] for row in rows[matches].tolist()]
         hits = zip(scores[matches].tolist(), photo_ids, strict=True)
         return sorted(hits, reverse=True)[: query.limit]
 
@@ -145,16 +148,16 @@ class VectorIndex:
 
     def _remove(self, photo_id: str) -> None:
         """Remove the photo's row, and fill the gap with the last row."""
-        row = self._rows.pop(photo_id, None)
+        row = self._row_by_id.pop(photo_id, None)
         if row is None:
             return
-        last_id = self._ids.pop()
-        last_row = len(self._ids)
+        last_id = self._id_by_row.pop()
+        last_row = len(self._id_by_row)
         if row != last_row:
             moved = self._blocks[last_row // BLOCK_ROWS][last_row % BLOCK_ROWS]
             self._blocks[row // BLOCK_ROWS][row % BLOCK_ROWS] = moved
-            self._ids[row] = last_id
-            self._rows[last_id] = row
+            self._id_by_row[row] = last_id
+            self._row_by_id[last_id] = row
 
 
 def _quantize(vectors: Vector) -> NDArray[np.void]:

@@ -72,17 +72,17 @@ class LiveIndex:
             log.info("search.index_loaded", photos=len(self.index))
             self.loaded.set()
 
-    async def _apply(self, changes: Mapping[str, datetime]) -> None:
-        changed = [id_ for id_, at in changes.items() if self._applied.get(id_) != at]
-        if not changed:
+    async def _apply(self, change_times: Mapping[str, datetime]) -> None:
+        outdated_ids = [id_ for id_, at in change_times.items() if self._applied.get(id_) != at]
+        if not outdated_ids:
             return
-        vectors = await self._vectors.get_all(changed)
+        vectors = await self._vectors.get_all(outdated_ids)
         was_full = self.index.evicted > 0
-        await self._in_thread(partial(self.index.update, changed, vectors))
+        await self._in_thread(partial(self.index.update, outdated_ids, vectors))
         if self.index.evicted and not was_full:
             log.warning("search.index_full", remedy="raise PHOTO_SEARCH_MAX_PHOTOS")
-        self._since = max(changes.values()) - OVERLAP
-        applied = {**self._applied, **changes}
+        self._since = max(change_times.values()) - OVERLAP
+        applied = {**self._applied, **change_times}
         self._applied = {id_: at for id_, at in applied.items() if at >= self._since}
 
     async def _in_thread(self, work: Callable[[], T]) -> T:

@@ -97,13 +97,13 @@ class PgvectorFollower:
             self.problem = None
 
     async def _update(self, tables: LockedTables, installation: str) -> None:
-        began = utc_now()
+        poll_began_at = utc_now()
         state = await tables.state(installation)
         raise_if_foreign(state, installation)
         generation = await self._progress.generation()
         # If the index may have missed changes, fill it again: compare it with all vectors.
-        if state.generation != generation or began - state.polled_at > MAX_PAUSE:
-            await tables.begin_filling(generation, began)
+        if state.generation != generation or poll_began_at - state.polled_at > MAX_PAUSE:
+            await tables.begin_filling(generation, poll_began_at)
             state = await tables.state(installation)
         since = None
         if state.indexed_until is None:
@@ -111,11 +111,11 @@ class PgvectorFollower:
         else:
             since = state.indexed_until - OVERLAP
         await self._apply_changes(tables, since)
-        await tables.end_poll(began)
-        await self._progress.record(generation, began)
+        await tables.end_poll(poll_began_at)
+        await self._progress.record(generation, poll_began_at)
         if not state.is_filled:
-            filled = await tables.state(installation)
-            log.info("search.index_loaded", photos=filled.size)
+            final_state = await tables.state(installation)
+            log.info("search.index_loaded", photos=final_state.size)
             self._just_filled.set()
 
     async def _remove_unknown(self, tables: LockedTables) -> None:
@@ -125,7 +125,8 @@ class PgvectorFollower:
         await tables.record_size(size)
         while photo_ids := await tables.ids(last_id, _IDS_PER_QUERY):
             known = await self._vectors.recipes(photo_ids)
-            await tables.replace([each for each in photo_ids if each not in known], [])
+            unknown_ids = [each for each in photo_ids if each not in known]
+            await tables.replace(unknown_ids, [])
             size += len(known)
             await tables.record_size(size)
             last_id = photo_ids[-1]
@@ -141,16 +142,18 @@ class PgvectorFollower:
                 log.info("search.index_catching_up", vectors=count)
                 logged_at = time.monotonic()
 
-    async def _apply(self, tables: LockedTables, changes: Mapping[str, datetime]) -> None:
-        indexed = await tables.times(list(changes))
-        changed = [photo_id for photo_id, at in changes.items() if indexed.get(photo_id) != at]
-        if not changed:
+    async def _apply(self, tables: LockedTables, change_times: Mapping[str, datetime]) -> None:
+        indexed_times = await tables.times(list(change_times))
+        outdated_ids = [
+            photo_id for photo_id, at in change_times.items() if indexed_times.get(photo_id) != at
+        ]
+        if not outdated_ids:
             return
-        vectors = await self._vectors.get_all(changed)
+        vectors = await self._vectors.get_all(outdated_ids)
         differences = subtract_mean(vectors.values(), self._mean).astype(">f2")  # float16
         new_rows = [
-            VectorRow(photo_id, changes[photo_id], values.tobytes())
+            VectorRow(photo_id, change_times[photo_id], values.tobytes())
             for photo_id, values in zip(vectors, differences, strict=True)
         ]
-        old_ids = [photo_id for photo_id in changed if photo_id in indexed]
-        await tables.replace(old_ids, new_rows)
+        ids_to_remove = [photo_id for photo_id in outdated_ids if photo_id in indexed_times]
+        await tables.replace(ids_to_remove, new_rows)

@@ -59,7 +59,9 @@ class PgvectorIndex:
         scan = _choose_scan(query, state)
         rows = await self._reader.nearest(_as_row_query(query, self.mean), scan)
         hits = [(score, photo_id) for score, photo_id in rows if score >= query.min_score]
-        has_every_match = len(hits) == query.limit or len(hits) < len(rows)
+        is_page_full = len(hits) == query.limit
+        fell_below_min_score = len(hits) < len(rows)
+        has_every_match = is_page_full or fell_below_min_score
         is_cut_short = scan is Scan.SAMPLE or (scan is Scan.GRAPH and not has_every_match)
         return Ranking(hits, incomplete=is_cut_short or not _is_current(state))
 

@@ -66,24 +66,28 @@ class SearchServer:
             response = await self._search(request)
         except RetryableError as error:
             response = SearchResponse(request_id=request.request_id, unavailable=error.message)
-        search_kind = "similar" if request.about is None else "about"
-        kind = "phrases" if request.phrases else search_kind
+        if request.phrases:
+            kind = "phrases"
+        elif request.about is not None:
+            kind = "about"
+        else:
+            kind = "similar"
         result = "ok" if response.unavailable is None else "unavailable"
         self.metrics.search_seconds.labels(kind, result).observe(time.monotonic() - started)
         return response
 
     async def _search(self, request: SearchRequest) -> SearchResponse:
-        phrases = tuple([await self.embed(phrase) for phrase in request.phrases])
-        reply = partial(SearchResponse, request_id=request.request_id, vectors=phrases)
+        phrase_vectors = tuple([await self.embed(phrase) for phrase in request.phrases])
+        reply = partial(SearchResponse, request_id=request.request_id, vectors=phrase_vectors)
         if request.about is not None:
             vector = as_array(await self.embed(request.about))
             min_score = min_cosine(vector, self.index.mean, self.settings.min_match)
             demeaning = is_demeaning(request.about, vector)
         elif request.similar_to is not None:
-            found = await self.vectors.get_all([request.similar_to])
-            if not found:
+            photo_vectors = await self.vectors.get_all([request.similar_to])
+            if not photo_vectors:
                 return reply()
-            vector = as_array(found[request.similar_to])
+            vector = as_array(photo_vectors[request.similar_to])
             min_score = self.settings.min_similar
             demeaning = False
         else:
@@ -108,6 +112,6 @@ class SearchServer:
         if not ranking.incomplete or query.among is None:
             return ranking
         vectors = await self.vectors.get_all(list(query.among))
-        selected = VectorIndex(self.index.mean, capacity=len(vectors))
-        await asyncio.to_thread(selected.update, (), vectors)
-        return Ranking(await asyncio.to_thread(selected.nearest, query))
+        temporary_index = VectorIndex(self.index.mean, capacity=len(vectors))
+        await asyncio.to_thread(temporary_index.update, (), vectors)
+        return Ranking(await asyncio.to_thread(temporary_index.nearest, query))

@@ -26,6 +26,8 @@ TIMEOUT_S: Final = 10.0  # a text takes less than 0.1 s
 FIRST_PAUSE_S: Final = 1.0
 MAX_PAUSE_S: Final = 600.0
 
+_READY_LINE: Final = b"\n"  # any other first line of the child is an error message
+
 _NOT_WANTED: Final = "is not loaded; set PHOTO_UNDERSTANDING=search for the role search"
 _LOADING: Final = "is still loading; try again in a moment"
 _DOWNLOADING: Final = "is still downloading (1.1 GB); try again in a few minutes"
@@ -59,7 +61,10 @@ class TextModelProcess:
 
     async def check(self) -> None:
         if self._problem is not None:
-            raise SearchUnavailableError(f"the text model {self._problem}")
+            raise self._unavailable_error()
+
+    def _unavailable_error(self) -> SearchUnavailableError:
+        return SearchUnavailableError(f"the text model {self._problem}")
 
     async def embed(self, text: str) -> bytes:
         """Return the vector of *text*, or raise SearchUnavailableError."""
@@ -77,14 +82,15 @@ class TextModelProcess:
                 with suppress(ProcessLookupError):
                     process.kill()
                 if isinstance(error, Exception):  # not a cancellation
-                    await self.check()  # raises SearchUnavailableError
+                    raise self._unavailable_error() from error
                 raise
 
     async def keep_running(self, download: Callable[[OnChange], Awaitable[None]]) -> Never:
         """Load the model; if its files are missing or damaged, wait for *download* to get them."""
         while True:
             self._begin_loading()
-            if await self._serve() is not None:  # the model could not be loaded
+            load_error = await self._run_child()
+            if load_error is not None:
                 self._settle(_DOWNLOADING)
                 await download(lambda missing: self._settle(_FAILED if missing else _DOWNLOADING))
                 self._begin_loading()
@@ -97,14 +103,14 @@ class TextModelProcess:
         A retry does not count as ``loading``, or a broken model would interrupt other searches.
         """
         failures = 0
-        while (reason := await self._serve()) is not None:
+        while (load_error := await self._run_child()) is not None:
             failures += 1
             if failures == 1:
-                log.warning("search.no_text_model", reason=reason)
-            self._settle(f"is unavailable: {reason}")
+                log.warning("search.no_text_model", reason=load_error)
+            self._settle(f"is unavailable: {load_error}")
             await asyncio.sleep(backoff_s(failures, first_s=FIRST_PAUSE_S, longest_s=MAX_PAUSE_S))
 
-    async def _serve(self) -> str | None:
+    async def _run_child(self) -> str | None:
         """Run a child until it ends; return the reason if it could not load the model."""
         try:
             process = self._process = await asyncio.create_subprocess_exec(
@@ -118,7 +124,8 @@ class TextModelProcess:
             return str(error)
         try:
             assert process.stdout  # noqa: S101  # a pipe
-            if (line := await process.stdout.readline()) != b"\n":  # an empty line means ready
+            line = await process.stdout.readline()
+            if line != _READY_LINE:
                 return line.decode().strip() or f"exit status {await process.wait()}"
             log.info("search.text_model_loaded")
             self._settle(None)

@@ -59,9 +59,12 @@ def read_settings(environment: Environment | None = None) -> Settings:
     values, errors = _read_values(environment)
     sections: dict[str, Section] = {}
     for name, section in SECTIONS.items():
-        own = {field: values.pop(field) for field in section.model_fields if field in values}
+        section_values = {
+            field: values.pop(field) for field in section.model_fields if field in values
+        }
         try:
-            sections[name] = _with_reloadable_urls(section.model_validate(own), environment)
+            validated = section.model_validate(section_values)
+            sections[name] = _with_reloadable_urls(validated, environment)
         except ValidationError as error:
             errors += _messages(error)
     unknown = list(values)  # the sections have popped all known names
@@ -83,14 +86,14 @@ def _read_values(environment: Environment) -> tuple[dict[str, str], list[str]]:
     """Return values by field name, and errors; ``_FILE`` variables give the file's content."""
     values: dict[str, str] = {}
     errors: list[str] = []
-    for variable, name, value, is_file in _variables(environment):
+    for variable, field, value, is_file in _variables(environment):
         if not is_file:
-            values.setdefault(name, value)  # an empty value does not override a file
+            values.setdefault(field, value)  # an empty value does not override a file
             continue
-        if clean(environment.get(_variable(name), "")):
-            errors.append(f"{variable}: {_variable(name)} is set as well; remove one of them")
+        if clean(environment.get(_variable(field), "")):
+            errors.append(f"{variable}: {_variable(field)} is set as well; remove one of them")
         try:
-            values[name] = _read_file(value)
+            values[field] = _read_file(value)
         except OSError as error:
             errors.append(f"{variable}: cannot read the file: {error.strerror}")
         except ValueError as error:

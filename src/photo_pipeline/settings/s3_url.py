@@ -35,13 +35,13 @@ class S3Url:
     def parse(cls, text: str) -> Self:
         """Parse an ``s3://`` URL, or an ``https://`` URL of AWS; raise ValueError."""
         parts = urlsplit(text)
-        found = _AMAZON.fullmatch(parts.netloc)
-        if parts.scheme == "https" and found:
-            bucket = found["bucket"]
+        aws_host = _AMAZON.fullmatch(parts.netloc)
+        if parts.scheme == "https" and aws_host:
+            bucket = aws_host["bucket"]
             path = parts.path
             if bucket is None:
                 bucket, _, path = path.lstrip("/").partition("/")
-            return cls(bucket=_bucket(bucket), folder=_folder(path), region=found["region"])
+            return cls(bucket=_bucket(bucket), folder=_folder(path), region=aws_host["region"])
         has_slashes = text[len("s3") :].startswith("://")  # urlsplit also accepts s3:bucket
         if parts.scheme != "s3" or not has_slashes or parts.fragment:
             raise ValueError(f"must have the form {FORM}")
@@ -49,13 +49,13 @@ class S3Url:
             raise ValueError(
                 "must not contain credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
             )
-        given = _parameters(parts.query)
+        parameters = _parameters(parts.query)
         return cls(
             bucket=_bucket(parts.netloc),
             folder=_folder(parts.path),
-            endpoint=_endpoint(given["endpoint"]) if "endpoint" in given else None,
-            region=given.get("region"),
-            path_style=_boolean(given["path_style"]) if "path_style" in given else None,
+            endpoint=_endpoint(parameters["endpoint"]) if "endpoint" in parameters else None,
+            region=parameters.get("region"),
+            path_style=_boolean(parameters["path_style"]) if "path_style" in parameters else None,
         )
 
     @classmethod
@@ -89,18 +89,18 @@ _PARAMETERS: Final = ("endpoint", "region", "path_style")
 
 
 def _parameters(query: str) -> Mapping[str, str]:
-    given: dict[str, str] = {}
+    parameters: dict[str, str] = {}
     for raw_name, value in parse_qsl(query, keep_blank_values=True):
         name = find_word(raw_name, _PARAMETERS)
         if name is None:
             similar = find_similar(raw_name, _PARAMETERS)
             hint = f"did you mean {similar}?" if similar else f"expected {', '.join(_PARAMETERS)}"
             raise ValueError(f"has an unknown parameter {raw_name!r}; {hint}")
-        if name in given:
+        if name in parameters:
             raise ValueError(f"has the parameter {name} twice")
         if value.strip():
-            given[name] = value.strip()
-    return given
+            parameters[name] = value.strip()
+    return parameters
 
 
 def _bucket(name: str) -> str:

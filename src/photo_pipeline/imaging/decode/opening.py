@@ -110,29 +110,29 @@ def _open(
     # Read orientation and colour space from the header, and plan the crop.
     turn = orientation.orientation(source)
     deep_colour = deep_colours(source)
-    crop = None
+    upright_crop = None
     if edit and edit.crop:
-        crop = edit.kept_area(pixel_shape.displayed_size(source, turn))
+        upright_crop = edit.kept_area(pixel_shape.displayed_size(source, turn))
     if isinstance(source, TiffImageFile):
         turn = orientation.UPRIGHT  # Pillow rotates a TIFF while decoding
-    area = crop and ORIENTATIONS[turn].unturned_area(crop)  # the crop in the stored orientation
+    stored_crop = upright_crop and ORIENTATIONS[turn].unturned_area(upright_crop)
 
     # Decode and crop the pixels.
     with only_our_errors():
         # A reduced JPEG would be too small for a crop, and mix its edges with what lies outside.
-        decoding_box = None if area else box
+        decoding_box = None if stored_crop else box
         source, size, region = _decoded(source, data, decoding_box, tolerance, strict=strict)
         image = plain(source)
-        if area:
-            size = size_of(area, size)
+        if stored_crop:
+            size = size_of(stored_crop, size)
             if box is not None:
                 size = fit(size, box)
         profile = source.info.get("icc_profile")  # Pillow stores None for an incomplete profile
-        hdr = luminance(cut(image, area) if area else image, size, profile or b"")
+        hdr = luminance(cut(image, stored_crop) if stored_crop else image, size, profile or b"")
         if deep_colour:
             deep_colour.convert(image, data)
-        if area:
-            image = plain(cut(image, area))  # drops the alpha if the crop is opaque
+        if stored_crop:
+            image = plain(cut(image, stored_crop))  # drops the alpha if the crop is opaque
         if is_negative(source):
             image = ImageChops.invert(image)
 
@@ -175,7 +175,8 @@ def _decoded(
     # ``hold_back_end`` removes the end marker, so that decoding fails if a pixel is missing.
     if strict and isinstance(source, JpegImageFile) and hold_back_end(source):
         with suppress(OSError):
-            return source, *_decode(source, box, tolerance)
+            size, region = _decode(source, box, tolerance)
+            return source, size, region
         source = reopened(data)  # the file is truncated, or its decoder needs the end marker
     stored_width = source.width
     size, region = _decode(source, box, tolerance)
@@ -191,9 +192,9 @@ def _decode(
     source: ImageFile, box: int | None, tolerance: float
 ) -> tuple[tuple[int, int], Region | None]:
     """Decode *source* in place; return the size to resample to, and the region to take it from."""
-    shown = pixel_shape.square_size(source)
-    size = shown if box is None else fit(shown, box)
-    if box is not None and isinstance(source, JpegImageFile) and shown == source.size:
+    full_size = pixel_shape.square_size(source)
+    size = full_size if box is None else fit(full_size, box)
+    if box is not None and isinstance(source, JpegImageFile) and full_size == source.size:
         return load_reduced(source, size, tolerance)
     source.load()
     return size, None

@@ -22,7 +22,8 @@ def sniff(head: bytes, refused: Collection[str] = ()) -> str:
     if not head:
         raise EmptyFileError("The file is empty.")
     name = recognise(head[:HEAD_BYTES])
-    if name == "tiff" and name in refused and _is_accepted("dng", refused):
+    is_refused_tiff = name == "tiff" and name in refused
+    if is_refused_tiff and _is_accepted("dng", refused):
         return name  # it may be a DNG, which only ``read_header`` can find out
     return check_format(name, refused)
 
@@ -34,10 +35,10 @@ def _is_accepted(name: str, refused: Collection[str]) -> bool:
 
 def check_format(name: str | None, refused: Collection[str] = ()) -> str:
     """Return *name* if it is an accepted format; else raise UnsupportedFormatError."""
+    if name in FORMATS and _is_accepted(name, refused):
+        return name
     if name not in FORMATS:
         problem = f"The file is {name or 'no picture that can be read'}."
-    elif _is_accepted(name, refused):
-        return name
     elif name in refused:
         problem = f"This service does not accept {FORMATS[name].title} files."
     else:

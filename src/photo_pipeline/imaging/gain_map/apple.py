@@ -32,8 +32,12 @@ def to_standard(
     gain = Gain(min_stops=0, max_stops=headroom, gamma=1, offset_sdr=0, offset_hdr=0)
     metadata = GainMapMetadata.checked((0, headroom), [gain])
     max_boost = 2**headroom - 1  # Apple's map scales linear light by 1 + max_boost * value
-    values = [log2(1 + max_boost * _linear(value / 255)) / headroom for value in range(256)]
-    return gain_map.convert("L").point([round(255 * value) for value in values]), metadata
+    table = []
+    for level in range(256):
+        stops = log2(1 + max_boost * _linear(level / 255))
+        share_of_headroom = stops / headroom
+        table.append(round(255 * share_of_headroom))
+    return gain_map.convert("L").point(table), metadata
 
 
 def _headroom(packet: bytes, photo: Image.Image) -> float:
@@ -44,19 +48,19 @@ def _headroom(packet: bytes, photo: Image.Image) -> float:
     note = Image.Image.getexif(photo).get_ifd(ExifTags.IFD.Exif).get(ExifTags.Base.MakerNote, b"")
     if not note.startswith(MAKER_NOTE):
         raise ValueError("no headroom")
-    found: dict[int, float] = {}
-    at = len(MAKER_NOTE)
-    (count,) = struct.unpack_from(">H", note, at)
-    entries_at = at + 2  # after the count
+    values_by_tag: dict[int, float] = {}
+    count_at = len(MAKER_NOTE)
+    (count,) = struct.unpack_from(">H", note, count_at)
+    entries_at = count_at + 2  # after the count
     entries = note[entries_at : entries_at + TIFF_ENTRY.size * count]
     for tag, kind, _, offset in TIFF_ENTRY.iter_unpack(entries):
         if tag in {BRIGHTNESS, GAIN} and kind == FRACTION:
             numerator, denominator = struct.unpack_from(">ii", note, offset)
-            found[tag] = numerator / denominator
-    if not found:
+            values_by_tag[tag] = numerator / denominator
+    if not values_by_tag:
         raise ValueError("no headroom")
-    gain = found.get(GAIN, 0.0)
-    is_bright = found.get(BRIGHTNESS, 0.0) >= 1
+    gain = values_by_tag.get(GAIN, 0.0)
+    is_bright = values_by_tag.get(BRIGHTNESS, 0.0) >= 1
     if gain <= 0.01:  # noqa: PLR2004  # the formula from Apple's article
         return 3.0 - 70 * gain if is_bright else 1.8 - 20 * gain
     return 2.303 - 0.303 * gain if is_bright else 1.601 - 0.101 * gain

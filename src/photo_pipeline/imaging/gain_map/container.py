@@ -57,23 +57,25 @@ def joined(parts: Parts, metadata: GainMapMetadata) -> bytes:
     picture, gain_map = parts
     # The second picture in the file is the map, with its metadata in both forms.
     packet = with_description(b"", metadata.xmp())
-    second = SOI + _segment(APP1, XMP + packet) + _segment(APP2, ISO + metadata.iso())
-    second += gain_map[len(SOI) :]
+    map_file = SOI + _segment(APP1, XMP + packet) + _segment(APP2, ISO + metadata.iso())
+    map_file += gain_map[len(SOI) :]
     # The first picture announces the map in its XMP, and in an ISO segment.
-    start, end = _xmp(picture)
-    old_packet = picture[start + SEGMENT_HEAD + len(XMP) : end]
-    packet = with_description(old_packet, DIRECTORY.format(len(second)))
+    xmp_start, xmp_end = _xmp(picture)
+    old_packet = picture[xmp_start + SEGMENT_HEAD + len(XMP) : xmp_end]
+    packet = with_description(old_packet, DIRECTORY.format(len(map_file)))
     if len(XMP + packet) > MAX_PAYLOAD:
         return picture
-    before = picture[:start] + _segment(APP1, XMP + packet) + _segment(APP2, ISO + VERSION)
+    announcements = _segment(APP1, XMP + packet) + _segment(APP2, ISO + VERSION)
+    before_index = picture[:xmp_start] + announcements
     # The MPF index follows. An entry has a picture's type, size and offset, and two unused fields.
     index_size = SEGMENT_HEAD + len(TWO_PICTURES) + 2 * ENTRY.size
-    first_size = len(before) + index_size + len(picture) - end
-    origin = len(before) + SEGMENT_HEAD + BYTE_ORDER_AT
-    second_at = first_size - origin
+    first_size = len(before_index) + index_size + len(picture) - xmp_end
+    origin = len(before_index) + SEGMENT_HEAD + BYTE_ORDER_AT
+    map_offset = first_size - origin
     entries = ENTRY.pack(PRIMARY_TYPE, first_size, 0, 0, 0)
-    entries += ENTRY.pack(UNDEFINED_TYPE, len(second), second_at, 0, 0)
-    return b"".join((before, _segment(APP2, TWO_PICTURES + entries), picture[end:], second))
+    entries += ENTRY.pack(UNDEFINED_TYPE, len(map_file), map_offset, 0, 0)
+    index = _segment(APP2, TWO_PICTURES + entries)
+    return b"".join((before_index, index, picture[xmp_end:], map_file))
 
 
 def split(data: bytes) -> Parts:
@@ -81,8 +83,8 @@ def split(data: bytes) -> Parts:
     with suppress(*DAMAGE, ValueError):
         for marker, start, end in head(data).found:
             if marker == APP2 and data.startswith(TWO_PICTURES, start):
-                _, size, *_ = ENTRY.unpack_from(data, start + len(TWO_PICTURES))
-                parts, metadata = _strip_gain_map(data[:size], data[size:], end)
+                _, first_size, *_ = ENTRY.unpack_from(data, start + len(TWO_PICTURES))
+                parts, metadata = _strip_gain_map(data[:first_size], data[first_size:], end)
                 # Equal bytes prove that nothing else is in the file.
                 if joined(parts, metadata) == data:
                     return parts
@@ -133,16 +135,16 @@ def _secondary_pictures(data: bytes, at: int) -> Iterator[bytes]:
         at = found.end() + (head(picture).end or 0)
 
 
-def _strip_gain_map(first: bytes, second: bytes, end: int) -> tuple[Parts, GainMapMetadata]:
-    """Remove what ``joined`` adds to both pictures; the MPF index in *first* ends at *end*."""
+def _strip_gain_map(first: bytes, second: bytes, mpf_end: int) -> tuple[Parts, GainMapMetadata]:
+    """Remove what ``joined`` adds to both pictures; the MPF index in *first* ends at *mpf_end*."""
     _xmp_segment, iso_segment, *_ = head(second).found
     _, iso_start, iso_end = iso_segment
     metadata = GainMapMetadata.from_iso(second[iso_start + len(ISO) : iso_end])
-    start, stop = _xmp(first)
-    packet = first[start + SEGMENT_HEAD + len(XMP) : stop]
+    xmp_start, xmp_end = _xmp(first)
+    packet = first[xmp_start + SEGMENT_HEAD + len(XMP) : xmp_end]
     packet = without_description(packet, DIRECTORY.format(len(second)))
-    kept = _segment(APP1, XMP + packet) if packet else b""
-    picture = b"".join((first[:start], kept, first[end:]))
+    remaining_xmp = _segment(APP1, XMP + packet) if packet else b""
+    picture = b"".join((first[:xmp_start], remaining_xmp, first[mpf_end:]))
     return Parts(picture, SOI + second[iso_end:]), metadata
 
 

@@ -27,29 +27,31 @@ def hdr_views(base: Image.Image, gain_map: GainMap) -> Iterator[tuple[str, Image
     The map alone shows detail in highlights best. But a forged file can split a picture between
     *base* and the map, so that it is visible only when the map is applied.
     """
-    gains = as_mode(gain_map.image, "RGB").resize(base.size, BILINEAR)
-    yield MAP_ALONE, gains
-    low, high = gain_map.numbers.headroom
+    map_image = as_mode(gain_map.image, "RGB").resize(base.size, BILINEAR)
+    yield MAP_ALONE, map_image
+    min_headroom, max_headroom = gain_map.numbers.headroom
     seen_weights = {0.0}  # includes 0, because that weight would show *base* unchanged
     for name, headroom in SCREENS.items():
-        weight = min(1.0, max(0.0, (headroom - low) / (high - low)))
+        weight = min(1.0, max(0.0, (headroom - min_headroom) / (max_headroom - min_headroom)))
         if weight not in seen_weights:
             seen_weights.add(weight)
-            yield name, _shown(base, gains, gain_map, weight, headroom)
+            yield name, _shown(base, map_image, gain_map, weight, headroom)
 
 
 def _shown(
-    base: Image.Image, gains: Image.Image, gain_map: GainMap, weight: float, headroom: float
+    base: Image.Image, map_image: Image.Image, gain_map: GainMap, weight: float, headroom: float
 ) -> Image.Image:
-    """Apply *weight* of the *gains* to *base* (ISO 21496-1), and normalise the exposure."""
+    """Apply *weight* of the *map_image* to *base* (ISO 21496-1), and normalise the exposure."""
     channels = []
-    per_channel = (gain_map.numbers.gains * 3)[:3]  # a single Gain applies to all three channels
-    for values, stored, gain in zip(base.split(), gains.split(), per_channel, strict=False):
+    channel_gains = (gain_map.numbers.gains * 3)[:3]  # a single Gain applies to all three channels
+    for base_channel, map_channel, gain in zip(
+        base.split(), map_image.split(), channel_gains, strict=False
+    ):
         # Compute each formula for the 256 levels only, and then look up the pixels.
         stops = gain.min_stops + (gain.max_stops - gain.min_stops) * _LEVELS ** (1 / gain.gamma)
-        linear = (_LEVELS**GAMMA + gain.offset_sdr)[np.asarray(values)]
+        linear = (_LEVELS**GAMMA + gain.offset_sdr)[np.asarray(base_channel)]
         factors = 2 ** (weight * stops)
-        channels.append(linear * factors[np.asarray(stored)] - gain.offset_hdr)
+        channels.append(linear * factors[np.asarray(map_channel)] - gain.offset_hdr)
     pixels = np.dstack(channels).clip(0, 2**headroom)
     white = float(np.percentile(pixels[::4, ::4], WHITE_PERCENTILE)) or 1.0
     pixels = (pixels / white).clip(0, 1) ** (1 / GAMMA)

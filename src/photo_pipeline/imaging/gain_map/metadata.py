@@ -63,47 +63,47 @@ class GainMapMetadata(NamedTuple):
         """Read the binary form; raise ValueError if it is damaged, or from another version."""
         try:
             version, _, flags = HEAD.unpack_from(data)
-            count = CHANNELS if flags & THREE_CHANNELS else 1
+            channel_count = CHANNELS if flags & THREE_CHANNELS else 1
             # Two numbers of headroom come first, then the five fields of each Gain.
             if flags & ONE_DENOMINATOR:
                 denominator, *numerators = struct.unpack_from(
-                    ">III" + "iiIii" * count, data, HEAD.size
+                    ">III" + "iiIii" * channel_count, data, HEAD.size
                 )
                 numbers = [number / denominator for number in numerators]
             else:  # each number is a numerator, followed by its own denominator
-                pairs = struct.unpack_from(">IIII" + "iIiIIIiIiI" * count, data, HEAD.size)
+                pairs = struct.unpack_from(">IIII" + "iIiIIIiIiI" * channel_count, data, HEAD.size)
                 numbers = [a / b for a, b in zip(pairs[::2], pairs[1::2], strict=True)]
         except (struct.error, ZeroDivisionError) as error:
             raise ValueError("damaged metadata") from error
         if version or flags & ~(THREE_CHANNELS | BASE_COLOURS | ONE_DENOMINATOR):
             raise ValueError("an unknown version")
         headroom = numbers[:2]
-        fields = len(Gain._fields)
-        gains = [numbers[at : at + fields] for at in range(2, len(numbers), fields)]
+        field_count = len(Gain._fields)
+        gains = [numbers[at : at + field_count] for at in range(2, len(numbers), field_count)]
         return cls.checked(headroom, gains)
 
     @classmethod
     def from_xmp(cls, packet: bytes) -> Self:
         """Read Adobe's form; raise ValueError if it is damaged."""
-        found: dict[str, list[float]] = {}
+        numbers_by_name: dict[str, list[float]] = {}
         for path, _, text in read_packet(packet).values:
             namespace, name = path[-1] if path else ("", "")
             if (namespace, name) == (HDRGM, "BaseRenditionIsHDR") and text.lower() == "true":
                 raise ValueError("the photo itself is HDR")
             if namespace == HDRGM and name in {*_NAMES, *_CAPACITY}:
-                found.setdefault(name, []).append(float(text))
+                numbers_by_name.setdefault(name, []).append(float(text))
 
         def numbers(name: str) -> list[float]:
-            if name not in found and name not in _DEFAULTS:
+            if name not in numbers_by_name and name not in _DEFAULTS:
                 raise ValueError(f"no {name}")
-            return found.get(name) or [_DEFAULTS[name]]
+            return numbers_by_name.get(name) or [_DEFAULTS[name]]
 
         # A row has one field of Gain: a number for each channel, or one number for all channels.
         rows = [numbers(name) for name in _NAMES]
-        count = max(map(len, rows))
-        if any(len(row) not in {1, count} for row in rows):
+        channel_count = max(map(len, rows))
+        if any(len(row) not in {1, channel_count} for row in rows):
             raise ValueError("inconsistent channel counts")
-        full_rows = [row * count if len(row) == 1 else row for row in rows]
+        full_rows = [row * channel_count if len(row) == 1 else row for row in rows]
         gains = list(zip(*full_rows, strict=True))  # one per channel
         return cls.checked([numbers(name)[0] for name in _CAPACITY], gains)
 
@@ -137,14 +137,16 @@ class GainMapMetadata(NamedTuple):
         rows |= {name: [gain[index] for gain in self.gains] for index, name in enumerate(_NAMES)}
         texts = {name: [f"{number:.6f}" for number in row] for name, row in rows.items()}
         # Write single numbers as attributes, because some programs read only attributes.
-        single = "".join(f' hdrgm:{key}="{row[0]}"' for key, row in texts.items() if len(row) == 1)
-        lists = "".join(
+        attributes = "".join(
+            f' hdrgm:{key}="{row[0]}"' for key, row in texts.items() if len(row) == 1
+        )
+        elements = "".join(
             f"<hdrgm:{name}><rdf:Seq><rdf:li>{'</rdf:li><rdf:li>'.join(row)}</rdf:li></rdf:Seq>"
             f"</hdrgm:{name}>"
             for name, row in texts.items()
             if len(row) > 1
         )
         return (
-            f'<rdf:Description rdf:about="" xmlns:hdrgm="{HDRGM}" hdrgm:Version="1.0"{single}>'
-            f"{lists}</rdf:Description>"
+            f'<rdf:Description rdf:about="" xmlns:hdrgm="{HDRGM}" hdrgm:Version="1.0"{attributes}>'
+            f"{elements}</rdf:Description>"
         )

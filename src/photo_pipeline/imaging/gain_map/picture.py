@@ -50,11 +50,11 @@ class GainMap:
         left, right = left * width, right * width
         top, bottom = top * height, bottom * height
         wanted_width, wanted_height = (round(side / MAP_REDUCTION) for side in size)
-        smaller = (
+        map_size = (
             max(1, min(wanted_width, round(right - left))),
             max(1, min(wanted_height, round(bottom - top))),
         )
-        image = shrink(self.image, smaller, (left, top, right, bottom), BILINEAR)
+        image = shrink(self.image, map_size, (left, top, right, bottom), BILINEAR)
         return replace(self, image=image)
 
     def cover(self, opacity: Image.Image) -> None:

@@ -24,7 +24,7 @@ class GainMaps:
 
     def __init__(self, notes: list[Note]) -> None:
         self._notes = notes
-        self._whole: GainMap | None = None
+        self._photo_map: GainMap | None = None
 
     def find(
         self,
@@ -40,10 +40,10 @@ class GainMaps:
         photo's longest side at the largest rendition's scale. All three are taken after the *edit*.
         """
         if light is not None:
-            self._whole = from_luminance(light, picture)
+            self._photo_map = from_luminance(light, picture)
             return
         try:
-            self._whole = read_gain_map(photo, side / MAP_REDUCTION, edit)
+            self._photo_map = read_gain_map(photo, side / MAP_REDUCTION, edit)
         except PhotoPipelineError:
             reason = "its gain map is damaged or of an unknown kind"
             self._notes.append(Note(OMITTED, f"The photo is rendered in SDR: {reason}"))
@@ -51,23 +51,23 @@ class GainMaps:
     def add_to(self, picture: Picture, region: Region) -> Picture:
         """Return *picture*, which shows *region* of the photo, with its gain map if possible."""
         is_padded = min(region) < 0  # the region extends beyond the photo
-        if self._whole is None or is_padded or not can_carry(picture):
+        if self._photo_map is None or is_padded or not can_carry(picture):
             return picture
-        return self._whole.part(region, (picture.width, picture.height)).joined_to(picture)
+        return self._photo_map.part(region, (picture.width, picture.height)).joined_to(picture)
 
     def facts(self, pictures: Iterable[Picture]) -> dict[str, float]:
         """Return the HDR headroom as a fact, and add a note for large pictures without a map."""
-        if self._whole is None:
+        if self._photo_map is None:
             return {}
-        large = [each for each in pictures if max(each.width, each.height) >= MIN_HDR_SIDE]
-        sdr_names = [each.name for each in large if not split(each.data).gain_map]
+        large_pictures = [each for each in pictures if max(each.width, each.height) >= MIN_HDR_SIDE]
+        sdr_names = [each.name for each in large_pictures if not split(each.data).gain_map]
         if sdr_names:
             reason = "only JPEG can keep it"
             names = ", ".join(sdr_names)
             have = "have" if len(sdr_names) > 1 else "has"
             self._notes.append(Note(OMITTED, f"{names} {have} no gain map: {reason}"))
-        any_has_map = len(sdr_names) < len(large)
-        return {HDR: round(self._whole.headroom, 2)} if any_has_map else {}
+        any_has_map = len(sdr_names) < len(large_pictures)
+        return {HDR: round(self._photo_map.headroom, 2)} if any_has_map else {}
 
 
 def gain_map_for(picture: Picture, source: bytes) -> GainMap | None:

@@ -100,14 +100,14 @@ def exif_items(data: bytes, *, is_file: bool = False) -> list[Item | Block]:
     Metadata of other standards is returned as blocks. With *is_file* the structure is a TIFF
     file: its further directories are pages, not thumbnails.
     """
-    found: list[Item | Block] = []
+    items: list[Item | Block] = []
     # Pillow warns about every odd tag. The filter is not thread-safe, but stages run in processes.
     with warnings.catch_warnings(action="ignore"):
         try:
-            found.extend(_read(data, is_file=is_file))
+            items.extend(_read(data, is_file=is_file))
         except Exception:  # noqa: BLE001  # Pillow may raise anything on a broken structure
-            found.append(Item(Group.UNKNOWN))
-    return found
+            items.append(Item(Group.UNKNOWN))
+    return items
 
 
 def _read(data: bytes, *, is_file: bool) -> Iterator[Item | Block]:
@@ -184,9 +184,9 @@ class _Recorder(io.BytesIO):
 
     def read(self, size: int | None = -1, /) -> bytes:
         start = self.tell()
-        found = super().read(size)
-        self.unread[start : start + len(found)] = bytes(len(found))
-        return found
+        chunk = super().read(size)
+        self.unread[start : start + len(chunk)] = bytes(len(chunk))
+        return chunk
 
 
 def has_hidden_bytes(data: bytes) -> bool:
@@ -198,10 +198,10 @@ def has_hidden_bytes(data: bytes) -> bool:
     with warnings.catch_warnings(action="ignore"):
         try:
             main = _load(file)
-            inner = [_load(file, main[IFD.Exif])] if IFD.Exif in main else []
+            exif_ifds = [_load(file, main[IFD.Exif])] if IFD.Exif in main else []
             if file.unread.strip(b"\0"):
                 return True
-            for directory in (main, *inner):
+            for directory in (main, *exif_ifds):
                 has_skipped_tags = len(directory) < _count(file, directory, directory.offset)
                 tags = (tag for tag in FIELDS if tag in directory)
                 if has_skipped_tags or any(_is_longer_than_its_text(directory, t) for t in tags):

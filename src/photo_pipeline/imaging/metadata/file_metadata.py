@@ -104,26 +104,27 @@ class _Rank(NamedTuple):
     standard: int  # the index in _STANDARDS
 
 
-_Found = dict[str, dict[_Rank, str]]
+_ValuesByField = dict[str, dict[_Rank, str]]
 """Values by field and rank."""
 
 
 def read_blocks(blocks: Iterable[Block], *, verbatim: bool = False) -> Metadata:
     """Return the metadata in *blocks*, without cameras' default values unless *verbatim*."""
-    found, groups = _collect(blocks, verbatim=verbatim)
+    values_by_field, groups = _collect(blocks, verbatim=verbatim)
 
     parse = capture_time.parse_capture_time if verbatim else capture_time.parse_device_time
-    times = {name: _time(found, prefix, parse) for name, prefix in _TIME_PREFIXES.items()}
+    times = {name: _time(values_by_field, prefix, parse) for name, prefix in _TIME_PREFIXES.items()}
 
     # Take the best value of each field, and normalise the capture time and the lists.
-    fields = {name: _best(found[name]) for name in FIELDS if name in found}
+    fields = {name: _best(values_by_field[name]) for name in FIELDS if name in values_by_field}
     fields["captured_at"], fields["captured_offset"] = capture_time.as_exif(times[TAKEN_AT])
     for name in LISTS & fields.keys():
         fields[name] = as_field(name, fields[name])
-    if KEYWORD_PATHS in found:  # the levels of hierarchical keywords count as keywords too
-        fields[KEYWORDS] = join_keywords([fields.get(KEYWORDS, ""), _best(found[KEYWORD_PATHS])])
+    if KEYWORD_PATHS in values_by_field:  # each level of a hierarchical keyword is a keyword too
+        levels = _best(values_by_field[KEYWORD_PATHS])
+        fields[KEYWORDS] = join_keywords([fields.get(KEYWORDS, ""), levels])
 
-    details = {name: _best(found[name]) for name in found if name in _DETAILS}
+    details = {name: _best(values_by_field[name]) for name in values_by_field if name in _DETAILS}
     return Metadata(
         fields={name: text for name, text in fields.items() if text},
         groups=frozenset(groups - IGNORED),
@@ -131,9 +132,9 @@ def read_blocks(blocks: Iterable[Block], *, verbatim: bool = False) -> Metadata:
     )
 
 
-def _collect(blocks: Iterable[Block], *, verbatim: bool) -> tuple[_Found, set[Group]]:
+def _collect(blocks: Iterable[Block], *, verbatim: bool) -> tuple[_ValuesByField, set[Group]]:
     """Return the values in *blocks* by field and rank, and the groups of all their metadata."""
-    found: _Found = {}
+    values_by_field: _ValuesByField = {}
     groups: set[Group] = set()
     for block in blocks:
         for standard, item in block_items(block):
@@ -144,9 +145,9 @@ def _collect(blocks: Iterable[Block], *, verbatim: bool) -> tuple[_Found, set[Gr
             if not verbatim and is_camera_default(name, item.value):
                 continue
             rank = _Rank(is_substitute=not item.field, standard=_STANDARDS.index(standard))
-            values = found.setdefault(name, {})
+            values = values_by_field.setdefault(name, {})
             values.setdefault(rank, item.value)  # of values with equal rank, the first wins
-    return found, groups
+    return values_by_field, groups
 
 
 def _best(values: Mapping[_Rank, str]) -> str:
@@ -158,16 +159,18 @@ def _best(values: Mapping[_Rank, str]) -> str:
     return best
 
 
-def _time(found: _Found, prefix: str, parse: Callable[[str], str]) -> str:
+def _time(values_by_field: _ValuesByField, prefix: str, parse: Callable[[str], str]) -> str:
     """Return the time from the best standard, completed by the other standards, or ""."""
     # IPTC stores the time of day apart from the date, and EXIF the UTC offset. Append such a suffix
     # to the date of the same standard, unless the result is invalid.
-    suffixes = found.get(f"{prefix}_time", {}) | found.get(f"{prefix}_offset", {})
-    dates = found.get(f"{prefix}_at", {})
+    times_of_day = values_by_field.get(f"{prefix}_time", {})
+    utc_offsets = values_by_field.get(f"{prefix}_offset", {})
+    suffixes = times_of_day | utc_offsets
+    dates = values_by_field.get(f"{prefix}_at", {})
     times = []
     for rank in sorted(dates, key=lambda rank: rank.standard):
-        whole = f"{dates[rank]} {suffixes.get(rank, '')}"
-        text = whole if capture_time.parse_capture_time(whole) else dates[rank]
+        full_date = f"{dates[rank]} {suffixes.get(rank, '')}"
+        text = full_date if capture_time.parse_capture_time(full_date) else dates[rank]
         times.append(parse(text))
     valid_times = [time for time in times if time]
     return reduce(capture_time.refine, valid_times) if valid_times else ""

@@ -29,14 +29,14 @@ class Upload:
         return {name: texts[name] for name in (*STORED, SUBSECOND) if name in texts}
 
     def fields_to_write(self, wanted: MetadataParameters) -> dict[str, str]:
-        given = dict(wanted.texts)
+        upload_texts = dict(wanted.texts)
         if wanted.alt_text:
-            given["alt_text"] = wanted.alt_text
+            upload_texts["alt_text"] = wanted.alt_text
         layers = TextLayers(
             inherited=wanted.inherited,
             embedded=self.metadata.texts,
             sidecar=wanted.sidecar,
-            upload=given,
+            upload=upload_texts,
         )
         texts = layers.resolved
         groups = with_implied(wanted.keep)
@@ -80,16 +80,19 @@ def fitted(fields: Mapping[str, str], size: tuple[int, int], *, is_whole: bool) 
 
     Sizes in pixels are scaled. A crop is no longer a panorama, so it gets no panorama fields.
     """
-    others = {name: value for name, value in fields.items() if FIELDS[name] is not Group.PANORAMA}
+    without_panorama = {
+        name: value for name, value in fields.items() if FIELDS[name] is not Group.PANORAMA
+    }
     if not is_whole or "projection" not in fields:
-        return others
-    kept = {name: value for name, value in fields.items() if name not in PIXELS}
-    area = [float(fields.get(name, 0)) for name in ("area_width", "area_height")]
-    if PIXELS.keys() <= fields.keys() and min(area) > 0:
-        scaled = {
-            name: str(round(float(fields[name]) * size[axis] / area[axis]))
+        return without_panorama
+    fitted_fields = {name: value for name, value in fields.items() if name not in PIXELS}
+    area_size = [float(fields.get(name, 0)) for name in ("area_width", "area_height")]
+    has_all_pixel_fields = PIXELS.keys() <= fields.keys()
+    if has_all_pixel_fields and min(area_size) > 0:
+        pixel_fields = {
+            name: str(round(float(fields[name]) * size[axis] / area_size[axis]))
             for name, (_, axis) in PIXELS.items()
         }
-        if all(map(read_number, scaled.values())):  # write only numbers that can be read back
-            kept |= scaled
-    return kept
+        if all(map(read_number, pixel_fields.values())):  # write only numbers that can be read back
+            fitted_fields |= pixel_fields
+    return fitted_fields

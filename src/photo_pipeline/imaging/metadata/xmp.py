@@ -152,7 +152,7 @@ _Path = tuple[tuple[str, str], ...]
 """The namespace and name of each element from the outermost property to a value."""
 
 
-class _Packet:
+class _ValueCollector:
     """The handlers for expat, which collect the path, language and text of each value."""
 
     def __init__(self) -> None:
@@ -226,23 +226,23 @@ def read_packet(data: bytes) -> Packet:
 
     Document types and entities count as damage: XMP needs none, and they can expand without end.
     """
-    packet = _Packet()
+    collector = _ValueCollector()
     is_damaged = False
     parser = expat.ParserCreate(namespace_separator=" ")
     parser.buffer_text = True
-    parser.StartElementHandler = packet.start
-    parser.EndElementHandler = packet.end
-    parser.CharacterDataHandler = packet.text
-    parser.CommentHandler = packet.comment
-    parser.ProcessingInstructionHandler = packet.instruction
-    parser.StartDoctypeDeclHandler = packet.refuse
-    parser.EntityDeclHandler = packet.refuse
+    parser.StartElementHandler = collector.start
+    parser.EndElementHandler = collector.end
+    parser.CharacterDataHandler = collector.text
+    parser.CommentHandler = collector.comment
+    parser.ProcessingInstructionHandler = collector.instruction
+    parser.StartDoctypeDeclHandler = collector.refuse
+    parser.EntityDeclHandler = collector.refuse
     packet_bytes = data.strip(b"\0 \t\r\n")[:MAX_XMP_BYTES]
     try:
         parser.Parse(_as_utf8(packet_bytes), True)  # noqa: FBT003  # C function
     except (expat.ExpatError, _Refused, ValueError, UnicodeError):
         is_damaged = True
-    return Packet(packet.values, is_damaged)
+    return Packet(collector.values, is_damaged)
 
 
 def xmp_items(data: bytes) -> Iterator[Item]:
@@ -281,21 +281,25 @@ def xmp_items(data: bytes) -> Iterator[Item]:
 
 def _read_only_items(packet: Packet) -> Iterator[Item]:
     """Yield the values of READ_AS and KEYWORD_TREES. ``xmp_items`` reports their real groups."""
-    found: dict[tuple[str, ...], list[str]] = {}
+    values_by_path: dict[tuple[str, ...], list[str]] = {}
     for path, language, value in packet.values:
         flat_path = tuple(chain.from_iterable(path))  # like the keys of READ_AS and KEYWORD_TREES
-        values = found.setdefault(flat_path, [])
+        values = values_by_path.setdefault(flat_path, [])
         if value != EMPTY:
             position = 0 if language == "x-default" else len(values)
             values.insert(position, value)
     for name, field in READ_AS.items():
-        if values := found.get(name, []):
+        if values := values_by_path.get(name, []):
             text = one_line("; ".join(values) if field == "people" else values[0])
             yield Item(Group.TECHNICAL, value=text, read_as=field)
     # Each level of a keyword path, such as "Animals|Birds", becomes a keyword.
-    paths = [path.split(sep) for name, sep in KEYWORD_TREES.items() for path in found.get(name, ())]
-    user_paths = [path for path in paths if path[0] not in INTERNAL_TREES]
-    if levels := list(chain.from_iterable(user_paths)):
+    levels: list[str] = []
+    for name, separator in KEYWORD_TREES.items():
+        for keyword_path in values_by_path.get(name, ()):
+            root, *descendants = keyword_path.split(separator)
+            if root not in INTERNAL_TREES:
+                levels += [root, *descendants]
+    if levels:
         yield Item(Group.TECHNICAL, value="; ".join(levels), read_as=KEYWORD_PATHS)
 
 

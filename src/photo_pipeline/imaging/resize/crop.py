@@ -145,9 +145,11 @@ def _extent(size: tuple[int, int], shape: tuple[int, int]) -> tuple[float, float
     # The aspect ratios are cross-multiplied, so that they compare exactly.
     width, height = size
     shape_width, shape_height = shape
-    wanted = shape_width * height
-    actual = shape_height * width
-    return (wanted / actual, 1.0) if wanted < actual else (1.0, actual / wanted)
+    shape_ratio = shape_width * height
+    picture_ratio = shape_height * width
+    if shape_ratio < picture_ratio:
+        return shape_ratio / picture_ratio, 1.0
+    return 1.0, picture_ratio / shape_ratio
 
 
 def _at_faces_or_subject(
@@ -155,16 +157,17 @@ def _at_faces_or_subject(
 ) -> float:
     """Return the start of the region that shows the faces, unless the subject outweighs them."""
     shares = shares_along(profile, horizontal=horizontal)
-    at_subject = _at_subject(shares, extent, horizontal=horizontal)
-    at_subject = _with_whole_object(at_subject, shares, profile.strength, extent)
+    start_for_subject = _at_subject(shares, extent, horizontal=horizontal)
+    start_for_subject = _with_whole_object(start_for_subject, shares, profile.strength, extent)
     if not faces:
-        return at_subject
-    at_faces = _around(faces, extent, horizontal=horizontal)
-    with_subject, with_faces = _inside(shares, np.array([at_subject, at_faces]), extent)
-    lost_saliency = profile.strength * (with_subject - with_faces)
+        return start_for_subject
+    start_for_faces = _around(faces, extent, horizontal=horizontal)
+    starts = np.array([start_for_subject, start_for_faces])
+    share_at_subject, share_at_faces = _inside(shares, starts, extent)
+    lost_saliency = profile.strength * (share_at_subject - share_at_faces)
     face_area = sum(width * height for _, _, width, height in faces)
     weight_of_faces = max(FACE_WEIGHT * face_area, MIN_LOST_SALIENCY)
-    return at_subject if lost_saliency > weight_of_faces else at_faces
+    return start_for_subject if lost_saliency > weight_of_faces else start_for_faces
 
 
 def _around(faces: Sequence[Box], extent: float, *, horizontal: bool) -> float:
@@ -185,13 +188,13 @@ def _around(faces: Sequence[Box], extent: float, *, horizontal: bool) -> float:
         head_starts = np.maximum(head_starts, fitting_starts)
     starts = np.linspace(0, 1 - extent, STEPS + 1)
     crop_starts = starts[:, None]  # a column, to compare every position with every head
-    inside = np.minimum(head_ends, crop_starts + extent) - np.maximum(head_starts, crop_starts)
-    visible_shares = np.clip(inside / (head_ends - head_starts), 0, 1)
+    overlaps = np.minimum(head_ends, crop_starts + extent) - np.maximum(head_starts, crop_starts)
+    visible_shares = np.clip(overlaps / (head_ends - head_starts), 0, 1)
     face_areas = widths * heights
     scores = visible_shares**4 @ face_areas
-    good = starts[scores >= NEARLY * scores.max()]
+    best_starts = starts[scores >= NEARLY * scores.max()]
     position = 0.5 if horizontal else UPPER
-    return float(good[int(len(good) * position)])
+    return float(best_starts[int(len(best_starts) * position)])
 
 
 def _at_subject(shares: Map, extent: float, *, horizontal: bool) -> float:
@@ -200,12 +203,12 @@ def _at_subject(shares: Map, extent: float, *, horizontal: bool) -> float:
     If the subject does not fit, the region has the highest saliency, and regions near the usual
     position of subjects are preferred.
     """
-    cell = 1 / len(shares)
+    cell_size = 1 / len(shares)
     for level in SUBJECT_LEVELS:
         salient = np.flatnonzero(shares > level * shares.max())
-        subject_start = float(salient[0]) * cell
-        subject_end = float(salient[-1] + 1) * cell
-        if subject_end - subject_start - 2 * BLURRED_CELLS * cell <= extent:
+        subject_start = float(salient[0]) * cell_size
+        subject_end = float(salient[-1] + 1) * cell_size
+        if subject_end - subject_start - 2 * BLURRED_CELLS * cell_size <= extent:
             return (subject_start + subject_end - extent) / 2
     starts = np.linspace(0, 1 - extent, STEPS + 1)
     distances = starts + extent / 2 - USUAL[0 if horizontal else 1]
@@ -215,17 +218,18 @@ def _at_subject(shares: Map, extent: float, *, horizontal: bool) -> float:
 
 def _with_whole_object(start: float, shares: Map, strength: float, extent: float) -> float:
     """Move the region at *start* if it cuts a single, prominent object that would fit into it."""
-    cells = np.flatnonzero(shares > OBJECT_LEVEL * shares.max())
-    is_single = len(cells) == cells[-1] - cells[0] + 1  # the cells have no gap between them
-    is_prominent = strength * shares[cells].sum() >= MIN_OBJECT_SALIENCY
+    object_cells = np.flatnonzero(shares > OBJECT_LEVEL * shares.max())
+    span = object_cells[-1] - object_cells[0] + 1
+    is_single = len(object_cells) == span  # the cells have no gap between them
+    is_prominent = strength * shares[object_cells].sum() >= MIN_OBJECT_SALIENCY
     if not (is_single and is_prominent):
         return start
-    cell = 1 / len(shares)
-    object_start = float(cells[0]) * cell
-    object_end = float(cells[-1] + 1) * cell
+    cell_size = 1 / len(shares)
+    object_start = float(object_cells[0]) * cell_size
+    object_end = float(object_cells[-1] + 1) * cell_size
     spare = extent - (object_end - object_start)
     # The object's real edge may lie anywhere in the next cell.
-    is_whole = start <= object_start - cell and object_end + cell <= start + extent
+    is_whole = start <= object_start - cell_size and object_end + cell_size <= start + extent
     if is_whole or spare < 0:
         return start
     margin = min(spare / 2, OBJECT_MARGIN * extent)

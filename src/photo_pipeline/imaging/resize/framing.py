@@ -90,7 +90,7 @@ def framed(
     for rendition in renditions:
         shape = rendition.shape(displayed)
         region = WHOLE
-        shown = displayed
+        canvas_size = displayed
         if shape != displayed:
             is_smart = rendition.gravity == "smart"
             centre = subject.focal_point or _centre(framing, ratio or shape, is_smart=is_smart)
@@ -99,15 +99,15 @@ def framed(
                 left, top, right, bottom = region
                 padded_width = round(displayed[0] * (right - left))
                 padded_height = round(displayed[1] * (bottom - top))
-                shown = padded_width, padded_height
+                canvas_size = padded_width, padded_height
             else:
                 region = crop_region(displayed, shape, focal_point=centre)
-        size = rendition.size(shown)
+        size = rendition.size(canvas_size)
         if rendition.format != AUTO:
             size = fit(size, FORMATS[rendition.format].max_side)
         background = best_background(rendition.background)
-        final = rendition.model_copy(update={"background": background})
-        plans.append(Framed(rendition=final, size=size, region=region))
+        with_background = rendition.model_copy(update={"background": background})
+        plans.append(Framed(rendition=with_background, size=size, region=region))
     return plans
 
 
@@ -135,8 +135,8 @@ def render(frames: Sequence[Image.Image], one: Framed) -> Image.Image:
         unpadded = render(frames, one.photo)
         (padded,) = on_ground([unpadded], one.size, frames[0])
         return padded
-    needed = one.longest_side - 0.5  # because sizes are rounded to whole pixels
-    large_enough = [frame for frame in frames if max(frame.size) >= needed]
+    min_side = one.longest_side - 0.5  # because sizes are rounded to whole pixels
+    large_enough = [frame for frame in frames if max(frame.size) >= min_side]
     frame = large_enough[-1] if large_enough else frames[0]
     width, height = frame.size
     left, top, right, bottom = one.region

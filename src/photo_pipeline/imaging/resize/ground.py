@@ -58,8 +58,8 @@ def _difference(image: Image.Image, colour: str) -> float:
 
     A fully transparent picture gets 255, because no other colour would show more of it.
     """
-    plain = Image.new("RGB", image.size, colour)
-    difference = ImageChops.difference(on_background(image, colour), plain)
-    distance = ImageStat.Stat(difference).mean
-    visible = ImageStat.Stat(image.getchannel("A")).mean[0] / 255
-    return max(distance) / visible if visible else 255.0
+    background = Image.new("RGB", image.size, colour)
+    difference = ImageChops.difference(on_background(image, colour), background)
+    channel_means = ImageStat.Stat(difference).mean
+    mean_opacity = ImageStat.Stat(image.getchannel("A")).mean[0] / 255
+    return max(channel_means) / mean_opacity if mean_opacity else 255.0

@@ -38,9 +38,9 @@ def visual_order(levels: Sequence[int]) -> list[int]:
     order = list(range(len(levels)))
     for level in range(max(levels, default=0), 0, -1):  # reverse each run at this level or above
         to_reverse = {index for index in order if levels[index] >= level}
-        previous = order
+        previous_order = order
         order = []
-        for is_reversed, group in groupby(previous, key=to_reverse.__contains__):
+        for is_reversed, group in groupby(previous_order, key=to_reverse.__contains__):
             run = list(group)
             order += run[::-1] if is_reversed else run
     return order

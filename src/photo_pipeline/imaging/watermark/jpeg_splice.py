@@ -29,17 +29,17 @@ class Drawn(Strips):
 
     def decoded(self, numbers: Sequence[int], scale: int) -> Image.Image:
         """Return the rows *numbers* with their changes, one below the other, at 1/*scale*."""
-        drawn = self.rows_drawn
-        if drawn.numbers.start <= min(numbers) and max(numbers) < drawn.numbers.stop:
+        changed_rows = self.rows_drawn
+        if changed_rows.numbers.start <= min(numbers) and max(numbers) < changed_rows.numbers.stop:
             size = self.decoded_size(numbers, scale)
             image = Image.new("RGB", size)  # all rows are replaced below
         else:
             image = super().decoded(numbers, scale)
         for position, number in enumerate(numbers):
-            if number in drawn.numbers:
-                top = number * self.height - drawn.top
-                bottom = min(top + self.height, drawn.image.height)
-                row = drawn.image.reduce(scale, (0, top, self.size[0], bottom))
+            if number in changed_rows.numbers:
+                top = number * self.height - changed_rows.top
+                bottom = min(top + self.height, changed_rows.image.height)
+                row = changed_rows.image.reduce(scale, (0, top, self.size[0], bottom))
                 image.paste(row, (0, position * self.height // scale))
         return image
 
@@ -96,13 +96,11 @@ def with_rows(name: str, rows: McuRows, encoding: Encoding, fields: Fields) -> P
     width, height = old.size
     first_changed = rows.numbers[0]
     first_below = rows.numbers[-1] + 1
-    # The new headers with the old height, then old rows above, new rows, old rows below.
-    parts = [
-        data[: new.height_at],
-        height.to_bytes(2, "big"),
-        data[new.height_at + 2 : new.rows[0]],
-    ]
-    parts.append(old.data[old.rows[0] : old.rows[first_changed]])
+    # The new headers have the height of the changed rows only, so put in that of the picture.
+    before_height = data[: new.height_at]
+    after_height = data[new.height_at + 2 : new.rows[0]]
+    rows_above = old.data[old.rows[0] : old.rows[first_changed]]
+    parts = [before_height, height.to_bytes(2, "big"), after_height, rows_above]
     ends = [*new.rows[1:], len(data)]
     for number, start, end in zip(rows.numbers, new.rows, ends, strict=True):
         restart_marker = SEPARATORS[number % len(SEPARATORS)]  # numbered by the row's position
@@ -111,5 +109,5 @@ def with_rows(name: str, rows: McuRows, encoding: Encoding, fields: Fields) -> P
     if first_below < len(old.rows):
         parts.append(old.data[old.rows[first_below] :])
     else:
-        parts[-1] = EOI
+        parts[-1] = EOI  # replaces the restart marker after the last row
     return Picture(name=name, data=b"".join(parts), width=width, height=height, format="jpeg")

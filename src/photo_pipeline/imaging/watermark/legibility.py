@@ -97,20 +97,20 @@ def contrasts(marked: Image.Image, where: Zones) -> NDArray[np.float64]:
     pixels = np.asarray(on_background(marked, PAGE_COLOUR)).reshape(-1, 3)
     core = luminance(pixels.take(where.core, 0)).astype(np.float64)
     clear = luminance(pixels.take(where.clear, 0)).astype(np.float64)
-    cells = where.clear_counts.size
+    cell_count = where.clear_counts.size
     # These sums are integers below 2**53, so floats hold them exactly on every CPU.
-    mean = np.bincount(where.clear_cells, clear, cells) / where.clear_counts
-    mean_square = np.bincount(where.clear_cells, clear * clear, cells) / where.clear_counts
+    mean = np.bincount(where.clear_cells, clear, cell_count) / where.clear_counts
+    mean_square = np.bincount(where.clear_cells, clear * clear, cell_count) / where.clear_counts
     cell_spread = TEXTURE_PENALTY * np.sqrt(np.maximum(0, mean_square - mean * mean))
     # From here on, each array has one value for each pixel of the watermark.
     background = mean[where.core_cells]
     spread = cell_spread[where.core_cells]
     raised = np.minimum(background + spread, core)
     lowered = np.maximum(background - spread, core)
-    around = np.where(core > background, raised, lowered)
+    surroundings = np.where(core > background, raised, lowered)
     flare = FLARE * _SCALE
-    lighter = np.maximum(core, around)
-    darker = np.minimum(core, around)
+    lighter = np.maximum(core, surroundings)
+    darker = np.minimum(core, surroundings)
     return np.asarray((lighter + flare) / (darker + flare))
 
 

@@ -95,7 +95,8 @@ def system_dependencies(text: str) -> list[str]:
     """Return the system features that affect the look of *text*: shaping, and system fonts."""
     shaping = [f"shaping {can_shape()}"] if needs_shaping(text) else []
     missing = _missing(text, bundled_fonts())
-    return shaping + [font.sha256 for font in system_fonts() if any(c in font for c in missing)]
+    used_fonts = [font for font in system_fonts() if any(char in font for char in missing)]
+    return shaping + [font.sha256 for font in used_fonts]
 
 
 def fitting_size(
@@ -123,7 +124,7 @@ def letters(text: str, size: float, fonts: Sequence[str] = (), align: float = 0)
     lines = list(_lines(text, size, fonts))
     widths = [sum(run.advance for run in runs) for runs in lines]
     # Lay out the runs first, to find the size of the mask. The anchor "ls" is left, baseline.
-    placed = []
+    placed_runs = []
     boxes = []
     for number, (runs, width) in enumerate(zip(lines, widths, strict=True)):
         x = (max(widths) - width) * align
@@ -131,7 +132,7 @@ def letters(text: str, size: float, fonts: Sequence[str] = (), align: float = 0)
         for run in runs:
             x0, y0, x1, y1 = run.font.getbbox(run.text, anchor="ls", direction=run.direction)
             boxes.append((x + x0, y + y0, x + x1, y + y1))
-            placed.append((x, y, run))
+            placed_runs.append((x, y, run))
             x += run.advance
     lefts, tops, rights, bottoms = zip(*boxes, strict=True)
     left = int(min(lefts)) - 1
@@ -140,7 +141,7 @@ def letters(text: str, size: float, fonts: Sequence[str] = (), align: float = 0)
     bottom = int(max(bottoms))
     mask = Image.new("L", (max(1, right - left), max(1, bottom - top)))
     draw = ImageDraw.Draw(mask)
-    for x, y, run in placed:
+    for x, y, run in placed_runs:
         draw.text((x - left, y - top), run.text, 255, run.font, "ls", direction=run.direction)
     return mask.crop(mask.getbbox())
 
@@ -151,30 +152,30 @@ def _lines(text: str, size: float, fonts: Sequence[str]) -> Iterator[list[_Run]]
     Text that needs no shaping is drawn without Raqm, so that it looks the same on every system.
     """
     text = _composed(text)
-    shaped = needs_shaping(text)
+    is_shaped = needs_shaping(text)
     right_to_left = bidi.is_right_to_left(text)
-    engine = Layout.RAQM if shaped else Layout.BASIC
+    engine = Layout.RAQM if is_shaped else Layout.BASIC
     stack = font_stack(fonts)
     by_script = _script_fonts(text, stack)
     for line in text.split("\n"):
         # Choose a font for each character.
-        chosen: list[Font] = []
+        char_fonts: list[Font] = []
         for char in line:
             # Take accents, spaces and joiners from the font of the character before.
             joins = unicodedata.category(char)[0] in "MZ" or char in JOINERS  # mark or separator
-            previous_font = chosen[-1:] if joins else []
-            tried = (*previous_font, *by_script.get(_script(char), ()), *stack)
-            chosen.append(next((font for font in tried if char in font), stack[0]))
+            previous_font = char_fonts[-1:] if joins else []
+            fonts_to_try = (*previous_font, *by_script.get(_script(char), ()), *stack)
+            char_fonts.append(next((font for font in fonts_to_try if char in font), stack[0]))
         levels = [0] * len(line)
-        if shaped:
+        if is_shaped:
             levels = bidi.embedding_levels(line, right_to_left=right_to_left)
         # Join neighbouring characters with the same font and level into runs.
         runs = []
         run_levels = []
-        styled = zip(line, chosen, levels, strict=True)
-        for (font, level), group in groupby(styled, key=lambda each: each[1:]):
+        styled_chars = zip(line, char_fonts, levels, strict=True)
+        for (font, level), group in groupby(styled_chars, key=lambda each: each[1:]):
             direction = None
-            if shaped:
+            if is_shaped:
                 direction = "rtl" if level % 2 else "ltr"
             piece = "".join(char for char, _, _ in group)
             runs.append(_Run(piece, sized_font(font, size, engine), direction))

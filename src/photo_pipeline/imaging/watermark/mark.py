@@ -150,19 +150,19 @@ def lay(
     elif tone is None:
         brightness = sum(legibility.mean_luminance(crop) for crop in crops) / len(crops)
         tone = "dark" if brightness > legibility.MIDDLE else "light"
-    layer, reached = draw(None, opacity)
+    layer, measured_contrast = draw(None, opacity)
     # The web page behind a transparent picture may be dark or light.
     is_see_through = contrast > 1 and any(map(is_transparent, crops))
-    if reached < contrast or is_see_through:
+    if measured_contrast < contrast or is_see_through:
         halos = [halo for halo in COLOURS if halo != tone]  # both for a coloured logo
         halo = halos[0]
         if len(halos) > 1:  # take the halo that gives more contrast
             halo = max(halos, key=lambda candidate: draw(candidate, opacity=1).contrast)
-        layer, reached = draw(halo, opacity)
-        while reached < contrast and opacity < 1:
+        layer, measured_contrast = draw(halo, opacity)
+        while measured_contrast < contrast and opacity < 1:
             opacity = min(1.0, round(opacity + OPACITY_STEP, 3))
-            layer, reached = draw(halo, opacity)
-    rounded_down = int(100 * reached) / 100
+            layer, measured_contrast = draw(halo, opacity)
+    rounded_down = int(100 * measured_contrast) / 100
     return Mark(layer=layer, places=places, tone=tone, opacity=opacity, contrast=rounded_down)
 
 
@@ -208,14 +208,15 @@ def _shape(drawn: Image.Image, halo: float, box: Point, angle: float, *, coloure
     if factor < 1:  # because of rounding, or a tiny box
         size = max(1, int(width * factor)), max(1, int(height * factor))
         padded = shrink(padded, size)
-    straight = padded.size
+    unrotated_size = padded.size
     if angle:
         padded = padded.rotate(angle, Image.Resampling.BICUBIC, expand=True)
     core = padded.getchannel("A")
     blurred = core.filter(ImageFilter.GaussianBlur(margin / 2))
-    dense = blurred.point(lambda value: min(255, value * HALO_GAIN))
+    halo_mask = blurred.point(lambda value: min(255, value * HALO_GAIN))
     colours = padded.convert("RGB") if coloured else None
-    return Shape(straight, core, dense, colours, legibility.zones(core, dense, margin))
+    zones = legibility.zones(core, halo_mask, margin)
+    return Shape(unrotated_size, core, halo_mask, colours, zones)
 
 
 @lru_cache(maxsize=CACHED_MARKS)

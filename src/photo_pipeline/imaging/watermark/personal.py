@@ -103,7 +103,7 @@ def _with_logo(style: WatermarkStyle, size: Point, logo: str) -> WatermarkStyle:
 
 def _filled(template: str, values: Mapping[str, str], fonts: tuple[str, ...]) -> str:
     """Return *template* with its values; raise ValueError if one is missing or cannot be drawn."""
-    drawn = {}
+    drawable_values = {}
     has_sign = COPYRIGHT_SIGN.search(template)
     for name in placeholders(template):
         value = values.get(name, "")
@@ -118,20 +118,20 @@ def _filled(template: str, values: Mapping[str, str], fonts: tuple[str, ...]) ->
             raise ValueError(
                 f"{{{name}}} cannot be drawn: it is invisible, or needs another font or FriBiDi"
             ) from None
-        drawn[name] = text
-    return shorten(fill(template, drawn), MAX_FILLED_TEXT)
+        drawable_values[name] = text
+    return shorten(fill(template, drawable_values), MAX_FILLED_TEXT)
 
 
 def _with_text(style: WatermarkStyle, size: Point, text: str) -> WatermarkStyle:
     """Return *style* with *text*, wrapped and scaled; raise ValueError unless it is legible."""
-    free_width, _ = free_space(size, style)
-    width = full_width(size, style)
-    line_em = min(MAX_LINE_EM, free_width / MIN_FONT_PX - 2 * HALO)
-    text, width_em = _wrapped(text, line_em, style.fonts)
-    wanted_px = min(free_width, width * style.scale)
+    free_width_px, _ = free_space(size, style)
+    full_width_px = full_width(size, style)
+    max_line_em = min(MAX_LINE_EM, free_width_px / MIN_FONT_PX - 2 * HALO)
+    text, width_em = _wrapped(text, max_line_em, style.fonts)
+    wanted_px = min(free_width_px, full_width_px * style.scale)
     narrowed_px = wanted_px * min(1, width_em / MIN_LINE_EM)  # narrower only for a very short text
     width_px = max(narrowed_px, ceil(MIN_FONT_PX * width_em))  # wider if the font would be tiny
-    style = style.model_copy(update={"text": text, "scale": width_px / width})
+    style = style.model_copy(update={"text": text, "scale": width_px / full_width_px})
     shape, _ = arrange(size, style)
     _, height = shape.straight  # before rotation
     if height < LEGIBLE_PX or fitting_size(text, shape.straight, HALO, style.fonts) < LEGIBLE_PX:
@@ -154,14 +154,14 @@ def wrap(text: str, width: float, fonts: Sequence[str] = ()) -> str:
     grapheme clusters.
     """
     lines = [""]
-    used = 0.0
+    line_em = 0.0
     for word in LineBreaker(text, ""):
         pieces = [word] if advance(word, fonts) <= width else CharacterBreaker(word, "")
         for piece in pieces:
-            length = advance(piece, fonts)
-            if used + length > width:
+            piece_em = advance(piece, fonts)
+            if line_em + piece_em > width:
                 lines.append("")
-                used = 0
+                line_em = 0
             lines[-1] += piece
-            used += length
+            line_em += piece_em
     return "\n".join(filter(None, map(str.strip, lines)))

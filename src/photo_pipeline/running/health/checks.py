@@ -91,12 +91,12 @@ class Health:
         report = dict(zip(names, results, strict=True))
         for name, result in zip(fallbacks, fallback_results, strict=True):
             if result == "ok" and report[name] != "ok":
-                fallback, _ = fallbacks[name]
-                report[fallback] = result
+                fallback_name, _ = fallbacks[name]
+                report[fallback_name] = result
         for index, (name, reason) in enumerate(zip(names, results, strict=True)):
             if reason != "ok":
-                for later in names[index + 1 :]:
-                    report[later] = report[later].replace(reason, f"see {name}")
+                for later_name in names[index + 1 :]:
+                    report[later_name] = report[later_name].replace(reason, f"see {name}")
         return report
 
     async def failures(self) -> dict[str, str]:
@@ -107,10 +107,10 @@ class Health:
         return {name: result for name, result in by_name if result != "ok"}
 
     def is_ready(self, results: Mapping[str, str]) -> bool:
-        optional = self._optional | (self._need_broker if self.serves_api else set())
+        may_fail = self._optional | (self._need_broker if self.serves_api else set())
         # A check may fail if its fallback passes. *results* lists only fallbacks that pass.
-        optional |= {name for name, (fallback, _) in self._fallbacks.items() if fallback in results}
-        return all(result == "ok" for name, result in results.items() if name not in optional)
+        may_fail |= {name for name, (fallback, _) in self._fallbacks.items() if fallback in results}
+        return all(result == "ok" for name, result in results.items() if name not in may_fail)
 
 
 async def _still_starting() -> None:

@@ -59,13 +59,15 @@ class LogOutput:
         """Write what the reader has room for, and return the rest."""
         rest = memoryview(data)
         try:
-            while rest and not self._may_block:
-                written = os.write(self._descriptor, rest)
-                rest = rest[written:]
-            # A descriptor that polls as writable accepts PIPE_BUF bytes without blocking.
-            while rest and self._poll.poll(0):
-                written = os.write(self._descriptor, rest[: select.PIPE_BUF])
-                rest = rest[written:]
+            if self._may_block:
+                # A descriptor that polls as writable accepts PIPE_BUF bytes without blocking.
+                while rest and self._poll.poll(0):
+                    written = os.write(self._descriptor, rest[: select.PIPE_BUF])
+                    rest = rest[written:]
+            else:
+                while rest:
+                    written = os.write(self._descriptor, rest)
+                    rest = rest[written:]
         except BlockingIOError:
             pass
         except OSError:
@@ -99,8 +101,7 @@ class LogOutput:
                 if not rest:  # caught up: ``write`` no longer needs this thread
                     self._thread = None
                     self._dropped = 0
-            if not rest:
-                break
+                    break
             while rest:
                 self._poll.poll()
                 rest = self._write_now(rest)

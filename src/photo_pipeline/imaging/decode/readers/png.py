@@ -64,7 +64,7 @@ def _exif(source: IO[bytes]) -> bytes | None:
 
     Visits every chunk, so that a file with too many chunks is refused.
     """
-    here = source.tell()
+    saved_position = source.tell()
     exif = None
     source.seek(PNG_FIRST_CHUNK)
     while True:
@@ -78,18 +78,18 @@ def _exif(source: IO[bytes]) -> bytes | None:
             exif = source.read(min(length, MAX_EXIF_BYTES))
             length -= len(exif)
         source.seek(length + PNG_CHECKSUM_BYTES, io.SEEK_CUR)
-    source.seek(here)
+    source.seek(saved_position)
     return exif
 
 
 def _profile(image: PngImageFile, source: IO[bytes]) -> bytes | None:
     """Build the profile from the colour chunks, in order of precedence (PNG third edition, 4.3)."""
-    here = source.tell()
+    saved_position = source.tell()
     source.seek(0)
-    head = source.read(min(here, HEAD_BYTES))
-    _, found, codes = head.partition(b"\0\0\0\4cICP")  # the chunk's length (4) and type
-    source.seek(here)
-    if found:
+    head = source.read(min(saved_position, HEAD_BYTES))
+    _, cicp_header, codes = head.partition(b"\0\0\0\4cICP")  # the chunk's length (4) and type
+    source.seek(saved_position)
+    if cicp_header:
         return icc_profiles.profile_from_cicp(primaries=codes[0], transfer=codes[1])
     if "icc_profile" in image.info or "srgb" in image.info:
         return None
