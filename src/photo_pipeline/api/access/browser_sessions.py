@@ -26,12 +26,12 @@ async def begin_session(
     it is renewed instead, because streams in other tabs still use it.
     """
     token, digest = make_token()
-    for sent in _tokens(request):
-        sent_digest = digest_of(sent).hex()
-        if await sessions.key_of(sent_digest) == key.hex():
-            token, digest = sent, sent_digest
+    for earlier_token in _tokens(request):
+        earlier_digest = digest_of(earlier_token).hex()
+        if await sessions.key_of(earlier_digest) == key.hex():
+            token, digest = earlier_token, earlier_digest
         else:
-            await sessions.end(sent_digest)
+            await sessions.end(earlier_digest)
     await sessions.begin(digest, key.hex())
     secure = _is_encrypted(request)
     for name in _cookie_names(secure=secure):
@@ -59,8 +59,8 @@ async def end_session(
 async def key_of_session(request: web.Request, sessions: MongoSessions) -> bytes | None:
     """Return the SHA-256 of the key that began the session of *request*, or None."""
     for token in _tokens(request):
-        if digest := await sessions.key_of(digest_of(token).hex()):
-            return bytes.fromhex(digest)
+        if key_digest := await sessions.key_of(digest_of(token).hex()):
+            return bytes.fromhex(key_digest)
     return None
 
 

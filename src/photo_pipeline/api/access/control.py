@@ -98,14 +98,14 @@ async def _identify(request: web.Request) -> Caller:
         return await authenticate(request, token)
     if not access.enabled:
         return await _caller_of_session(request) or ANYBODY
-    sent = sent_key(request.headers)
-    key = access.keyring.find(digest_of(sent)) if sent else None
-    if key:
-        return key.caller
+    secret = sent_key(request.headers)
+    known_key = access.keyring.find(digest_of(secret)) if secret else None
+    if known_key:
+        return known_key.caller
     # Ask the proxy before refusing an unknown key: some proxies forward their own bearer token.
     if person := access.proxies.person(request):
         return person
-    if sent:
+    if secret:
         raise NotAuthenticatedError("the key is not valid")
     return await _caller_of_session(request) or UNKNOWN
 
@@ -164,7 +164,7 @@ async def wait_until_refused(request: web.Request) -> bool:
     A caller whose key or session has ended may not reconnect. A user behind a proxy must reconnect
     regularly, because only the proxy knows whether the user is still signed in.
     """
-    needed = rule_of(request).scopes
+    accepted_scopes = rule_of(request).scopes
     owner = current_owner()
     loop = asyncio.get_running_loop()
     ends_at = loop.time() + MAX_PROXY_STREAM_S
@@ -172,7 +172,7 @@ async def wait_until_refused(request: web.Request) -> bool:
         await asyncio.sleep(TOKEN_RECHECK_INTERVAL_S if owner else RECHECK_INTERVAL_S)
         try:
             caller = await identify(request)
-            is_allowed = bool(caller.scopes & needed) and caller.owner == owner
+            is_allowed = bool(caller.scopes & accepted_scopes) and caller.owner == owner
             if not (is_allowed or await upload_url_user(request)):
                 return False
             signed_in_at_proxy = caller.person and not owner
@@ -192,32 +192,32 @@ async def authorize(request: web.Request, handler: Handler) -> web.StreamRespons
 async def authorize_by(rule: Rule, request: web.Request, handler: Handler) -> web.StreamResponse:
     """Call *handler* if the caller has a scope that *rule* needs."""
     request[_RECEIVED_AT] = utc_now()
-    needed = rule.scopes
+    accepted_scopes = rule.scopes
     signature_error = None
     if rule.by_signature and SIGNATURE in request.query:
         try:
             seconds_left(request)  # only to verify the signature
-            needed = PUBLIC.scopes
+            accepted_scopes = PUBLIC.scopes
         except (InvalidSignatureError, SignatureExpiredError) as error:
             signature_error = error  # raised below, unless a key allows the request
     # If no scope is needed, identify the caller only if it sends an owner's token. Do not look up
     # the session, because a browser sends its cookie with every request for a picture.
-    if not needed and not (rule.for_owners and sent_token(request)):
+    if not accepted_scopes and not (rule.for_owners and sent_token(request)):
         return await handler(request)
     caller = await identify(request)
     if caller.owner and not rule.for_owners:
         raise MissingScopeError("this endpoint is not made for owners: it needs a key, not a token")
-    lacks_scope = bool(needed) and not caller.scopes & needed
+    lacks_scope = bool(accepted_scopes) and not caller.scopes & accepted_scopes
     # The request may have the token of an upload URL. That token grants access without the scope.
     # If the request also has an owner's token, the upload URL takes precedence.
     url_user = None
     if lacks_scope or caller.owner:
         url_user = await upload_url_user(request)
     if url_user:
-        without_owner_token = UNKNOWN if caller.owner else caller
-        caller = replace(without_owner_token, end_user=url_user)
+        caller = UNKNOWN if caller.owner else caller  # disregard the owner's token
+        caller = replace(caller, end_user=url_user)
     elif lacks_scope:
-        raise signature_error or _refusal(caller, needed)
+        raise signature_error or _refusal(caller, accepted_scopes)
     if rule.second_scope and rule.second_scope not in caller.scopes:
         raise _refusal(caller, frozenset({rule.second_scope}))
     request[_CALLER] = caller

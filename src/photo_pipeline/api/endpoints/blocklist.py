@@ -152,8 +152,8 @@ async def list_known(request: web.Request) -> web.Response:
     """List the blocklist."""
     query = read_query(request, KnownQuery)
     read = partial(request.app[SERVICES].stores.blocklist.page, query.cursor, label=query.label)
-    shown, cursor = await read_page(read, query.limit, lambda entry: entry.sort_key)
-    page = KnownPage(items=[_document(each) for each in shown], next_cursor=cursor)
+    entries, cursor = await read_page(read, query.limit, lambda entry: entry.sort_key)
+    page = KnownPage(items=[_document(each) for each in entries], next_cursor=cursor)
     return page_response(request, "/known", page, cursor)
 
 
@@ -172,10 +172,10 @@ async def add_known(request: web.Request) -> web.Response:
         )
         for each in body.pictures
     ]
-    unique = await _keep_fingerprints(entries, blocklist)
-    added = await blocklist.put(unique)
-    log.info("known.added", label=body.label, pictures=added, by=by)
-    return json_response(KnownAdded(added=added, changed=len(unique) - added))
+    unique_entries = await _keep_fingerprints(entries, blocklist)
+    added_count = await blocklist.put(unique_entries)
+    log.info("known.added", label=body.label, pictures=added_count, by=by)
+    return json_response(KnownAdded(added=added_count, changed=len(unique_entries) - added_count))
 
 
 async def _keep_fingerprints(
@@ -186,23 +186,23 @@ async def _keep_fingerprints(
     An imported hash list has no fingerprints. If it names a picture that is already blocked, the
     new entry takes over the stored fingerprint. A new fingerprint overrides the stored one.
     """
-    unique = {entry.id: entry for entry in entries}
-    stored = await blocklist.entries(list(unique))
-    for entry in (*stored.values(), *entries):
+    new_by_id = {entry.id: entry for entry in entries}
+    stored_by_id = await blocklist.entries(list(new_by_id))
+    for entry in (*stored_by_id.values(), *entries):
         if entry.fingerprint:
             update = {"fingerprint": entry.fingerprint}
-            unique[entry.id] = unique[entry.id].model_copy(update=update)
-    return list(unique.values())
+            new_by_id[entry.id] = new_by_id[entry.id].model_copy(update=update)
+    return list(new_by_id.values())
 
 
 @Endpoint("DELETE /known/{id}", REVIEW, PHOTOS)
 async def remove_known(request: web.Request) -> web.Response:
     """Remove a blocklist entry."""
-    picture_id = request.match_info["id"]
-    if not await request.app[SERVICES].stores.blocklist.remove(picture_id.lower()):
-        raise errors.UnknownPictureError(f"no blocklist entry {picture_id}")
-    await _record_removals(request, [picture_id.lower()])
-    log.info("known.removed", id=picture_id, by=caller_of(request).name)
+    entry_id = request.match_info["id"]
+    if not await request.app[SERVICES].stores.blocklist.remove(entry_id.lower()):
+        raise errors.UnknownPictureError(f"no blocklist entry {entry_id}")
+    await _record_removals(request, [entry_id.lower()])
+    log.info("known.removed", id=entry_id, by=caller_of(request).name)
     return json_response(KnownRemoved(removed=1))
 
 
@@ -224,11 +224,11 @@ async def _record_removals(request: web.Request, entry_ids: Sequence[str]) -> No
     await try_to_record(records, request.app[SERVICES].blobs)
 
 
-def _document(picture: BlocklistEntry) -> KnownDocument:
+def _document(entry: BlocklistEntry) -> KnownDocument:
     return KnownDocument(
-        **picture.model_dump(include={"id", "label", "sha256", "photo_id", "by", "at"}),
-        kind=Kind.PHASH64 if picture.hash else Kind.SHA256,
-        hash=picture.hash or picture.sha256 or "",
+        **entry.model_dump(include={"id", "label", "sha256", "photo_id", "by", "at"}),
+        kind=Kind.PHASH64 if entry.hash else Kind.SHA256,
+        hash=entry.hash or entry.sha256 or "",
     )
 
 

@@ -162,8 +162,8 @@ async def list_jobs(request: web.Request) -> web.Response:
     query = read_query(request, JobQuery)
     before = int(query.cursor) if query.cursor else None
     read = partial(request.app[SERVICES].stores.jobs.page, before)
-    shown, cursor = await paging.read_page(read, query.limit, lambda job: str(job.id))
-    page = JobPage(items=[JobDocument.of(job) for job in shown], next_cursor=cursor)
+    jobs, cursor = await paging.read_page(read, query.limit, lambda job: str(job.id))
+    page = JobPage(items=[JobDocument.of(job) for job in jobs], next_cursor=cursor)
     return paging.page_response(request, "/jobs", page, cursor)
 
 

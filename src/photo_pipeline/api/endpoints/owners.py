@@ -37,19 +37,19 @@ def _parse_logo(text: Any) -> bytes:
     """Return the PNG file from base64 or a data URL. Only the sandbox decodes its pixels."""
     try:
         _, _, encoded = text.rpartition("base64,")  # drops the prefix of a data URL
-        data = "".join(encoded.split()).rstrip("=")
-        padding = "=" * (-len(data) % 4)  # to a multiple of four characters
-        logo = b64decode(data + padding, altchars=b"-_", validate=True)  # URL-safe base64 too
+        unpadded = "".join(encoded.split()).rstrip("=")
+        padding = "=" * (-len(unpadded) % 4)  # to a multiple of four characters
+        logo = b64decode(unpadded + padding, altchars=b"-_", validate=True)  # URL-safe base64 too
     except (AttributeError, ValueError):  # AttributeError: *text* is not a string
         raise ValueError("must be a PNG file in base64") from None
     if len(logo) > MAX_LOGO_BYTES:
         raise ValueError(f"has {len(logo)} bytes; at most {MAX_LOGO_BYTES} are allowed")
     try:
-        found = probe(BytesIO(logo), MAX_LOGO_PIXELS).format
+        file_format = probe(BytesIO(logo), MAX_LOGO_PIXELS).format
     except errors.BadInputError as error:
         raise ValueError(f"must be a PNG file: {error.message}") from None
-    if found != "png":
-        raise ValueError(f"must be a PNG file, not {found.upper()}")
+    if file_format != "png":
+        raise ValueError(f"must be a PNG file, not {file_format.upper()}")
     return logo
 
 
@@ -102,7 +102,7 @@ class OwnerDocument(BaseModel):
 
     @classmethod
     def of(cls, owner: StoredOwner) -> Self:
-        reserved = owner.reserved
+        bytes_by_upload = owner.reserved
         return cls(
             owner=owner.id,
             name=owner.name,
@@ -112,9 +112,9 @@ class OwnerDocument(BaseModel):
             max_per_day=owner.max_per_day,
             photos=owner.usage.photos,
             bytes=owner.usage.bytes,
-            reserved_photos=len(reserved),
-            reserved_bytes=sum(reserved.values()),
-            unfinished_uploads=list(reserved)[:MAX_LISTED_UPLOADS],
+            reserved_photos=len(bytes_by_upload),
+            reserved_bytes=sum(bytes_by_upload.values()),
+            unfinished_uploads=list(bytes_by_upload)[:MAX_LISTED_UPLOADS],
         )
 
 
@@ -157,8 +157,8 @@ async def list_owners(request: web.Request) -> web.Response:
     """List owners."""
     query = read_query(request, OwnerQuery)
     read = partial(request.app[SERVICES].stores.owners.page, query.cursor)
-    shown, cursor = await paging.read_page(read, query.limit, _cursor)
-    page = OwnerPage(items=list(map(OwnerDocument.of, shown)), next_cursor=cursor)
+    owners, cursor = await paging.read_page(read, query.limit, _cursor)
+    page = OwnerPage(items=list(map(OwnerDocument.of, owners)), next_cursor=cursor)
     return paging.page_response(request, "/owners", page, cursor)
 
 

@@ -65,16 +65,16 @@ async def begin_session(request: web.Request) -> web.Response:
     """Begin a session."""
     access = request.app[ACCESS]
     body = await read_body(request, SessionBody)
-    sent = (body.key or "").strip() or sent_key(request.headers)
-    is_token = sent.startswith(TOKEN_PREFIX)
+    secret = (body.key or "").strip() or sent_key(request.headers)
+    is_token = secret.startswith(TOKEN_PREFIX)
     if not access.enabled and not is_token:  # without access control, only tokens get a session
         caller = await identify(request)
         return _response(request, caller)
-    caller = await authenticate(request, sent)
+    caller = await authenticate(request, secret)
     response = _response(request, caller)
-    await browser_sessions.begin_session(request, response, access.sessions, digest_of(sent))
+    await browser_sessions.begin_session(request, response, access.sessions, digest_of(secret))
     if is_token:  # end the token's oldest sessions if it has too many
-        await access.sessions.trim(digest_of(sent).hex())
+        await access.sessions.trim(digest_of(secret).hex())
     return response
 
 

@@ -69,8 +69,8 @@ def content_policy(services: Services) -> str:
 
 @Endpoint("GET /page/{version}/{file:.+}", PUBLIC)
 async def get_page_file(request: web.Request) -> web.Response:
-    found = await asyncio.to_thread(_files)
-    body = found.get(request.match_info["file"])
+    served_files = await asyncio.to_thread(_files)
+    body = served_files.get(request.match_info["file"])
     if body is None:
         raise web.HTTPNotFound
     # During an update, the URL may name another replica's version. Then it is not immutable.
@@ -86,11 +86,12 @@ def _files() -> Mapping[str, bytes]:
     scripts = {path: minify_script(text) for path, text in sources.items() if path.endswith(".js")}
     scripts[_LANGUAGES] = f"export const LANGUAGES = {_languages()};\n"
     sheets = [path for path in sources if path.endswith(".css") and path != _FIRST_SHEET]
-    found = {path: text for path, text in sources.items() if path.endswith(".svg")}
-    found[_SCRIPT] = _preact() + join_modules(_SCRIPT, scripts)
-    found["tus.js"] = read_file("vendor/tus-js-client/tus.min.js").decode()  # for large uploads
-    found[_STYLE] = "".join(minify_style(sources[path]) for path in (_FIRST_SHEET, *sheets))
-    return {path: text.encode() for path, text in found.items()}
+    served_files = {path: text for path, text in sources.items() if path.endswith(".svg")}
+    served_files[_SCRIPT] = _preact() + join_modules(_SCRIPT, scripts)
+    # The web UI uses tus for large uploads.
+    served_files["tus.js"] = read_file("vendor/tus-js-client/tus.min.js").decode()
+    served_files[_STYLE] = "".join(minify_style(sources[path]) for path in (_FIRST_SHEET, *sheets))
+    return {path: text.encode() for path, text in served_files.items()}
 
 
 def _preact() -> str:
@@ -111,13 +112,13 @@ def _languages() -> str:
 
 
 def _walk(folder: Traversable, prefix: str) -> list[tuple[str, str]]:
-    found = []
+    sources = []
     for entry in folder.iterdir():
         if entry.is_dir():
-            found += _walk(entry, f"{prefix}{entry.name}/")
+            sources += _walk(entry, f"{prefix}{entry.name}/")
         elif not entry.name.endswith(".json"):  # the locales come from _languages
-            found.append((prefix + entry.name, entry.read_text(encoding="utf-8")))
-    return sorted(found)
+            sources.append((prefix + entry.name, entry.read_text(encoding="utf-8")))
+    return sorted(sources)
 
 
 @cache

@@ -99,16 +99,17 @@ class CrossOriginRules:
         headers = response.headers
         if request.get(_ANY_ORIGIN):
             headers[hdrs.ACCESS_CONTROL_ALLOW_ORIGIN] = "*"
-        elif self.allowed:
-            vary = headers.get(hdrs.VARY)
-            headers[hdrs.VARY] = f"{vary}, {hdrs.ORIGIN}" if vary else hdrs.ORIGIN
-            origin = request.headers.get(hdrs.ORIGIN)
-            if origin is None or origin not in self.allowed:
-                return
-            headers[hdrs.ACCESS_CONTROL_ALLOW_ORIGIN] = origin
-            headers[hdrs.ACCESS_CONTROL_ALLOW_CREDENTIALS] = "true"
-        else:
+            headers[hdrs.ACCESS_CONTROL_EXPOSE_HEADERS] = ", ".join(EXPOSED_HEADERS)
             return
+        if not self.allowed:
+            return
+        vary = headers.get(hdrs.VARY)
+        headers[hdrs.VARY] = f"{vary}, {hdrs.ORIGIN}" if vary else hdrs.ORIGIN
+        origin = request.headers.get(hdrs.ORIGIN)
+        if origin is None or origin not in self.allowed:
+            return
+        headers[hdrs.ACCESS_CONTROL_ALLOW_ORIGIN] = origin
+        headers[hdrs.ACCESS_CONTROL_ALLOW_CREDENTIALS] = "true"
         headers[hdrs.ACCESS_CONTROL_EXPOSE_HEADERS] = ", ".join(EXPOSED_HEADERS)
 
     def _is_own(self, request: web.Request, origin: str) -> bool:

@@ -45,12 +45,12 @@ def minify_style(text: str) -> str:
 
 def minify_script(text: str) -> str:
     """Remove comments and indentation from JavaScript; literals stay as they are."""
-    kept = []
-    at = 0
+    output = []
+    position = 0
     open_braces: list[bool] = []  # a stack: True for the "${" of a placeholder, False for "{"
-    while token := _SCRIPT_TOKEN.search(text, at):
-        start = at
-        at = token.end()
+    while token := _SCRIPT_TOKEN.search(text, position):
+        start = position
+        position = token.end()
         lexeme = token.group()
         closes_placeholder = False
         if lexeme == "{":
@@ -59,18 +59,20 @@ def minify_script(text: str) -> str:
             closes_placeholder = open_braces.pop()
         if lexeme == "`" or closes_placeholder:
             # The text of a template literal begins or resumes here. Keep it unchanged.
-            template = _TEMPLATE_TEXT.match(text, at)
+            template = _TEMPLATE_TEXT.match(text, position)
             if template is None:
-                raise ValueError(f"unterminated template literal: {text[at : at + 40]!r}")
-            at = template.end()
+                raise ValueError(
+                    f"unterminated template literal: {text[position : position + 40]!r}"
+                )
+            position = template.end()
             if template.group().endswith("{"):
                 open_braces.append(True)
         is_dropped = token["redundant"] or token["comment"]
-        end = token.start() if is_dropped else at
-        kept.append(text[start:end])
+        end = token.start() if is_dropped else position
+        output.append(text[start:end])
         if token["comment"]:  # a comment separates tokens, and its line break may end a statement
-            kept.append("\n" if "\n" in lexeme else " ")
-    return "".join(kept) + text[at:]
+            output.append("\n" if "\n" in lexeme else " ")
+    return "".join(output) + text[position:]
 
 
 def join_modules(entry: str, modules: Mapping[str, str]) -> str:
@@ -78,7 +80,7 @@ def join_modules(entry: str, modules: Mapping[str, str]) -> str:
 
     Raises ValueError for a missing module or export, an import cycle, or unsupported syntax.
     """
-    names: dict[str, str] = {}  # by path, the JavaScript constant that holds the module's exports
+    constants: dict[str, str] = {}  # by path, the JavaScript constant with the module's exports
     exports: dict[str, list[str]] = {}
     parts: list[str] = []
 
@@ -86,28 +88,34 @@ def join_modules(entry: str, modules: Mapping[str, str]) -> str:
         """Append the module *path* after its imports. *importers* is the chain that led to it."""
         if path in importers:
             raise ValueError(f"import cycle: {' > '.join((*importers, path))}")
-        if path in names:
+        if path in constants:
             return
         if path not in modules:
             raise ValueError(f"missing module: {' > '.join((*importers, path))}")
-        imports = ""
-        for wanted, relative in _IMPORT.findall(modules[path]):
-            source = posixpath.normpath(posixpath.join(posixpath.dirname(path), relative))
-            add(source, (*importers, path))
-            imported_names = re.findall(r"(\w+)(?: as \w+)?", wanted)
-            if missing := set(imported_names) - set(exports[source]):
-                raise ValueError(f"{path}: {source} does not export {', '.join(sorted(missing))}")
+        import_code = ""
+        for import_list, relative_path in _IMPORT.findall(modules[path]):
+            imported_path = posixpath.normpath(
+                posixpath.join(posixpath.dirname(path), relative_path)
+            )
+            add(imported_path, (*importers, path))
+            imported_names = re.findall(r"(\w+)(?: as \w+)?", import_list)
+            if missing := set(imported_names) - set(exports[imported_path]):
+                raise ValueError(
+                    f"{path}: {imported_path} does not export {', '.join(sorted(missing))}"
+                )
             # ``import { a as b } from "./x.js"`` becomes ``const { a: b } = $module0``.
-            imports += f"const {{{wanted.replace(' as ', ': ')}}} = {names[source]};\n"
+            import_code += (
+                f"const {{{import_list.replace(' as ', ': ')}}} = {constants[imported_path]};\n"
+            )
         body = _IMPORT.sub("", modules[path])
-        names[path] = f"$module{len(names)}"
+        constants[path] = f"$module{len(constants)}"
         exports[path] = _EXPORT.findall(body)
         body = _EXPORT.sub("", body)
         if unsupported := _UNSUPPORTED.search(body):
             raise ValueError(f"{path}: unsupported syntax: {unsupported.group()!r}")
         # Wrap the module in a function that runs at once and returns the module's exports.
         parts.append(
-            f"// {path}\nconst {names[path]} = (() => {{\n{imports}{body}"
+            f"// {path}\nconst {constants[path]} = (() => {{\n{import_code}{body}"
             f"return {{ {', '.join(exports[path])} }};\n}})();\n"
         )
 

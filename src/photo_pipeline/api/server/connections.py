@@ -45,10 +45,10 @@ class Connections:
         return response
 
     async def _drain(self, request: web.Request, response: web.StreamResponse) -> None:
-        limit = asyncio.timeout(DRAIN_S)
-        self._draining.add(limit)
+        timeout = asyncio.timeout(DRAIN_S)
+        self._draining.add(timeout)
         try:
-            async with limit:
+            async with timeout:
                 await response.prepare(request)
                 await response.write_eof()
                 drained_bytes = 0
@@ -60,13 +60,13 @@ class Connections:
         except (TimeoutError, OSError, web.RequestPayloadError):
             pass  # aiohttp closes the connection, because its request is incomplete
         finally:
-            self._draining.discard(limit)
+            self._draining.discard(timeout)
 
     def stop_draining(self) -> None:
         """End every drain by making its timeout expire now; aiohttp then closes the connection."""
-        for limit in self._draining:
-            if not limit.expired():
-                limit.reschedule(0)
+        for timeout in self._draining:
+            if not timeout.expired():
+                timeout.reschedule(0)
 
     async def close_unused(self, runner: web.AppRunner) -> Never:
         """Keep closing the connections that have sent no request within FIRST_REQUEST_S."""
@@ -74,12 +74,12 @@ class Connections:
         while True:
             await asyncio.sleep(CHECK_INTERVAL_S)
             now = asyncio.get_running_loop().time()
-            opened = set(runner.server.connections) if runner.server else set()
-            self._used &= opened  # forget closed connections
-            unused = opened - self._used
+            open_connections = set(runner.server.connections) if runner.server else set()
+            self._used &= open_connections  # forget closed connections
+            unused = open_connections - self._used
             unused_since = {each: unused_since.get(each, now) for each in unused}
-            for connection, at in unused_since.items():
-                if now - at >= FIRST_REQUEST_S:
+            for connection, since in unused_since.items():
+                if now - since >= FIRST_REQUEST_S:
                     connection.force_close()
 
 

@@ -85,13 +85,13 @@ async def update_within_limits(
 
     Raises EditLimitError and DailyLimitError, besides the errors of ``update_photo``.
     """
-    run = DailyRun(services, current_owner())
+    daily_run = DailyRun(services, current_owner())
     starts_run = False
 
     async def decide_and_count(photo: Photo) -> Sequence[Change]:
         nonlocal starts_run
         changes = await decide(photo)
-        if run.owner is None or not changes:
+        if daily_run.owner is None or not changes:
             return changes
         starts_run = any("run" in change.increments for change in changes)
         if photo.user_changes >= MAX_CHANGES_PER_PHOTO:
@@ -103,16 +103,16 @@ async def update_within_limits(
                 raise EditLimitError(
                     f"the limit of {MAX_RUNS_PER_PHOTO} edits of this picture is reached"
                 )
-            await run.count()
+            await daily_run.count()
         # Store the counts with the first change, and only if the photo is still as it was read.
-        first, *others = changes
+        first_change, *other_changes = changes
         user_runs = photo.user_runs + (1 if starts_run else 0)
         counts = {"user_changes": photo.user_changes + 1, "user_runs": user_runs}
-        expects = {**first.expects, "revision": photo.revision}
-        with_counts = replace(first, sets={**first.sets, **counts}, expects=expects)
-        return [with_counts, *others]
+        expects = {**first_change.expects, "revision": photo.revision}
+        with_counts = replace(first_change, sets={**first_change.sets, **counts}, expects=expects)
+        return [with_counts, *other_changes]
 
-    async with run:
+    async with daily_run:
         result = await update_photo(services.stores.photos, photo_id, decide_and_count)
-        run.started = result.applied and starts_run
+        daily_run.started = result.applied and starts_run
     return result

@@ -44,26 +44,27 @@ class PictureEdits(BaseModel, frozen=True, extra="forbid"):
     )
 
 
-async def picture_change(wanted: PictureEdits, photo: Photo, services: Services) -> Change | None:
-    """Return the change that starts a run with the *wanted* edits, or None if nothing differs.
+async def picture_change(body: PictureEdits, photo: Photo, services: Services) -> Change | None:
+    """Return the change that starts a run with the edits in *body*, or None if nothing differs.
 
     Raises NotFinishedError or DetectionUnavailableError.
     """
-    given = wanted.model_fields_set
+    sent_fields = body.model_fields_set
     at = decision_time(photo)
-    wanted_edit = wanted.edit.or_none() if wanted.edit else None  # an empty edit counts as None
-    edit = wanted_edit if "edit" in given else photo.edit
-    point = wanted.focal_point if "focal_point" in given else moved_focal_point(photo, edit)
+    edit = photo.edit
+    if "edit" in sent_fields:
+        edit = body.edit.or_none() if body.edit else None  # an empty edit counts as None
+    point = body.focal_point if "focal_point" in sent_fields else moved_focal_point(photo, edit)
     if (edit, point) == (photo.edit, photo.focal_point):
         return None
-    edited = with_edit(photo, edit, point, at=at)
+    edited_photo = with_edit(photo, edit, point, at=at)
     preset = preset_for_new_picture(services, photo)
     return run_edited(
         photo,
-        edited,
+        edited_photo,
         preset=preset,
         pipeline=services.plans.stages_of(preset),
-        blocklist_label=await label_to_hold(edited, services.stores.blocklist),
+        blocklist_label=await label_to_hold(edited_photo, services.stores.blocklist),
         outdated=edit_files(photo),  # delete the stored file of the previous edit
         at=at,
     )

@@ -44,17 +44,17 @@ class RecentResponses:
         """
         entry = self._entry(key)
         async with entry.lock:
-            started = self._clock()
-            if started >= entry.valid_until:
+            began_at = self._clock()
+            if began_at >= entry.valid_until:
                 try:
                     entry.value = await find()
                     entry.error = None
                 except RetryableError as error:
                     entry.error = error
-                ended = self._clock()
+                ended_at = self._clock()
                 factor = 1 if entry.error else TTL_FACTOR
-                ttl_s = max(MIN_TTL_S, factor * (ended - started))
-                entry.valid_until = ended + ttl_s
+                ttl_s = max(MIN_TTL_S, factor * (ended_at - began_at))
+                entry.valid_until = ended_at + ttl_s
             if entry.error:
                 raise entry.error.with_traceback(None)
             value: T = entry.value
@@ -66,13 +66,13 @@ class RecentResponses:
         Requests that arrive during a call share the next call, because the current one may be
         stale.
         """
-        requested = self._clock()
+        requested_at = self._clock()
         entry = self._entry(key)
         async with entry.lock:
-            if entry.began < requested:
-                began = self._clock()
+            if entry.began < requested_at:
+                began_at = self._clock()
                 entry.value = await find()
-                entry.began = began
+                entry.began = began_at
             value: T = entry.value
             return value
 

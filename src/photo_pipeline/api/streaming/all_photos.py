@@ -87,29 +87,31 @@ async def stream_all_photos(
     overflows.
     """
 
-    async def frames(changes: Sequence[StatusEvent], *loaded: Photo) -> Sequence[Frame]:
+    async def frames(changes: Sequence[StatusEvent], *loaded_photos: Photo) -> Sequence[Frame]:
         if summaries is None:
             return [change_frame(change) for change in changes]
-        return await summaries.frames(changes, *loaded)
+        return await summaries.frames(changes, *loaded_photos)
 
-    sent: dict[str, int] = {}  # by photo id, the revision that the snapshot or replay has sent
+    sent_revisions: dict[str, int] = {}  # by photo id, what the snapshot or replay has sent
     if since is None:
         first = await snapshot() if snapshot else await read_snapshot(photos, public_url)
-        sent = first.revisions
+        sent_revisions = first.revisions
         yield first.frame
     else:
         async for photo in photos.changed_since(since - RESUME_OVERLAP):
-            replayed = status_events(photo, sent.get(photo.id, 0))
+            replayed = status_events(photo, sent_revisions.get(photo.id, 0))
             for frame in await frames(replayed, photo):
                 yield frame
-            sent[photo.id] = photo.revision
+            sent_revisions[photo.id] = photo.revision
             # Let other tasks run: MongoDB returns thousands of photos at once, and writing to a
             # fast client never blocks.
             await asyncio.sleep(0)
     while True:
         changes, overflowed = await _waiting_changes(inbox)
-        new = [change for change in changes if change.revision > sent.get(change.photo_id, 0)]
-        for frame in await frames(new):
+        unsent_changes = [
+            change for change in changes if change.revision > sent_revisions.get(change.photo_id, 0)
+        ]
+        for frame in await frames(unsent_changes):
             yield frame
         if overflowed:
             raise ClientTooSlow

@@ -105,12 +105,12 @@ class ChangeFeed:
     async def _merge(self, hint: StatusEvent) -> None:
         if not self._inboxes:
             return
-        delivered = self._delivered.get(hint.photo_id)  # None if unknown
-        if delivered is None and hint.revision == 1:  # a new photo has no earlier change
-            delivered = 0
-        if delivered is not None and hint.revision <= delivered:
+        delivered_revision = self._delivered.get(hint.photo_id)  # None if unknown
+        if delivered_revision is None and hint.revision == 1:  # a new photo has no earlier change
+            delivered_revision = 0
+        if delivered_revision is not None and hint.revision <= delivered_revision:
             return
-        if delivered is not None and hint.revision == delivered + 1:
+        if delivered_revision is not None and hint.revision == delivered_revision + 1:
             self._deliver([hint])
         else:
             # Earlier changes may be missing, so read them from the status document.
@@ -136,8 +136,8 @@ class ChangeFeed:
         except ValidationError as error:  # skip it, so that the other photos continue
             log.error("hub.unreadable", photo_id=photo_id, error=str(error))
             return
-        delivered = self._delivered_revision(photo, hinted_revision)
-        self._deliver(status_events(photo, delivered))
+        delivered_revision = self._delivered_revision(photo, hinted_revision)
+        self._deliver(status_events(photo, delivered_revision))
         self._remember(photo_id, photo.revision)
 
     def _delivered_revision(self, photo: Photo, hinted_revision: int | None) -> int:
@@ -146,9 +146,9 @@ class ChangeFeed:
         If the feed does not remember the photo, all changes before the last complete sweep count as
         delivered. The *hinted_revision* and later revisions always count as undelivered.
         """
-        delivered = self._delivered.get(photo.id)
-        if delivered is not None:
-            return delivered
+        delivered_revision = self._delivered.get(photo.id)
+        if delivered_revision is not None:
+            return delivered_revision
         since = self._complete_until - OVERLAP
         # The first entry of the timeline is revision 1.
         recent = (revision for revision, entry in enumerate(photo.timeline, 1) if entry.at >= since)
@@ -160,8 +160,8 @@ class ChangeFeed:
     def _deliver(self, changes: list[StatusEvent]) -> None:
         for change in changes:
             self._remember(change.photo_id, change.revision)
-            allowed = (None, change.owner)  # clients without a token, and the photo's owner
-            inboxes = [inbox for inbox, owner in self._inboxes.items() if owner in allowed]
+            recipients = (None, change.owner)  # clients without a token, and the photo's owner
+            inboxes = [inbox for inbox, owner in self._inboxes.items() if owner in recipients]
             for inbox in inboxes:
                 inbox.put_nowait(change)
                 if inbox.qsize() == _INBOX_SIZE:  # the client is too slow: end its stream

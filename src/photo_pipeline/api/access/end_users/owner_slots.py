@@ -46,8 +46,8 @@ class OwnerSlots:
     """The requests in progress, by limit and user. Idle users take no memory."""
 
     def __init__(self) -> None:
-        self._requests = Counter[tuple[Limit, str]]()
-        self._running: dict[tuple[Limit, str], asyncio.Semaphore] = {}
+        self._request_counts = Counter[tuple[Limit, str]]()
+        self._semaphores: dict[tuple[Limit, str], asyncio.Semaphore] = {}
 
     @asynccontextmanager
     async def hold(self, limit: Limit, user: str | None) -> AsyncIterator[None]:
@@ -56,18 +56,18 @@ class OwnerSlots:
             yield
             return
         key = limit, user
-        if self._requests[key] >= limit.running + limit.waiting:
+        if self._request_counts[key] >= limit.running + limit.waiting:
             raise OverloadedError(f"too many {limit.name} of one user (limit {limit.running})")
-        self._requests[key] += 1
+        self._request_counts[key] += 1
         try:
-            semaphore = self._running.setdefault(key, asyncio.Semaphore(limit.running))
+            semaphore = self._semaphores.setdefault(key, asyncio.Semaphore(limit.running))
             async with semaphore:
                 yield
         finally:
-            self._requests[key] -= 1
-            if not self._requests[key]:
-                del self._requests[key]
-                del self._running[key]
+            self._request_counts[key] -= 1
+            if not self._request_counts[key]:
+                del self._request_counts[key]
+                del self._semaphores[key]
 
 
 OWNER_SLOTS: Final = web.AppKey("owner_slots", OwnerSlots)

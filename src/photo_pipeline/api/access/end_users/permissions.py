@@ -76,9 +76,13 @@ def writable_part(body: Body, user: EndUser | None) -> tuple[Body, dict[str, str
     """
     if user is None:
         return body, {}
-    sent = {name: getattr(body, name) for name in sorted(body.model_fields_set)}
-    kept = {name: value for name, value in sent.items() if user.may_write(name)}
+    sent_fields = {name: getattr(body, name) for name in sorted(body.model_fields_set)}
+    writable_fields = {name: value for name, value in sent_fields.items() if user.may_write(name)}
     # A field that only repeats its fixed value is not reported as ignored.
-    ignored = (name for name in sent if name not in kept and sent[name] != user.fixed.get(name))
-    writable = body.model_construct(set(kept), **kept)
-    return writable, {name: user.why_ignored(name) for name in ignored}
+    ignored_names = (
+        name
+        for name in sent_fields
+        if name not in writable_fields and sent_fields[name] != user.fixed.get(name)
+    )
+    reduced_body = body.model_construct(set(writable_fields), **writable_fields)
+    return reduced_body, {name: user.why_ignored(name) for name in ignored_names}

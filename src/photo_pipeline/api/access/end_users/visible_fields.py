@@ -133,9 +133,9 @@ def visible(value: Any, user: EndUser) -> Any:
     for name in rules.hidden:
         update[name] = _blank(value, name)
     for name in rules.partly_hidden:
-        shown = visible(fields[name], user)
-        if shown is not fields[name]:
-            update[name] = shown
+        visible_part = visible(fields[name], user)
+        if visible_part is not fields[name]:
+            update[name] = visible_part
     if fields.get("type") is EventType.PHOTO_REPORTED:
         update["type"] = EventType.PHOTO_EDITED  # a stream cannot leave out a revision
     if isinstance(value, _ERROR_MODELS):  # the message may name servers and files
@@ -162,12 +162,12 @@ def _names(text: str) -> frozenset[str]:
 @cache
 def _field_rules(model: type[BaseModel], *, is_owner: bool) -> _FieldRules:
     """Apply FIELDS to *model* once, so that a list need not examine every field of every item."""
-    listed = _names(FIELDS.get(model.__name__, ""))
+    visible_names = _names(FIELDS.get(model.__name__, ""))
     if not is_owner:
-        listed -= FOR_OWNERS_ONLY
+        visible_names -= FOR_OWNERS_ONLY
     rules = _FieldRules(hidden=[], partly_hidden=[])
     for name, field in model.model_fields.items():
-        if name not in listed:
+        if name not in visible_names:
             rules.hidden.append(name)
         elif not _is_fully_visible(field.annotation, is_owner=is_owner):
             rules.partly_hidden.append(name)
@@ -197,21 +197,25 @@ def _blank(model: BaseModel, name: str) -> Any:
 def _visible_facts(document: StatusDocument, user: EndUser) -> dict[str, Any]:
     """Return the fields ``detection`` and ``facts`` of *document*, as *user* may see them."""
     facts = {
-        stage: _facts(stage_facts, stage, user) if stage in FACTS else stage_facts
+        stage: _filter_facts(stage_facts, stage, user) if stage in FACTS else stage_facts
         for stage, stage_facts in document.facts.items()
     }
-    return {"detection": _facts(document.detection, "detect", user), "facts": facts}
+    return {"detection": _filter_facts(document.detection, "detect", user), "facts": facts}
 
 
-def _facts(value: Any, path: str, user: EndUser) -> Any:
+def _filter_facts(value: Any, path: str, user: EndUser) -> Any:
     if isinstance(value, list | tuple):
-        return [_facts(each, path, user) for each in value]
+        return [_filter_facts(each, path, user) for each in value]
     if not isinstance(value, Mapping):
         return value
-    listed = _names(FACTS.get(path, ""))
-    if "*" in listed:
-        return {name: _facts(each, f"{path}.*", user) for name, each in value.items()}
-    facts = {n: _facts(each, f"{path}.{n}", user) for n, each in value.items() if n in listed}
+    visible_names = _names(FACTS.get(path, ""))
+    if "*" in visible_names:
+        return {name: _filter_facts(each, f"{path}.*", user) for name, each in value.items()}
+    facts = {
+        name: _filter_facts(each, f"{path}.{name}", user)
+        for name, each in value.items()
+        if name in visible_names
+    }
     if not user.owner and path.startswith("watermark") and "text" in facts:
         facts["text"] = None  # the text may name the creator, whom only owners may see
     return facts

@@ -110,9 +110,8 @@ def _exchange(names: Names, topology: Topology, exchange: Exchange) -> Channel:
     all_bindings = (binding for queue in topology.queues for binding in queue.bindings)
     keys = [binding.key for binding in all_bindings if binding.exchange == exchange.name]
     declared = {"name": exchange.name, "type": exchange.kind, "durable": True, "autoDelete": False}
-    routed_keys = keys or [""]  # an exchange without bindings still carries messages
     messages: list[MessageSpec] = []
-    for key in routed_keys:
+    for key in keys or [""]:  # an exchange without bindings still carries messages
         messages += _routed_messages(names, exchange.name, key)
     return _channel(
         exchange_id(names, exchange.name),
@@ -129,16 +128,16 @@ def _address(names: Names, exchange: Exchange, keys: list[str]) -> Json:
     if exchange.name == names.outcomes:
         return {"address": ""}
     if exchange.kind == "direct":
-        key: Json = {
+        parameter: Json = {
             "description": "The stage, or `processed_images.NAME` for a subscriber.",
             "enum": keys,
         }
     elif exchange.kind == "topic":
-        key = {"description": "The photo's id.", "location": "$message.payload#/photo_id"}
+        parameter = {"description": "The photo's id.", "location": "$message.payload#/photo_id"}
     else:
         # The remaining exchanges delay retries.
-        key = {"description": "Used by the exchange that gets the message after the delay."}
-    return {"address": "{key}", "parameters": {"key": key}}
+        parameter = {"description": "Used by the exchange that gets the message after the delay."}
+    return {"address": "{key}", "parameters": {"key": parameter}}
 
 
 def _queue(names: Names, queue: Queue) -> Channel:

@@ -123,13 +123,16 @@ class _Draft7(GenerateJsonSchema):
 
 def _operations(names: Names, topology: Topology, streams: list[Channel]) -> Json:
     """Describe which role sends and receives which messages."""
-    found = [*_api_operations(names, topology, streams), *_reconcile_operations(names, topology)]
-    found += _search_operations(names)
+    operations = [
+        *_api_operations(names, topology, streams),
+        *_reconcile_operations(names, topology),
+    ]
+    operations += _search_operations(names)
     for stage in topology.stages:
-        found += _stage_operations(names, topology, stage)
+        operations += _stage_operations(names, topology, stage)
     for name in topology.subscribers:
-        found += _subscriber_operations(names, topology, name)
-    return dict(found)
+        operations += _subscriber_operations(names, topology, name)
+    return dict(operations)
 
 
 def _reconcile_operations(names: Names, topology: Topology) -> Iterator[_Operation]:

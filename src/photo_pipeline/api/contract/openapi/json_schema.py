@@ -23,14 +23,14 @@ class ClientSchema(GenerateJsonSchema):
 
     def generate_inner(self, schema: Any) -> JsonSchemaValue:
         """Give Pydantic's bounds their JSON Schema names; add the default to the description."""
-        generated = super().generate_inner(schema)
-        described = {_BOUNDS.get(name, name): value for name, value in generated.items()}
-        default = described.get(DEFAULT)
+        pydantic_schema = super().generate_inner(schema)
+        json_schema = {_BOUNDS.get(name, name): value for name, value in pydantic_schema.items()}
+        default = json_schema.get(DEFAULT)
         if schema["type"] == "model-field" and default:
-            shown = default if isinstance(default, str) else json.dumps(default)
-            text = f"{described.get('description', '')} Default: `{shown}`."
-            described["description"] = text.lstrip()
-        return described
+            default_text = default if isinstance(default, str) else json.dumps(default)
+            text = f"{json_schema.get('description', '')} Default: `{default_text}`."
+            json_schema["description"] = text.lstrip()
+        return json_schema
 
     def tuple_schema(self, schema: core_schema.TupleSchema) -> JsonSchemaValue:
         """Add ``items``, because many tools do not know ``prefixItems``."""
@@ -38,17 +38,17 @@ class ClientSchema(GenerateJsonSchema):
 
     def literal_schema(self, schema: core_schema.LiteralSchema) -> JsonSchemaValue:
         """Avoid a constant number, for which openapi-python-client writes invalid code."""
-        described = super().literal_schema(schema)
-        if isinstance(described.get("const"), int):
-            described["enum"] = [described.pop("const")]
-        return described
+        json_schema = super().literal_schema(schema)
+        if isinstance(json_schema.get("const"), int):
+            json_schema["enum"] = [json_schema.pop("const")]
+        return json_schema
 
     def default_schema(self, schema: core_schema.WithDefaultSchema) -> JsonSchemaValue:
         """Rename ``default`` to DEFAULT. Omit a null default, which only means "optional"."""
-        described = super().default_schema(schema)
-        if (default := described.pop("default", None)) is not None:
-            described[DEFAULT] = default
-        return described
+        json_schema = super().default_schema(schema)
+        if (default := json_schema.pop("default", None)) is not None:
+            json_schema[DEFAULT] = default
+        return json_schema
 
 
 class QuerySchema(ClientSchema):

@@ -122,13 +122,13 @@ def operation(endpoint: Endpoint, *, with_keys: bool) -> Json:
 def _add_security(described: Json, access: Rule) -> None:
     """Add the credentials that *access* accepts to the operation *described*."""
     scopes = [scope for scope in Scope if scope in access.scopes]
-    needed = " or ".join(f"`{scope}`" for scope in scopes)
-    besides = []
+    scopes_text = " or ".join(f"`{scope}`" for scope in scopes)
+    extra_scopes = []
     if access.second_scope:
-        needed += f", and also `{access.second_scope}`"
-        besides.append(access.second_scope)
-    described["description"] += f"\n\nScope: {needed}."
-    described["security"] = [{_KEY: [scope, *besides]} for scope in scopes]  # one is enough
+        scopes_text += f", and also `{access.second_scope}`"
+        extra_scopes.append(access.second_scope)
+    described["description"] += f"\n\nScope: {scopes_text}."
+    described["security"] = [{_KEY: [scope, *extra_scopes]} for scope in scopes]  # one is enough
     if access.for_owners:
         described["description"] += " An owner's token is accepted, for that owner's photos."
     if access.by_signature:
@@ -145,8 +145,10 @@ def _response(response: Response, example: Json | None = None) -> Json:
         schemas = (
             {JSON: response.content} if isinstance(response.content, type) else response.content
         )
-        shown = {} if example is None else {"example": example}
-        described["content"] = {kind: {"schema": each, **shown} for kind, each in schemas.items()}
+        example_field = {} if example is None else {"example": example}
+        described["content"] = {
+            kind: {"schema": each, **example_field} for kind, each in schemas.items()
+        }
         if _BYTES in schemas.values():  # generated clients return bytes only for octet-stream
             described["content"]["application/octet-stream"] = {"schema": _BYTES}
     return described
@@ -198,25 +200,30 @@ def _query_parameters(query: type[BaseModel] | None) -> Iterator[Json]:
     """Yield an OpenAPI parameter for each field of the model *query*."""
     if query is None:
         return
-    described = query.model_json_schema(schema_generator=QuerySchema)
-    for name, field in described["properties"].items():
+    model_schema = query.model_json_schema(schema_generator=QuerySchema)
+    for name, field in model_schema["properties"].items():
         if name.endswith(ANY_NAME):  # the client chooses the rest of the name: metadata.order
             yield _pairs_parameter(name.removesuffix(f".{ANY_NAME}"), field["description"])
             continue
-        # If the field refers to a shared definition, copy that definition into its schema.
-        _, _, referenced_name = field.pop("$ref", "").rpartition("/")  # from "#/$defs/NAME"
-        referenced_schema = described.get("$defs", {}).get(referenced_name, {})
-        schema = {**referenced_schema, **field}
-        for key in ("title", "description"):
-            schema.pop(key, None)
-        if schema.get("type") == "array":  # accept a single value as well as a list
-            examples = {"examples": schema.pop("examples")} if "examples" in schema else {}
-            schema.pop(DEFAULT, None)
-            schema = {"anyOf": [schema["items"], schema], **examples}
+        schema = _parameter_schema(field, model_schema.get("$defs", {}))
         parameter = in_query(name, field["description"], schema)
-        if name in described.get("required", ()):
+        if name in model_schema.get("required", ()):
             parameter["required"] = True
         yield parameter
+
+
+def _parameter_schema(field: Json, definitions: Json) -> Json:
+    """Return the schema of a query *field*, merged with the definition that it refers to."""
+    _, _, referenced_name = field.pop("$ref", "").rpartition("/")  # from "#/$defs/NAME"
+    schema = {**definitions.get(referenced_name, {}), **field}
+    for key in ("title", "description"):
+        schema.pop(key, None)
+    if schema.get("type") != "array":
+        return schema
+    # Accept a single value as well as a list.
+    examples = {"examples": schema.pop("examples")} if "examples" in schema else {}
+    schema.pop(DEFAULT, None)
+    return {"anyOf": [schema["items"], schema], **examples}
 
 
 def _pairs_parameter(name: str, description: str) -> Json:

@@ -56,12 +56,15 @@ async def discard_dead_letters(request: web.Request) -> web.Response:
     services = request.app[SERVICES]
     selection = CaseSelection(state=CaseState.OPEN, fingerprint=body.fingerprint)
     store = services.stores.dead_letters
-    found = await store.page(selection, MAX_DISCARDED + 1)  # one extra shows that there are more
+    # One extra case shows that there are more.
+    open_cases = await store.page(selection, MAX_DISCARDED + 1)
     entry = CaseEntry(at=utc_now(), action=CaseState.DISCARDED)
-    closed = await store.close_all([case.id for case in found[:MAX_DISCARDED]], entry)
-    log.info("dead_letters.discarded", fingerprint=body.fingerprint, count=len(closed))
-    await remove_messages(closed, services.remove_dead_messages)
-    result = Discarded(discarded=[case.id for case in closed], more=len(found) > MAX_DISCARDED)
+    closed_cases = await store.close_all([case.id for case in open_cases[:MAX_DISCARDED]], entry)
+    log.info("dead_letters.discarded", fingerprint=body.fingerprint, count=len(closed_cases))
+    await remove_messages(closed_cases, services.remove_dead_messages)
+    result = Discarded(
+        discarded=[case.id for case in closed_cases], more=len(open_cases) > MAX_DISCARDED
+    )
     return json_response(result)
 
 

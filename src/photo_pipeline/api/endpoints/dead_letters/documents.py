@@ -3,7 +3,6 @@
 import base64
 import json
 from collections.abc import Mapping
-from contextlib import suppress
 from datetime import datetime
 from typing import Any, Final, Literal
 
@@ -159,18 +158,21 @@ def _error(case: case_file.CaseFile) -> DeadLetterError:
 
 
 def _message(message: case_file.CaseMessage) -> DeadMessage:
-    """Show the body as JSON if possible, else as text, and as base64 if it is not UTF-8."""
-    encoding: Literal["json", "text", "base64"]
-    body: Any
-    try:
-        encoding, body = "text", message.body.decode()
-    except UnicodeDecodeError:
-        encoding, body = "base64", base64.b64encode(message.body).decode()
-    else:
-        with suppress(ValueError, RecursionError):
-            value = json.loads(body)
-            to_json(value)  # raises if the response could not hold it, as with very deep nesting
-            encoding, body = "json", value
+    encoding, body = _decode_body(message.body)
     return DeadMessage(
         id=message.id, bytes=message.bytes, encoding=encoding, body=body, headers=message.headers
     )
+
+
+def _decode_body(body: bytes) -> tuple[Literal["json", "text", "base64"], Any]:
+    """Return *body* as JSON if possible, else as text, and as base64 if it is not UTF-8."""
+    try:
+        text = body.decode()
+    except UnicodeDecodeError:
+        return "base64", base64.b64encode(body).decode()
+    try:
+        value = json.loads(text)
+        to_json(value)  # raises if the response could not hold it, as with very deep nesting
+    except (ValueError, RecursionError):
+        return "text", text
+    return "json", value

@@ -65,16 +65,16 @@ async def list_dead_letters(request: web.Request) -> web.Response:
     services = request.app[SERVICES]
     store = services.stores.dead_letters
     read = partial(store.page, selection)
-    shown, cursor = await paging.read_page(
+    cases, cursor = await paging.read_page(
         read, query.limit, lambda case: paging.time_cursor(case.filed_at, case.id)
     )
     # Read the groups after the page, so that their counts include every item of the page.
     groups = await store.groups(selection) if selection.before is None else []
-    photo_ids = {case.photo_id for case in shown if case.photo_id}
+    photo_ids = {case.photo_id for case in cases if case.photo_id}
     photos = {photo.id: photo for photo in await services.stores.photos.get_all(list(photo_ids))}
     page = DeadLetterPage(
         groups=[documents.group_document(group) for group in groups],
-        items=[documents.letter_document(case, photos.get(case.photo_id or "")) for case in shown],
+        items=[documents.letter_document(case, photos.get(case.photo_id or "")) for case in cases],
         next_cursor=cursor,
     )
     return paging.page_response(request, "/dead", page, cursor)

@@ -119,9 +119,11 @@ async def _replay_and_close(services: Services, case: CaseFile) -> CaseFile:
 async def _restart(services: Services, case: CaseFile) -> int | None:
     """Start a run or publish the message again. Return the run's number, or None for an event."""
     while True:  # retry if another request changes the photo between the read and the update
-        stored = await find_photo(services.stores.photos, case.photo_id)
-        blocklist_label = await label_to_hold(stored, services.stores.blocklist) if stored else None
-        match replay.decide(case, stored, blocklist_label=blocklist_label, at=utc_now()):
+        stored_photo = await find_photo(services.stores.photos, case.photo_id)
+        blocklist_label = (
+            await label_to_hold(stored_photo, services.stores.blocklist) if stored_photo else None
+        )
+        match replay.decide(case, stored_photo, blocklist_label=blocklist_label, at=utc_now()):
             case replay.RunAgain(photo, change):
                 result = await services.stores.photos.apply(photo.id, photo.run, change)
                 if not result.applied:
@@ -133,8 +135,9 @@ async def _restart(services: Services, case: CaseFile) -> int | None:
                 return photo.run
             case replay.NotifyAgain(event):
                 body = case.message.body
-                if stored and stored.held:  # the old event may show pictures that are now hidden
-                    document = status_document(stored, services.publisher.public_url)
+                if stored_photo and stored_photo.held:
+                    # The old event may show pictures that are now hidden.
+                    document = status_document(stored_photo, services.publisher.public_url)
                     body = event.model_copy(update={"photo": document}).encode()
                 await _publish_again(services, case, event.event_id, body)
                 return None

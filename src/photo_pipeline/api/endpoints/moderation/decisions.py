@@ -66,8 +66,8 @@ async def list_decisions(request: web.Request) -> web.Response:
         photo_id=query.id,
     )
     read = partial(services.all_stores.photos.decided, selection)
-    shown, cursor = await paging.read_page(read, query.limit, _cursor)
-    items = await review_items(request, shown)
+    photos, cursor = await paging.read_page(read, query.limit, _cursor)
+    items = await review_items(request, photos)
     decisions = [Decision(**dict(item.moderation), photo=item) for item in items]
     page = DecisionPage(items=decisions, next_cursor=cursor)
     return paging.page_response(request, "/review/decisions", page, cursor)

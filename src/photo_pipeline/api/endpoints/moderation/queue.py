@@ -45,9 +45,9 @@ async def list_review(request: web.Request) -> web.Response:
     services = request.app[SERVICES]
     causes = [cause for cause in ReviewCause if not query.cause or cause in query.cause]
     read = partial(services.all_stores.photos.waiting_for_review, query.cursor, causes=causes)
-    shown, cursor = await read_page(read, query.limit, lambda photo: photo.id)
+    photos, cursor = await read_page(read, query.limit, lambda photo: photo.id)
     page = ReviewPage(
-        items=await review_items(request, shown),
+        items=await review_items(request, photos),
         next_cursor=cursor,
         reject_reasons=list(services.settings.http.reject_reasons),
     )

@@ -83,46 +83,55 @@ async def get_queues(request: web.Request) -> web.Response:
     photos = services.all_stores.photos
     pipeline = services.plans.pipeline
     subscribers = services.topology.subscribers
+
+    # Count the messages of all queues in RabbitMQ.
     stage_queues = {name: names.stage_queue(name) for name in pipeline}
     subscriber_queues = {name: names.subscriber_queue(name) for name in subscribers}
     dead_queues = {name: names.dead_queue(name) for name in pipeline}
     dead_queues |= {name: names.dead_queue(names.subscriber_key(name)) for name in subscribers}
     all_queues = [*stage_queues.values(), *subscriber_queues.values(), *dead_queues.values()]
-    counts = await services.count_queues(all_queues)
-    photo_counts, paused = await asyncio.gather(photos.standings(), services.stage_pauses.paused())
+    queue_counts = await services.count_queues(all_queues)
+
+    # Read the other numbers from MongoDB.
+    photo_counts, paused_stages = await asyncio.gather(
+        photos.standings(), services.stage_pauses.paused()
+    )
     queued_at = await asyncio.gather(*map(photos.oldest_waiting, stage_queues))
-    oldest = dict(zip(stage_queues, queued_at, strict=True))
-    retrying = Counter(await services.stores.retries.counts())
+    oldest_by_stage = dict(zip(stage_queues, queued_at, strict=True))
+    event_retries = Counter(await services.stores.retries.counts())
     purges = await services.stores.purges.backlog()
     if purges.error:  # while a CDN refuses purges, the pending purges count as retries
-        retrying[names.subscriber_key("notify")] += purges.owed
+        event_retries[names.subscriber_key("notify")] += purges.owed
+
+    stage_items = [
+        StageQueue(
+            stage=name,
+            paused=name in paused_stages,
+            queue=queue,
+            ready=queue_counts[queue].ready,
+            running=photo_counts.get((name, StageStatus.RUNNING), 0),
+            retrying=photo_counts.get((name, StageStatus.RETRYING), 0),
+            dead=queue_counts[dead_queues[name]].ready,
+            consumers=queue_counts[queue].consumers,
+            rate=services.throughput.per_second(name),
+            oldest_s=_seconds_since(oldest_by_stage[name]),
+        )
+        for name, queue in stage_queues.items()
+    ]
+    subscriber_items = [
+        SubscriberQueue(
+            subscriber=name,
+            queue=queue,
+            ready=queue_counts[queue].ready,
+            retrying=event_retries[names.subscriber_key(name)],
+            dead=queue_counts[dead_queues[name]].ready,
+            consumers=queue_counts[queue].consumers,
+        )
+        for name, queue in subscriber_queues.items()
+    ]
     queues = Queues(
-        stages=[
-            StageQueue(
-                stage=name,
-                paused=name in paused,
-                queue=queue,
-                ready=counts[queue].ready,
-                running=photo_counts.get((name, StageStatus.RUNNING), 0),
-                retrying=photo_counts.get((name, StageStatus.RETRYING), 0),
-                dead=counts[dead_queues[name]].ready,
-                consumers=counts[queue].consumers,
-                rate=services.throughput.per_second(name),
-                oldest_s=_seconds_since(oldest[name]),
-            )
-            for name, queue in stage_queues.items()
-        ],
-        subscribers=[
-            SubscriberQueue(
-                subscriber=name,
-                queue=queue,
-                ready=counts[queue].ready,
-                retrying=retrying[names.subscriber_key(name)],
-                dead=counts[dead_queues[name]].ready,
-                consumers=counts[queue].consumers,
-            )
-            for name, queue in subscriber_queues.items()
-        ],
+        stages=stage_items,
+        subscribers=subscriber_items,
         purges=OwedPurges(
             owed=purges.owed, oldest_s=_seconds_since(purges.oldest), error=purges.error
         ),

@@ -76,14 +76,14 @@ async def _page(services: Services, query: BatchQuery) -> BatchPage:
         read = partial(photos.batches, query.cursor, only=query.id)
     else:
         read = partial(stores.batches.page, query.cursor, only=query.id)
-    shown, cursor = await read_page(read, query.limit, lambda batch: batch.sort_key)
-    ids = [batch.id for batch in shown]
+    batches, cursor = await read_page(read, query.limit, lambda batch: batch.sort_key)
+    ids = [batch.id for batch in batches]
     counts = await photos.counts.of_batches(ids)
-    records = shown
+    batches_with_senders = batches
     if query.owner and ids:
         # ``OwnerPhotos.batches`` omits the senders (``by``), so read them from the stored batches.
-        records = await stores.batches.page(None, len(ids), only=ids)
-    senders = {batch.id: batch.by for batch in records}
+        batches_with_senders = await stores.batches.page(None, len(ids), only=ids)
+    senders = {batch.id: batch.by for batch in batches_with_senders}
     items = [
         BatchDocument(
             id=batch.id,
@@ -92,7 +92,7 @@ async def _page(services: Services, query: BatchQuery) -> BatchPage:
             photos=counts[batch.id],
             estimated=any_estimated(counts[batch.id].values()),
         )
-        for batch in shown
+        for batch in batches
     ]
     return BatchPage(items=items, next_cursor=cursor)
 

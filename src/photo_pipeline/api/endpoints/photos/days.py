@@ -107,12 +107,13 @@ async def list_days(request: web.Request) -> web.Response:
     photos = services.stores.photos
     query.position(by_taken=query.by == TAKEN)  # refuses a cursor of the other order
     if query.by == TAKEN:
-        by_taken = replace(selection_of(query, services), by_taken=True)
-        step = partial(_count_taken_days, photos, by_taken)
+        taken_selection = replace(selection_of(query, services), by_taken=True)
+        count_taken = _requested_taken_days if query.day else _scan_taken_days
+        step = partial(count_taken, photos, taken_selection)
     else:
         selection = selection_of(query, services) if query.has_terms else None
-        count = _count_requested if query.day else _count_days
-        step = partial(count, photos, selection)
+        count_uploaded = _requested_upload_days if query.day else _scan_upload_days
+        step = partial(count_uploaded, photos, selection)
     cache_key = ("days", request.query_string)
     page = await services.recent.get(cache_key, partial(_fill_page, query, step))
     return page_response(request, "/days", page, page.next_cursor)
@@ -130,61 +131,66 @@ async def _fill_page(query: DayQuery, step: Callable[[DayQuery], Awaitable[DayPa
     return page
 
 
-async def _count_days(
+async def _scan_upload_days(
     photos: ScopedPhotos, selection: Selection | None, query: DayQuery
 ) -> DayPage:
     """Take one step: count the days of upload, from the cursor back to the horizon."""
     zone = ZoneInfo(query.zone)
     before = query.cursor
     days: list[Day] = []
-    until = None
+    horizon = None
     up_to_horizon = None
     if selection:
-        until = await photos.horizon(replace(selection, before=before))
-        up_to_horizon = replace(selection, until=until)
+        horizon = await photos.horizon(replace(selection, before=before))
+        up_to_horizon = replace(selection, until=horizon)
     # Jump from one day with photos to the next. An index serves both the jump and the count.
     while newest := await _newest_key(photos, up_to_horizon, before):
         if _is_full(days, query.limit):
             return DayPage(items=days, next_cursor=before, incomplete=len(days) < query.limit)
         day = created_at(newest).astimezone(zone).date()
-        days.append(await _count_day(photos, selection, day, zone))
+        days.append(await _count_upload_day(photos, selection, day, zone))
         before = _first_id_of_day(day, zone)
-    if not isinstance(until, str):  # there is no horizon, so all days are counted
+    if not isinstance(horizon, str):  # there is no horizon, so all days are counted
         return DayPage(items=days, next_cursor=None, incomplete=False)
     # The next step begins at the horizon or after the last counted day, whichever is older.
-    next_start = min(until, before or until)
+    next_start = min(horizon, before or horizon)
     return DayPage(items=days, next_cursor=next_start, incomplete=True)
 
 
 def _is_full(days: Sequence[Day], limit: int) -> bool:
     """Return whether the step must end, because it has *limit* days or too many photos."""
     # A count of None means that the day has too many photos to count.
-    counted = sum(MAX_COUNTED if day.photos is None else day.photos for day in days)
-    return len(days) == limit or counted >= MAX_COUNTED
+    photo_count = sum(MAX_COUNTED if day.photos is None else day.photos for day in days)
+    return len(days) == limit or photo_count >= MAX_COUNTED
 
 
-async def _count_requested(
+async def _requested_upload_days(
     photos: ScopedPhotos, selection: Selection | None, query: DayQuery
 ) -> DayPage:
     """Count the uploads of the days that the query lists in ``day``; omit empty days."""
     days = sorted(set(query.day), reverse=True)
     zone = ZoneInfo(query.zone)
-    counted = await asyncio.gather(*(_count_day(photos, selection, day, zone) for day in days))
+    counted = await asyncio.gather(
+        *(_count_upload_day(photos, selection, day, zone) for day in days)
+    )
     return DayPage(items=[day for day in counted if day.photos != 0], next_cursor=None)
 
 
-async def _count_taken_days(photos: ScopedPhotos, selection: Selection, query: DayQuery) -> DayPage:
-    """Take one step, as ``_count_requested`` and ``_count_days`` do, but by the date taken."""
-    if query.day:
-        wanted = sorted(set(query.day), reverse=True)
-        counted = await asyncio.gather(
-            *(_count_taken_day(photos, selection, day) for day in wanted)
-        )
-        return DayPage(items=[day for day in counted if day.photos != 0], next_cursor=None)
+async def _requested_taken_days(
+    photos: ScopedPhotos, selection: Selection, query: DayQuery
+) -> DayPage:
+    """Count the photos taken on the days that the query lists in ``day``; omit empty days."""
+    days = sorted(set(query.day), reverse=True)
+    counted = await asyncio.gather(*(_count_taken_day(photos, selection, day) for day in days))
+    return DayPage(items=[day for day in counted if day.photos != 0], next_cursor=None)
+
+
+async def _scan_taken_days(photos: ScopedPhotos, selection: Selection, query: DayQuery) -> DayPage:
+    """Take one step: count the days taken, from the cursor back to the horizon."""
     days: list[Day] = []
     _, after = query.position(by_taken=True)
-    until = await photos.horizon(replace(selection, after_taken=after))
-    while latest := await photos.page(replace(selection, after_taken=after, until=until), 1):
+    horizon = await photos.horizon(replace(selection, after_taken=after))
+    while latest := await photos.page(replace(selection, after_taken=after, until=horizon), 1):
         taken_at = latest[0].taken_at
         if taken_at is None:  # photos without a date come last
             count = await photos.counts.selected(replace(selection, undated=True))
@@ -196,25 +202,25 @@ async def _count_taken_days(photos: ScopedPhotos, selection: Selection, query: D
             return DayPage(items=days, next_cursor=start, incomplete=len(days) < query.limit)
         days.append(await _count_taken_day(photos, selection, day))
         after = TakenKey.before_day(day - _DAY)  # continue with the next older day
-    if not isinstance(until, TakenKey):  # there is no horizon, so all days are counted
+    if not isinstance(horizon, TakenKey):  # there is no horizon, so all days are counted
         return DayPage(items=days, next_cursor=None, incomplete=False)
     # The next step begins at the horizon or after the last counted day, whichever is older.
-    next_start = min(until, after or until)
+    next_start = min(horizon, after or horizon)
     return DayPage(items=days, next_cursor=next_start.cursor, incomplete=True)
 
 
 async def _count_taken_day(photos: ScopedPhotos, selection: Selection, day: date) -> Day:
-    text = day.isoformat()
+    iso_day = day.isoformat()
     first = selection.taken_from or ""
     last = selection.taken_to or ""
     # *first* and *last* are date prefixes, such as "2024" or "2024-06"; "" means no limit.
-    is_in_period = first <= text and (text <= last or text.startswith(last))
+    is_in_period = first <= iso_day and (iso_day <= last or iso_day.startswith(last))
     if is_in_period:
-        one_day = replace(selection, taken_from=text, taken_to=text)
-        found = await photos.counts.selected(one_day)
+        one_day = replace(selection, taken_from=iso_day, taken_to=iso_day)
+        photo_count = await photos.counts.selected(one_day)
     else:
-        found = 0
-    return Day(day=day, photos=found, cursor=TakenKey.before_day(day).cursor)
+        photo_count = 0
+    return Day(day=day, photos=photo_count, cursor=TakenKey.before_day(day).cursor)
 
 
 def _first_id_of_day(day: date, zone: ZoneInfo) -> str:
@@ -230,19 +236,19 @@ async def _newest_key(
     return found[0].sort_key if found else None
 
 
-async def _count_day(
+async def _count_upload_day(
     photos: ScopedPhotos, selection: Selection | None, day: date, zone: ZoneInfo
 ) -> Day:
     begin = _first_id_of_day(day, zone)
     end = _first_id_of_day(day + _DAY, zone)
     if selection is None:
-        found = await photos.counts.between(begin, end)
+        photo_count = await photos.counts.between(begin, end)
     else:
         # Count only the part of the day that is within the period of the search.
         first = max(begin, selection.begin or begin)
         last = min(end, selection.end or end)
-        found = await photos.counts.selected(replace(selection, begin=first, end=last))
-    return Day(day=day, photos=found, cursor=end)
+        photo_count = await photos.counts.selected(replace(selection, begin=first, end=last))
+    return Day(day=day, photos=photo_count, cursor=end)
 
 
 API_DOCS[list_days] = EndpointDoc(

@@ -139,31 +139,31 @@ async def edit_photo(request: web.Request) -> web.Response:
     if "owner" in body.model_fields_set and Scope.OPERATE not in caller_of(request).scopes:
         raise errors.MissingScopeError("changing the owner needs the scope operate")
     body, _ = writable_part(body, current_end_user())
-    merging = request.content_type == MERGE_PATCH
+    is_merge_patch = request.content_type == MERGE_PATCH
     # The values of a merge patch depend on the stored photo, so decide() computes them.
-    values = {} if merging else body.values()
+    sent_values = {} if is_merge_patch else body.values()
     services = request.app[SERVICES]
     by = caller_of(request).name
-    run: Change | None = None  # the change that starts another run, if the edits need one
+    run_start: Change | None = None  # the change that starts another run, if the edits need one
 
     async def decide(photo: Photo) -> list[Change]:
         """Return the changes to store. After a conflict, this runs again with the newer photo."""
-        nonlocal run
+        nonlocal run_start
         require_match(request, photo.existing())
-        edits = body.merged_into(photo).values() if merging else values
-        run = await picture_edits.picture_change(body, photo, services)
-        if run is None and "owner" in edits:
-            run = await picture_edits.owner_change(body.owner, photo, services)
-        if run is None and has_edits(photo, edits):  # the photo already has these values
+        new_values = body.merged_into(photo).values() if is_merge_patch else sent_values
+        run_start = await picture_edits.picture_change(body, photo, services)
+        if run_start is None and "owner" in new_values:
+            run_start = await picture_edits.owner_change(body.owner, photo, services)
+        if run_start is None and has_edits(photo, new_values):  # the photo already has these values
             return []
-        edited = photo_edited(photo, edits, by=by, at=utc_now())
-        return [edited, run] if run else [edited]
+        field_change = photo_edited(photo, new_values, by=by, at=utc_now())
+        return [field_change, run_start] if run_start else [field_change]
 
     result = await update_within_limits(services, request.match_info["id"], decide)
     photo = result.photo
     if result.applied:
         log.info("photo.edited", photo_id=photo.id, fields=sorted(body.model_fields_set))
-        if run is not None:
+        if run_start is not None:
             # If this fails, a periodic task removes the outdated on-demand sizes.
             removal = remove_sizes(photo.id, services.blobs, services.stores.size_uses)
             services.background.spawn(f"remove sizes {photo.id}", removal)

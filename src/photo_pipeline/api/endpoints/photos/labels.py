@@ -75,16 +75,17 @@ async def list_labels(request: web.Request) -> web.Response:
     selection = selection_of(query, services) if query.has_terms else None
     language_tag = query.language.lower().replace("_", "-")
     language, _, _ = language_tag.partition("-")  # es_MX becomes es
-    found = await services.recent.get(
-        ("labels", request.query_string), lambda: _find(services, query.prefix, language, selection)
+    photo_counts = await services.recent.get(
+        ("labels", request.query_string),
+        lambda: _count_by_label(services, query.prefix, language, selection),
     )
-    most_frequent_first = sorted(found, key=lambda name: (-found[name], name))
+    most_frequent_first = sorted(photo_counts, key=lambda name: (-photo_counts[name], name))
     labels = [
         Label(
             name=name,
             text=label_names().name(language, name),
-            photos=found[name],
-            estimated=any_estimated([found[name]]),
+            photos=photo_counts[name],
+            estimated=any_estimated([photo_counts[name]]),
         )
         for name in most_frequent_first
     ]
@@ -92,28 +93,32 @@ async def list_labels(request: web.Request) -> web.Response:
     return json_response(result, headers={hdrs.CACHE_CONTROL: "no-cache"})
 
 
-async def _find(
+async def _count_by_label(
     services: Services, prefix: str, language: str, selection: Selection | None
 ) -> Mapping[str, int]:
     """Count the photos of each label that starts with *prefix* in *language*."""
-    names = label_names()
-    translated = names.labels_like(language, prefix)[:MAX_TRANSLATED]
+    translations = label_names()
+    matched_by_translation = translations.labels_like(language, prefix)[:MAX_TRANSLATED]
     owners = None if selection is None else selection.owners
-    counts = await services.stores.photos.counts.by_tag(prefix, translated, owners=owners)
+    unfiltered_counts = await services.stores.photos.counts.by_tag(
+        prefix, matched_by_translation, owners=owners
+    )
     # If a label has a translation, its English name matches only in full: a Spanish user who types
     # "ca" means "caballo", not "cat".
-    found = {
-        name: photos
-        for name, photos in counts.items()
-        if name in translated or name == prefix or names.name(language, name) is None
+    photo_counts = {
+        name: count
+        for name, count in unfiltered_counts.items()
+        if name in matched_by_translation
+        or name == prefix
+        or translations.name(language, name) is None
     }
     if selection is None or selection == Selection(statuses=NOT_DELETED, owners=owners):
-        return found  # the search has no terms except owners, which by_tag has applied
+        return photo_counts  # the search has no terms except owners, which by_tag has applied
     # The counts so far ignore the other search terms. Count the most frequent labels again.
-    frequent = sorted(found, key=lambda name: -found[name])[:MAX_RECOUNTED]
-    narrowed = (replace(selection, tags=(*selection.tags, name)) for name in frequent)
-    recounted = await asyncio.gather(*map(services.stores.photos.counts.selected, narrowed))
-    return {name: photos for name, photos in zip(frequent, recounted, strict=True) if photos}
+    top_labels = sorted(photo_counts, key=lambda name: -photo_counts[name])[:MAX_RECOUNTED]
+    selections = (replace(selection, tags=(*selection.tags, name)) for name in top_labels)
+    recounted = await asyncio.gather(*map(services.stores.photos.counts.selected, selections))
+    return {name: count for name, count in zip(top_labels, recounted, strict=True) if count}
 
 
 API_DOCS[list_labels] = EndpointDoc(

@@ -120,23 +120,23 @@ async def _search(
     limit = query.limit
     steps = 0
     cursor_of = _taken_cursor if selection.by_taken else attrgetter("sort_key")
-    found: list[Listed] = []
+    rows: list[Listed] = []
     while True:
-        until = await photos.horizon(selection)
-        missing = limit + 1 - len(found)  # the extra photo shows whether there is a next page
-        found += await photos.summaries(replace(selection, until=until), missing, url)
-        items = [listed.item for listed in found[:limit]]
-        if len(found) > limit:
-            return PhotoPage(items=items, next_cursor=cursor_of(found[limit - 1]))
-        if until is None:  # there is no horizon, so this step has searched all remaining photos
+        horizon = await photos.horizon(selection)
+        rows_needed = limit + 1 - len(rows)  # the extra photo shows whether there is a next page
+        rows += await photos.summaries(replace(selection, until=horizon), rows_needed, url)
+        items = [row.item for row in rows[:limit]]
+        if len(rows) > limit:
+            return PhotoPage(items=items, next_cursor=cursor_of(rows[limit - 1]))
+        if horizon is None:  # there is no horizon, so this step has searched all remaining photos
             return PhotoPage(items=items, next_cursor=None)
         # The next step, or the next page, begins at the horizon.
-        if isinstance(until, TakenKey):
-            cursor = until.cursor
-            selection = replace(selection, after_taken=until)
+        if isinstance(horizon, TakenKey):
+            cursor = horizon.cursor
+            selection = replace(selection, after_taken=horizon)
         else:
-            cursor = until
-            selection = replace(selection, before=until)
+            cursor = horizon
+            selection = replace(selection, before=horizon)
         steps += 1
         may_stop = bool(items) or steps >= MAX_HORIZONS
         if time.monotonic() >= deadline and may_stop:
@@ -147,12 +147,14 @@ async def _list_best_matches(request: web.Request, query: ListQuery) -> web.Resp
     if "order" in query.model_fields_set:
         raise InvalidQueryError("order: with about, the best matches come first")
     services = request.app[SERVICES]
-    matches = BestMatches(services, selection_of(query, services), SearchRequest(about=query.about))
-    found = await matches.page(query.cursor, query.limit, request.app[PUBLIC_URL])
-    page = PhotoPage(items=found.items, next_cursor=found.next_cursor, incomplete=found.incomplete)
+    search = BestMatches(services, selection_of(query, services), SearchRequest(about=query.about))
+    match_page = await search.page(query.cursor, query.limit, request.app[PUBLIC_URL])
+    page = PhotoPage(
+        items=match_page.items, next_cursor=match_page.next_cursor, incomplete=match_page.incomplete
+    )
     page.withheld_labels = query.withheld()
     if query.count:
-        page.total = await matches.count()
+        page.total = await search.count()
     return page_response(request, "/photos", page, page.next_cursor)
 
 

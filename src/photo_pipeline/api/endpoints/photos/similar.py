@@ -52,10 +52,10 @@ async def list_similar_photos(request: web.Request) -> web.Response:
     if not is_searchable(photo):
         # Search among no photos instead of returning early, so that an outage is still reported.
         selection = replace(selection, ids=())
-    matches = BestMatches(services, selection, SearchRequest(similar_to=photo.id))
-    found = await matches.page(query.cursor, query.limit, request.app[PUBLIC_URL])
+    search = BestMatches(services, selection, SearchRequest(similar_to=photo.id))
+    match_page = await search.page(query.cursor, query.limit, request.app[PUBLIC_URL])
     page = SimilarPhotos(
-        items=found.items, next_cursor=found.next_cursor, incomplete=found.incomplete
+        items=match_page.items, next_cursor=match_page.next_cursor, incomplete=match_page.incomplete
     )
     return page_response(request, f"/photos/{photo.id}/similar", page, page.next_cursor)
 

@@ -99,12 +99,12 @@ async def correct_upload(request: web.Request) -> web.Response:
     """Correct the texts of an upload."""
     dry_run = read_query(request, UploadTextsQuery).dry_run
     user = current_end_user()
-    sent = await read_body(request, UploadTexts, limit=BODY_BYTES)
-    body, refused = writable_part(sent, user)
-    texts, sidecar, ignored = body.parse()
-    ignored |= refused
+    sent_body = await read_body(request, UploadTexts, limit=BODY_BYTES)
+    writable_body, unwritable_fields = writable_part(sent_body, user)
+    texts, sidecar, ignored_fields = writable_body.parse()
+    ignored_fields |= unwritable_fields
     if user and sidecar:
-        ignored |= {
+        ignored_fields |= {
             f"{SIDECAR}.{name}": user.why_ignored(name) for name in sidecar if name in user.fixed
         }
     services = request.app[SERVICES]
@@ -122,20 +122,20 @@ async def correct_upload(request: web.Request) -> web.Response:
 
     result = await update_within_limits(services, request.match_info["id"], decide)
     photo = result.photo
-    changed = _differences(before, after)
+    changed_names = _differences(before, after)
     if result.applied:
-        log.info("photo.edited", photo_id=photo.id, fields=changed)
+        log.info("photo.edited", photo_id=photo.id, fields=changed_names)
         publishing = services.publisher.status(latest_event(photo), trace=photo.trace)
         services.background.spawn(f"edit {photo.id}", publishing)
     # Find the fields in which an edit hides the uploaded value.
     without_edits = after.model_copy(update={"edits": {}})
-    overridden = _differences(without_edits, after)
+    overridden_names = _differences(without_edits, after)
     return json_response(
         UploadTextsResult(
-            changed=changed,
-            kept=[name for name in overridden if name in texts or name in (sidecar or ())],
-            renditions_outdated=_are_in_renditions(changed, photo, services.plans),
-            ignored=[IgnoredField(field=name, reason=why) for name, why in ignored.items()],
+            changed=changed_names,
+            kept=[name for name in overridden_names if name in texts or name in (sidecar or ())],
+            renditions_outdated=_are_in_renditions(changed_names, photo, services.plans),
+            ignored=[IgnoredField(field=name, reason=why) for name, why in ignored_fields.items()],
         ),
         headers={"Cache-Control": "no-cache"},
     )

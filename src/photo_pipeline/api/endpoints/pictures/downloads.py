@@ -70,17 +70,17 @@ class DownloadDocument(BaseModel):
 async def download_photos(request: web.Request) -> web.StreamResponse:
     """Download many photos as a ZIP file."""
     body = await read_body(request, DownloadBody, limit=SELECTION_BYTES)
-    chosen = await _checked_zip(request, body)
-    return await _send(request, chosen)
+    zip_file = await _checked_zip(request, body)
+    return await _send(request, zip_file)
 
 
 @Endpoint("POST /downloads", for_owners(READ), PHOTOS)
 async def prepare_download(request: web.Request) -> web.Response:
     """Prepare a download for a browser."""
     body = await read_body(request, DownloadBody, limit=SELECTION_BYTES)
-    chosen = await _checked_zip(request, body)
+    zip_file = await _checked_zip(request, body)
     token, _ = make_token()
-    photos = tuple(chosen.photo_ids)
+    photos = tuple(zip_file.photo_ids)
     expires_at = utc_now() + LIFETIME
     download = Download(id=token, photos=photos, picture=body.picture, expires_at=expires_at)
     await request.app[SERVICES].stores.downloads.add(download)
@@ -104,9 +104,9 @@ async def _checked_zip(request: web.Request, body: DownloadBody) -> Zip:
     photo_ids = await choose_ids(body.photos, request.app[SERVICES])
     if not photo_ids:
         raise errors.UnknownPhotoError("no photo matches")
-    chosen = _zip(request, photo_ids, body.picture)
-    await chosen.check()
-    return chosen
+    zip_file = _zip(request, photo_ids, body.picture)
+    await zip_file.check()
+    return zip_file
 
 
 def _zip(request: web.Request, photo_ids: Sequence[str], picture: str) -> Zip:
@@ -129,14 +129,14 @@ async def _find(request: web.Request, picture: str, photo: Photo) -> StoredFile:
     return await find_picture(PictureRequest(request, name, check_credentials), photo)
 
 
-async def _send(request: web.Request, chosen: Zip) -> web.StreamResponse:
+async def _send(request: web.Request, zip_file: Zip) -> web.StreamResponse:
     headers = {
         hdrs.CONTENT_TYPE: _ZIP,
         hdrs.CONTENT_DISPOSITION: f'attachment; filename="photos-{utc_now():%Y-%m-%d}.zip"',
         "X-Accel-Buffering": "no",  # otherwise nginx buffers up to a gigabyte on its disk
     }
     response = web.StreamResponse(headers=headers)
-    async with aclosing(chosen.stream()) as chunks:
+    async with aclosing(zip_file.stream()) as chunks:
         first = await anext(chunks)  # before the headers, so that an error can still set the status
         await response.prepare(request)
         await _unless_stalled(response.write(first))

@@ -55,7 +55,7 @@ log = structlog.get_logger()
 
 Find = Callable[[web.Request, Served, Lookup], Awaitable[StoredFile]]
 
-_UNSIGNED: Final = (errors.InvalidSignatureError, errors.SignatureExpiredError)
+_SIGNATURE_ERRORS: Final = (errors.InvalidSignatureError, errors.SignatureExpiredError)
 
 
 @Endpoint("GET /photos/{id}/original", for_owners(READ_OR_SIGNED), PHOTOS)
@@ -97,35 +97,35 @@ async def _respond_again(
     request: web.Request,
     find: Find,
     served: Served,
-    missing: StoredFile,
+    missing_file: StoredFile,
     error: errors.MissingBlobError,
 ) -> web.StreamResponse:
-    """Try again after the storage did not have the file *missing*.
+    """Try again after the storage did not have *missing_file*.
 
     The file may be an on-demand size that a worker has yet to make. Or the photo may have changed
     since it was read. If neither is the case, the file is lost, and this raises *error*.
     """
     services = request.app[SERVICES]
-    current = None
+    retry_file = None
     with suppress(errors.OverloadedError):  # no worker has made the size in time
         lookup = Lookup.SUBSTITUTE if served.stale else Lookup.WAIT
-        current = await _find_file(request, find, served, lookup)
+        retry_file = await _find_file(request, find, served, lookup)
     # Meanwhile a run may have replaced the file, or a request may have taken the photo down.
     latest = await services.served.get(request.match_info["id"])
     if latest.photo.revision > served.photo.revision:
         return await _respond(request, find)
-    if current is None:  # look once more for a stand-in, without waiting
-        current = await _find_file(request, find, served, Lookup.SUBSTITUTE)
-    if current == missing:  # nothing has changed, so another attempt would fail too
+    if retry_file is None:  # look once more for a stand-in, without waiting
+        retry_file = await _find_file(request, find, served, Lookup.SUBSTITUTE)
+    if retry_file == missing_file:  # nothing has changed, so another attempt would fail too
         if served.stale:
             raise errors.StoreUnavailableError(NEEDS_PRIMARY) from None
-        await services.blobs.size(missing.key)  # raises if the API uses the wrong storage
-        log.error("blob.missing", key=missing.key)
+        await services.blobs.size(missing_file.key)  # raises if the API uses the wrong storage
+        log.error("blob.missing", key=missing_file.key)
         raise error
     try:
-        return await _send(request, current)
+        return await _send(request, retry_file)
     except errors.MissingBlobError:
-        if not is_size(current.key):
+        if not is_size(retry_file.key):
             raise
     # A worker has just removed the on-demand size to make room for others. Start over.
     return await _respond(request, find)
@@ -155,7 +155,7 @@ async def _find_file(
 
 
 async def _find_picture(request: web.Request, served: Served, lookup: Lookup) -> StoredFile:
-    wanted = PictureRequest(
+    picture_request = PictureRequest(
         request,
         name=request.match_info.get("rendition", ORIGINAL),
         check_credentials=partial(_check_credentials, request, served),
@@ -163,7 +163,7 @@ async def _find_picture(request: web.Request, served: Served, lookup: Lookup) ->
         lookup=lookup,
         stale=served.stale,
     )
-    return await find_picture(wanted, served.photo.existing())
+    return await find_picture(picture_request, served.photo.existing())
 
 
 async def _find_reviewed(request: web.Request, served: Served, _: Lookup) -> StoredFile:
@@ -193,7 +193,7 @@ async def _check_credentials(request: web.Request, served: Served) -> BySignatur
         raise errors.StoreUnavailableError(NEEDS_PRIMARY)
     try:
         return BySignature(seconds_left(request))
-    except _UNSIGNED:
+    except _SIGNATURE_ERRORS:
         if not served.stale and await has_key_to_read(request, served.photo.owner):
             return ByKey()
         raise
@@ -217,7 +217,7 @@ API_DOCS[get_original] = EndpointDoc(
             PRIVATE_CACHE.header,
         )
     ),
-    errors=(*description.FILE_ERRORS, *_HELD, *_UNSIGNED),
+    errors=(*description.FILE_ERRORS, *_HELD, *_SIGNATURE_ERRORS),
 )
 API_DOCS[get_rendition] = EndpointDoc(
     "Return a rendition. The preset defines a photo's renditions, and the status document lists "
@@ -271,7 +271,13 @@ API_DOCS[get_rendition] = EndpointDoc(
             )
         },
     ),
-    errors=(*description.FILE_ERRORS, *_HELD, errors.UnknownRenditionError, *_NOT_YET, *_UNSIGNED),
+    errors=(
+        *description.FILE_ERRORS,
+        *_HELD,
+        errors.UnknownRenditionError,
+        *_NOT_YET,
+        *_SIGNATURE_ERRORS,
+    ),
 )
 API_DOCS[get_reviewed_picture] = EndpointDoc(
     "Return the `original` or a rendition of a photo that has a verdict or a report, even while "

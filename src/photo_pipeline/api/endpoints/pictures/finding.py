@@ -144,8 +144,8 @@ async def _find_size(wanted: PictureRequest, photo: Photo, grant: Grant) -> Stor
     if photo.status not in TERMINAL:  # a later stage may watermark or blur its source
         cache = substitute_cache(cache)
     file = await sizing.find_sized(request, picture, cache, wanted.lookup, accepted)
-    larger = _larger_reserved(picture, size) if SIGNATURE in request.query else None
-    return replace(file, reserved_rendition=larger) if larger else file
+    larger_rendition = _larger_reserved(picture, size) if SIGNATURE in request.query else None
+    return replace(file, reserved_rendition=larger_rendition) if larger_rendition else file
 
 
 async def _missing_rendition(
@@ -228,19 +228,20 @@ def _cache_policy(
     request: web.Request, photo: Photo, grant: Grant, source: Rendition | Credentials | None
 ) -> CachePolicy:
     """Return the cache policy of *source*, or of an on-demand size that is made from it."""
-    requested = request.query.get(VERSION)
-    current = version(source) if source else picture_version(photo)
-    if requested not in (None, current):
+    url_version = request.query.get(VERSION)
+    valid_version = version(source) if source else picture_version(photo)
+    if url_version not in (None, valid_version):
         # The URL does not have the expected version, but it may have another one that is still
         # valid. That includes the version of release 0.4.0, which applications may have stored.
-        legacy = legacy_picture_version(photo)
-        if isinstance(source, Rendition) and requested in (picture_version(photo), legacy):
-            current = requested  # a version of the whole photo also identifies this picture
-        elif requested in (legacy, *map(version, photo.renditions)):
+        legacy_version = legacy_picture_version(photo)
+        is_rendition = isinstance(source, Rendition)
+        if is_rendition and url_version in (picture_version(photo), legacy_version):
+            valid_version = url_version  # a version of the whole photo also identifies this picture
+        elif url_version in (legacy_version, *map(version, photo.renditions)):
             # The version is valid only for other pictures of the photo: treat it as missing.
-            requested = None
+            url_version = None
     settings = request.app[SERVICES].settings.http
-    return rendition_cache(requested, current, grant, settings, moderated=photo.moderated)
+    return rendition_cache(url_version, valid_version, grant, settings, moderated=photo.moderated)
 
 
 def _refusal(photo: Photo, name: str, access: Access) -> errors.PhotoPipelineError:

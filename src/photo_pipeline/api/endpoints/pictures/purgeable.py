@@ -21,16 +21,18 @@ def make_purgeable(request: web.Request) -> None:
 
     A size can be written in the digits of any script, but a purge by URL names only ASCII digits.
     """
-    sent = unquote(_last_segments(request).removesuffix("/"))
-    path = sent
+    sent_path = unquote(_last_segments(request).removesuffix("/"))
+    path = sent_path
     # Leave a signed URL unchanged, because its signature covers the digits as they were sent.
     if not path.isascii() and SIGNATURE not in request.query:
         path = _DIGIT.sub(_ascii_digit, path)
-    found = _CANONICAL_PATH.match(path)
-    if found is None:
+    canonical_prefix = _CANONICAL_PATH.match(path)
+    if canonical_prefix is None:
         return
-    tag_response(request, found["id"])
-    if path != sent and found.group() == path:  # replacing the digits has made the path canonical
+    tag_response(request, canonical_prefix["id"])
+    digits_replaced = path != sent_path
+    is_canonical = canonical_prefix.group() == path
+    if digits_replaced and is_canonical:
         query = request.rel_url.raw_query_string
         url = request.app[PUBLIC_URL].path + path
         raise web.HTTPPermanentRedirect(f"{url}?{query}" if query else url)

@@ -52,26 +52,26 @@ async def send_file(request: web.Request, file: StoredFile) -> web.StreamRespons
     if not_modified(request, file.sha256):
         headers = {hdrs.ETAG: f'"{file.sha256}"', **file.vary}
         return with_policy(web.Response(status=304, headers=headers), file.cache)
-    links = services.picture_links  # set if clients are redirected to the storage
+    storage_links = services.picture_links  # set if clients are redirected to the storage
     is_head = request.method == hdrs.METH_HEAD
     is_unverified = file.size == UNKNOWN_SIZE  # an on-demand size that may not exist yet
     # HEAD never reads the file, so look it up now. Also look up an unverified file before a
     # redirect, which does not read it either, and before a range, which needs the file's size.
-    if is_head or (is_unverified and (links or hdrs.RANGE in request.headers)):
+    if is_head or (is_unverified and (storage_links or hdrs.RANGE in request.headers)):
         size = await stored_size(services.blobs, file.key)
         file = replace(file, size=_checked_size(file, size))
     part = requested_part(request, file.sha256, file.size)
-    notices = {
+    info_headers = {
         **tdm_headers(file.data_mining, services.settings.http.tdm_policy_url),
         **_ignored_parameters(request),
     }
     if file.reserved_rendition:
-        notices[RESERVED_RENDITION] = file.reserved_rendition
-    if links is not None and not is_head:
-        redirect = _redirect(request, file, links)
-        redirect.headers.update(notices)
+        info_headers[RESERVED_RENDITION] = file.reserved_rendition
+    if storage_links is not None and not is_head:
+        redirect = _redirect(request, file, storage_links)
+        redirect.headers.update(info_headers)
         return redirect
-    headers = file.headers | notices
+    headers = file.headers | info_headers
     if is_head:
         headers[hdrs.CONTENT_LENGTH] = str(file.size)
         return with_policy(web.Response(headers=headers), file.cache)
@@ -114,17 +114,20 @@ async def _send(
     stop = part.stop if part.partial else None
     async with aclosing(request.app[SERVICES].blobs.fetch(file.key, part.start, stop)) as chunks:
         # Read before sending the status line, so that a missing file still gives a 404.
-        first, size = await anext(chunks)
-        _checked_size(file, size)
+        first_chunk, file_size = await anext(chunks)
+        _checked_size(file, file_size)
         if part.partial:
-            headers[hdrs.CONTENT_RANGE] = f"bytes {part.start}-{part.stop - 1}/{size}"
-        length = (stop or size) - part.start
-        if len(first) == length:  # the body is complete, and a plain Response saves a system call
-            return with_policy(web.Response(status=status, body=first, headers=headers), file.cache)
+            headers[hdrs.CONTENT_RANGE] = f"bytes {part.start}-{part.stop - 1}/{file_size}"
+        body_length = (stop or file_size) - part.start
+        if len(first_chunk) == body_length:
+            # The body is complete, and a plain Response saves a system call.
+            return with_policy(
+                web.Response(status=status, body=first_chunk, headers=headers), file.cache
+            )
         response = with_policy(web.StreamResponse(status=status, headers=headers), file.cache)
-        response.content_length = length
+        response.content_length = body_length
         await response.prepare(request)
-        await response.write(first)
+        await response.write(first_chunk)
         async for chunk, _ in chunks:
             await response.write(chunk)
     await response.write_eof()

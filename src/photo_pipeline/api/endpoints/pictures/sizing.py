@@ -71,7 +71,8 @@ def redirect_to_step(request: web.Request, photo: Photo, name: str) -> None:
 
 def check_spelling(name: str) -> None:
     """Raise UnknownRenditionError if *name* is a size with a misspelt ratio or extension."""
-    if (corrected := name.replace(":", "x")) != name and Size.parse(corrected):
+    corrected = name.replace(":", "x")
+    if corrected != name and Size.parse(corrected):
         raise errors.UnknownRenditionError(f"write the ratio with an x in URLs: {corrected}")
     stem, dot, extension = name.partition(".")
     if dot and extension not in EXTENSIONS and Size.parse(stem):
@@ -138,15 +139,15 @@ async def _file_or_stand_in(
 
     stand_in = None
     timeout_s = SIZE_TIMEOUT_S
-    uncached = substitute_cache(cache)
+    stand_in_cache = substitute_cache(cache)
     if rendition := stand_ins.find_rendition(picture, formats):
-        stand_in = stored_file.rendition_file(picture.photo, rendition, uncached)
+        stand_in = stored_file.rendition_file(picture.photo, rendition, stand_in_cache)
     else:
         other_size = await stand_ins.find_stored_size(picture, formats, services.blobs)
         if other_size:
-            stand_in = stored_file.sized_file(other_size.picture, other_size.bytes, uncached)
+            stand_in = stored_file.sized_file(other_size.picture, other_size.bytes, stand_in_cache)
         if request_task and not await _has_workers(services):
-            request_task = None
+            request_task = None  # do not wait, because no worker can make the size
         elif not (other_size and other_size.covers(picture)):
             timeout_s *= _LONG_WAIT_FACTOR
 
@@ -226,8 +227,8 @@ async def _request(picture: SizedPicture, app: web.Application) -> int | None:
                     pause_s = min(max(waited_s / 4, _MIN_POLL_S), _MAX_POLL_S)
                     await asyncio.sleep(pause_s)
                     waited_s += pause_s
-                    if found := await stored_size(services.blobs, key):
-                        return found
+                    if byte_count := await stored_size(services.blobs, key):
+                        return byte_count
                 current = await services.served.get(photo.id)
                 if current.photo.revision > photo.revision:
                     break

@@ -136,19 +136,21 @@ class ServedPhotos:
 
         Return None if that copy is known to be outdated, or was read too long ago.
         """
-        # Update the cache from a secondary if possible. The result then comes from the cache.
         with suppress(StoreUnavailableError):
-            if record := await self._secondary.get(photo_id):
-                photo = self._decoded(photo_id, record)
-                entry = self._cache.get(photo_id)
-                if entry is None or entry.revision <= photo.revision:
-                    self._remember(photo, record)
+            await self._update_cache_from_secondary(photo_id)
         entry = self._cache.get(photo_id)
         if entry is None or entry.revision < self._revisions.get(photo_id, 0):
             return None
         if self._clock() - entry.read_at > MAX_KEPT_AGE_S:
             return None
         return self._decoded(photo_id, entry.record)
+
+    async def _update_cache_from_secondary(self, photo_id: str) -> None:
+        if record := await self._secondary.get(photo_id):
+            photo = self._decoded(photo_id, record)
+            entry = self._cache.get(photo_id)
+            if entry is None or entry.revision <= photo.revision:
+                self._remember(photo, record)
 
     def _decoded(self, photo_id: str, record: bytes) -> Photo:
         entry = self._cache.get(photo_id)

@@ -45,13 +45,13 @@ class SharedReads:
         if self._failure is not None:
             self._asked_at = loop.time()
             raise StoreUnavailableError(self._failure, in_doubt=False)
-        result: asyncio.Future[bytes | None] = loop.create_future()
-        self._waiting.setdefault(key, []).append(result)
+        future: asyncio.Future[bytes | None] = loop.create_future()
+        self._waiting.setdefault(key, []).append(future)
         self._calls += 1
         if self._task is None or self._task.done():
             # An empty context, because the task does not belong to this request.
             self._task = loop.create_task(self._run(), context=Context())
-        return await result
+        return await future
 
     async def close(self) -> None:
         if self._task is not None:
@@ -73,10 +73,7 @@ class SharedReads:
             except Exception as error:  # noqa: BLE001  # passed on to every waiting request
                 _fail(batch, error)
             else:
-                for key, results in batch.items():
-                    for result in results:
-                        if not result.done():  # else its request was cancelled
-                            result.set_result(records.get(key))
+                _resolve(batch, records)
 
     async def _let_others_join(self) -> None:
         """Let the event loop handle the requests that have already arrived, without a timer.
@@ -107,8 +104,15 @@ class SharedReads:
             self._failure = None
 
 
+def _resolve(waiting: _Waiting, records: Mapping[str, bytes]) -> None:
+    for key, futures in waiting.items():
+        for future in futures:
+            if not future.done():  # else its request was cancelled
+                future.set_result(records.get(key))
+
+
 def _fail(waiting: _Waiting, error: Exception) -> None:
-    for results in waiting.values():
-        for result in results:
-            if not result.done():
-                result.set_exception(error)
+    for futures in waiting.values():
+        for future in futures:
+            if not future.done():
+                future.set_exception(error)

@@ -13,7 +13,6 @@ import asyncio
 import heapq
 import re
 from collections.abc import Sequence
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Annotated, Final, NamedTuple, Self
 from unicodedata import normalize
@@ -152,21 +151,27 @@ class BestMatches:
         for hit_count in self._rounds(limit, among):
             response = await self._ask(among, after, hit_count)
             incomplete = incomplete or response.incomplete
-            matches += await self._first_shown(response, limit - len(matches))
+            matches += await self._matches_in_response(response, limit - len(matches))
             if len(matches) == limit:
                 return Found(matches, incomplete)
             if response.hits:
                 after = response.hits[-1]
             if len(response.hits) < hit_count:  # the index has no further hits
-                break
-        else:
-            # All rounds are used up, although the index may have further hits.
-            return Found(matches, incomplete=True, stopped_at=after)
+                return await self._add_tagged(Found(matches, incomplete), limit, after)
+        # All rounds are used up, although the index may have further hits.
+        return Found(matches, incomplete=True, stopped_at=after)
+
+    async def _add_tagged(self, by_text: Found, limit: int, after: Hit | None) -> Found:
+        """Fill *by_text* up to *limit* matches with photos that have a tag named in the text."""
         tag_search = self._search_by_tags()
         if tag_search is None:
-            return Found(matches, incomplete)
-        more = await tag_search.best(limit - len(matches), after)
-        return Found(matches + more.matches, incomplete or more.incomplete, more.stopped_at)
+            return by_text
+        by_tags = await tag_search.best(limit - len(by_text.matches), after)
+        return Found(
+            matches=by_text.matches + by_tags.matches,
+            incomplete=by_text.incomplete or by_tags.incomplete,
+            stopped_at=by_tags.stopped_at,
+        )
 
     def _search_by_tags(self) -> Self | None:
         """Return the search that follows this one, if the text names a tag."""
@@ -226,53 +231,61 @@ class BestMatches:
                 return [each async for chunk in photos.ids(self.selection) for each in chunk]
         # List the selected ids, but give up if there are too many or if listing takes too long.
         ids: list[str] = []
-        with suppress(TimeoutError):
+        try:
             async with asyncio.timeout(MAX_SELECTING_S):
                 async for chunk in photos.ids(self.selection):
                     ids += chunk
                     if len(ids) > MAX_AMONG:
                         return None
-            return ids
-        return None
+        except TimeoutError:
+            return None
+        return ids
 
-    async def _first_shown(self, response: SearchResponse, limit: int) -> list[Match]:
+    async def _matches_in_response(self, response: SearchResponse, limit: int) -> list[Match]:
         """Check the hits of *response* in chunks, until *limit* of them may be shown."""
-        shown: list[Match] = []
+        matches: list[Match] = []
         for start in range(0, len(response.hits), _IDS_PER_QUERY):
             hits = response.hits[start : start + _IDS_PER_QUERY]
-            shown += await self._shown(hits, limit - len(shown), demeaning=response.demeaning)
-            if len(shown) == limit:
+            matches += await self._matches_in_chunk(
+                hits, limit - len(matches), demeaning=response.demeaning
+            )
+            if len(matches) == limit:
                 break
-        return shown
+        return matches
 
-    async def _shown(self, hits: Sequence[Hit], limit: int, *, demeaning: bool) -> list[Match]:
+    async def _matches_in_chunk(
+        self, hits: Sequence[Hit], limit: int, *, demeaning: bool
+    ) -> list[Match]:
         """Return the first *limit* photos of *hits* that are selected and may be shown."""
-        wanted = self.selection.ids
+        requested_ids = self.selection.ids
         scores = {
             photo_id: score
             for score, photo_id in hits
-            if photo_id != self.request.similar_to and (wanted is None or photo_id in wanted)
+            if photo_id != self.request.similar_to
+            and (requested_ids is None or photo_id in requested_ids)
         }
         photos = self.services.stores.photos
         ids = list(scores)
         if self._has_terms:
             selection = replace(self.selection, ids=tuple(ids))
-            selected = {photo_id async for chunk in photos.ids(selection) for photo_id in chunk}
-            ids = [photo_id for photo_id in ids if photo_id in selected]
+            selected_ids = {
+                photo_id async for id_batch in photos.ids(selection) for photo_id in id_batch
+            }
+            ids = [photo_id for photo_id in ids if photo_id in selected_ids]
         # Read the status documents in order of rank, and only as many as are still needed.
-        shown = list[Match]()
-        while ids and len(shown) < limit:
-            count = min(limit - len(shown), MAX_PAGE)
-            chunk = ids[:count]
+        matches = list[Match]()
+        while ids and len(matches) < limit:
+            count = min(limit - len(matches), MAX_PAGE)
+            id_batch = ids[:count]
             ids = ids[count:]
-            by_id = {photo.id: photo for photo in await photos.get_all(chunk)}
-            found = (by_id[photo_id] for photo_id in chunk if photo_id in by_id)
-            shown += [
+            by_id = {photo.id: photo for photo in await photos.get_all(id_batch)}
+            ranked_photos = (by_id[photo_id] for photo_id in id_batch if photo_id in by_id)
+            matches += [
                 Match(scores[photo.id], photo)
-                for photo in found
+                for photo in ranked_photos
                 if self._may_show(photo, demeaning=demeaning)
             ]
-        return shown
+        return matches
 
     def _may_show(self, photo: Photo, *, demeaning: bool) -> bool:
         """Return whether *photo* may be listed; *demeaning* says that the search text insults."""

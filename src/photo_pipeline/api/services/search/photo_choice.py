@@ -40,54 +40,54 @@ Terms = Mapping[str, Any]
 
 
 def choose_photos(
-    photos: Terms, services: Services, *, deleting: bool = False
+    terms: Terms, services: Services, *, deleting: bool = False
 ) -> tuple[Terms, AsyncIterator[Sequence[str]]]:
     """Return the terms to show in a job, and the ids of the existing photos that they select."""
-    if _IDS not in photos:
-        selection = _selection(photos, services, deleting=deleting)
+    if _IDS not in terms:
+        selection = _selection(terms, services, deleting=deleting)
         # A deletion does not search the text that was read in the pictures. A street sign in the
         # background, or a misread word, must not get a photo deleted.
         selection = replace(selection, picture_text=not deleting)
-        return photos, _matching_ids(selection, services.stores.photos, deleting=deleting)
-    unique = _chosen_ids(photos)
-    return {_IDS: unique[:SHOWN_IDS]}, _existing_ids(unique, services.stores.photos)
+        return terms, _matching_ids(selection, services.stores.photos, deleting=deleting)
+    photo_ids = _chosen_ids(terms)
+    return {_IDS: photo_ids[:SHOWN_IDS]}, _existing_ids(photo_ids, services.stores.photos)
 
 
-def choose_trashed(photos: Terms, services: Services) -> tuple[Terms, AsyncIterator[Sequence[str]]]:
+def choose_trashed(terms: Terms, services: Services) -> tuple[Terms, AsyncIterator[Sequence[str]]]:
     """Return the terms to show in a job, and the ids that they select in the trash."""
-    if _IDS in photos:
-        unique = _chosen_ids(photos)
-        shown: Terms = {_IDS: unique[:SHOWN_IDS]}
-        selection = Selection(statuses=(), ids=tuple(unique))
+    if _IDS in terms:
+        photo_ids = _chosen_ids(terms)
+        shown_terms: Terms = {_IDS: photo_ids[:SHOWN_IDS]}
+        selection = Selection(statuses=(), ids=tuple(photo_ids))
     else:
-        for name in photos:
+        for name in terms:
             # Photos in the trash match no other terms, so the job would silently restore nothing.
             if not find_word(name, _TRASH_TERMS):
                 raise _invalid(f"{name}: the trash has only the terms {', '.join(_TRASH_TERMS)}")
-        shown = photos
-        selection = _selection(photos, services)
+        shown_terms = terms
+        selection = _selection(terms, services)
     trashed = replace(selection, statuses=(PhotoStatus.DELETED,), restorable_after=utc_now())
-    return shown, services.stores.photos.ids(trashed)
+    return shown_terms, services.stores.photos.ids(trashed)
 
 
-async def choose_ids(photos: Terms, services: Services) -> list[str]:
-    """Return at most MAX_IDS ids: those in *photos*, or those that its terms find.
+async def choose_ids(terms: Terms, services: Services) -> list[str]:
+    """Return at most MAX_IDS ids: those that *terms* list, or those that they find.
 
     Raises InvalidRequestError if the terms find more.
     """
-    if _IDS in photos:
-        return _chosen_ids(photos)
-    found: list[str] = []
-    async for chunk in _matching_ids(_selection(photos, services), services.stores.photos):
-        found += chunk
-        if len(found) > MAX_IDS:
+    if _IDS in terms:
+        return _chosen_ids(terms)
+    photo_ids: list[str] = []
+    async for chunk in _matching_ids(_selection(terms, services), services.stores.photos):
+        photo_ids += chunk
+        if len(photo_ids) > MAX_IDS:
             raise _invalid(f"more than {MAX_IDS} photos match; add a term, such as from or folder")
-    return found
+    return photo_ids
 
 
-def _chosen_ids(photos: Terms) -> list[str]:
-    ids = photos[_IDS]
-    if len(photos) > 1:
+def _chosen_ids(terms: Terms) -> list[str]:
+    ids = terms[_IDS]
+    if len(terms) > 1:
         raise _invalid(f"{_IDS}: excludes other terms")
     if not isinstance(ids, list) or not all(isinstance(each, str) for each in ids):
         raise _invalid(f"{_IDS}: must be a list of ids")
@@ -106,6 +106,13 @@ def _selection(terms: Terms, services: Services, *, deleting: bool = False) -> S
         raise _invalid(error.reason) from None
     except InvalidRequestError as error:
         raise _invalid(error.message) from None
+    _refuse_risky_terms(query, deleting=deleting)
+    statuses = tuple(each for each in selection.statuses if each is not PhotoStatus.DELETED)
+    return replace(selection, statuses=statuses, folders=query.folder)
+
+
+def _refuse_risky_terms(query: PhotoTerms, *, deleting: bool) -> None:
+    """Raise InvalidRequestError if *query* may select photos that the user does not mean."""
     # Refuse terms that filter nothing, because they would select all photos.
     if "outdated" in query.model_fields_set and not query.outdated:
         raise _invalid("outdated: must be true or left out")
@@ -125,8 +132,6 @@ def _selection(terms: Terms, services: Services, *, deleting: bool = False) -> S
     q_is_only_term = query.model_fields_set - {"match"} == {"q"}
     if q_is_only_term and not words:
         raise _invalid("q: only excludes; add a word or another term, such as folder")
-    existing = tuple(each for each in selection.statuses if each is not PhotoStatus.DELETED)
-    return replace(selection, statuses=existing, folders=query.folder)
 
 
 async def _matching_ids(
@@ -140,16 +145,16 @@ async def _matching_ids(
     With *deleting*, only the case may differ. Otherwise a repeated deletion of the now empty folder
     ``año`` would delete the folder ``ano``.
     """
-    others = []
-    async for folder, other in _other_spellings(selection.folders, photos):
+    spellings = []
+    async for folder, spelling in _other_spellings(selection.folders, photos):
         if not deleting:
             # Drop the exact filter. ``selection.keys`` still selects the folders in any spelling.
             selection = replace(selection, folders=())
             break
-        if other.casefold() != folder.casefold():
-            raise _invalid(f"folder: no photo is in {folder!r}; did you mean {other!r}?")
-        others.append(other)
-    async for chunk in photos.ids(replace(selection, folders=(*selection.folders, *others))):
+        if spelling.casefold() != folder.casefold():
+            raise _invalid(f"folder: no photo is in {folder!r}; did you mean {spelling!r}?")
+        spellings.append(spelling)
+    async for chunk in photos.ids(replace(selection, folders=(*selection.folders, *spellings))):
         yield chunk
 
 
@@ -159,26 +164,26 @@ async def _other_spellings(
     """Yield each folder that only exists in another spelling, with that spelling."""
     for start in range(0, len(folders), _CONCURRENT_FOLDERS):
         chunk = folders[start : start + _CONCURRENT_FOLDERS]
-        others = await asyncio.gather(*(_other_spelling(folder, photos) for folder in chunk))
-        for folder, other in zip(chunk, others, strict=True):
-            if other:
-                yield folder, other
+        spellings = await asyncio.gather(*(_other_spelling(folder, photos) for folder in chunk))
+        for folder, spelling in zip(chunk, spellings, strict=True):
+            if spelling:
+                yield folder, spelling
 
 
 async def _other_spelling(folder: str, photos: ScopedPhotos) -> str | None:
     """Return how a similar folder is spelt, if *folder* itself has no photos."""
-    similar = Selection(statuses=NOT_DELETED, keys=((folder_key(folder),),))
-    found = await photos.page(similar, 1)
-    if not found:
+    in_any_spelling = Selection(statuses=NOT_DELETED, keys=((folder_key(folder),),))
+    sample_photos = await photos.page(in_any_spelling, 1)
+    if not sample_photos:
         return None
-    segments = (found[0].folder or "").split("/")
+    segments = (sample_photos[0].folder or "").split("/")
     depth = folder.count("/") + 1  # the photo may be in a subfolder
-    other = "/".join(segments[:depth])
+    spelling = "/".join(segments[:depth])
     # Compare the keys again, because the keys stored with the photo may be outdated.
-    if other == folder or folder_key(other) != folder_key(folder):
+    if spelling == folder or folder_key(spelling) != folder_key(folder):
         return None
-    exact_matches = await photos.page(replace(similar, folders=(folder,)), 1)
-    return None if exact_matches else other
+    exact_matches = await photos.page(replace(in_any_spelling, folders=(folder,)), 1)
+    return None if exact_matches else spelling
 
 
 def _parameters(terms: Terms) -> Iterator[tuple[str, str]]:

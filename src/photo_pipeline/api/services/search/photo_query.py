@@ -291,18 +291,19 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
     if query.match == ALL and not (query.label or query.color):  # this would select all photos
         raise InvalidQueryError("match: needs a label or a color")
     match_any = query.match == ANY
-    tags = tuple(map(label_names().meant_by, query.label))  # a group of alternatives per label
+    # Each label stands for a group of alternative tags.
+    tag_groups = tuple(map(label_names().meant_by, query.label))
     versions = {preset.name: preset.version for preset in services.plans.presets}
-    presets = [find_word(name, versions) or clean(name) for name in query.preset]
+    preset_names = [find_word(name, versions) or clean(name) for name in query.preset]
     # ``outdated`` compares with the current versions of the named presets, or of all presets.
-    named_or_all = presets or list(versions)
-    current_versions = {name: versions[name] for name in named_or_all if name in versions}
+    presets_to_compare = preset_names or list(versions)
+    versions_to_compare = {name: versions[name] for name in presets_to_compare if name in versions}
     words, excluded = query.words()
-    labels = {word: label_names().labels_of(word) for word in chain(words, *excluded)}
+    labels_by_word = {word: label_names().labels_of(word) for word in chain(words, *excluded)}
     # A photo needs one of the values in ``tag`` or ``colour``, but all in ``tags`` or ``colours``.
-    any_tag = tuple(chain(*tags)) if match_any else ()
+    any_tag = tuple(chain(*tag_groups)) if match_any else ()
     any_colour = query.color if match_any else ()
-    all_tags = () if match_any else tags
+    all_tags = () if match_any else tag_groups
     all_colours = () if match_any else query.color
     selection = Selection(
         statuses=query.statuses(),
@@ -321,9 +322,9 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
         fingerprint=tuple(map(str.lower, query.fingerprint)) or None,
         words=words,
         excluded=tuple(filter(None, excluded)),
-        labels={word: names for word, names in labels.items() if names},
-        keys=tuple(_keys(query, presets)),
-        outdated=current_versions if query.outdated else None,
+        labels={word: names for word, names in labels_by_word.items() if names},
+        keys=tuple(_keys(query, preset_names)),
+        outdated=versions_to_compare if query.outdated else None,
         begin=query.from_,
         end=query.to,
         taken_from=query.taken_from,

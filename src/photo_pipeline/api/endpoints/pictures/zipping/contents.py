@@ -110,17 +110,19 @@ class Zip:
         names = FileNames()
         missing: list[_Missing] = []
         stand_ins: list[str] = []  # the files that are not in the requested size
-        async with aclosing(self._members()) as found:
-            async for each in found:
-                if isinstance(each, _Missing):
-                    missing.append(each)
+        async with aclosing(self._members()) as members:
+            async for member in members:
+                if isinstance(member, _Missing):
+                    missing.append(member)
                     continue
-                with each.content:
-                    name = names.add(_name(each), each.photo.folder)
-                    if each.file.is_stand_in:
+                with member.content:
+                    name = names.add(_name(member), member.photo.folder)
+                    if member.file.is_stand_in:
                         stand_ins.append(name)
-                    yield writer.begin(name, _time(each.photo), size=each.file.size, crc=each.crc)
-                    while chunk := await _next_chunk(each.content):
+                    yield writer.begin(
+                        name, _time(member.photo), size=member.file.size, crc=member.crc
+                    )
+                    while chunk := await _next_chunk(member.content):
                         yield chunk
         if missing or stand_ins:
             text = _remarks(missing, stand_ins, len(self.photo_ids))
@@ -150,40 +152,42 @@ class Zip:
             await cancel_all(*reading)
 
     async def _take_oldest(self, reading: deque[asyncio.Task[_Prefetched]]) -> _OpenFile | _Missing:
-        ahead = await reading.popleft()
-        return await self._recheck(ahead)
+        prefetched = await reading.popleft()
+        return await self._recheck(prefetched)
 
     async def _read_ahead(self, photo_id: str, photo: Photo | None) -> _Prefetched:
         """Find the file, and read it if it is small. ``_recheck`` reports any error later."""
-        ahead = _Prefetched(photo_id, photo)
+        prefetched = _Prefetched(photo_id, photo)
         with suppress(errors.PhotoPipelineError):
             existing = _existing(photo_id, photo)
-            ahead.file = await self.find(existing)
-            if ahead.file.size <= MAX_IN_MEMORY_BYTES:
-                ahead.opened = await self._read(existing, ahead.file)
-        return ahead
+            prefetched.file = await self.find(existing)
+            if prefetched.file.size <= MAX_IN_MEMORY_BYTES:
+                prefetched.opened = await self._read(existing, prefetched.file)
+        return prefetched
 
-    async def _recheck(self, ahead: _Prefetched) -> _OpenFile | _Missing:
+    async def _recheck(self, prefetched: _Prefetched) -> _OpenFile | _Missing:
         """Return the picture that the status document allows now, or why there is none.
 
         With a slow client, the photo may have changed since its file was read ahead.
         """
-        photo = ahead.photo
+        photo = prefetched.photo
         try:
-            photo = await self.photos.get(ahead.photo_id)
-            if photo != ahead.photo or ahead.file is None:
+            photo = await self.photos.get(prefetched.photo_id)
+            if photo != prefetched.photo or prefetched.file is None:
                 return await self._find_and_read(photo)
-            return ahead.opened or await self._find_and_read(photo, ahead.file)
+            return prefetched.opened or await self._find_and_read(photo, prefetched.file)
         except _FATAL_ERRORS:
             raise
         except errors.PhotoPipelineError as error:
-            log.info("zip.left_out", photo_id=ahead.photo_id, code=error.code, error=error.message)
+            log.info(
+                "zip.left_out", photo_id=prefetched.photo_id, code=error.code, error=error.message
+            )
             reason = visible_message(error, current_end_user())
-            return _Missing(photo.filename if photo else ahead.photo_id, reason)
+            return _Missing(photo.filename if photo else prefetched.photo_id, reason)
 
-    async def _find_and_read(self, photo: Photo, found: StoredFile | None = None) -> _OpenFile:
+    async def _find_and_read(self, photo: Photo, known_file: StoredFile | None = None) -> _OpenFile:
         try:
-            file = found or await self.find(photo)
+            file = known_file or await self.find(photo)
             return await self._read(photo, file)
         except errors.MissingBlobError:  # a new run may have replaced the file
             photo = await self.photos.get(photo.id)

@@ -66,20 +66,20 @@ class ZipWriter:
 
 def _local_header(entry: _ZipEntry) -> bytes:
     """Return the header that precedes the bytes of a file (4.3.7)."""
-    large = _large_sizes(entry)
-    extra = _large_numbers(large) + _utc_time(entry.at)
-    version = _ZIP64_VERSION if large else _BASIC_VERSION
+    zip64_numbers = _large_sizes(entry)
+    extra = _zip64_field(zip64_numbers) + _utc_time_field(entry.at)
+    version = _ZIP64_VERSION if zip64_numbers else _BASIC_VERSION
     fields = pack("<4s5H3L2H", b"PK\3\4", version, *_shared_fields(entry), len(extra))
     return fields + entry.name + extra
 
 
 def _directory_header(entry: _ZipEntry) -> bytes:
     """Return the header of a file in the central directory (4.3.12)."""
-    large = _large_sizes(entry)
+    zip64_numbers = _large_sizes(entry)
     if entry.offset >= _MAX_UINT32:
-        large.append(entry.offset)
-    extra = _large_numbers(large) + _utc_time(entry.at)
-    version = _ZIP64_VERSION if large else _BASIC_VERSION
+        zip64_numbers.append(entry.offset)
+    extra = _zip64_field(zip64_numbers) + _utc_time_field(entry.at)
+    version = _ZIP64_VERSION if zip64_numbers else _BASIC_VERSION
     fields = pack(
         "<4s6H3L5H2L",
         b"PK\1\2",
@@ -153,14 +153,14 @@ def _extra_field(header_id: int, data: bytes) -> bytes:
     return pack("<HH", header_id, len(data)) + data
 
 
-def _large_numbers(numbers: list[int]) -> bytes:
+def _zip64_field(numbers: list[int]) -> bytes:
     """Return the extra field with the numbers that do not fit into 32 bits."""
     if not numbers:
         return b""
     return _extra_field(_ZIP64_EXTRA, pack(f"<{len(numbers)}Q", *numbers))
 
 
-def _utc_time(at: datetime) -> bytes:
+def _utc_time_field(at: datetime) -> bytes:
     """Return Info-ZIP's extra field with the time in UTC, because the DOS time has no zone.
 
     The field covers the years 1901 to 2106.

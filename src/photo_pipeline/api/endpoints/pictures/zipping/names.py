@@ -29,6 +29,18 @@ class FileNames:
 
     def add(self, name: str, folder: str | None = None) -> str:
         """Return the path for a file that is called *name*, in *folder*."""
+        parent = self._add_folder(folder)
+        # Shorten the name until the whole path fits, even with a number appended.
+        max_utf16_length = MAX_PATH - _MAX_NUMBER_LENGTH - _utf16_length(parent)
+        max_bytes = _MAX_NAME_LENGTH
+        short_name = _sanitize(name, max_bytes)
+        while max_bytes > _MAX_NUMBER_LENGTH and _utf16_length(short_name) > max_utf16_length:
+            max_bytes -= 1
+            short_name = _sanitize(name, max_bytes)
+        return self._unique(parent, short_name)
+
+    def _add_folder(self, folder: str | None) -> str:
+        """Return the path of *folder* with a trailing slash, or "" for the root of the ZIP."""
         parts = [_sanitize(part) for part in (folder or "").split("/") if part]
         while _utf16_length("/".join(parts)) > _MAX_FOLDER_LENGTH:
             parts.pop(0)  # drop the outermost folder
@@ -39,21 +51,16 @@ class FileNames:
             if key not in self._folders:
                 self._folders[key] = f"{self._unique(parent, part)}/"
             parent = self._folders[key]
-        # Shorten the name until the whole path fits, even with a number appended.
-        room = MAX_PATH - _MAX_NUMBER_LENGTH - _utf16_length(parent)
-        limit = _MAX_NAME_LENGTH
-        while limit > _MAX_NUMBER_LENGTH and _utf16_length(_sanitize(name, limit)) > room:
-            limit -= 1
-        return self._unique(parent, _sanitize(name, limit))
+        return parent
 
     def _unique(self, parent: str, name: str) -> str:
         """Reserve and return the path of *name* in *parent*, with a number if it is taken."""
         path = parent + name
         parsed = PurePosixPath(name)
-        wanted = _key(path)
+        unnumbered_key = _key(path)
         while _key(path) in self._used_keys:
-            self._repeats[wanted] += 1
-            number = self._repeats[wanted] + 1  # the first repeat is "name (2)"
+            self._repeats[unnumbered_key] += 1
+            number = self._repeats[unnumbered_key] + 1  # the first repeat is "name (2)"
             path = f"{parent}{parsed.stem} ({number}){parsed.suffix}"
         self._used_keys.add(_key(path))
         return path
@@ -68,17 +75,17 @@ def _utf16_length(text: str) -> int:
     return len(text.encode("utf-16-le")) // 2
 
 
-def _sanitize(name: str, limit: int = _MAX_NAME_LENGTH) -> str:
-    """Make *name* valid on Windows, macOS and Linux, and shorten it to about *limit* bytes."""
+def _sanitize(name: str, max_bytes: int = _MAX_NAME_LENGTH) -> str:
+    """Make *name* valid on Windows, macOS and Linux, and shorten it to about *max_bytes*."""
     name = _FORBIDDEN.sub("_", normalize("NFC", name)).strip(" ").rstrip(". ")
     if _DEVICE.match(name):
         name = f"_{name}"
     stem, dot, extension = name.rpartition(".")
     extension_bytes = len(extension.encode())
-    if not stem or extension_bytes > limit // 2:  # there is no extension worth keeping
-        return _cut(name, limit) or "_"
-    return _cut(stem, limit - extension_bytes) + dot + extension
+    if not stem or extension_bytes > max_bytes // 2:  # there is no extension worth keeping
+        return _cut(name, max_bytes) or "_"
+    return _cut(stem, max_bytes - extension_bytes) + dot + extension
 
 
-def _cut(text: str, length: int) -> str:
-    return text.encode()[:length].decode(errors="ignore").rstrip(". ")
+def _cut(text: str, max_bytes: int) -> str:
+    return text.encode()[:max_bytes].decode(errors="ignore").rstrip(". ")
