@@ -54,9 +54,9 @@ async def run_demo(
 ) -> int:
     """Start everything, submit *paths* or else the samples, and return the exit status."""
     paths = paths or sorted(SAMPLES.glob("*.jpg"))
-    absent = [path for path in paths if not path.exists()]
-    if absent or next(iter(PhotoFiles(paths)), None) is None:
-        raise SettingsError(f"no photos found at {', '.join(map(str, absent or paths))}")
+    missing_paths = [path for path in paths if not path.exists()]
+    if missing_paths or next(iter(PhotoFiles(paths)), None) is None:
+        raise SettingsError(f"no photos found at {', '.join(map(str, missing_paths or paths))}")
     # Later demos act like "submit --again", because the code of a stage may have changed. The first
     # demo uploads normally, so that "photo-pipeline submit" recognizes its photos.
     has_run_before = (data / "photos/originals").exists()
@@ -65,16 +65,17 @@ async def run_demo(
     print("starting RabbitMQ, MongoDB and the pipeline", file=sys.stderr)  # noqa: T201
     with stop_on_signals() as stop:
         async with _with_embedded_servers(settings, data, stop) as embedded:
-            ready: asyncio.Future[str | None] = asyncio.get_running_loop().create_future()
-            running = asyncio.create_task(
-                run_roles(roles, embedded, stop, on_ready=ready.set_result)
+            ready_url: asyncio.Future[str | None] = asyncio.get_running_loop().create_future()
+            roles_task = asyncio.create_task(
+                run_roles(roles, embedded, stop, on_ready=ready_url.set_result)
             )
             try:
-                running.add_done_callback(lambda _: ready.cancel())  # if the roles fail to start
-                await asyncio.wait([ready])
+                # Stop waiting if the roles fail to start.
+                roles_task.add_done_callback(lambda _: ready_url.cancel())
+                await asyncio.wait([ready_url])
                 status = 1
-                if not ready.cancelled():
-                    url = ready.result() or ""
+                if not ready_url.cancelled():
+                    url = ready_url.result() or ""
                     headers = settings.access.key_headers
                     status = await submit(paths, url=url, again=has_run_before, headers=headers)
                     if keep_serving and not stop.is_set():
@@ -86,22 +87,22 @@ async def run_demo(
                         await stop.wait()
             finally:
                 stop.set()
-                await running
+                await roles_task
     return status
 
 
 async def _download_first(settings: Settings) -> None:
     """Download the models that the photos would wait for, and announce the text model."""
-    found = [*problems().values(), *(model.problem() for model in nsfw_models())]
-    if ModelProblem.NOT_DOWNLOADED in found:
-        size = _megabytes(model for model in detector_models() if model.problem())
-        print(f"downloading detection models (first run only): {size} MB", file=sys.stderr)  # noqa: T201
+    model_problems = [*problems().values(), *(model.problem() for model in nsfw_models())]
+    if ModelProblem.NOT_DOWNLOADED in model_problems:
+        size_mb = _megabytes(model for model in detector_models() if model.problem())
+        print(f"downloading detection models (first run only): {size_mb} MB", file=sys.stderr)  # noqa: T201
         if failures := await download_missing_models(show_bars=True, log_failures=False):
             print(_describe_failures(failures), file=sys.stderr)  # noqa: T201
     needs_text_model = settings.work.understanding == "search"
     if needs_text_model and text_model_problem() is ModelProblem.NOT_DOWNLOADED:
-        size = _megabytes(TEXT_MODELS)
-        text = f"search by description needs another {size} MB: downloading in the background"
+        size_mb = _megabytes(TEXT_MODELS)
+        text = f"search by description needs another {size_mb} MB: downloading in the background"
         print(text, file=sys.stderr)  # noqa: T201
 
 

@@ -90,55 +90,59 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     MemoryError and the errors of ``certified``.
     """
     data = inputs[parameters.rendition]
-    image = _open(data, parameters, WORK_SIDE, ROUNDING)
-    large = _open(data, parameters, DETECTOR_SIDE) if parameters.wanted else image
+    work_image = _open(data, parameters, WORK_SIDE, ROUNDING)
+    large_image = _open(data, parameters, DETECTOR_SIDE) if parameters.wanted else work_image
 
     # Run the detectors on the photo.
-    opaque = on_grey(large)
+    opaque_large_image = on_grey(large_image)
     detectors = detectors_for(parameters)
-    found = run_detectors(opaque, parameters.wanted, detectors)
-    found.facts = with_tagged_rules(found.facts, parameters)
-    is_tagged = DetectFacts(found.facts).is_tagged
-    vector = picture_vector(opaque).astype(_FLOAT16).tobytes() if is_tagged else None
+    detections = run_detectors(opaque_large_image, parameters.wanted, detectors)
+    detections.facts = with_tagged_rules(detections.facts, parameters)
+    is_tagged = DetectFacts(detections.facts).is_tagged
+    vector = picture_vector(opaque_large_image).astype(_FLOAT16).tobytes() if is_tagged else None
 
     # Check the other views, and flag what needs a review.
-    views = other_views(inputs.get(ORIGINAL, data), data, image, parameters.edit)
+    views = other_views(inputs.get(ORIGINAL, data), data, work_image, parameters.edit)
     if logo := parameters.drawn_logo:
         logo_file = b64decode(logo.data) if logo.data else inputs[logo.rendition]
         logo_only = logo_views(logo_file)
         views = Views(views.pictures | logo_only.pictures, views.missing + logo_only.missing)
-    judge_views(views, found)
+    judge_views(views, detections)
     if parameters.review_codes and ORIGINAL in inputs:  # find codes that any rendition could show
         original = open_noted(inputs[ORIGINAL], MAX_SIDE, edit=parameters.edit).image
-        add_small_codes(on_grey(original), found)
-    add_flags(views, found, parameters, detectors, _picture_to_read(inputs, parameters))
+        add_small_codes(on_grey(original), detections)
+    add_flags(views, detections, parameters, detectors, _picture_to_read(inputs, parameters))
 
     # Make the copies with blurred faces.
-    known = [_known_faces(large, found.facts), *_faces_before_crop(inputs, parameters)]
-    copies = _blur_all({name: inputs[name] for name in parameters.blur_faces}, known, parameters)
+    known_faces = [
+        _known_faces(large_image, detections.facts),
+        *_faces_before_crop(inputs, parameters),
+    ]
+    renditions_to_blur = {name: inputs[name] for name in parameters.blur_faces}
+    copies = _blur_all(renditions_to_blur, known_faces, parameters)
     pictures, copies = _encode_copies(inputs, copies, parameters)
 
     # Measure the pixels.
-    visible = visible_mask(image)
-    flat = on_grey(image)
-    luma = flat.convert("L")
+    visible = visible_mask(work_image)
+    opaque_work_image = on_grey(work_image)
+    luma = opaque_work_image.convert("L")
     facts = {
-        **found.facts,
+        **detections.facts,
         "colours": [
             {"hex": colour.code, "share": round(colour.share, 4), "name": colour.name}
-            for colour in dominant_colours(flat, visible, parameters.colours)
+            for colour in dominant_colours(opaque_work_image, visible, parameters.colours)
         ],
         "sharpness": sharpness(luma),
         "exposure": exposure(luma, visible),
         "perceptual_hash": {"algorithm": "dhash64", "value": dhash(luma)},
         "dct_hash": {"algorithm": "phash64", "value": phash(luma)},
         FINGERPRINTS: fingerprint_views(luma, views),
-        "detectors": found.reports,
+        "detectors": detections.reports,
     }
     if copies:
         facts["blurred"] = {name: len(copy.faces) for name, copy in copies.items()}
     blur_ms = {blurred_name(name): copy.ms for name, copy in copies.items()}
-    timings_ms = {**found.timings_ms, **blur_ms}
+    timings_ms = {**detections.timings_ms, **blur_ms}
     return Output(pictures=pictures, facts=facts, timings_ms=timings_ms, vector=vector)
 
 
@@ -146,16 +150,16 @@ def check(
     inputs: Mapping[str, bytes], outputs: Mapping[str, bytes], parameters: DetectParameters
 ) -> dict[str, Receipt]:
     """Blur the inputs again, compare the stored copies with them, and return the receipts."""
-    known = _faces_before_crop(inputs, parameters)
+    known_faces = _faces_before_crop(inputs, parameters)
     expected = {}
     data = inputs.get(parameters.rendition)
     if parameters.blur_faces and data is not None:
         picture = _open(data, parameters, DETECTOR_SIDE)
-        wanted = {FACES.name: parameters.wanted[FACES.name]}
-        found = run_detectors(on_grey(picture), wanted)
-        known.insert(0, _known_faces(picture, found.facts))
+        face_detector = {FACES.name: parameters.wanted[FACES.name]}
+        detections = run_detectors(on_grey(picture), face_detector)
+        known_faces.insert(0, _known_faces(picture, detections.facts))
     sources = {name: inputs[name] for name in parameters.blur_faces if name in inputs}
-    for name, blurred in _blur_all(sources, known, parameters).items():
+    for name, blurred in _blur_all(sources, known_faces, parameters).items():
         if (copy := outputs.get(blurred_name(name))) is not None:
             metadata = _metadata(sources[name])
             expected[blurred_name(name)] = _expected(copy, metadata, blurred.image, parameters)
@@ -211,13 +215,13 @@ def _blur_all(
     renditions: Mapping[str, bytes], known: Iterable[KnownFaces], parameters: DetectParameters
 ) -> dict[str, Blurred]:
     """Blur the faces in *renditions*. Smaller renditions inherit the faces found in larger ones."""
-    sizes = {name: max(displayed_size(data)) for name, data in renditions.items()}
-    found: dict[str, Blurred] = {}
+    longest_sides = {name: max(displayed_size(data)) for name, data in renditions.items()}
+    copies: dict[str, Blurred] = {}
     all_known = [*known]
-    for name in sorted(sizes, key=lambda name: sizes[name], reverse=True):
-        found[name] = _blur(renditions[name], all_known, parameters)
-        all_known.append(KnownFaces(found[name].image.size, found[name].faces))
-    return {name: found[name] for name in renditions}
+    for name in sorted(longest_sides, key=lambda name: longest_sides[name], reverse=True):
+        copies[name] = _blur(renditions[name], all_known, parameters)
+        all_known.append(KnownFaces(copies[name].image.size, copies[name].faces))
+    return {name: copies[name] for name in renditions}
 
 
 def _blur(data: bytes, known: Iterable[KnownFaces], parameters: DetectParameters) -> Blurred:
@@ -227,22 +231,22 @@ def _blur(data: bytes, known: Iterable[KnownFaces], parameters: DetectParameters
     because the alpha channel alone can show a face.
     """
     image = open_upright(data, first_frame=True)
-    found = faces_to_hide(as_mode(image, "RGB"), parameters.blur_score)
-    faces = found.faces
-    for others in known:
-        faces += others.missed(image.size, faces)
+    opaque_search = faces_to_hide(as_mode(image, "RGB"), parameters.blur_score)
+    faces = opaque_search.faces
+    for known_faces in known:
+        faces += known_faces.missed(image.size, faces)
     hide(image, faces)
     if image.mode != "RGBA":
-        return Blurred(image, faces, found.cost_ms)
-    cost_ms = found.cost_ms
+        return Blurred(image, faces, opaque_search.cost_ms)
+    cost_ms = opaque_search.cost_ms
     for background in (GREY, *BACKGROUNDS):
-        more = faces_to_hide(on_background(image, background), parameters.blur_score)
+        background_search = faces_to_hide(on_background(image, background), parameters.blur_score)
         alpha = image.getchannel("A")
-        hide(image, more.faces)
-        hide(alpha, more.faces)
+        hide(image, background_search.faces)
+        hide(alpha, background_search.faces)
         image.putalpha(alpha)
-        faces += more.faces
-        cost_ms += more.cost_ms
+        faces += background_search.faces
+        cost_ms += background_search.cost_ms
     return Blurred(image, faces, cost_ms)
 
 
@@ -270,19 +274,19 @@ def _encode_copies(
     """Return the encoded copies with receipts, and *copies* with the faces of gain maps added."""
     pictures = []
     expected = {}
-    updated = dict(copies)
+    updated_copies = dict(copies)
     for name, blurred in copies.items():
         encoding = like(inputs[name], parameters.blur_encoding)
         metadata = _metadata(inputs[name])
         picture = encode(blurred_name(name), blurred.image, encoding, metadata.fields)
         if gain_map := gain_map_for(picture, inputs[name]):
-            updated[name] = _blur_gain_map(gain_map, blurred, parameters.blur_score)
+            updated_copies[name] = _blur_gain_map(gain_map, blurred, parameters.blur_score)
             picture = gain_map.joined_to(picture)
-        if updated[name].faces:
+        if updated_copies[name].faces:
             picture = replace(picture, edits=("c2pa.filtered",))
         pictures.append(picture)
         expected[picture.name] = _expected(picture.data, metadata, blurred.image, parameters)
-    return certified(pictures, expected), updated
+    return certified(pictures, expected), updated_copies
 
 
 def _metadata(data: bytes) -> Metadata:

@@ -86,10 +86,10 @@ def resize(
     """
     source = _read(original, parameters, texts_file)
     notes = list(source.notes)
-    largest = max(plan.longest_side for plan in source.plans)
+    longest_side = max(plan.longest_side for plan in source.plans)
     gain_maps = GainMaps(notes)
     if parameters.hdr:
-        gain_maps.find(source.data, source.image, source.light, largest, source.edit)
+        gain_maps.find(source.data, source.image, source.light, longest_side, source.edit)
 
     stills = _Stills(source, notes, gain_maps)
     pictures: dict[str, Picture] = {}
@@ -111,21 +111,21 @@ def resize(
         else:
             pictures[name] = stills.make(plan)
         expected[name] = source.expected(pictures[name].data, plan, first_frame)
-    checked = certified([pictures[name] for name in parameters.names], expected)
+    certified_pictures = certified([pictures[name] for name in parameters.names], expected)
     if parameters.size_of:  # an on-demand size needs no facts
-        return Output(pictures=checked)
+        return Output(pictures=certified_pictures)
 
-    hdr = gain_maps.facts(pictures.values())  # may also add notes
+    hdr_facts = gain_maps.facts(pictures.values())  # may also add notes
     framing = _with_saliency(source.framing, stills.whole(MIN_FRAMING_SIDE))
     facts = _facts(source, stills.smallest, notes)
     if box := parameters.watermark_box:
         facts[WATERMARK_SHARE] = shown_share(box, source.plans[0].region)
-    facts |= hdr
+    facts |= hdr_facts
     facts[FRAMING] = framing.model_dump(mode="json")
     facts |= _labels(source.upload, parameters.metadata)
     facts[EMBEDDED] = source.upload.embedded
     facts[CREDENTIALS] = source.upload.manifests.read(source.data)
-    return Output(pictures=checked, facts=facts)
+    return Output(pictures=certified_pictures, facts=facts)
 
 
 def check(
@@ -161,10 +161,10 @@ def find_framing(rendition: bytes, parameters: ResizeParameters) -> Output:
 
 def edited_original(original: bytes, edit: PhotoEdit) -> bytes:
     """Return the *edit* of *original* at its full size, made like any other rendition."""
-    whole = RenditionParameters(name=EDITED, longest_side=MAX_SIDE, quality=EDITED_QUALITY)
+    rendition = RenditionParameters(name=EDITED, longest_side=MAX_SIDE, quality=EDITED_QUALITY)
     if animation.is_animated(original):
-        whole = whole.model_copy(update={"format": "webp", "animation": "all"})
-    parameters = ResizeParameters(sizes=(), renditions=(whole,), tolerance=0, edit=edit)
+        rendition = rendition.model_copy(update={"format": "webp", "animation": "all"})
+    parameters = ResizeParameters(sizes=(), renditions=(rendition,), tolerance=0, edit=edit)
     return resize(original, parameters).pictures[0].data
 
 
@@ -319,14 +319,18 @@ class _Stills:
         rendition = plan.rendition
         source = self._source
         fields = self._source.fields(plan)
-        scaled = plan.region != WHOLE or image.size != source.displayed
+        is_resampled = plan.region != WHOLE or image.size != source.displayed
         if source.framing.graphic:
-            soft = scaled or source.may_be_scaled
-            picture = encode_graphic(rendition.name, image, rendition, fields, scaled=soft)
+            has_soft_edges = is_resampled or source.may_be_scaled
+            picture = encode_graphic(
+                rendition.name, image, rendition, fields, scaled=has_soft_edges
+            )
         else:
-            capped = rendition if scaled else no_better_than(source.data, rendition, image)
-            picture = encode_photo(rendition.name, image, capped, fields)
-        return picture if scaled else no_larger_than(source.data, picture, image, rendition, fields)
+            encoding = rendition if is_resampled else no_better_than(source.data, rendition, image)
+            picture = encode_photo(rendition.name, image, encoding, fields)
+        if is_resampled:
+            return picture
+        return no_larger_than(source.data, picture, image, rendition, fields)
 
 
 def _labels(upload: Upload, wanted: MetadataParameters) -> dict[str, Any]:
@@ -360,7 +364,8 @@ def _is_animation(original: bytes, plan: Framed, notes: list[Note]) -> bool:
     """Return whether to keep all frames; add a note if the animation is too large."""
     if plan.rendition.animation != "all" or animation.frame_count(original) == 1:
         return False
-    if animation.holdable(original, plan.size):  # all frames fit into memory
+    fits_in_memory = animation.holdable(original, plan.size)
+    if fits_in_memory:
         return True
     message = f"{plan.rendition.name} shows only the first frame: the animation is too large"
     notes.append(Note("animation_reduced", message))

@@ -54,56 +54,56 @@ def watermark(
     pictures = []
     expected = {}
     notes = []
-    marks: dict[str, dict[str, Any]] = {}
+    mark_facts: dict[str, dict[str, Any]] = {}
     facts: dict[str, Any] = {}
-    drawn: list[Choice] = []
-    for name, wanted in styles.items():
+    drawn_choices: list[Choice] = []
+    for name, preset_style in styles.items():
         data = without_gain_map(inputs[name])
         copy_name = marked_name(name)
         size = displayed_size(data)
-        choice = choose(wanted, size, photo.placeholder_values, photo.owner_logo_data)
+        choice = choose(preset_style, size, photo.placeholder_values, photo.owner_logo_data)
         style = choice.style
-        omitted = not must_mark and not is_legible(size, style)
+        is_omitted = not must_mark and not is_legible(size, style)
 
         # First try to encode only the rows that the watermark covers, and to copy the other rows.
         # That works for a JPEG made by ``resize``, unless ``encoding`` differs.
-        marked: MarkedRows | MarkedFrames | None = None if omitted else mark_rows(data, style)
+        canvas: MarkedRows | MarkedFrames | None = None if is_omitted else mark_rows(data, style)
         metadata = _metadata(name, data, photo)
         encoding = like(data, style.encoding)
-        picture = marked.encoded(copy_name, encoding, metadata.fields) if marked else None
-        if marked is None or picture is None:  # encode the whole picture instead
-            marked = unmarked(data, style) if omitted else mark_all(data, style)
-            picture = marked.encoded(copy_name, encoding, metadata.fields)
-        if marked.mark is not None:
+        picture = canvas.encoded(copy_name, encoding, metadata.fields) if canvas else None
+        if canvas is None or picture is None:  # encode the whole picture instead
+            canvas = unmarked(data, style) if is_omitted else mark_all(data, style)
+            picture = canvas.encoded(copy_name, encoding, metadata.fields)
+        if canvas.mark is not None:
             picture = replace(picture, edits=("c2pa.edited" if style.image else "c2pa.addedText",))
         if gain_map := gain_map_for(picture, inputs[name]):
-            if marked.mark is not None:
-                gain_map.cover(covering(marked.mark, marked.size))
+            if canvas.mark is not None:
+                gain_map.cover(covering(canvas.mark, canvas.size))
             picture = gain_map.joined_to(picture)
         pictures.append(picture)
-        expected[copy_name] = _expected(picture.data, marked, encoding, metadata)
+        expected[copy_name] = _expected(picture.data, canvas, encoding, metadata)
 
         # Describe the watermark in the facts.
-        if marked.mark is None:
+        if canvas.mark is None:
             message = f"{copy_name} has no watermark: the picture is too small for a legible one"
             notes.append(asdict(Note("watermark_omitted", message)))
             continue
-        marks[name] = {
-            "tone": marked.mark.tone,
-            "opacity": marked.mark.opacity,
-            "contrast": marked.mark.contrast,
-            "box": _box(marked.size, marked.mark),
+        mark_facts[name] = {
+            "tone": canvas.mark.tone,
+            "opacity": canvas.mark.opacity,
+            "contrast": canvas.mark.contrast,
+            "box": _box(canvas.size, canvas.mark),
         }
-        drawn.append(choice)
+        drawn_choices.append(choice)
         first_text = facts.setdefault("text", choice.text)
         if choice.text != first_text:
-            marks[name]["text"] = choice.text
+            mark_facts[name]["text"] = choice.text
         if choice.reasons:
             reasons = "; ".join(dict.fromkeys(choice.reasons))
             message = f"{copy_name} has a fallback watermark: {reasons}"
             notes.append(asdict(Note("watermark_fallback", message)))
-    facts["marks"] = marks
-    facts |= _personal_facts(drawn)
+    facts["marks"] = mark_facts
+    facts |= _personal_facts(drawn_choices)
     if notes:
         facts["notes"] = notes
     return Output(pictures=certified(pictures, expected), facts=facts)
@@ -124,18 +124,20 @@ def check(
 ) -> dict[str, Receipt]:
     """Watermark the inputs again, compare the stored copies with them, and return receipts."""
     expected = {}
-    for name, wanted in styles.items():
+    for name, preset_style in styles.items():
         copy_name = marked_name(name)
         source = inputs.get(name)
-        data = outputs.get(copy_name)
-        if source is None or data is None:
+        stored_copy = outputs.get(copy_name)
+        if source is None or stored_copy is None:
             continue
         source = without_gain_map(source)
         size = displayed_size(source)
-        style = choose(wanted, size, photo.placeholder_values, photo.owner_logo_data).style
-        marked = mark_rows(source, style) or mark_all(source, style)
+        style = choose(preset_style, size, photo.placeholder_values, photo.owner_logo_data).style
+        canvas = mark_rows(source, style) or mark_all(source, style)
         encoding = like(source, style.encoding)
-        expected[copy_name] = _expected(data, marked, encoding, _metadata(name, source, photo))
+        expected[copy_name] = _expected(
+            stored_copy, canvas, encoding, _metadata(name, source, photo)
+        )
     return receipts(expected)
 
 

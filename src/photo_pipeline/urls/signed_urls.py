@@ -47,8 +47,8 @@ class Signer:
         if not self.secrets:
             return f"{path}?{query}"
         expiry = str(self.expiry())
-        signed = signature(self.secrets[0], path, expiry)
-        return f"{path}?{query}&{EXPIRY}={expiry}&{SIGNATURE}={signed}"
+        digest = signature(self.secrets[0], path, expiry)
+        return f"{path}?{query}&{EXPIRY}={expiry}&{SIGNATURE}={digest}"
 
     def seconds_left(self, path: str, query: Mapping[str, str]) -> int:
         """Return how long the URL of *path* with this *query* is valid.
@@ -61,10 +61,10 @@ class Signer:
             raise InvalidSignatureError
         if not any(compare_digest(signature(each, path, expiry), sent) for each in self.secrets):
             raise InvalidSignatureError
-        left = int(expiry) - clock.unix_time()
-        if left <= 0:
+        left_s = int(expiry) - clock.unix_time()
+        if left_s <= 0:
             raise SignatureExpiredError
-        return int(left)
+        return int(left_s)
 
     def sign_again(self, text: str) -> str:
         """Replace the signatures of all URLs in *text*, if there is a secret."""

@@ -37,12 +37,12 @@ def read_response(received: bytes, *, ended: bool) -> ReceiverResponse | None:
     """
     while True:
         received = received.lstrip(b"\r\n")
-        found = _STATUS_LINE.match(received)
-        if found is None:
+        status_line = _STATUS_LINE.match(received)
+        if status_line is None:
             if b"\n" in received or ended:
                 raise ValueError("the response is not HTTP" if received else "no response")
             return None
-        status = int(found["status"])
+        status = int(status_line["status"])
         head, *rest = _END_OF_HEADERS.split(received, maxsplit=1)
         has_all_headers = bool(rest)
         body = b"".join(rest)

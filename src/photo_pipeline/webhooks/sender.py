@@ -154,7 +154,7 @@ class HttpSender:
         infos = [_address_info(address, port) for address in addresses]
         try:
             async with asyncio.timeout(CONNECT_TIMEOUT_S):
-                connected = await start_connection(
+                sock = await start_connection(
                     infos,
                     happy_eyeballs_delay=NEXT_ADDRESS_S,
                     socket_factory=partial(_checked_socket, self.allowed),
@@ -163,13 +163,13 @@ class HttpSender:
             raise
         except OSError as error:
             raise ConnectionError(f"Cannot connect: {error}") from None
-        tls = target.scheme == "https"
+        is_https = target.scheme == "https"
         await asyncio.get_running_loop().create_connection(
             lambda: call,
-            sock=connected,
-            ssl=self.tls if tls else None,
-            server_hostname=bare_host if tls else None,
-            ssl_shutdown_timeout=CLOSE_TIMEOUT_S if tls else None,
+            sock=sock,
+            ssl=self.tls if is_https else None,
+            server_hostname=bare_host if is_https else None,
+            ssl_shutdown_timeout=CLOSE_TIMEOUT_S if is_https else None,
         )
 
     async def _look_up(self, host: str, port: int) -> list[str]:

@@ -20,10 +20,12 @@ from photo_pipeline.worker.result import AttemptResult
 class Attempt:
     """The progress of a photo, including changes that are not recorded yet.
 
-    ``message`` is for the stage that the status document shows, and ``current`` is for the stage
-    that the photo has reached. They differ while the ``changes`` between these stages are not
-    recorded. ``pictures`` holds the new files to store before recording, by key. ``replaced`` holds
-    the keys of the files to delete after recording.
+    Each stage has its own work message. ``message`` names the stage that the status document shows.
+    ``latest_message`` runs ahead of it: it names the stage that the photo has reached in memory.
+    Recording the ``changes`` makes them equal again.
+
+    The new ``pictures``, by key, are stored before recording. The old files in ``keys_to_delete``
+    are deleted after recording.
     """
 
     message: WorkMessage
@@ -31,16 +33,16 @@ class Attempt:
     redelivered: bool  # an earlier consumer received the message and did not settle it
     worker: str
     detection: PendingDetection
-    replaces: bool = False  # the run processes a candidate: a new file to replace the original
-    current: WorkMessage = field(init=False)
+    is_replacement: bool = False  # the run processes a candidate: a file to replace the original
+    latest_message: WorkMessage = field(init=False)
     began: float = field(init=False)  # monotonic start of the latest stage, for the metrics
     result: AttemptResult = AttemptResult.REPEATED
     pictures: dict[str, bytes] = field(default_factory=dict)
-    replaced: set[str] = field(default_factory=set)
+    keys_to_delete: set[str] = field(default_factory=set)
     _changes: list[Change] = field(default_factory=list)
 
     def __post_init__(self) -> None:
-        self.current = self.message
+        self.latest_message = self.message
 
     @property
     def changes(self) -> Sequence[Change]:
@@ -63,8 +65,8 @@ class Attempt:
 
     def start(self) -> None:
         started = changes.stage_started(
-            self.current.stage,
-            attempt=self.current.attempt,
+            self.latest_message.stage,
+            attempt=self.latest_message.attempt,
             redelivered=self.redelivered,
             worker=self.worker,
             at=utc_now(),
@@ -74,52 +76,54 @@ class Attempt:
 
     async def finish(self, results: Results, *, stays: bool) -> None:
         """End the current stage, and start the next one if the photo *stays* in this process."""
-        stage = self.current.stage
+        stage = self.latest_message.stage
         photo = results.photo
         # A candidate's moderation verdict and search vector take effect only when it becomes the
         # original. Until then, the vector waits in the status document.
-        label = None if self.replaces else await self.detection.store_and_match(stage, results)
+        blocklist_label = None
+        if not self.is_replacement:
+            blocklist_label = await self.detection.store_and_match(stage, results)
         at = utc_now()
         self.pictures |= results.pictures
-        self.replaced |= results.replaced
-        following = self.current.forward()
+        self.keys_to_delete |= results.replaced
+        next_message = self.latest_message.forward()
 
         # ``detection`` calls this function again to build the same change with a verdict.
-        make_done = partial(
+        make_done_change = partial(
             changes.stage_done,
             stage,
             recipe=photo.stages[stage].recipe,
             renditions=photo.stages[stage].renditions,
             facts=photo.stages[stage].facts,
-            next_stage=following.stage if following and not stays else None,
+            next_stage=next_message.stage if next_message and not stays else None,
             moves=photo.moves,
             first_run=photo.run == 1,
-            attempt=self.current.attempt,
+            attempt=self.latest_message.attempt,
             worker=self.worker,
             at=at,
         )
-        done = make_done()
-        if not self.replaces:
-            self.detection.add_stage(stage, results, make_done, label)
+        done_change = make_done_change()
+        if not self.is_replacement:
+            self.detection.add_stage(stage, results, make_done_change, blocklist_label)
         elif stage == DETECT:
-            done = replace(done, sets={**done.sets, "vector": results.vector})
-        self._changes.append(done)
+            done_change = replace(done_change, sets={**done_change.sets, "vector": results.vector})
+        self._changes.append(done_change)
 
-        if following is None:
+        if next_message is None:
             # The last stage ends the run. But if old files must be deleted, or a candidate must be
             # swapped in, the consumer does that first and then ends the run.
-            if not self.replaced and not self.replaces:
+            if not self.keys_to_delete and not self.is_replacement:
                 self._changes.append(changes.photo_done(at=at, run=photo.run))
         elif stays:
-            self.current = following
+            self.latest_message = next_message
             self.start()
 
     def mark_saved(self) -> set[str]:
         """Forget the saved changes and pictures; return the keys of the files to delete."""
-        replaced = self.replaced
-        self.replaced = set()
-        self.message = self.current
+        keys_to_delete = self.keys_to_delete
+        self.keys_to_delete = set()
+        self.message = self.latest_message
         self._changes = []
         self.pictures = {}
         self.detection.clear()
-        return replaced
+        return keys_to_delete

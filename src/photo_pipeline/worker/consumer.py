@@ -110,11 +110,11 @@ class StageConsumer:
     async def _advance(self, attempt: Attempt) -> AttemptResult:
         """Take the photo through its stages, from wherever an earlier attempt has left it."""
         photo = await self._begin(attempt)
-        if attempt.replaces and not photo.pending_candidate:
+        if attempt.is_replacement and not photo.pending_candidate:
             # The candidate is already swapped in or given up, so at most the clean-up is left.
             await self._end_replacement(attempt)
             return attempt.result
-        if attempt.replaces and self.name in first_message(photo).remaining:
+        if attempt.is_replacement and self.name in first_message(photo).remaining:
             # The candidate has not passed an earlier stage: a worker of an older release, which
             # knows no candidates, has skipped it. The role ``reconcile`` resumes at that stage.
             return AttemptResult.OBSOLETE
@@ -145,8 +145,8 @@ class StageConsumer:
         if not attempt.redelivered:
             return photo
         photo = await self._save(attempt)
-        running = attempt.stage_status(photo) is StageStatus.RUNNING
-        if running and photo.stages[self.name].unended > MAX_STARTS:
+        is_running = attempt.stage_status(photo) is StageStatus.RUNNING
+        if is_running and photo.stages[self.name].unended > MAX_STARTS:
             raise errors.CrashLoopError(f"started {MAX_STARTS} times without finishing or failing")
         return photo
 
@@ -158,21 +158,21 @@ class StageConsumer:
             raise missing_model_error
         # Only a first attempt runs several stages, so that a retry shows which stage is at fault.
         if message.attempt == 1 and not attempt.redelivered:
-            runnable = self.runner.stages.keys() - self.pauses.stages
+            runnable_stages = self.runner.stages.keys() - self.pauses.stages
             if missing_model_error:
-                runnable.discard(DETECT)
-            stages += takewhile(lambda stage: stage in runnable, message.remaining)
-        if not attempt.replaces:
+                runnable_stages.discard(DETECT)
+            stages += takewhile(lambda stage: stage in runnable_stages, message.remaining)
+        if not attempt.is_replacement:
             photo = await attempt.detection.prepare(photo)
         async with aclosing(self.runner.run(photo, stages)) as run:
             for stage in stages:
-                last = stage == stages[-1]
+                is_last = stage == stages[-1]
                 with self.metrics.stage_running.labels(stage).track_inprogress():
-                    results = await self._next(run, attempt, last=last)
+                    results = await self._next(run, attempt, last=is_last)
                 attempt.result = AttemptResult.REUSED if results.reused else AttemptResult.DONE
-                if not last:  # __call__ counts the last stage
+                if not is_last:  # __call__ counts the last stage
                     self._count(attempt, attempt.result)
-                await attempt.finish(results, stays=not last)
+                await attempt.finish(results, stays=not is_last)
 
     async def _next(
         self, run: AsyncGenerator[Results, None], attempt: Attempt, *, last: bool
@@ -229,7 +229,7 @@ class StageConsumer:
             if message is not None:
                 await self.recorder.publisher.work(message, trace=attempt.trace)
                 return
-            if attempt.replaces:
+            if attempt.is_replacement:
                 await self._end_replacement(attempt)
                 return
             if photo.status is PhotoStatus.PROCESSING:
@@ -260,7 +260,7 @@ class StageConsumer:
         return AttemptResult.OBSOLETE
 
     def _count(self, attempt: Attempt, result: AttemptResult) -> None:
-        stage = attempt.current.stage
+        stage = attempt.latest_message.stage
         self.metrics.stage_attempts.labels(stage, result).inc()
         self.metrics.stage_seconds.labels(stage).observe(time.monotonic() - attempt.began)
 

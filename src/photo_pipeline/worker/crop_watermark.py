@@ -45,23 +45,23 @@ async def watermarked_crop(
     parameters = _crop_parameters(picture, source.format)
     parameters["watermark_box"] = None if picture.unwatermarked else _common_box(photo, box)
     source_data = await blobs.read(source.key)
-    cropped = await run(Step(RESIZE, parameters), {ORIGINAL: source_data})
-    (crop,) = cropped.pictures
-    shown_share = cropped.facts.get(WATERMARK_SHARE, 0)  # how much of the watermark the crop shows
+    resize_output = await run(Step(RESIZE, parameters), {ORIGINAL: source_data})
+    (crop,) = resize_output.pictures
+    shown_share = resize_output.facts.get(WATERMARK_SHARE, 0)  # 1 is the whole watermark
     if shown_share == 1:
         return crop.data
 
-    fields = vars(style) | await _drawn_content(photo, name, style, owners)
-    fields["renditions"] = (crop.name,)
-    fields["encoding"] = Encoding()
+    overrides = vars(style) | await _drawn_content(photo, name, style, owners)
+    overrides["renditions"] = (crop.name,)
+    overrides["encoding"] = Encoding()
     # With this setting, the stage draws the watermark even if the crop is too small to read it.
-    fields["unmarked"] = "withheld"
+    overrides["unmarked"] = "withheld"
     if shown_share:  # a part of the first watermark remains, so draw the new one elsewhere
-        fields["position"] = "top-right" if "bottom" in style.position else "bottom-right"
-    crop_preset = preset.model_copy(update=fields)
+        overrides["position"] = "top-right" if "bottom" in style.position else "bottom-right"
+    crop_preset = preset.model_copy(update=overrides)
     step = Step(WATERMARK, crop_preset.model_dump(mode="json"))
-    watermarked = await run(step, {crop.name: crop.data})
-    return watermarked.pictures[0].data
+    watermark_output = await run(step, {crop.name: crop.data})
+    return watermark_output.pictures[0].data
 
 
 def _common_box(photo: Photo, box: Sequence[float]) -> Box:
@@ -119,8 +119,8 @@ async def _drawn_content(
     and moderation has not seen the new one.
     """
     date = photo.taken_at or photo.created_at.isoformat()
-    values = {"year": date[:4]}
-    fields: dict[str, Any] = {"placeholder_values": values}
+    placeholders = {"year": date[:4]}
+    fields: dict[str, Any] = {"placeholder_values": placeholders}
     text = photo.watermarking.drawn_texts[name]
     digest = photo.watermarking.owner_logo
     if text is None:  # the watermark is a logo
@@ -130,5 +130,5 @@ async def _drawn_content(
         # Pass the text as the value of a placeholder. The stage then wraps its lines, but does not
         # expand any braces in it.
         fields["text"] = "{creator}"
-        values["creator"] = text
+        placeholders["creator"] = text
     return fields

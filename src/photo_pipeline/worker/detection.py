@@ -28,9 +28,9 @@ class PendingDetection:
     vectors: Vectors
     blocklist: MongoBlocklist
     # Each finished stage that can change the verdict, with the arguments of ``add_stage``.
-    _finished: list[tuple[str, Results, Callable[..., Change]]] = field(default_factory=list)
-    _assumed: Moderation | None = None  # the verdict that the update expects to find
-    _judged: dict[str | None, Change] = field(default_factory=dict)  # the final change, by stage
+    _finished_stages: list[tuple[str, Results, Callable[..., Change]]] = field(default_factory=list)
+    _expected_verdict: Moderation | None = None  # the verdict that the update expects to find
+    _final_changes: dict[str | None, Change] = field(default_factory=dict)  # by stage
 
     async def prepare(self, photo: Photo) -> Photo:
         """Return *photo* as its stages should see it: if its vector is lost, detection runs again.
@@ -56,14 +56,14 @@ class PendingDetection:
     ) -> None:
         """Compute the verdict after *stage*; *done* builds the change that ends the stage."""
         if stage == DETECT or (stage == WATERMARK and not results.reused):
-            self._finished.append((stage, results, done))
+            self._finished_stages.append((stage, results, done))
             self._judge(results.photo.moderation, blocklist_label)
 
     async def adopt_decision(self, stored: Photo) -> bool:
         """If the verdict of *stored* has changed during the run, judge again and return True."""
-        if not self._finished or self._assumed == stored.moderation:
+        if not self._finished_stages or self._expected_verdict == stored.moderation:
             return False
-        _, results, _ = self._finished[-1]
+        _, results, _ = self._finished_stages[-1]
         decision = {"moderation": stored.moderation, "timeline": stored.timeline}
         photo = results.photo.model_copy(update=decision)
         self._judge(stored.moderation, await label_to_hold(photo, self.blocklist))
@@ -74,14 +74,14 @@ class PendingDetection:
 
         Each stage sees the verdict of the stage before it.
         """
-        self._assumed = moderation
+        self._expected_verdict = moderation
         verdict_is_set = False
-        for stage, results, done in self._finished:
+        for stage, results, make_change in self._finished_stages:
             if stage == DETECT:
-                change = done(moderation=moderation, blocklist_label=blocklist_label)
+                change = make_change(moderation=moderation, blocklist_label=blocklist_label)
             else:
                 photo = results.photo.model_copy(update={"moderation": moderation})
-                change = with_new_watermark(done(), photo, results.earlier_facts or {})
+                change = with_new_watermark(make_change(), photo, results.earlier_facts or {})
             # All changes form one update. Only the first change that sets a verdict can expect the
             # stored verdict; later changes build on a verdict that is not stored yet.
             if verdict_is_set:
@@ -90,18 +90,19 @@ class PendingDetection:
                 verdict_is_set = True
                 verdict = change.sets["moderation"]
                 moderation = verdict and Moderation.model_validate(verdict)
-            self._judged[stage] = change
+            self._final_changes[stage] = change
 
     def with_verdicts(self, changes: Sequence[Change]) -> list[Change]:
         """Return *changes*, with the verdict added to each change that ends a judged stage."""
-        return [
-            self._judged.get(each.stage, each) if each.stage_status is StageStatus.DONE else each
-            for each in changes
-        ]
+        result = []
+        for change in changes:
+            ends_stage = change.stage_status is StageStatus.DONE
+            result.append(self._final_changes.get(change.stage, change) if ends_stage else change)
+        return result
 
     def clear(self) -> None:
-        self._finished = []
-        self._judged = {}
+        self._finished_stages = []
+        self._final_changes = {}
 
 
 async def store_vector(results: Results, vectors: Vectors) -> None:

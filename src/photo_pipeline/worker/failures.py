@@ -69,9 +69,9 @@ class Failures:
         event = "stage.retrying" if is_retry else "stage.postponed"
         log.warning(event, code=reason.code, error=reason.message, delay_s=delay_s)
         if is_retry:  # a postponement does not show in the status document
-            result = await self._record(attempt, changes.stage_retrying, reason, error)
-            if result is not None:
-                return result
+            early_result = await self._record(attempt, changes.stage_retrying, reason, error)
+            if early_result is not None:
+                return early_result
         message = attempt.message.again(attempt=retry.attempt, crashes=retry.crashes)
         await self.publisher.work(message, delay_s=delay_s, trace=attempt.trace)
         return retry.result
@@ -82,11 +82,11 @@ class Failures:
         An earlier worker may have done any of these steps before it died.
         """
         log.error("stage.failed", code=reason.code, error=reason.message)
-        if attempt.replaces:
+        if attempt.is_replacement:
             # Only the candidate has failed: the new file that was to replace the photo's original.
             # That file will be deleted, so a dead letter could not be replayed.
-            failed = candidate_failed(reason, attempt.message.stage)
-            recorded = await self.recorder.apply(attempt, *attempt.pending_start, failed)
+            change = candidate_failed(reason, attempt.message.stage)
+            recorded = await self.recorder.apply(attempt, *attempt.pending_start, change)
             if recorded.applied:
                 # Publish the message again. Its consumer sees the failure, and ends the run.
                 await self.publisher.work(attempt.message, trace=attempt.trace)
@@ -97,14 +97,14 @@ class Failures:
             return AttemptResult.UNHANDLED
 
         with suppress(errors.UnknownPhotoError):  # then there is no status to record
-            if result := await self._record(attempt, changes.stage_failed, reason, error):
-                return result
+            if early_result := await self._record(attempt, changes.stage_failed, reason, error):
+                return early_result
             stage = attempt.message.stage
             cause = fingerprint(stage, reason.code, origin_of(error))
-            failed = changes.photo_failed(
+            change = changes.photo_failed(
                 reason, stage, fingerprint=cause, at=utc_now(), run=attempt.message.run
             )
-            recorded = await self.recorder.apply(attempt, failed)
+            recorded = await self.recorder.apply(attempt, change)
             await self.recorder.publish_outcome(attempt, recorded.photo)
         await self._dead_letter(attempt, error)
         return AttemptResult.FAILED

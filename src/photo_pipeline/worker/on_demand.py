@@ -10,7 +10,7 @@ import time
 from collections.abc import Mapping
 from contextlib import aclosing, suppress
 from dataclasses import dataclass, field, replace
-from typing import Any, Final, Never
+from typing import Any, Final, NamedTuple, Never
 
 import structlog
 from cachetools import LRUCache
@@ -47,6 +47,11 @@ FLOOD_SIZES: Final = 50
 In a flood, the pauses end only after FLOOD_S without uploads."""
 
 
+class _WaitingSize(NamedTuple):
+    arrived_at: float
+    cost: float
+
+
 @dataclass(frozen=True, slots=True)
 class Sizes:
     """Take requests from RabbitMQ at once, before they expire, and make the sizes one by one.
@@ -60,7 +65,7 @@ class Sizes:
     uses: MongoSizeUses
     owners: MongoOwners | None = None
     worker: str = ""
-    waiting: dict[SizeMessage, tuple[float, float]] = field(default_factory=dict)  # arrival, cost
+    waiting: dict[SizeMessage, _WaitingSize] = field(default_factory=dict)
     _arrival: asyncio.Event = field(default_factory=asyncio.Event)
     _framings: LRUCache[str, Mapping[str, Any] | None] = field(
         default_factory=lambda: LRUCache(MAX_FRAMINGS)
@@ -71,7 +76,7 @@ class Sizes:
             request = SizeMessage.decode(delivery.body)
             size = Size.parse(request.size) or Size()
             cost = max(size.pixels / MIN_PIXELS, 1)
-            self.waiting.setdefault(request, (time.monotonic(), cost))
+            self.waiting.setdefault(request, _WaitingSize(time.monotonic(), cost))
             self._arrival.set()
         if len(self.waiting) > MAX_WAITING:
             largest = max(self.waiting, key=self._cost)
@@ -79,8 +84,7 @@ class Sizes:
         return Settlement.ACK
 
     def _cost(self, request: SizeMessage) -> float:
-        _, cost = self.waiting[request]
-        return cost
+        return self.waiting[request].cost
 
     def _most_urgent(self, now: float) -> SizeMessage:
         """Small sizes overtake large ones, but the waiting time keeps large ones from starving."""
@@ -93,7 +97,7 @@ class Sizes:
     async def run(self) -> Never:
         """Make the waiting sizes, the most urgent first, with pauses for uploads."""
         pool = self.executor.pools[RESIZE]
-        resume_at = 0.0  # when the current pause ends
+        pause_ends_at = 0.0
         while True:
             await self._arrival.wait()
             busy_since = time.monotonic()
@@ -104,15 +108,16 @@ class Sizes:
                 is_flood = len(self.waiting) > FLOOD_SIZES or now - busy_since > FLOOD_S
                 quiet_s = FLOOD_S if is_flood else QUIET_S
                 uploads_have_stopped = now - pool.last_upload_at > quiet_s
-                if uploads_have_stopped or resume_at < now:
-                    resume_at = now
+                if uploads_have_stopped or pause_ends_at < now:
+                    pause_ends_at = now
                 credit_s = CREDIT_S / self._cost(request)
-                if resume_at - now > credit_s:
+                pause_left_s = pause_ends_at - now
+                if pause_left_s > credit_s:
                     await asyncio.sleep(0.1)  # then choose again
                 else:
                     await self._try(request)
                     work_s = pool.other_work_s - work_before_s
-                    resume_at += work_s / SHARE
+                    pause_ends_at += work_s / SHARE
             self._arrival.clear()
 
     async def _try(self, request: SizeMessage) -> None:
@@ -138,8 +143,13 @@ class Sizes:
 
         # The photo may have been deleted or edited while the size was made.
         current_photo = await self.photos.get(photo.id)
-        current = _requested_picture(current_photo, request)
-        if not current or size_key(current) != key or current.photo.last_edit != photo.last_edit:
+        current_picture = _requested_picture(current_photo, request)
+        is_outdated = (
+            not current_picture
+            or size_key(current_picture) != key
+            or current_picture.photo.last_edit != photo.last_edit
+        )
+        if is_outdated:
             await self.blobs.delete(key)  # the cleanup after a deletion or edit may have missed it
         else:  # make room again, because another worker may have stored a size meanwhile
             await make_room(photo, key, len(data), self.blobs, self.uses)

@@ -187,14 +187,18 @@ async def change_job(url: str, headers: Headers, job_id: str, state: str) -> int
 
 def _row(job: Json) -> Sequence[Sequence[str]]:
     terms = ", ".join(f"{name}={_format_term(value)}" for name, value in job["photos"].items())
-    end = job["finished_at"] or job["ends_at"]  # ``ends_at`` is an estimate
-    estimate_prefix = "about " if end and not job["finished_at"] else ""
+    if job["finished_at"]:
+        end = minute(job["finished_at"])
+    elif job["ends_at"]:
+        end = f"about {minute(job['ends_at'])}"
+    else:
+        end = "-"
     began = job.get("begins_at") or job["created_at"]
     return (
         (job["id"], _describe_state(job)),
         (job["action"], terms or "all"),
         (f"{job['total'] - job['left']} of {job['total']}", str(job["failed"])),
-        (minute(began), f"{estimate_prefix}{minute(end)}" if end else "-"),
+        (minute(began), end),
     )
 
 

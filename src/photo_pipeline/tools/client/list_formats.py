@@ -51,35 +51,38 @@ class _Header(NamedTuple):
 def read_entries(file: Iterator[str]) -> Iterator[Entry]:
     """Yield the entries in the lines of *file*; raise ValueError if the whole list is unusable."""
     lines = chain([next(file, "").removeprefix(_BOM)], file)
-    numbered = enumerate(lines, 1)
-    # Read ahead to detect the format. ``head`` begins after any blank lines and comments.
-    head: list[tuple[int, str]] = []
-    for number, line in numbered:
-        is_comment = line.startswith(_COMMENT_PREFIXES) and not _PHOTO.search(line)
-        if line.strip() and not is_comment:
-            head = [(number, line), *islice(numbered, MAX_TITLE_LINES)]
-            break
+    unread_lines = enumerate(lines, 1)
+    head = _read_head(unread_lines)  # read ahead to detect the format
     head_lines = [line for _, line in head]
     first_line = head_lines[0].strip() if head_lines else ""
-    text = (line for _, line in chain(head, numbered))  # the head again, then all other lines
+    all_lines = (line for _, line in chain(head, unread_lines))
 
     if "\0" in first_line:
-        yield from _numbered_entries(filter(None, _split_at_nul(text)))
+        yield from _numbered_entries(filter(None, _split_at_nul(all_lines)))
         return
     if first_line.startswith("[") or first_line == "{":  # one JSON document, not JSON Lines
-        values = _parse_json("".join(text))
+        values = _parse_json("".join(all_lines))
         yield from _numbered_entries(values if isinstance(values, list) else [values])
         return
     is_json_lines = first_line.startswith("{")
     header = None if is_json_lines else _find_header(head_lines)
     if header is not None:
         header_number, _ = head[header.line_index]
-        table_lines = islice(text, header.line_index, None)
+        table_lines = islice(all_lines, header.line_index, None)
         yield from _table_entries(table_lines, header.separator, header_number)
     else:
-        for number, line in chain(head, numbered):
+        for number, line in chain(head, unread_lines):
             if clean(line):
                 yield _entry(f"line {number}", _parse_line, line.rstrip("\r\n"))
+
+
+def _read_head(numbered_lines: Iterator[tuple[int, str]]) -> list[tuple[int, str]]:
+    """Skip leading blank lines and comments; consume and return the lines that may be a header."""
+    for number, line in numbered_lines:
+        is_comment = line.startswith(_COMMENT_PREFIXES) and not _PHOTO.search(line)
+        if line.strip() and not is_comment:
+            return [(number, line), *islice(numbered_lines, MAX_TITLE_LINES)]
+    return []
 
 
 def _entry(position: str, parse: Callable[..., str | Mapping[str, Any]], *raw: Any) -> Entry:
@@ -169,14 +172,14 @@ def _find_header(lines: Sequence[str]) -> _Header | None:
             continue
         separator = declared_separator or max(_SEPARATORS, key=line.count)
         names = next(csv.reader([repair_encoding(line)], delimiter=separator), [])
-        known = {find_word(name, _COLUMNS) for name in names} - {None}
+        known_columns = {find_word(name, _COLUMNS) for name in names} - {None}
         mentions_photo = _PHOTO.search(line)
-        has_location_column = not known.isdisjoint(LOCATIONS)
+        has_location_column = not known_columns.isdisjoint(LOCATIONS)
         if has_location_column and (index == 0 or not mentions_photo):
             return _Header(index, separator)
         if mentions_photo:
             break
-        if known and len(names) > 1:
+        if known_columns and len(names) > 1:
             has_header_without_location = True
     if declared_separator or has_header_without_location:
         raise ValueError(NEEDS_HEADER)

@@ -88,7 +88,7 @@ class Server:
         waited_s = 0.0
         progress_at_s = 0.0
         last_cpu_s = 0.0
-        last_size = log_size(launch)
+        last_log_bytes = log_size(launch)
         while waited_s < MAX_START_S:
             with suppress(TimeoutError):
                 async with asyncio.timeout(PROGRESS_INTERVAL_S):
@@ -96,11 +96,11 @@ class Server:
                 status = process.returncode
                 return None if status is None else exit_problem(launch, status)
             waited_s += PROGRESS_INTERVAL_S
-            size = log_size(launch)
+            log_bytes = log_size(launch)
             cpu_s = cpu_time_s(self._leader) if self._leader else 0.0
-            if size != last_size or cpu_s - last_cpu_s >= MIN_PROGRESS_CPU_S:
+            if log_bytes != last_log_bytes or cpu_s - last_cpu_s >= MIN_PROGRESS_CPU_S:
                 progress_at_s = waited_s
-                last_size = size
+                last_log_bytes = log_bytes
                 last_cpu_s = cpu_s
             elif waited_s - progress_at_s >= MAX_STALLED_S:
                 return f"did not start: no progress for {MAX_STALLED_S:g} s"
@@ -165,8 +165,11 @@ async def start_on_free_ports(
         try:
             await server.start()
         except EmbeddedServerError:
+            if attempts == PORT_ATTEMPTS:
+                raise
             # Our server has exited, so a port that is still taken belongs to another process.
-            if attempts == PORT_ATTEMPTS or all(map(ports.is_free, launch.ports)):
+            lost_a_port = not all(map(ports.is_free, launch.ports))
+            if not lost_a_port:
                 raise
         else:
             return server

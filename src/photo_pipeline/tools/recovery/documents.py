@@ -27,15 +27,14 @@ from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
 
 async def wait_for_new_files(photos: Photos, blobs: Blobs) -> None:
     """Wait until the originals without a document are too old to be uploads in progress."""
-    unknown = {id_ async for id_, _ in unknown_photos(photos, blobs, any_age=True)}
-    if not unknown:
+    unknown_ids = {id_ async for id_, _ in unknown_photos(photos, blobs, any_age=True)}
+    if not unknown_ids:
         return
-    old_enough = {id_ async for id_, _ in unknown_photos(photos, blobs)}
-    if new := unknown - old_enough:
+    old_ids = {id_ async for id_, _ in unknown_photos(photos, blobs)}
+    if recent_ids := unknown_ids - old_ids:
         seconds = inventory.MIN_AGE.total_seconds()
-        message = (
-            f"waiting {seconds:.0f} s, because {len(new)} stored photos may still be uploading"
-        )
+        count = len(recent_ids)
+        message = f"waiting {seconds:.0f} s, because {count} stored photos may still be uploading"
         print(message, file=sys.stderr)  # noqa: T201
         await asyncio.sleep(seconds + 1)  # S3 rounds times to seconds
 
@@ -47,12 +46,12 @@ async def create_documents(
     photos = takedowns.stores.photos
     blobs = takedowns.blobs
     plans = takedowns.plans()
-    chosen = plans.presets.named(preset)
+    chosen_preset = plans.presets.named(preset)
     created = 0
     failed = 0
     async for photo_id, key in unknown_photos(photos, blobs):
         try:
-            photo = await _photo_of(photo_id, key, blobs, chosen, plans, settings)
+            photo = await _photo_of(photo_id, key, blobs, chosen_preset, plans, settings)
         except (BadInputError, MissingBlobError) as error:
             print(f"{key}: {error.message}", file=sys.stderr)  # noqa: T201
             failed += 1

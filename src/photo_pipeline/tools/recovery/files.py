@@ -40,15 +40,15 @@ class ReplacedFiles:
 async def replace_files(photos: Photos, blobs: Blobs, archive: Blobs | None) -> ReplacedFiles:
     """Copy missing originals, and start runs for missing renditions; ``reconcile`` queues them."""
     replaced = ReplacedFiles()
-    async for photo, missing in incomplete_photos(photos, blobs):
+    async for photo, missing_keys in incomplete_photos(photos, blobs):
         if (await photos.get(photo.id)).revision != photo.revision:
             continue  # deleted or processed again meanwhile, so its old files are gone
-        if photo.original in missing:
+        if photo.original in missing_keys:
             if archive is None or not await _copy_original(photo, archive, blobs):
                 replaced.lost.append(photo)
                 continue
             replaced.originals += 1
-        missing_renditions = missing - {photo.original}
+        missing_renditions = missing_keys - {photo.original}
         if photo.status is PhotoStatus.DONE and missing_renditions:
             change = await _run_again(photo, blobs)
             result = await photos.apply(photo.id, photo.run, change)
@@ -79,15 +79,17 @@ async def _run_again(photo: Photo, blobs: Blobs) -> Change:
     stored = await read_edit(photo.id, blobs)
     if stored is None or (photo.last_edit and stored.at <= photo.last_edit.at):
         return rerun(photo, preset=preset, pipeline=pipeline, from_stage=None, at=at)
-    edited = with_edit(photo, stored.edit, moved_focal_point(photo, stored.edit), at=stored.at)
-    return run_edited(photo, edited, preset=preset, pipeline=pipeline, at=at)
+    edited_photo = with_edit(
+        photo, stored.edit, moved_focal_point(photo, stored.edit), at=stored.at
+    )
+    return run_edited(photo, edited_photo, preset=preset, pipeline=pipeline, at=at)
 
 
 async def incomplete_photos(photos: Photos, blobs: Blobs) -> AsyncIterator[tuple[Photo, set[str]]]:
     """Yield each photo whose files are missing or have the wrong size, with their keys."""
     async for page in all_photos(photos, NOT_DELETED):
-        found = await asyncio.gather(*(incomplete_files(photo, blobs) for photo in page))
-        for photo, files in zip(page, found, strict=True):
+        files_per_photo = await asyncio.gather(*(incomplete_files(photo, blobs) for photo in page))
+        for photo, files in zip(page, files_per_photo, strict=True):
             if files:
                 yield photo, set(files)
 

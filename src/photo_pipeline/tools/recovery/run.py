@@ -53,22 +53,25 @@ async def recover(
     async with open_database(settings.store.mongo_url) as database:
         await synchronize_clock(database)
         blobs = await open_verified(settings.store.storage_url, PHOTOS, database)
-        others: list[str] = []  # other databases that use this storage
+        other_dbs: list[str] = []  # other databases that use this storage
         if not yes:
-            others = await other_databases(blobs, await MongoStorageRecords(database).find())
-        missing = MissingTakedowns(mongo_stores(database), blobs, shared=bool(others))
+            other_dbs = await other_databases(blobs, await MongoStorageRecords(database).find())
+        missing = MissingTakedowns(mongo_stores(database), blobs, shared=bool(other_dbs))
         # To skip a deletion, add a later takedown record that restores the photo.
-        undoing = await undoing_records(missing, skip_deletions) if skip_deletions else []
+        restore_records = await undoing_records(missing, skip_deletions) if skip_deletions else []
         if dry_run:
-            assumed = {record.subject: record for record in undoing}
+            assumed = {record.subject: record for record in restore_records}
             lines = await describe_recovery(replace(missing, assumed=assumed))
             print("\n".join(lines))  # noqa: T201
             return 0
-        await record_takedowns(undoing, blobs)  # so that no later recovery repeats these deletions
+        # Store the records, so that no later recovery repeats the skipped deletions.
+        await record_takedowns(restore_records, blobs)
         if skip_deletions:
             await stop_deleting_jobs(missing.stores.jobs, skip_deletions)
         takedowns = await _takedown_recovery(settings, database, missing)
-        return await _repair(settings, database, takedowns, preset, others, skipped=len(undoing))
+        return await _repair(
+            settings, database, takedowns, preset, other_dbs, skipped=len(restore_records)
+        )
 
 
 async def _takedown_recovery(
@@ -95,13 +98,13 @@ async def _repair(
     database: Database,
     takedowns: TakedownRecovery,
     preset: str | None,
-    others: Sequence[str],
+    other_dbs: Sequence[str],
     *,
     skipped: int,
 ) -> int:
     """Run the repairs, print their results, and return the exit status.
 
-    *others* names the other databases that use this storage. *skipped* counts skipped deletions.
+    *other_dbs* names other databases that use this storage. *skipped* counts skipped deletions.
     """
     photos = takedowns.stores.photos
     blobs = takedowns.blobs
@@ -111,18 +114,18 @@ async def _repair(
     await takedowns.sources.note_recovery()
     # Repeat takedowns first, so that later steps recreate nothing that was taken down.
     owners_erased = await takedowns.repeat_owner_erasures()
-    repeated = await takedowns.repeat_all()
-    removed = await remove_deleted_files(photos, blobs)
+    takedowns_repeated = await takedowns.repeat_all()
+    photos_removed = await remove_deleted_files(photos, blobs)
     # A storage from an older backup lacks takedown records. Make reconcile write them again.
     await MongoBookmark(database, BOOKMARK).reset()
-    if preset is not None and others:
+    if preset is not None and other_dbs:
         raise WrongStorageError(
-            f"the photo storage belongs to another database too ({'; '.join(others)}), and "
+            f"the photo storage belongs to another database too ({'; '.join(other_dbs)}), and "
             f"PHOTO_MONGO_URL names {database.name}. Correct it; or, if the other database is "
             "lost and its photos belong here, run again with --yes"
         )
 
-    if not others:  # in a shared storage, unknown parts may belong to another database's uploads
+    if not other_dbs:  # in a shared storage, unknown parts may belong to another database
         await remove_lost_upload_parts(takedowns.sources, blobs)
     replaced = await replace_files(photos, blobs, archive)
     without_vector = await replace_vectors(photos)
@@ -130,14 +133,16 @@ async def _repair(
     # Recount usage: a dump reads collections one by one, so its counts may be inconsistent.
     await OwnerUsage(database).invalidate()
 
-    created = 0
-    failed = 0
-    unknown = 0
+    documents_created = 0
+    unreadable_photos = 0
+    without_document = 0
     await wait_for_new_files(photos, blobs)
     if preset is not None:
-        created, failed = await create_documents(takedowns, settings, preset=preset)
+        documents_created, unreadable_photos = await create_documents(
+            takedowns, settings, preset=preset
+        )
     else:
-        unknown = len([photo async for photo in unknown_photos(photos, blobs)])
+        without_document = len([photo async for photo in unknown_photos(photos, blobs)])
     # Record that the database has all takedowns again. Do this last: the roles then resume work.
     await TakedownCount(blobs, database).catch_up()
 
@@ -150,18 +155,20 @@ async def _repair(
     results = {
         "deletions skipped": skipped,
         "owner erasures reapplied": owners_erased,
-        "takedowns reapplied": repeated,
+        "takedowns reapplied": takedowns_repeated,
         "photos held for review because their preset is unknown": len(takedowns.unknown_presets),
-        "deleted photos whose files were removed again": removed,
+        "deleted photos whose files were removed again": photos_removed,
         "originals copied from the archive": replaced.originals,
         "photos to reprocess because renditions were missing": replaced.runs,
         "photos to reprocess because their vector was missing": without_vector,
         "photos whose original is lost": len(replaced.lost),
-        "status documents created": created,
-        "stored photos that cannot be read": failed,
-        "stored photos without a status document; create them with --preset NAME": unknown,
+        "status documents created": documents_created,
+        "stored photos that cannot be read": unreadable_photos,
+        "stored photos without a status document; create them with --preset NAME": without_document,
     }
-    found = [f"{what}: {count}" for what, count in results.items() if count]
-    print("\n".join(found or ["nothing to recover"]))  # noqa: T201  # the result
-    has_problems = replaced.lost or failed or unknown or takedowns.unknown_presets
+    lines = [f"{what}: {count}" for what, count in results.items() if count]
+    print("\n".join(lines or ["nothing to recover"]))  # noqa: T201  # the result
+    has_problems = (
+        replaced.lost or unreadable_photos or without_document or takedowns.unknown_presets
+    )
     return 1 if has_problems else 0

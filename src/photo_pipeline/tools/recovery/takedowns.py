@@ -81,36 +81,36 @@ class TakedownRecovery:
         for photo_id in erasure.details.photo_ids:
             by_shard[shard_of(photo_id)].append(photo_id)
         for shard, photo_ids in by_shard.items():
-            records = await list_takedowns(shard, self.blobs)
-            erased = {}
+            history_by_photo = await list_takedowns(shard, self.blobs)
+            records_to_check = {}
             for photo_id in photo_ids:
-                history = records.get(photo_id, ())
+                history = history_by_photo.get(photo_id, ())
                 # Skip a photo that got a new owner during this erasure: it has a SPARED record.
                 spared = takedowns.latest(history, TakedownKind.SPARED)
                 if spared is not None and spared.at >= erasure.at:
                     continue
                 photo_erasure = Takedown(subject=photo_id, kind=TakedownKind.ERASED, at=erasure.at)
-                erased[photo_id] = [photo_erasure]
+                records_to_check[photo_id] = [photo_erasure]
                 if takedowns.latest(history, TakedownKind.PRESERVED):
                     # A preservation may postpone the erasure, and the photo may not have a status
                     # document yet. Store the erasure's record, so that later steps find it.
-                    await record_takedowns(erased[photo_id], self.blobs)
-                    erased[photo_id] += history
-            await self.repeat(await self.missing.among(erased))
+                    await record_takedowns(records_to_check[photo_id], self.blobs)
+                    records_to_check[photo_id] += history
+            await self.repeat(await self.missing.among(records_to_check))
 
     async def _disown(self, owner: str) -> None:
         """Remove an erased *owner* from the photos that were transferred before the erasure."""
         photos = self.stores.photos
-        decide = partial(self._without_owner, owner)
+        remove_owner = partial(self._without_owner, owner)
         # A photo that the backup has in the trash may have been restored, and then transferred.
-        deleted = Selection(statuses=(PhotoStatus.DELETED,), owners=(owner,))
-        async for photo_ids in photos.ids(deleted):
+        deleted_photos = Selection(statuses=(PhotoStatus.DELETED,), owners=(owner,))
+        async for photo_ids in photos.ids(deleted_photos):
             for photo_id in photo_ids:
                 missing = await self.missing.of_photo(photo_id)
                 await self.repeat([each for each in missing if each.kind is TakedownKind.RESTORED])
         async for photo_ids in photos.ids(Selection(statuses=NOT_DELETED, owners=(owner,))):
             for photo_id in photo_ids:
-                await update_photo(photos, photo_id, decide)
+                await update_photo(photos, photo_id, remove_owner)
 
     async def _without_owner(self, owner: str, photo: Photo) -> list[Change]:
         if photo.owner != owner or photo.status is PhotoStatus.DELETED:
@@ -146,8 +146,8 @@ class TakedownRecovery:
 
     async def repeat(self, records: Sequence[Takedown]) -> int:
         """Repeat the takedowns of photos in *records*, in order; return how many."""
-        if erased := [each.subject for each in records if each.kind is TakedownKind.ERASED]:
-            await self.stores.erasures.erase_job_terms(erased)
+        if erased_ids := [each.subject for each in records if each.kind is TakedownKind.ERASED]:
+            await self.stores.erasures.erase_job_terms(erased_ids)
         records = [each for each in records if not await self._awaits_document(each)]
         for record in records:
             if record.kind in takedowns.REMOVALS:
@@ -190,24 +190,29 @@ class TakedownRecovery:
 
         photo = (await update_photo(stores.photos, record.subject, decide)).photo
         if record.kind is not TakedownKind.DELETED:
-            is_full_erasure = record.kind is TakedownKind.ERASED  # else only the owner's own data
-            scope = ErasureScope.ALL if is_full_erasure else ErasureScope.OWNER_DATA
-            if await stores.photos.retention.defer_erasure(photo, scope):
-                return  # the photo is preserved, and will be erased when the preservation ends
-            await empty_trash(photo, stores.photos, self.blobs)
-            await stores.photos.vectors.remove(photo.id, photo.run)
-            await stores.dead_letters.erase([photo.id], utc_now())
-            await stores.erasures.erase_case_files(photo)
-            erasure = Erasure(
-                job=NO_JOB,
-                by_owner=not is_full_erasure,
-                batch=photo.erasure.batch if photo.erasure else photo.batch,
-                in_archive=is_full_erasure and self.had_archive,
-            )
-            owner = None if is_full_erasure else photo.owner
-            erased = photo.model_copy(update={"owner": owner, "erasure": erasure})
-            await stores.erasures.erase_photo(erased, erasure)
-            await stores.erasures.finish(erased, complete=True)
+            await self._erase(photo, record)
+
+    async def _erase(self, photo: Photo, record: Takedown) -> None:
+        """Remove the personal data of the deleted *photo*, as the erasure *record* requires."""
+        stores = self.stores
+        is_full_erasure = record.kind is TakedownKind.ERASED  # else only the owner's own data
+        scope = ErasureScope.ALL if is_full_erasure else ErasureScope.OWNER_DATA
+        if await stores.photos.retention.defer_erasure(photo, scope):
+            return  # the photo is preserved, and will be erased when the preservation ends
+        await empty_trash(photo, stores.photos, self.blobs)
+        await stores.photos.vectors.remove(photo.id, photo.run)
+        await stores.dead_letters.erase([photo.id], utc_now())
+        await stores.erasures.erase_case_files(photo)
+        erasure = Erasure(
+            job=NO_JOB,
+            by_owner=not is_full_erasure,
+            batch=photo.erasure.batch if photo.erasure else photo.batch,
+            in_archive=is_full_erasure and self.had_archive,
+        )
+        owner = None if is_full_erasure else photo.owner
+        erased_photo = photo.model_copy(update={"owner": owner, "erasure": erasure})
+        await stores.erasures.erase_photo(erased_photo, erasure)
+        await stores.erasures.finish(erased_photo, complete=True)
 
     async def _change_blocklist(self, record: Takedown) -> None:
         if record.kind is TakedownKind.UNBLOCKED:
@@ -223,7 +228,7 @@ class TakedownRecovery:
     async def _restrict(self, record: Takedown) -> None:
         stores = self.stores
         details = record.details
-        planned = self._planned(details.preset, details.preset_version)
+        planned = self._find_preset(details.preset, details.preset_version)
 
         async def decide(photo: Photo) -> list[Change]:
             if not takedowns.lacks_restriction(photo, record):
@@ -239,28 +244,30 @@ class TakedownRecovery:
             await stores.purges.owe(record.subject, record.at)
             await self.sources.note_takedown(record.subject, record.at)
 
-    def _planned(self, name: str | None, version: str | None) -> PlannedPreset | None:
+    def _find_preset(self, name: str | None, version: str | None) -> PlannedPreset | None:
         for preset in self.plans().presets:
             if (preset.name, preset.version) == (name, version):
                 return PlannedPreset(preset=preset, pipeline=self.plans().stages_of(preset))
         return None
 
     async def _changes(self, record: Takedown, photo: Photo) -> list[Change]:
-        changes = await self._repetition(record, photo)
+        changes = await self._changes_by_kind(record, photo)
         return [restoring.keeping_takedown_time(photo, each) for each in changes]
 
-    async def _repetition(self, record: Takedown, photo: Photo) -> list[Change]:
+    async def _changes_by_kind(self, record: Takedown, photo: Photo) -> list[Change]:
         blocklist = self.stores.blocklist
-        if record.kind is TakedownKind.RESTORED and takedowns.lacks_restore(photo, record):
+        if record.kind is TakedownKind.RESTORED:
+            if not takedowns.lacks_restore(photo, record):
+                return []
             label = await label_to_hold(undeleted(photo), blocklist)
             return restoring.repeated_restore(photo, record, label)
-        if record.kind is TakedownKind.RESTORED or not takedowns.lacks_change(photo, record):
+        if not takedowns.lacks_change(photo, record):
             return []
         if record.kind is TakedownKind.EDITED:
             label = await label_to_hold(photo, blocklist)
             return [restoring.repeated_edit(photo, record, label, at=utc_now())]
         if record.kind is TakedownKind.REPLACED:
-            file = await self._replacement(photo, record)
+            file = await self._new_original(photo, record)
             replacement = restoring.repeated_replacement(
                 photo,
                 record,
@@ -274,7 +281,7 @@ class TakedownRecovery:
         label = await find_label(photo, partial(blocklist.label_of, ignore=photo.id))
         return [restoring.repeated_verdict(photo, record, label)]
 
-    async def _replacement(self, photo: Photo, record: Takedown) -> OriginalFile:
+    async def _new_original(self, photo: Photo, record: Takedown) -> OriginalFile:
         """Return the original that the replacement *record* has put in place.
 
         If that file is lost, return a file with a key that does not exist, because the replaced
@@ -287,8 +294,8 @@ class TakedownRecovery:
             for source in await self.archive.keys_under(archived_originals(photo, subfolder)):
                 target = f"{folder}/{PurePosixPath(source).name}"
                 await copy_from_archive(self.archive, source, self.blobs, target, sha256=None)
-        lost = OriginalFile(**vars(photo) | {"original": f"{folder}/lost"})
-        return await self._read_file(folder) or lost
+        lost_file = OriginalFile(**vars(photo) | {"original": f"{folder}/lost"})
+        return await self._read_file(folder) or lost_file
 
     async def _files_in_between(self, photo: Photo, last: Takedown) -> list[OriginalFile]:
         """Return the stored files of the replacements since the backup, except the *last*."""

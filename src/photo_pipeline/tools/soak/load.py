@@ -43,16 +43,18 @@ async def connect_all(urls: Sequence[str], stack: AsyncExitStack) -> list[Client
     Raises UnreachableError if one does not respond in time.
     """
     deadline = asyncio.get_running_loop().time() + START_TIMEOUT_S
-    services: list[Client] = []
-    while len(services) < len(urls):  # retry each URL until its replica has started
-        next_url = urls[len(services)]
+    return [await _connect(url, stack, deadline) for url in urls]
+
+
+async def _connect(url: str, stack: AsyncExitStack, deadline: float) -> Client:
+    """Retry until the replica at *url* has started, or the event loop's time passes *deadline*."""
+    while True:
         try:
-            services.append(await stack.enter_async_context(connected(next_url)))
+            return await stack.enter_async_context(connected(url))
         except UnreachableError:
             if asyncio.get_running_loop().time() > deadline:
                 raise
             await asyncio.sleep(START_POLL_S)
-    return services
 
 
 async def upload_all(plan: Plan, folder: Path, services: Sequence[Client], load: Load) -> None:

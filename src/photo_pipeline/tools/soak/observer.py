@@ -30,16 +30,16 @@ async def wait_until_finished(pipeline: RunningPipeline, load: Load, patience_s:
     """
     loop = asyncio.get_running_loop()
     received = pipeline.received
-    end = loop.time() + MAX_DURATION_S
-    patience_end = loop.time() + patience_s
-    seen = received.outcomes
-    while loop.time() < min(patience_end, end):
+    final_deadline = loop.time() + MAX_DURATION_S
+    progress_deadline = loop.time() + patience_s
+    outcomes_seen = received.outcomes
+    while loop.time() < min(progress_deadline, final_deadline):
         with suppress(RetryableError):
             if await _is_finished(pipeline, load):
                 return True
-        if received.outcomes != seen:
-            patience_end = loop.time() + patience_s
-            seen = received.outcomes
+        if received.outcomes != outcomes_seen:
+            progress_deadline = loop.time() + patience_s
+            outcomes_seen = received.outcomes
         await asyncio.sleep(POLL_S)
     return False
 
@@ -74,7 +74,7 @@ async def _messages(pipeline: RunningPipeline) -> dict[str, int]:
     """Return the number of messages in each queue, including the dead letter queue."""
     queues = [queue.name for queue in pipeline.topology.queues]
     counts = await count_messages(pipeline.link, queues)
-    return {name: found.ready for name, found in counts.items()}
+    return {name: count.ready for name, count in counts.items()}
 
 
 async def read_evidence(pipeline: RunningPipeline, load: Load, planned: int) -> Evidence:

@@ -80,12 +80,12 @@ class ReceivedEvents:
 
 def soak_topology(settings: BrokerSettings) -> Topology:
     topology = build_topology(Names(), retry_delays_s=settings.retry_delays_s)
-    own = Queue(
+    outcome_queue = Queue(
         name=NAME,
         bindings=(Binding(Names().outcomes, ""),),
         arguments={"x-queue-type": "quorum", "x-delivery-limit": DELIVERY_LIMIT},
     )
-    return replace(topology, queues=(*topology.queues, own))
+    return replace(topology, queues=(*topology.queues, outcome_queue))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -128,7 +128,7 @@ async def running_pipeline(
         received = ReceivedEvents()
         topology = soak_topology(settings.broker)
         # The queue is durable, so events published while the connection is down arrive later.
-        counting = consuming(
+        consumer_context = consuming(
             settings.broker.amqp_url,
             NAME,
             received,
@@ -137,18 +137,18 @@ async def running_pipeline(
             limits=LIMITS,
             writable=lambda _: asyncio.sleep(0),  # a no-op check: this consumer publishes nothing
         )
-        consumer = await stack.enter_async_context(counting)
+        consumer = await stack.enter_async_context(consumer_context)
         link = consumer.link
         database = await stack.enter_async_context(open_database(settings.store.mongo_url))
         await link.channel(START_TIMEOUT_S)  # all queues are declared now
-        settled = asyncio.create_task(asyncio.sleep(SETTLING_S))
+        settling_timer = asyncio.create_task(asyncio.sleep(SETTLING_S))
         ports = free_ports(REPLICAS)
         processes = {**roles_by_name, "subscribers": "subscribers"}
-        running = running_fleet(processes, environment, ports, folder / "logs")
-        fleet = await stack.enter_async_context(running)
+        fleet_context = running_fleet(processes, environment, ports, folder / "logs")
+        fleet = await stack.enter_async_context(fleet_context)
         services = await connect_all([f"http://127.0.0.1:{port}" for port in ports], stack)
         await _wait_for_consumers(link)
-        await settled
+        await settling_timer
         await blobs.write(PROBE_KEY, b"byte")
         yield RunningPipeline(
             servers=servers,
@@ -193,7 +193,7 @@ async def _wait_for_consumers(link: Link) -> None:
             while True:
                 with suppress(RetryableError):
                     counts = await count_messages(link, queues)
-                    if all(found.consumers >= REPLICAS for found in counts.values()):
+                    if all(count.consumers >= REPLICAS for count in counts.values()):
                         return
                 await asyncio.sleep(READY_POLL_S)
     raise EmbeddedServerError(f"the workers did not start within {START_TIMEOUT_S:g} s")

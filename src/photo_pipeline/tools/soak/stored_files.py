@@ -39,13 +39,15 @@ async def scan(
 
     Deletes temporary files. May raise BlobUnavailableError.
     """
-    found = {photo.id: await _damages(blobs, photo, uploads) for photo in photos.values()}
+    damages_by_photo = {
+        photo.id: await _damages(blobs, photo, uploads) for photo in photos.values()
+    }
     referenced = {key for photo in photos.values() for key in recorded_files(photo)}
     unreferenced = []
     interrupted = []
-    later = utc_now() + timedelta(days=1)  # a cutoff that includes every file
+    cutoff = utc_now() + timedelta(days=1)  # includes every file
     for shard in SHARDS:
-        async for photo_id, keys in blobs.aged(shard, before=later):
+        async for photo_id, keys in blobs.aged(shard, before=cutoff):
             document = photos.get(photo_id)
             if document is not None and document.status not in ENDED:
                 continue  # a stage stores its files before it records them
@@ -57,21 +59,21 @@ async def scan(
                 else:
                     unreferenced.append(key)
     return FileDifferences(
-        damaged={photo_id: damages for photo_id, damages in found.items() if damages},
+        damaged={photo_id: damages for photo_id, damages in damages_by_photo.items() if damages},
         unreferenced=unreferenced,
         interrupted=interrupted,
-        temporary=await blobs.drop_stale(before=later),
+        temporary=await blobs.drop_stale(before=cutoff),
     )
 
 
 async def _damages(blobs: Blobs, photo: Photo, uploads: Mapping[str, str]) -> list[str]:
-    found = []
+    damages = []
     if photo.id in uploads and uploads[photo.id] != photo.sha256:
-        found.append("the SHA-256 in the document is not that of the upload")
+        damages.append("the SHA-256 in the document is not that of the upload")
     for key, recorded in recorded_files(photo).items():
         try:
             if hashlib.sha256(await blobs.read(key)).hexdigest() != recorded.sha256:
-                found.append(f"{key} is damaged")
+                damages.append(f"{key} is damaged")
         except MissingBlobError:
-            found.append(f"{key} is missing")
-    return found
+            damages.append(f"{key} is missing")
+    return damages

@@ -63,13 +63,13 @@ class UploadedPhotos:
         # A folder from a list must match exactly. A folder derived from the path depends on the
         # command's argument, so only its end must match. Without a folder, any folder matches.
         is_explicit_folder = folder and not source.derived_folder
-        same_folder = is_same_name if is_explicit_folder else _overlap
+        folders_match = is_same_name if is_explicit_folder else _overlap
         matches = []
         for photo in photos:
             is_candidate = (
                 any(is_same_name(photo["filename"], stored_name(name)) for name in names)
                 and find_word(identity["preset"], [photo["preset"]])
-                and same_folder(photo.get("folder"), folder)
+                and folders_match(photo.get("folder"), folder)
                 and self._is_available(photo["id"], source.name)
             )
             if not is_candidate:  # checked first, because _match may send a request
@@ -79,6 +79,12 @@ class UploadedPhotos:
                 if match.is_from_folder and match.is_complete:
                     break  # no other photo can rank higher
 
+        return self._assign_best(matches, source, notify)
+
+    def _assign_best(
+        self, matches: Sequence["_Match"], source: Source, notify: Callable[[str], None]
+    ) -> str | None:
+        """Assign the best usable photo among *matches* to *source*, and return its id."""
         for match in sorted(matches, key=lambda each: each.rank, reverse=True):
             if match.is_usable and self.assign(match.id, source.name):
                 return match.id
@@ -164,10 +170,10 @@ async def _match(
     """Compare a search result with *source*; return None if it lacks an *identity* value."""
     parent = plain_folder(printable(str(PurePosixPath(source.name).parent)))
     is_from_folder = bool(summary.get("folder")) and _overlap(summary["folder"], parent)
-    own = own_metadata(source)
-    shared: set[str] = set()  # the metadata names that both the source and the photo have
-    equal_values = 0
-    if own or identity.keys() & {"metadata", "alt_text", "focal_point"}:
+    source_metadata = own_metadata(source)
+    shared_names: set[str] = set()  # the metadata names that both the source and the photo have
+    equal_count = 0
+    if source_metadata or identity.keys() & {"metadata", "alt_text", "focal_point"}:
         photo = await service.status(summary["id"])
         point = parse_point(identity.get("focal_point", ""))
         required_metadata = json.loads(identity.get("metadata") or "{}")
@@ -178,14 +184,17 @@ async def _match(
         )
         if not has_identity_values:
             return None
-        shared = own.keys() & photo.metadata.keys()
+        shared_names = source_metadata.keys() & photo.metadata.keys()
         # Compare as text, because a table has "7" where JSON has 7.
-        equal_values = sum(_as_text(own[name]) == _as_text(photo.metadata[name]) for name in shared)
+        equal_count = sum(
+            _as_text(source_metadata[name]) == _as_text(photo.metadata[name])
+            for name in shared_names
+        )
     return _Match(
         summary["id"],
-        is_complete=equal_values == len(own),
+        is_complete=equal_count == len(source_metadata),
         is_from_folder=is_from_folder,
-        is_compatible=equal_values == len(shared),
+        is_compatible=equal_count == len(shared_names),
     )
 
 

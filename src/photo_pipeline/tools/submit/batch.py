@@ -204,34 +204,50 @@ class _Batch:
 
     async def _follow(self, index: int, source: Source, uploaded: client.Uploaded) -> SubmitResult:
         """Return the result of an upload; upload again if its earlier photo no longer exists."""
+        while (result := await self._follow_once(index, source, uploaded)) is None:
+            new_upload = await self._upload(index, source, deleted_id=uploaded.id)
+            if isinstance(new_upload, SubmitResult):  # the upload has failed
+                return new_upload
+            uploaded = new_upload
+        return result
 
-        def report(progress: Progress) -> None:
-            saving = self.options.save is not None and progress.phase is Ending.DONE
-            self._report(index, replace(progress, phase=Phase.SAVING) if saving else progress)
+    async def _follow_once(
+        self, index: int, source: Source, uploaded: client.Uploaded
+    ) -> SubmitResult | None:
+        """Return the result of an upload, or None if the file must be uploaded again."""
+        report = partial(self._report_before_saving, index)
+        change = PhotoChange.NEW
+        if uploaded.repeated:  # an earlier upload created the photo
+            update = await refresh(self.service, source, uploaded, self.options, report)
+            if isinstance(update, SubmitResult):  # the update has failed
+                return update
+            change = PhotoChange.UPDATED if update.changed else PhotoChange.UNCHANGED
 
         get_result = await_outcome if self.options.waits else confirm
-        while True:  # repeats only after a missing photo has been uploaded again
-            change = PhotoChange.NEW
-            if uploaded.repeated:  # an earlier upload created the photo
-                updated = await refresh(self.service, source, uploaded, self.options, report)
-                if isinstance(updated, SubmitResult):
-                    return updated
-                change = PhotoChange.UPDATED if updated.changed else PhotoChange.UNCHANGED
-            result = await get_result(self.service, source, uploaded, self.options, report)
-            result = replace(result, change=change)
-            # A deleted photo leaves a tombstone, so an unknown photo never existed here or is lost.
-            is_lost = result.error is not None and result.error.code == UnknownPhotoError.code
-            is_missing = is_lost or result.status is Ending.DELETED
-            if not (uploaded.repeated and is_missing):
-                break
-            if is_lost:
-                report(Progress(notice=_LOST_NOTICE))
-            elif self.options.journal is not None:  # with a journal, a deleted photo stays deleted
-                return replace(result, status=Ending.KNOWN, error=None)
-            again = await self._upload(index, source, deleted_id=uploaded.id)
-            if isinstance(again, SubmitResult):
-                return again
-            uploaded = again
+        result = await get_result(self.service, source, uploaded, self.options, report)
+        result = replace(result, change=change)
+
+        # A deleted photo leaves a tombstone, so an unknown photo never existed here or is lost.
+        is_unknown = result.error is not None and result.error.code == UnknownPhotoError.code
+        if uploaded.repeated and is_unknown:
+            report(Progress(notice=_LOST_NOTICE))
+            return None
+        if uploaded.repeated and result.status is Ending.DELETED:
+            if self.options.journal is None:
+                return None
+            # With a journal, a deleted photo stays deleted.
+            return replace(result, status=Ending.KNOWN, error=None)
+        return await self._save(index, source, uploaded, result)
+
+    def _report_before_saving(self, index: int, progress: Progress) -> None:
+        """Report *progress*, but show a finished photo as SAVING if its download follows."""
+        if self.options.save is not None and progress.phase is Ending.DONE:
+            progress = replace(progress, phase=Phase.SAVING)
+        self._report(index, progress)
+
+    async def _save(
+        self, index: int, source: Source, uploaded: client.Uploaded, result: SubmitResult
+    ) -> SubmitResult:
         if self.options.save is None:
             return result
         async with self.downloads:
@@ -249,8 +265,10 @@ class _Batch:
                 self.service, self.fetcher, source, self.options, report, deleted_id=deleted_id
             )
             if isinstance(uploaded, client.Uploaded):
-                accepted = SubmitResult(file=source.display_location, photo_id=uploaded.id)
-                self.queue.results[index] = accepted
+                provisional_result = SubmitResult(
+                    file=source.display_location, photo_id=uploaded.id
+                )
+                self.queue.results[index] = provisional_result
             else:
                 await self._detect_outage(uploaded)
         return uploaded

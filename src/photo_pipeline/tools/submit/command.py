@@ -81,11 +81,7 @@ async def submit(
         json_list = stack.enter_context(closing(JsonList())) if as_json else None
         results = _Results(json_list, photos.base, service_url)
         if not await asyncio.to_thread(_any_exists, photos):
-            missing = [photo.display_location for photo in islice(photos, MAX_LISTED)] or paths
-            not_found = f"no photos found at {', '.join(map(str, missing))}"
-            print_message(err, not_found if missing else "no files or folders given")
-            if skipped := photos.skipped.describe():
-                print_message(err, skipped)
+            _report_no_photos(err, photos, paths)
             results.print(out)
             return NOTHING_TO_UPLOAD
 
@@ -111,7 +107,7 @@ async def submit(
         stop = stack.enter_context(stopping_on_signals())
         try:
             with showing_progress(err, total) if err.is_terminal else nullcontext() as show:
-                started = await submit_each(
+                started_count = await submit_each(
                     photos,
                     options,
                     results.add,
@@ -130,7 +126,8 @@ async def submit(
             return 1
 
         if stop.reason is not None and photos.are_countable:
-            for index, source in islice(enumerate(photos), started, None):  # files not yet started
+            remaining_files = islice(enumerate(photos), started_count, None)
+            for index, source in remaining_files:
                 results.add(
                     index, SubmitResult(file=source.display_location, status=Ending.INTERRUPTED)
                 )
@@ -166,6 +163,16 @@ class _Results:
     def print_summary(self, console: Console, skipped: int) -> None:
         if self.json is None:
             print_message(console, self.tally.summary(skipped))
+
+
+def _report_no_photos(console: Console, photos: PhotoFiles, paths: Sequence[Path | str]) -> None:
+    missing_files = [photo.display_location for photo in islice(photos, MAX_LISTED)]
+    if locations := missing_files or paths:
+        print_message(console, f"no photos found at {', '.join(map(str, locations))}")
+    else:
+        print_message(console, "no files or folders given")
+    if skip_summary := photos.skipped.describe():
+        print_message(console, skip_summary)
 
 
 def _with_messages(console: Console, watch: Watch | None) -> Watch:

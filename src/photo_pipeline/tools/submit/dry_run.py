@@ -60,15 +60,15 @@ async def dry_run(
         input_list = stack.enter_context(standard_input()) if listed else None
         photos = PhotoFiles(paths, input_list, exclude, include_private=include_private)
         lines = _Lines(console.standard_output().file, photos.base, as_json)
-        earlier = None
+        earlier_imports = None
         if not again:
             try:
                 opening = _open_earlier_imports(url, headers, SubmitOptions(fields or {}), journal)
-                earlier = await stack.enter_async_context(opening)
+                earlier_imports = await stack.enter_async_context(opening)
             except UnreachableError as error:
                 _notify(f"earlier imports are not checked: {error.message}")
         for photo in photos.search(partial(lines.add, Action.SKIPPED)):
-            action, reason = await _predict(photo, earlier)
+            action, reason = await _predict(photo, earlier_imports)
             lines.add(action, photo.display_location, reason, photo.sidecar)
     lines.end()
     if without_json := photos.skipped.describe_without_json():
@@ -120,23 +120,29 @@ class _EarlierImports:
     async def compare(self, source: Source) -> tuple[Action, str]:
         """Return the action for *source* and its reason. Raises OSError."""
         photo_id = self.options.journal and self.options.journal.photo_id(source)
-        if photo_id:  # check that the service still has the journal's photo
-            try:
-                photo = await self.service.status(photo_id)
-                if photo.status is PhotoStatus.DELETED:
-                    return Action.UNCHANGED, "deleted since its import"
-            except RefusedError as error:
-                if error.problem_code == UnknownPhotoError.code:
-                    return Action.NEW, ""
-                # If the key may not read photos, trust the journal.
-                if error.problem_code != MissingScopeError.code:
-                    raise
-        elif not isinstance(source.location, Path):
+        if photo_id:
+            return await self._compare_journal_photo(source, photo_id)
+        if not isinstance(source.location, Path):
             return Action.NEW, "not downloaded, so not compared"
-        else:
-            photo_id = await self._find(source, source.location)
-            if not photo_id:
+        if photo_id := await self._find(source, source.location):
+            return await self._compare_values(source, photo_id)
+        return Action.NEW, ""
+
+    async def _compare_journal_photo(self, source: Source, photo_id: str) -> tuple[Action, str]:
+        """Check that the service still has the journal's photo, then compare its values."""
+        try:
+            photo = await self.service.status(photo_id)
+            if photo.status is PhotoStatus.DELETED:
+                return Action.UNCHANGED, "deleted since its import"
+        except RefusedError as error:
+            if error.problem_code == UnknownPhotoError.code:
                 return Action.NEW, ""
+            if error.problem_code != MissingScopeError.code:
+                raise
+            # The key may not read photos, so trust the journal.
+        return await self._compare_values(source, photo_id)
+
+    async def _compare_values(self, source: Source, photo_id: str) -> tuple[Action, str]:
         changes = await update(
             self.service, source, photo_id, self.options.journal, _notify, dry_run=True
         )

@@ -54,12 +54,12 @@ class Records:
                     self._offsets[short_hash(record[SOURCE])] = offset
                     yield record
                 offset += len(line)
-        last_line = line
-        if last_line.endswith(b"\n"):
-            return
+        if not line.endswith(b"\n"):
+            self._remove_incomplete_line(line, offset - len(line))
+
+    def _remove_incomplete_line(self, last_line: bytes, last_line_offset: int) -> None:
         # The path may name an unrelated file. Truncate it only if it has a record, or if its only
         # line begins like a record. A power failure can leave NUL bytes at the end of that line.
-        last_line_offset = offset - len(last_line)
         beginning = last_line.rstrip(b"\0")[: len(_RECORD_START)]
         is_partial_first_record = last_line_offset == 0 and _RECORD_START.startswith(beginning)
         if self._offsets or is_partial_first_record:

@@ -43,12 +43,14 @@ async def update(
 
     The photo keeps the values that *source* lacks, and those that were edited in the service.
     """
-    changed = False
+    metadata_changed = False
     try:
         # Merge the metadata first. Correcting the texts marks the photo as edited, which the merge
         # would mistake for a user's edit.
-        changed = await _merge_metadata(service, source, photo_id, journal, notify, dry_run=dry_run)
-        texts = await _correct_texts(service, source, photo_id, notify, dry_run=dry_run)
+        metadata_changed = await _merge_metadata(
+            service, source, photo_id, journal, notify, dry_run=dry_run
+        )
+        text_update = await _correct_texts(service, source, photo_id, notify, dry_run=dry_run)
     except RefusedError as error:
         if error.problem_code == MissingScopeError.code:
             notify(f"{_NOT_UPDATED}: {error.message}")
@@ -57,8 +59,8 @@ async def update(
         elif error.problem_code not in (UnknownPhotoError.code, PhotoDeletedError.code):
             raise
         # A missing or deleted photo is no error here: the caller sees it in the status.
-        return Update(changed)
-    return Update(changed or texts.changed, texts.renditions_outdated)
+        return Update(metadata_changed)
+    return Update(metadata_changed or text_update.changed, text_update.renditions_outdated)
 
 
 async def _merge_metadata(
@@ -115,20 +117,19 @@ def _merged_metadata(
     The service does not record who set a value, but the journal records the imported values.
     Without a journal, a value is replaced only if the photo was never edited.
     """
-    imported: Mapping[str, Any] = journal.metadata(source) if journal else {}
+    last_import: Mapping[str, Any] = journal.metadata(source) if journal else {}
     never_edited = all(entry.type is not EventType.PHOTO_EDITED for entry in photo.timeline)
     merged = dict(photo.metadata)
-    kept = []
+    conflicting_fields = []
     for name, value in own_metadata(source).items():
-        is_equal_or_imported = merged.get(name) in (value, imported.get(name))
+        is_equal_or_imported = merged.get(name) in (value, last_import.get(name))
         if never_edited or is_equal_or_imported:
             merged[name] = value
         else:
-            kept.append(f"metadata.{name}")
-    if kept:
-        notify(
-            f"{source.display_location}: kept possible edits made in the service: {', '.join(kept)}"
-        )
+            conflicting_fields.append(f"metadata.{name}")
+    if conflicting_fields:
+        names = ", ".join(conflicting_fields)
+        notify(f"{source.display_location}: kept possible edits made in the service: {names}")
     return merged
 
 

@@ -142,11 +142,11 @@ async def upload(
     except JournalError:
         raise
     except Exception as error:  # noqa: BLE001  # any other error concerns this file alone
-        failed = _failed(source.display_location, _explain(error), report)
+        result = _failed(source.display_location, _explain(error), report)
         is_outage = isinstance(error, (BusyError, UnreachableError))
-    if options.journal and failed.error and not is_outage:
-        options.journal.add_failure(source, failed.error)
-    return failed
+    if options.journal and result.error and not is_outage:
+        options.journal.add_failure(source, result.error)
+    return result
 
 
 class _Failure(NamedTuple):
@@ -183,7 +183,8 @@ async def _upload_file(
     report: Report,
     deleted_id: str,
 ) -> Uploaded:
-    state = file_state(file.path)  # before the bytes are read, in case they change meanwhile
+    # Take size and mtime before reading the bytes, in case the file changes meanwhile.
+    size_and_mtime = file_state(file.path)
     sha256 = await asyncio.to_thread(checksum, file.path)
     fields = options.form(source)
     identity = options.identity(source, fields)
@@ -192,20 +193,20 @@ async def _upload_file(
 
     async def find_or_send(key: str) -> Uploaded:
         if not options.key_salt:  # with --again, earlier photos are ignored
-            known = await options.uploaded_photos.find(
+            earlier_id = await options.uploaded_photos.find(
                 service, source, names, sha256, identity, notify
             )
-            if known is not None:
-                return Uploaded(known, key, repeated=True)
+            if earlier_id is not None:
+                return Uploaded(earlier_id, key, repeated=True)
         name = printable(file.name)
-        sent = {**_unkeyed_fields(source, options), **fields}
-        return await service.upload(file.path, name=name, idempotency_key=key, form=sent)
+        form = {**_unkeyed_fields(source, options), **fields}
+        return await service.upload(file.path, name=name, idempotency_key=key, form=form)
 
     while True:  # repeat until the upload yields a photo that no other source has
         key = upload_key(source, sha256, fields, options, deleted_id)
-        photo_id = options.save.photo_id(source, key) if options.save else None
-        if photo_id:
-            return Uploaded(photo_id, key, repeated=True)
+        saved_id = options.save.photo_id(source, key) if options.save else None
+        if saved_id:
+            return Uploaded(saved_id, key, repeated=True)
         attempt = partial(find_or_send, key)
         uploaded, seconds = await _with_retries(attempt, report, options.max_tries)
         if options.uploaded_photos.assign(uploaded.id, source.name):
@@ -214,7 +215,7 @@ async def _upload_file(
     for name, reason in uploaded.ignored:
         notify(f"the service ignored {name!r}: {reason}")
     if options.journal:
-        options.journal.add_photo(source, uploaded, sha256, state)
+        options.journal.add_photo(source, uploaded, sha256, size_and_mtime)
     if options.save:
         options.save.remember(source, key, uploaded.id)
     return replace(uploaded, seconds=seconds)
@@ -297,31 +298,37 @@ async def confirm(
     If an earlier command has created the photo, check that the service still has it: the journal
     may come from another installation, or be newer than a restored backup.
     """
-    result = partial(SubmitResult, file=source.display_location, photo_id=uploaded.id)
+    make_result = partial(SubmitResult, file=source.display_location, photo_id=uploaded.id)
     if not uploaded.repeated:
-        return result(status=Ending.UPLOADED)
-    status = partial(service.status, uploaded.id)
+        return make_result(status=Ending.UPLOADED)
+    read_status = partial(service.status, uploaded.id)
     try:
-        document, _ = await _with_retries(status, report, options.max_tries)
+        document, _ = await _with_retries(read_status, report, options.max_tries)
     except RefusedError as error:
-        code = error.problem_code
-        message = error.message
-        if code == MissingScopeError.code:
-            # The key may not read the photo. Assume that it exists, unless the journal shows that
-            # it was uploaded to another service.
-            other = options.journal and options.journal.other_service(source)
-            if not other:
-                _notify(report, _UNCHECKED_NOTICE)
-                return result(status=Ending.KNOWN)
-            message = f"was imported into {other}; use another journal, or a key with scope read"
+        return _unconfirmed(source, uploaded, options, error, report)
     except (UnexpectedAnswerError, UnreachableError) as error:
-        code = error.code
-        message = error.message
-    else:
-        return result(
-            status=Ending.DELETED if document.status is PhotoStatus.DELETED else Ending.KNOWN
-        )
-    return result(status=Ending.UNKNOWN, error=PhotoError(code=code, message=message))
+        reason = PhotoError(code=error.code, message=error.message)
+        return make_result(status=Ending.UNKNOWN, error=reason)
+    is_deleted = document.status is PhotoStatus.DELETED
+    return make_result(status=Ending.DELETED if is_deleted else Ending.KNOWN)
+
+
+def _unconfirmed(
+    source: Source, uploaded: Uploaded, options: SubmitOptions, error: RefusedError, report: Report
+) -> SubmitResult:
+    """Return the result of an earlier upload whose status the service has refused to return."""
+    make_result = partial(SubmitResult, file=source.display_location, photo_id=uploaded.id)
+    message = error.message
+    if error.problem_code == MissingScopeError.code:
+        # The key may not read the photo. Assume that it exists, unless the journal shows that it
+        # was uploaded to another service.
+        other_url = options.journal and options.journal.other_service(source)
+        if not other_url:
+            _notify(report, _UNCHECKED_NOTICE)
+            return make_result(status=Ending.KNOWN)
+        message = f"was imported into {other_url}; use another journal, or a key with scope read"
+    reason = PhotoError(code=error.problem_code, message=message)
+    return make_result(status=Ending.UNKNOWN, error=reason)
 
 
 async def await_outcome(

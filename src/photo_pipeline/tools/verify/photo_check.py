@@ -36,25 +36,27 @@ class PhotoCheck:
     async def __call__(self, photo: Photo) -> PhotoFindings:
         """Return all violations of *photo*; raise BlobUnavailableError if the storage is down."""
         files: dict[str, bytes] = {}
-        stored = photo.bytes, photo.sha256
-        violations = await self._read(photo, ORIGINAL, photo.original, stored, files)
-        older = 0  # renditions made by another version of their stage, or with other parameters
-        renditions = 0
+        recorded = photo.bytes, photo.sha256
+        violations = await self._read(photo, ORIGINAL, photo.original, recorded, files)
+        older_count = 0  # made by another version of their stage, or with other parameters
+        rendition_count = 0
         for name in photo.pipeline:
-            written = photo.stages[name].renditions
-            for rendition in written:
-                stored = rendition.bytes, rendition.sha256
-                violations += await self._read(photo, rendition.name, rendition.key, stored, files)
-                signed = rendition.credentials
+            renditions = photo.stages[name].renditions
+            for rendition in renditions:
+                recorded = rendition.bytes, rendition.sha256
+                violations += await self._read(
+                    photo, rendition.name, rendition.key, recorded, files
+                )
+                credentials = rendition.credentials
                 data = files.get(rendition.name)
-                if signed and data is not None:
-                    violations += await self._check_manifest(photo, rendition, signed, data)
-            renditions += len(written)
-            if name in self.stages and written:
+                if credentials and data is not None:
+                    violations += await self._check_manifest(photo, rendition, credentials, data)
+            rendition_count += len(renditions)
+            if name in self.stages and renditions:
                 same_version = await self._check(photo, name, files, violations)
                 if not same_version:
-                    older += len(written)
-        return PhotoFindings(renditions, older, violations)
+                    older_count += len(renditions)
+        return PhotoFindings(rendition_count, older_count, violations)
 
     async def _read(
         self, photo: Photo, name: str, key: str, recorded: tuple[int, str], files: dict[str, bytes]
@@ -105,20 +107,14 @@ class PhotoCheck:
         outputs = {r.name: files[r.name] for r in renditions if r.name in files}
         try:
             parameters, same_version = await self._parameters(photo, name)
-            reads = stage.reads(stage.typed(parameters))
-            leaking = {each.rendition for each in violations if each.what == "privacy"}
+            input_names = stage.reads(stage.typed(parameters))
             # A missing or damaged input cannot be compared. An input that only leaks metadata can.
-            unusable = {each.rendition for each in violations if each.what != "privacy"}
+            unusable_names = {each.rendition for each in violations if each.what != "privacy"}
 
-            ignored_groups: frozenset[str] = frozenset()  # metadata groups not to report as leaks
-            if leaking & set(reads):
-                # The stage may have copied what its input leaks, and that leak is already reported.
-                ignored_groups = frozenset(FIELDS.values())
-            if not same_version:
-                # The preset keeps these groups, but an older version may have read other values.
-                ignored_groups |= with_implied(listed_groups(parameters) or ())
-
-            inputs = {read: files[read] for read in reads if read not in unusable}
+            ignored_groups = _ignored_groups(
+                input_names, violations, parameters, same_version=same_version
+            )
+            inputs = {each: files[each] for each in input_names if each not in unusable_names}
             if not outputs or not inputs:
                 return same_version
             edit = edit_of_input(photo, name, stage, stage.typed(parameters))
@@ -131,9 +127,11 @@ class PhotoCheck:
             return True
         for output in outputs:
             # A missing receipt is a violation only if the stage had all of its inputs.
-            if output in receipts or len(inputs) == len(reads):
-                found = _violations(receipts.get(output), ignored_groups, same_version=same_version)
-                violations += [Violation(photo.id, output, what, value) for what, value in found]
+            if output in receipts or len(inputs) == len(input_names):
+                problems = _violations(
+                    receipts.get(output), ignored_groups, same_version=same_version
+                )
+                violations += [Violation(photo.id, output, what, value) for what, value in problems]
         return same_version
 
     async def _parameters(self, photo: Photo, name: str) -> tuple[Mapping[str, Any], bool]:
@@ -154,6 +152,25 @@ class PhotoCheck:
             if recipe_hash(photo, name, stage, parameters, signer) == photo.stages[name].recipe:
                 return parameters, True
         return parameters, False
+
+
+def _ignored_groups(
+    input_names: Collection[str],
+    violations: Collection[Violation],
+    parameters: Mapping[str, Any],
+    *,
+    same_version: bool,
+) -> frozenset[str]:
+    """Return the metadata groups that are not reported as leaks in a stage's renditions."""
+    groups: frozenset[str] = frozenset()
+    leaking_names = {each.rendition for each in violations if each.what == "privacy"}
+    if leaking_names & set(input_names):
+        # The stage may have copied what its input leaks, and that leak is already reported.
+        groups = frozenset(FIELDS.values())
+    if not same_version:
+        # The preset keeps these groups, but an older version may have read other values.
+        groups |= with_implied(listed_groups(parameters) or ())
+    return groups
 
 
 def _violations(

@@ -52,12 +52,12 @@ class EventFailures:
         match decide(error, attempt=attempt, crashes=0, delays_s=self.retry_delays_s):
             case Retry(delay_s, next_attempt, _, reason, result):
                 event = "event.retrying" if result is AttemptResult.RETRYING else "event.postponed"
-                asked_s = _retry_after_s(error)
-                wait_s = round(max(delay_s, asked_s), 3)
+                retry_after_s = _retry_after_s(error)
+                wait_s = round(max(delay_s, retry_after_s), 3)
                 log.warning(event, code=reason.code, error=reason.message, delay_s=wait_s)
                 not_before = None
-                if asked_s > delay_s:
-                    not_before = math.ceil(clock.unix_time() + asked_s)
+                if retry_after_s > delay_s:
+                    not_before = math.ceil(clock.unix_time() + retry_after_s)
                 if not isinstance(error, StoreUnavailableError):  # counting needs the database
                     # The event counts as retrying until ``ended`` removes it or *counted_s* pass.
                     # ``ended`` does not remove a postponed first attempt. So such an attempt gets

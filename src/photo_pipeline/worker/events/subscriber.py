@@ -58,11 +58,13 @@ class SubscriberConsumer:
             tracing(delivery.trace),
         ):
             try:
-                if not await self.failures.is_early(delivery):
-                    result = await self._handle(delivery)
-                    if result not in (AttemptResult.RETRYING, AttemptResult.POSTPONED):
-                        await self.failures.ended(delivery)
-                    self.metrics.subscriber_events.labels(self.name, result).inc()
+                was_delayed_again = await self.failures.is_early(delivery)
+                if was_delayed_again:
+                    return Settlement.ACK
+                result = await self._handle(delivery)
+                if result not in (AttemptResult.RETRYING, AttemptResult.POSTPONED):
+                    await self.failures.ended(delivery)
+                self.metrics.subscriber_events.labels(self.name, result).inc()
             except Exception as failure:  # noqa: BLE001  # never lose the event
                 log.warning("event.returned", error=str(failure))
                 return Settlement.REQUEUE
@@ -98,10 +100,10 @@ class EventDistributor:
 
     async def __call__(self, delivery: Delivery) -> Settlement:
         """Distribute one delivery; if that fails halfway, the receivers drop the repeats."""
-        wanted = delivery.headers.get(RECEIVER)
+        receiver_id = delivery.headers.get(RECEIVER)
         # An event for a removed receiver goes to all receivers: one may be its replacement.
-        known = isinstance(wanted, str) and wanted in self.keys
-        receivers = [str(wanted)] if known else list(self.keys)
+        is_configured = isinstance(receiver_id, str) and receiver_id in self.keys
+        receivers = [str(receiver_id)] if is_configured else list(self.keys)
         try:
             await asyncio.gather(*(self._pass_on(delivery, receiver) for receiver in receivers))
         except (BrokerUnavailableError, UnroutableError) as error:

@@ -29,16 +29,18 @@ class PhraseVectors:
 
     async def __call__(self, phrases: Iterable[str]) -> dict[str, bytes]:
         """Return the vector of each phrase; raise SearchUnavailableError with the reason."""
-        wanted = tuple(dict.fromkeys(phrases))
-        vectors = {phrase: self._cached[phrase] for phrase in wanted if phrase in self._cached}
-        missing = tuple(phrase for phrase in wanted if phrase not in vectors)
-        for start in range(0, len(missing), MAX_PHRASES):
-            batch = missing[start : start + MAX_PHRASES]
+        unique_phrases = tuple(dict.fromkeys(phrases))
+        vectors = {
+            phrase: self._cached[phrase] for phrase in unique_phrases if phrase in self._cached
+        }
+        uncached_phrases = tuple(phrase for phrase in unique_phrases if phrase not in vectors)
+        for start in range(0, len(uncached_phrases), MAX_PHRASES):
+            batch = uncached_phrases[start : start + MAX_PHRASES]
             response = await self._ask(SearchRequest(phrases=batch))
-            received = dict(zip(batch, response.vectors, strict=True))
-            vectors |= received
-            self._cached.update(received)
-        return {phrase: vectors[phrase] for phrase in wanted}
+            new_vectors = dict(zip(batch, response.vectors, strict=True))
+            vectors |= new_vectors
+            self._cached.update(new_vectors)
+        return {phrase: vectors[phrase] for phrase in unique_phrases}
 
     async def for_sandbox(self, parameters: object) -> Mapping[str, Any]:
         """Return the parameter ``phrase_vectors``, if a stage with these *parameters* needs it.

@@ -32,8 +32,9 @@ def source(photo: Photo, name: str) -> InputFile:
     rendition = photo.rendition(name)
     if rendition is None:
         raise MissingBlobError(f"no earlier stage has made rendition {name!r}")
-    signed = rendition.credentials
-    return InputFile(rendition.key, signed.unsigned_sha256 if signed else rendition.sha256)
+    if rendition.credentials:
+        return InputFile(rendition.key, rendition.credentials.unsigned_sha256)
+    return InputFile(rendition.key, rendition.sha256)
 
 
 def edit_of_input(

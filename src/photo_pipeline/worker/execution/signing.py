@@ -52,37 +52,37 @@ def signing_recipe(photo: Photo, names: Sequence[str], signer: str | None) -> li
 
 def sign_picture(photo: Photo, picture: Picture, recipe: str, signer: Certificate) -> SignedPicture:
     """Sign *picture* as the preset of *photo* requires; animations are not signed."""
-    wanted = credentials_choice(photo.preset.stages, picture.name)
-    if wanted == "none" or picture.moving:
+    choice = credentials_choice(photo.preset.stages, picture.name)
+    if choice == "none" or picture.moving:
         return SignedPicture(data=picture.data)
     size = picture.width, picture.height
-    should_embed = wanted == "embedded" or (wanted == "auto" and max(size) >= EMBED_FROM)
-    embed = should_embed and can_embed(picture.data)
+    preset_wants_embedding = choice == "embedded" or (choice == "auto" and max(size) >= EMBED_FROM)
+    is_embedded = preset_wants_embedding and can_embed(picture.data)
 
     # The history of a copy, such as a watermarked one, includes the edits of its source rendition.
     sources = [each for each in photo.renditions if is_copy(picture.name, each.name)]
-    inherited_edits = [edit for source in sources for edit in source.edits]
-    edits = [*inherited_edits, *picture.edits]
+    inherited_actions = [edit for source in sources for edit in source.edits]
+    rendition_actions = [*inherited_actions, *picture.edits]
     history = actions(
         (photo.width, photo.height),
         size,
-        edits,
+        rendition_actions,
         converted=picture.format != photo.format,
         edit=photo.edit,
     )
     # Validate the source type again: it may come from the sandbox, which we do not trust.
     source_type = read_source_type(photo.layers.resolved.get(SOURCE_TYPE, ""))
-    signed = sign(picture.data, signer, history, source_type=source_type, embed=embed)
+    signed = sign(picture.data, signer, history, source_type=source_type, embed=is_embedded)
     upload_had_manifest = photo.resizing.credentials not in ({}, NO_MANIFEST)
     credentials = Credentials(
-        kind="embedded" if embed else "sidecar",
+        kind="embedded" if is_embedded else "sidecar",
         bytes=len(signed.store),
         sha256=sha256(signed.store).hexdigest(),
         parent="dropped" if upload_had_manifest else "none",
-        key=None if embed else rendition_key(photo.id, recipe, picture.name, EXTENSION),
+        key=None if is_embedded else rendition_key(photo.id, recipe, picture.name, EXTENSION),
         signer=signer.id,
         unsigned_sha256=signed.unsigned_sha256,
     )
     return SignedPicture(
-        data=signed.data, credentials=credentials, sidecar=b"" if embed else signed.store
+        data=signed.data, credentials=credentials, sidecar=b"" if is_embedded else signed.store
     )

@@ -111,17 +111,17 @@ class StageRunner:
         sources = {name: source(photo, name) for each in plan.values() for name in each.inputs}
         with ExitStack() as files:
             inputs: dict[str, Input] = {}
-            for picture, file in sources.items():
+            for input_name, file in sources.items():
                 if data := unstored.get(file.key):
-                    inputs[picture] = data
+                    inputs[input_name] = data
                 else:
-                    inputs[picture] = files.enter_context(await self.blobs.open(file.key))
+                    inputs[input_name] = files.enter_context(await self.blobs.open(file.key))
             steps = [each.for_sandbox for each in plan.values()]
             async with aclosing(self.executor.run_all(inputs, steps)) as outputs:
                 for name in presets:
-                    if planned := plan.get(name):
-                        output = checked(await anext(outputs), planned.writes)
-                        results = self._results(photo, planned, output)
+                    if planned_step := plan.get(name):
+                        output = checked(await anext(outputs), planned_step.writes)
+                        results = self._results(photo, planned_step, output)
                         photo = results.photo
                         yield results
                     else:
@@ -138,9 +138,9 @@ class StageRunner:
             parameters = stage.for_photo(preset, subject)
             edit = edit_of_input(photo, name, stage, parameters)
             step = Step(name, parameters.model_dump(mode="json"), edit)
-            reads = stage.reads(parameters)
-            made = {picture for each in plan.values() for picture in each.writes}
-            inputs_unchanged = made.isdisjoint(reads)
+            input_names = stage.reads(parameters)
+            planned_outputs = {picture for each in plan.values() for picture in each.writes}
+            inputs_unchanged = planned_outputs.isdisjoint(input_names)
             if inputs_unchanged and await self._reusable(photo, step):
                 if name == RESIZE and photo.embedded is None:  # results before 0.3.0 lack the texts
                     photo = await self._with_metadata(photo)
@@ -149,13 +149,15 @@ class StageRunner:
             if self.phrase_vectors:
                 vectors = await self.phrase_vectors.for_sandbox(parameters)
             for_sandbox = step._replace(parameters={**step.parameters, **vectors})
-            inputs = [picture for picture in reads if picture not in made]
+            names_to_load = [picture for picture in input_names if picture not in planned_outputs]
             if needs_original(name, photo):
-                inputs.append(ORIGINAL)
+                names_to_load.append(ORIGINAL)
             # Pin the ingredients of ``resize`` now. If the face model arrived during the run, crops
             # made without it would get a recipe hash that includes it, and would never be redone.
-            pinned = stage.ingredients(parameters) if name == RESIZE else None
-            plan[name] = _PlannedStep(step, for_sandbox, inputs, stage.writes(parameters), pinned)
+            ingredients = stage.ingredients(parameters) if name == RESIZE else None
+            plan[name] = _PlannedStep(
+                step, for_sandbox, names_to_load, stage.writes(parameters), ingredients
+            )
         return photo, plan
 
     async def _with_metadata(self, photo: Photo) -> Photo:
@@ -193,29 +195,29 @@ class StageRunner:
     def _results(self, photo: Photo, planned: _PlannedStep, output: Output) -> Results:
         step = planned.step
         name = step.stage
-        before = photo.stages[name]
+        old_state = photo.stages[name]
         signer = usable(self.signer)
         recipe = self._recipe(photo, step, signer, planned.ingredients)
         photo = with_slot(photo, name, recipe=recipe, renditions=(), facts=output.recorded)
         renditions = []
-        pictures = _edit_files(photo, name)
+        new_files = _edit_files(photo, name)
         for picture in output.pictures:
             signed = SignedPicture(data=picture.data)
             if signer:
                 signed = sign_picture(photo, picture, recipe, signer)
-            made = replace(picture, data=signed.data)
-            rendition = make_rendition(photo, recipe, name, made, signed.credentials)
+            final_picture = replace(picture, data=signed.data)
+            rendition = make_rendition(photo, recipe, name, final_picture, signed.credentials)
             renditions.append(rendition)
-            pictures[rendition.key] = signed.data
+            new_files[rendition.key] = signed.data
             if signed.credentials and signed.credentials.key:
-                pictures[signed.credentials.key] = signed.sidecar
-        old_keys = frozenset(key for each in before.renditions for key in each.files)
+                new_files[signed.credentials.key] = signed.sidecar
+        old_keys = frozenset(key for each in old_state.renditions for key in each.files)
         return Results(
             with_slot(photo, name, renditions=tuple(renditions)),
-            pictures=pictures,
-            replaced=old_keys.union(before.discarded).difference(pictures),
+            pictures=new_files,
+            replaced=old_keys.union(old_state.discarded).difference(new_files),
             vector=output.vector,
-            earlier_facts=before.facts,
+            earlier_facts=old_state.facts,
         )
 
 

@@ -19,7 +19,7 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any, BinaryIO, Final
 
-from photo_pipeline.content_credentials.embedding import removed
+from photo_pipeline.content_credentials.embedding import removed as without_manifest
 from photo_pipeline.content_credentials.reading import use_trust_list
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.domain.dead_letters.error_origin import origin_of
@@ -129,25 +129,27 @@ def _answers(
     """
     try:
         header, blobs = _request(files)
-        available = {
+        input_count = len(header["inputs"])
+        input_blobs = blobs[:input_count]
+        output_blobs = blobs[input_count:]
+        pictures = {
             # Remove our C2PA manifest, so that stages read a rendition as it was before signing.
-            name: data if name == ORIGINAL else removed(data)
-            for name, data in zip(header["inputs"], blobs, strict=False)
+            name: data if name == ORIGINAL else without_manifest(data)
+            for name, data in zip(header["inputs"], input_blobs, strict=True)
         }
         if "read_metadata" in header:
-            yield SandboxPacket({"embedded": read_upload(available[ORIGINAL]).embedded})
+            yield SandboxPacket({"embedded": read_upload(pictures[ORIGINAL]).embedded})
             return
-        output_blobs = blobs[len(available) :]
-        stored = dict(zip(header.get("outputs", ()), output_blobs, strict=True))
+        outputs_to_check = dict(zip(header.get("outputs", ()), output_blobs, strict=True))
         for step in header["steps"]:
             stage = stages[step["stage"]]
             parameters = stage.typed(step["parameters"])
-            inputs = step_inputs(step, stage.reads(parameters), available)
+            inputs = step_inputs(step, stage.reads(parameters), pictures)
             if "outputs" in header:
-                yield encode_receipts(stage, inputs, stored, parameters)
+                yield encode_receipts(stage, inputs, outputs_to_check, parameters)
                 continue
             output = stage.transform(inputs, parameters)
-            available |= {picture.name: picture.data for picture in output.pictures}
+            pictures |= {picture.name: picture.data for picture in output.pictures}
             yield encode_output(output)
     except Exception as error:  # noqa: BLE001  # the parent handles every error
         yield _error_packet(MemoryError() if is_out_of_memory() else error)
@@ -156,16 +158,18 @@ def _answers(
 def _request(files: Sequence[BinaryIO]) -> tuple[Mapping[str, Any], list[bytes]]:
     """Return a request's header and inputs: its blobs first, then the stored files."""
     with ExitStack() as stack:
-        packet, *stored = (stack.enter_context(file) for file in files)
-        header, blobs = protocol.read(packet, protocol.MAX_REQUEST_BYTES)
+        packet_file, *stored_files = (stack.enter_context(file) for file in files)
+        header, blobs = protocol.read(packet_file, protocol.MAX_REQUEST_BYTES)
         with os_errors("the input of the stage"):
-            for file in stored:
+            for file in stored_files:
                 file.seek(0)  # another child may have read it before
-            return header, [*blobs, *(file.read() for file in stored)]
+            return header, [*blobs, *(file.read() for file in stored_files)]
 
 
 def _error_packet(raised: Exception) -> SandboxPacket:
-    text = "" if isinstance(raised, MemoryError) else "".join(traceback.format_exception(raised))
+    traceback_text = (
+        "" if isinstance(raised, MemoryError) else "".join(traceback.format_exception(raised))
+    )
     match raised:
         case MemoryError():
             error: PhotoPipelineError = MemoryLimitError()
@@ -180,7 +184,7 @@ def _error_packet(raised: Exception) -> SandboxPacket:
             "error": {
                 "code": error.code,
                 "message": error.message,
-                "traceback": text,
+                "traceback": traceback_text,
                 "type": origin.type,
                 "frames": origin.frames,
             }

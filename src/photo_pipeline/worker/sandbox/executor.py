@@ -77,8 +77,8 @@ class Sandbox:
                 async for response in responses:
                     output = decode_output(response)
                     if len(groups) > 1:  # other child processes may need these pictures
-                        made = {picture.name: picture.data for picture in output.pictures}
-                        inputs = {**inputs, **made}
+                        new_pictures = {picture.name: picture.data for picture in output.pictures}
+                        inputs = {**inputs, **new_pictures}
                     yield output
 
     async def read_metadata(self, original: BinaryIO) -> dict[str, str]:
@@ -110,24 +110,25 @@ async def sandbox(stages: Sequence[str], settings: WorkSettings) -> AsyncIterato
     use_model_settings(settings)
     use_trust_list(settings.c2pa_trust_file)  # report an invalid file before any child starts
     # Each stage declares True or False. None means that it declares nothing, and is not confined.
-    confined = {name: load(name).confined for name in stages}
-    if undeclared := [name for name in stages if confined[name] is None]:
+    declarations = {name: load(name).confined for name in stages}
+    if undeclared := [name for name in stages if declarations[name] is None]:
         log.warning(
             "stage.not_confined",
             stages=undeclared,
             see="docs/reference/extending.md#what-a-stage-may-do",
         )
-    pools: dict[bool, ChildPool] = {}
-    for is_confined in {bool(each) for each in confined.values()}:
-        names = [name for name in stages if bool(confined[name]) is is_confined]
+    confined_by_stage = {name: bool(value) for name, value in declarations.items()}
+    pools: dict[bool, ChildPool] = {}  # by whether the pool is confined
+    for is_confined in set(confined_by_stage.values()):
+        names = [name for name in stages if confined_by_stage[name] is is_confined]
         pools[is_confined] = ChildPool(names, settings, confined=is_confined)
     try:
-        missing: frozenset[str] = frozenset()
+        missing_barriers: frozenset[str] = frozenset()
         for pool in pools.values():
-            missing |= await pool.ready()
-        if missing:
-            log.warning("sandbox.incomplete", missing=sorted(missing))
-        by_stage = {name: pools[bool(each)] for name, each in confined.items()}
-        yield Sandbox(pools=by_stage, missing_barriers=missing)
+            missing_barriers |= await pool.ready()
+        if missing_barriers:
+            log.warning("sandbox.incomplete", missing=sorted(missing_barriers))
+        pool_by_stage = {name: pools[confined_by_stage[name]] for name in stages}
+        yield Sandbox(pools=pool_by_stage, missing_barriers=missing_barriers)
     finally:
         await asyncio.gather(*(pool.close() for pool in pools.values()))

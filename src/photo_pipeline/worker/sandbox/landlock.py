@@ -38,30 +38,31 @@ def restrict_files(libc: ctypes.CDLL, readable: Iterable[Path]) -> bool:
     right_count = max(count for since, count in _FILE_RIGHTS.items() if since <= version)
     # A ruleset denies every right that it handles, except where a rule allows it.
     all_file_rights = (1 << right_count) - 1
-    handled = [all_file_rights]
+    handled_rights = [all_file_rights]
     if version >= _TCP_SINCE:
-        handled.append(_TCP)
+        handled_rights.append(_TCP)
     if version >= _SCOPES_SINCE:
-        handled.append(_SCOPES)
+        handled_rights.append(_SCOPES)
     # struct landlock_ruleset_attr has a 64-bit mask for each kind of right that the kernel knows.
-    attributes = struct.pack(f"={len(handled)}Q", *handled)
-    rules = libc.syscall(_CREATE_RULESET, attributes, len(attributes), 0)
-    if rules < 0:
+    attributes = struct.pack(f"={len(handled_rights)}Q", *handled_rights)
+    ruleset_fd = libc.syscall(_CREATE_RULESET, attributes, len(attributes), 0)
+    if ruleset_fd < 0:
         return False
     try:
         for path in readable:
-            _allow(libc, rules, path)
-        return not libc.syscall(_RESTRICT_SELF, rules, 0)
+            _allow(libc, ruleset_fd, path)
+        status: int = libc.syscall(_RESTRICT_SELF, ruleset_fd, 0)
+        return status == 0
     finally:
-        os.close(rules)
+        os.close(ruleset_fd)
 
 
-def _allow(libc: ctypes.CDLL, rules: int, path: Path) -> None:
+def _allow(libc: ctypes.CDLL, ruleset_fd: int, path: Path) -> None:
     try:
-        opened = os.open(path, os.O_PATH | os.O_CLOEXEC)
+        path_fd = os.open(path, os.O_PATH | os.O_CLOEXEC)
     except OSError:
         return
-    allowed = (_READ_FILE | _READ_DIR) if path.is_dir() else _READ_FILE
-    rule = struct.pack("=Qi", allowed, opened)  # struct landlock_path_beneath_attr
-    libc.syscall(_ADD_RULE, rules, _PATH_BENEATH, rule, 0)
-    os.close(opened)
+    rights = (_READ_FILE | _READ_DIR) if path.is_dir() else _READ_FILE
+    rule = struct.pack("=Qi", rights, path_fd)  # struct landlock_path_beneath_attr
+    libc.syscall(_ADD_RULE, ruleset_fd, _PATH_BENEATH, rule, 0)
+    os.close(path_fd)

@@ -25,14 +25,14 @@ class ChildPool:
         self._stages = stages
         self._settings = settings
         self._confined = confined
-        self._free: asyncio.Queue[asyncio.Task[ChildProcess]] = asyncio.Queue()
+        self._free_slots: asyncio.Queue[asyncio.Task[ChildProcess]] = asyncio.Queue()
         self._slots: set[asyncio.Task[ChildProcess]] = set()
         self._stopping: set[asyncio.Task[None]] = set()
         self.last_upload_at = float("-inf")
         self._renewed_at = float("-inf")
         self.other_work_s = 0.0  # how long the child processes have worked on anything but uploads
         for _ in range(settings.concurrency):
-            self._free.put_nowait(self._start())
+            self._free_slots.put_nowait(self._start())
 
     def _start(self) -> asyncio.Task[ChildProcess]:
         starting = start_child(self._stages, self._settings, confined=self._confined)
@@ -68,27 +68,29 @@ class ChildPool:
         if upload:
             self.last_upload_at = time.monotonic()
         slot, child = await self._take_child()
-        pending = count
+        responses_left = count
         started = time.monotonic()
         try:
             child.send(request, files)
-            while pending:
+            while responses_left:
                 async with self._in_time():
                     response = await child.receive()
-                pending -= 1
-                if not pending:
-                    self._free.put_nowait(slot)
+                responses_left -= 1
+                if not responses_left:
+                    self._free_slots.put_nowait(slot)
                 yield response
         except GeneratorExit:
-            if pending:  # the caller needs no more responses, but the child is still working
+            if responses_left:  # the caller needs no more responses, but the child is still working
                 self._slots.remove(slot)
-                slot = asyncio.create_task(self._finish(child, pending))
+                slot = asyncio.create_task(self._finish(child, responses_left))
                 self._slots.add(slot)
-                slot.add_done_callback(self._free.put_nowait)  # free only when the child is done
+                # The slot is free only when the child is done.
+                slot.add_done_callback(self._free_slots.put_nowait)
             raise
         except BaseException as error:
-            usable = isinstance(error, errors.PhotoPipelineError) and not isinstance(error, _FATAL)
-            self._free.put_nowait(slot if usable else self._replace(slot))
+            is_pipeline_error = isinstance(error, errors.PhotoPipelineError)
+            is_child_usable = is_pipeline_error and not isinstance(error, _FATAL)
+            self._free_slots.put_nowait(slot if is_child_usable else self._replace(slot))
             raise
         finally:
             if not upload:
@@ -125,17 +127,17 @@ class ChildPool:
 
         A child that died while it was idle is replaced, because no photo caused that.
         """
-        slot = await self._free.get()
+        slot = await self._free_slots.get()
         try:
             child = await asyncio.shield(slot)
             if not child.alive or child.started_at < self._renewed_at:
                 slot = self._replace(slot)
                 child = await asyncio.shield(slot)
         except asyncio.CancelledError:
-            self._free.put_nowait(slot)
+            self._free_slots.put_nowait(slot)
             raise
         except Exception as error:  # such as "can't start new thread"; never lose the slot
-            self._free.put_nowait(self._replace(slot))
+            self._free_slots.put_nowait(self._replace(slot))
             raise errors.SandboxUnavailableError(
                 f"cannot start a child process: {error}"
             ) from error

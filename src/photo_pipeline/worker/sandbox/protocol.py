@@ -47,9 +47,9 @@ class SandboxPacket(NamedTuple):
 def send(channel: socket.socket, packet: SandboxPacket, files: Sequence[BinaryIO] = ()) -> None:
     """Send *packet*, and *files* that the receiver may read."""
     sizes = [len(blob) for blob in packet.blobs]
-    head = json.dumps({**packet.header, "sizes": sizes}).encode()
+    header_json = json.dumps({**packet.header, "sizes": sizes}).encode()
     with os.fdopen(_create_file(), "wb") as file:
-        file.writelines([_LENGTH.pack(len(head)), head, *packet.blobs])
+        file.writelines([_LENGTH.pack(len(header_json)), header_json, *packet.blobs])
         file.flush()
         # Seal the file, so that it cannot change while the receiver reads it.
         fcntl.fcntl(file, _ADD_SEALS, _SEALS)
@@ -79,13 +79,13 @@ def read(file: BinaryIO, max_header_bytes: int = MAX_HEADER_BYTES) -> SandboxPac
         if (fcntl.fcntl(file, _GET_SEALS) & _SEALS) != _SEALS:
             raise ValueError("invalid packet: not sealed")
         file.seek(0)  # the sender has left the position at the end
-        (length,) = _LENGTH.unpack(file.read(_LENGTH.size))
-        header = json.loads(file.read(min(length, max_header_bytes)))
-        sizes = [int(size) for size in header["sizes"]]
+        (header_size,) = _LENGTH.unpack(file.read(_LENGTH.size))
+        header = json.loads(file.read(min(header_size, max_header_bytes)))
+        blob_sizes = [int(size) for size in header["sizes"]]
         file_size = os.fstat(file.fileno()).st_size
     except (OSError, struct.error, KeyError, TypeError) as error:
         raise ValueError(f"invalid packet: {error}") from error
-    announced_size = _LENGTH.size + length + sum(sizes)
-    if announced_size != file_size or min(sizes, default=0) < 0:
+    announced_size = _LENGTH.size + header_size + sum(blob_sizes)
+    if announced_size != file_size or min(blob_sizes, default=0) < 0:
         raise ValueError("invalid packet: wrong size")
-    return SandboxPacket(header, [file.read(size) for size in sizes])
+    return SandboxPacket(header, [file.read(size) for size in blob_sizes])

@@ -120,11 +120,14 @@ def restrict_calls(libc: ctypes.CDLL) -> bool:
     instructions = filter_for(machine, os.getpid())
     code = [struct.pack("=HBBI", *instruction) for instruction in instructions]  # sock_filter
     program = ctypes.create_string_buffer(b"".join(code))
-    seccomp = {"x86_64": 317, "aarch64": 277}[machine]  # the number of the system call
-    head = struct.pack("@HP", len(code), ctypes.addressof(program))  # struct sock_fprog
+    seccomp_call = {"x86_64": 317, "aarch64": 277}[machine]  # the number of the system call
+    program_header = struct.pack("@HP", len(code), ctypes.addressof(program))  # struct sock_fprog
     # Try again without _SPEC_ALLOW if the first call fails, because gVisor refuses that flag.
-    choices = (_ALL_THREADS | _SPEC_ALLOW, _ALL_THREADS)
-    return any(libc.syscall(seccomp, _SET_MODE_FILTER, flags, head) == 0 for flags in choices)
+    flag_choices = (_ALL_THREADS | _SPEC_ALLOW, _ALL_THREADS)
+    return any(
+        libc.syscall(seccomp_call, _SET_MODE_FILTER, flags, program_header) == 0
+        for flags in flag_choices
+    )
 
 
 def filter_for(machine: str, pid: int) -> list[Instruction]:

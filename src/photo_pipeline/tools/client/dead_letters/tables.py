@@ -65,9 +65,13 @@ def print_dry_run(console: Console, dry_run: Json, fingerprint: str | None) -> N
     if (error := dry_run["error"]) is None:
         result = f"succeeded: {photo}, {dry_run['work_ms']} ms ({worker})"
     else:
-        which = "the same error" if error["fingerprint"] == fingerprint else "a different error"
-        how = f"with {which}" if fingerprint else f"with fingerprint {error['fingerprint']}"
-        result = f"failed {how}: {photo} ({worker}): {_error(dry_run)}"
+        if not fingerprint:
+            cause = f"fingerprint {error['fingerprint']}"
+        elif error["fingerprint"] == fingerprint:
+            cause = "the same error"
+        else:
+            cause = "a different error"
+        result = f"failed with {cause}: {photo} ({worker}): {_error(dry_run)}"
     print_message(console, result)
 
 
@@ -121,16 +125,16 @@ def _time(value: str) -> str:
 
 def _table(console: Console, *rows: Sequence[str]) -> Table:
     """Return a table whose first row is the header; a narrow terminal gets one line per cell."""
-    header, *others = [[Text(printable(cell)) for cell in row] for row in rows]
+    header, *body_rows = [[Text(printable(cell)) for cell in row] for row in rows]
     if console.is_terminal and console.width < _MIN_TABLE_WIDTH:
         records = Table.grid("", Column(overflow="fold"), padding=(0, 1, 0, 0))
-        for row in others:
+        for row in body_rows:
             for title, cell in zip(header, row, strict=True):
                 records.add_row(title, cell, style="bold" if cell is row[0] else "")
             records.add_row()
         return records
     # If the table is too wide, ``stacked_table`` puts the two cells of each pair in one column.
-    return stacked_table(console, [_in_pairs(row) for row in (header, *others)])
+    return stacked_table(console, [_in_pairs(row) for row in (header, *body_rows)])
 
 
 def _in_pairs(cells: list[Text]) -> list[list[Text]]:

@@ -54,8 +54,8 @@ def _names_by_index(tally: Tally, base: Path | None) -> dict[int, str]:
 
 
 def _table(console: Console, tally: Tally, names: Mapping[int, str]) -> Table:
-    rows = sorted(tally.rows.items())
-    documents = [result.document for _, result in rows]
+    results = sorted(tally.rows.items())
+    documents = [result.document for _, result in results]
     stages = _stage_names(documents)
     # Each inner list is a group of cells, which a narrow terminal stacks in one column.
     header = [
@@ -64,16 +64,16 @@ def _table(console: Console, tally: Tally, names: Mapping[int, str]) -> Table:
         [_right_aligned(stage) for stage in stages],
         [_right_aligned("Renditions"), _right_aligned("Size")],
     ]
-    lines = [_cells(names[index], result, stages) for index, result in rows]
+    rows = [_cells(names[index], result, stages) for index, result in results]
     tags = [_tags(document) for document in documents]
     if any(tags):
         # In a terminal, the tags join the first group, which has the file name. In other output
         # they join the last group, because scripts expect new columns at the end.
         tag_group = 0 if console.is_terminal else -1
         header[tag_group].append(Text("Tags"))
-        for line, text in zip(lines, tags, strict=True):
-            line[tag_group].append(Text(text or "-"))
-    return stacked_table(console, [header, *lines])
+        for row, text in zip(rows, tags, strict=True):
+            row[tag_group].append(Text(text or "-"))
+    return stacked_table(console, [header, *rows])
 
 
 def _stage_names(documents: Sequence[StatusDocument | None]) -> list[str]:
@@ -88,18 +88,18 @@ def _stage_names(documents: Sequence[StatusDocument | None]) -> list[str]:
 def _cells(name: str, result: SubmitResult, stages: Sequence[str]) -> list[list[Text]]:
     """Return the cells of a row, grouped like the header."""
     document = result.document
-    by_name = {stage.name: stage for stage in document.stages} if document else {}
-    output = ["-", "-"]
+    stages_by_name = {stage.name: stage for stage in document.stages} if document else {}
+    count_and_size = ["-", "-"]
     if document is not None:
-        output = [str(len(document.renditions)), decimal(result.rendition_bytes)]
+        count_and_size = [str(len(document.renditions)), decimal(result.rendition_bytes)]
     return [
         [Text(name), Text(result.photo_id or "-", style="dim")],
         [
             Text(result.status.value, style=_STYLES.get(result.status, _BAD_STYLE)),
             Text(duration(result.seconds)),
         ],
-        [_stage_cell(by_name.get(stage)) for stage in stages],
-        [_right_aligned(cell) for cell in output],
+        [_stage_cell(stages_by_name.get(stage)) for stage in stages],
+        [_right_aligned(cell) for cell in count_and_size],
     ]
 
 

@@ -51,13 +51,13 @@ class SaveFolder:
 
     def remember(self, source: Source, key: str, photo_id: str, files: Sequence[str] = ()) -> None:
         # Keep earlier file names, so that a later submit does not upload those renditions.
-        before = self.records.get(source.name) or {}
+        old_record = self.records.get(source.name) or {}
         self.records.add(
             {
                 SOURCE: source.name,
-                "key": key or before.get("key", ""),  # photos from the journal have no key
+                "key": key or old_record.get("key", ""),  # photos from the journal have no key
                 "photo_id": photo_id,
-                "files": sorted({*files, *before.get("files", ())}),
+                "files": sorted({*files, *old_record.get("files", ())}),
             }
         )
 
@@ -70,12 +70,12 @@ class SaveFolder:
         """
         stem = self._stem(source)
         renditions = {_name(stem, each): each for each in document.renditions}
-        before = self.records.get(source.name) or {}
-        missing = await asyncio.to_thread(
-            _find_missing, self.folder, renditions, saved_before=before.get("files", ())
+        old_record = self.records.get(source.name) or {}
+        missing_names = await asyncio.to_thread(
+            _find_missing, self.folder, renditions, saved_before=old_record.get("files", ())
         )
         self.remember(source, key, document.id, [*renditions])
-        for name in missing:
+        for name in missing_names:
             await asyncio.to_thread(_make_parents, self.folder / name)
             await with_retries(partial(service.save, renditions[name], self.folder / name))
 
@@ -139,14 +139,15 @@ def _hash_suffix(text: str) -> str:
 def _name(stem: str, rendition: RenditionDocument) -> str:
     """Return the relative path under which *rendition* is saved, such as ``trip/a-640.jpg``."""
     file_format = FORMATS.get(rendition.format)
-    suffix = file_format.extension if file_format else rendition.format
-    end = "-" + _UNSAFE.sub("_", f"{rendition.name}.{suffix}")
-    folder, slash, start = stem.rpartition("/")
-    if len(os.fsencode(start + end)) > MAX_NAME_BYTES:  # cut it; a hash keeps the name unique
-        end = f"-{_hash_suffix(start)}{end}"
-        free_bytes = MAX_NAME_BYTES - len(end.encode())
-        start = os.fsencode(start)[:free_bytes].decode(errors="ignore")
-    return f"{folder}{slash}{start}{end}"
+    extension = file_format.extension if file_format else rendition.format
+    name_suffix = "-" + _UNSAFE.sub("_", f"{rendition.name}.{extension}")
+    folder, slash, base_name = stem.rpartition("/")
+    if len(os.fsencode(base_name + name_suffix)) > MAX_NAME_BYTES:
+        # Shorten the name. A hash keeps it unique.
+        name_suffix = f"-{_hash_suffix(base_name)}{name_suffix}"
+        free_bytes = MAX_NAME_BYTES - len(name_suffix.encode())
+        base_name = os.fsencode(base_name)[:free_bytes].decode(errors="ignore")
+    return f"{folder}{slash}{base_name}{name_suffix}"
 
 
 def _find_missing(

@@ -77,8 +77,8 @@ def takeout_originals(stem: str) -> Iterator[tuple[str, int]]:
 
 def takeout_stems(stem: str, suffix: str) -> Iterator[str]:
     """Yield the stems that Takeout's JSON for a photo may have, without a number, best first."""
-    for whole in (f"{stem}{suffix}.supplemental-metadata", stem + suffix, stem):
-        yield from dict.fromkeys((whole, _cut(whole), _cut(normalize("NFC", whole))))
+    for uncut_stem in (f"{stem}{suffix}.supplemental-metadata", stem + suffix, stem):
+        yield from dict.fromkeys((uncut_stem, _cut(uncut_stem), _cut(normalize("NFC", uncut_stem))))
 
 
 def split_number(stem: str) -> tuple[str, int]:
@@ -135,10 +135,10 @@ def read_takeout(data: bytes) -> ExportEntry | None:
         TAKEN_AT: taken_at,
         "people": _joined(photo.get("people"), "name"),
     }
-    skipped = _skip_reason(
+    skip_reason = _skip_reason(
         is_deleted=bool(photo.get("trashed")), is_hidden=bool(photo.get("inLockedFolder"))
     )
-    return ExportEntry(fields, skipped, _text(photo.get("title")))
+    return ExportEntry(fields, skip_reason, _text(photo.get("title")))
 
 
 def _skip_reason(*, is_deleted: bool, is_hidden: bool) -> str | None:
@@ -190,17 +190,20 @@ def read_icloud(data: bytes) -> Iterator[tuple[str, ExportEntry]]:
     columns = [find_word(name, _ICLOUD_COLUMNS) for name in next(rows)]
     for cells in rows:
         row = dict(zip(columns, map(str.strip, cells), strict=False))
-        try:
-            date = row.get("originalCreationDate", "").replace("\N{NARROW NO-BREAK SPACE}", " ")
-            created = datetime.strptime(date, "%A %B %d,%Y %I:%M %p GMT").replace(tzinfo=UTC)
-        except ValueError:
-            created = None
-        # This date is only a fallback: the photo's own date has seconds, and is in local time.
-        fields = {DIGITIZED_AT: created.isoformat()} if created else {}
-        is_deleted = row.get("deleted", "").lower() == "yes"
-        is_hidden = row.get("hidden", "").lower() == "yes"
-        skipped = _skip_reason(is_deleted=is_deleted, is_hidden=is_hidden)
-        yield fold_name(row.get("imgName", "")), ExportEntry(fields, skipped)
+        yield fold_name(row.get("imgName", "")), _icloud_entry(row)
+
+
+def _icloud_entry(row: Mapping[str | None, str]) -> ExportEntry:
+    date = row.get("originalCreationDate", "").replace("\N{NARROW NO-BREAK SPACE}", " ")
+    try:
+        created_at = datetime.strptime(date, "%A %B %d,%Y %I:%M %p GMT").replace(tzinfo=UTC)
+    except ValueError:
+        created_at = None
+    # This date is only a fallback: the photo's own date has seconds, and is in local time.
+    fields = {DIGITIZED_AT: created_at.isoformat()} if created_at else {}
+    is_deleted = row.get("deleted", "").lower() == "yes"
+    is_hidden = row.get("hidden", "").lower() == "yes"
+    return ExportEntry(fields, _skip_reason(is_deleted=is_deleted, is_hidden=is_hidden))
 
 
 def _object(data: bytes) -> Mapping[str, Any]:

@@ -91,8 +91,8 @@ class Fetcher:
                 file.truncate(0)
                 names = await fetch(source.location, file)  # the second and last try
             file.flush()
-            name, *others = [source.filename] if source.filename else names
-            yield LocalFile(Path(file.name), name, others)
+            name, *other_names = [source.filename] if source.filename else names
+            yield LocalFile(Path(file.name), name, other_names)
 
     async def _fetch_http(self, url: str, file: IO[bytes], report: Report) -> Sequence[str]:
         """Write the response of a web server to *file*; return the names of the photo."""
@@ -144,21 +144,21 @@ class Fetcher:
     async def _fetch_object(self, source_url: str, file: IO[bytes]) -> Sequence[str]:
         """Write an S3 object to *file*; return the names of the photo."""
         try:
-            missing = []
+            not_found_errors = []
             # Try the object key percent-decoded, then as written. The key is in ``url.folder``.
             for url in S3Url.parse_source(source_url):
                 try:
                     bucket = self._bucket(replace(url, folder=""))
                     await _write(bucket.stream(url.folder), file)
                 except MissingBlobError as error:
-                    missing.append(error)
+                    not_found_errors.append(error)
                 else:
                     return [PurePosixPath(url.folder).name]
         except ValueError as error:
             raise FetchError(f"the URL {error}") from error
         except PhotoPipelineError as error:
             raise FetchError(error.message, PAUSE_S if error.retryable else None) from error
-        raise FetchError(missing[0].message)
+        raise FetchError(not_found_errors[0].message)
 
 
 def _is_temporary(response: aiohttp.ClientResponse) -> bool:

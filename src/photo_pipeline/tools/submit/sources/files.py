@@ -181,22 +181,22 @@ class _Search:
         except OSError:
             yield Source(path)  # its upload fails, which reports the reason
             return
-        here = folder.path
-        if skipping.is_store(here, subfolders):  # the pipeline's own data, storage or archive
-            self.skipped.add(STORES, here)
+        absolute_path = folder.path
+        if skipping.is_store(absolute_path, subfolders):  # the pipeline's data, storage or archive
+            self.skipped.add(STORES, absolute_path)
             return
-        saved = saved | saved_files(here)
+        saved = saved | saved_files(absolute_path)
         folder_name = plain_folder(printable(name))
         is_short_enough = len(folder_name or "") <= MAX_FOLDER_LENGTH
         fields = {"folder": folder_name} if folder_name and is_short_enough else {}
         sidecars = Sidecars(folder, lambda: self._flickr_folders)
-        for each in sorted((*folder.files, *subfolders)):
-            if each in subfolders:
-                if not self._skips_folder(folder, each):
-                    yield _Subfolder(path / each, f"{name}/{each}".strip("/"), saved)
-            elif saved and here / each in saved and file_kind(each) is None:
-                self.skipped.add(skipping.SAVED, here / each)
-            elif photo := self._as_source(folder, each, sidecars, fields):
+        for entry_name in sorted((*folder.files, *subfolders)):
+            if entry_name in subfolders:
+                if not self._skips_folder(folder, entry_name):
+                    yield _Subfolder(path / entry_name, f"{name}/{entry_name}".strip("/"), saved)
+            elif saved and absolute_path / entry_name in saved and file_kind(entry_name) is None:
+                self.skipped.add(skipping.SAVED, absolute_path / entry_name)
+            elif photo := self._as_source(folder, entry_name, sidecars, fields):
                 yield photo
         self._skip_other_files(folder, sidecars, saved)
 
@@ -232,26 +232,32 @@ class _Search:
         if file_kind(name):  # only files that are not photos have a kind
             return None
         source = Source(folder.location(name), fields, derived_folder=True)
-        skip_reason = None
+        export_reason = None
         try:
             entry = sidecars.read(name, xmp=self.texts)
-            skip_reason = entry.skipped
+            export_reason = entry.skipped
             source = replace(source, sidecar=entry.fields)
         except UnreadableSidecarError as error:
             source = replace(source, problem=str(error))
-        if self.include_private and skip_reason == skipping.PRIVATE:
-            skip_reason = None
+
+        if skip_reason := self._skip_reason(folder, name, export_reason):
+            self.skipped.add(skip_reason, source.location)
+            return None
+        if name not in sidecars.with_json and not source.problem:
+            sidecars.without_json.append(name)
+        return source
+
+    def _skip_reason(self, folder: Folder, name: str, export_reason: str | None) -> str | None:
+        """Return why the photo *name* is skipped; *export_reason* comes from its sidecar."""
         if self.exclude.match(folder.path, name):
-            skip_reason = skipping.EXCLUDED
-        elif skip_reason is None and skipping.is_copy(folder, name):
-            skip_reason = skipping.COPIES
-        elif skip_reason is None and skipping.is_paired_raw(folder, name):
-            skip_reason = skipping.PAIRED
-        if skip_reason is None:
-            if name not in sidecars.with_json and not source.problem:
-                sidecars.without_json.append(name)
-            return source
-        self.skipped.add(skip_reason, source.location)
+            return skipping.EXCLUDED
+        is_overridden = self.include_private and export_reason == skipping.PRIVATE
+        if export_reason and not is_overridden:
+            return export_reason
+        if skipping.is_copy(folder, name):
+            return skipping.COPIES
+        if skipping.is_paired_raw(folder, name):
+            return skipping.PAIRED
         return None
 
     def _skip_other_files(
@@ -269,22 +275,28 @@ class _Search:
     @cached_property
     def _flickr_folders(self) -> list[Folder]:
         """The folders with Flickr's JSON files, searched only when a photo needs them."""
-        found: list[Folder] = []
+        folders: list[Folder] = []
         for location in self.given:
             if isinstance(location, Path):
-                for path, subfolders, files in os.walk(location):
-                    subfolders[:] = (each for each in subfolders if not folder_kind(path, each))
-                    if any(map(FLICKR_FILE.fullmatch, files)):
-                        found.append(Folder(Path(path)))
-                continue
-            for url in _bucket_folders(location):
-                bucket = open_source_bucket(url)
-                found += (
-                    BucketFolder(bucket, url, folder.prefix)
-                    for folder in walk_bucket(bucket, url, _is_skipped_by_name)
-                    if any(map(FLICKR_FILE.fullmatch, folder.files))
-                )
-        return found
+                folders += _flickr_folders_on_disk(location)
+            else:
+                folders += _flickr_folders_in_bucket(location)
+        return folders
+
+
+def _flickr_folders_on_disk(top: Path) -> Iterator[Folder]:
+    for path, subfolders, files in os.walk(top):
+        subfolders[:] = (each for each in subfolders if not folder_kind(path, each))
+        if any(map(FLICKR_FILE.fullmatch, files)):
+            yield Folder(Path(path))
+
+
+def _flickr_folders_in_bucket(location: str) -> Iterator[Folder]:
+    for url in _bucket_folders(location):
+        bucket = open_source_bucket(url)
+        for folder in walk_bucket(bucket, url, _is_skipped_by_name):
+            if any(map(FLICKR_FILE.fullmatch, folder.files)):
+                yield BucketFolder(bucket, url, folder.prefix)
 
 
 def _is_skipped_by_name(_parent: Folder, name: str) -> bool:
@@ -318,5 +330,5 @@ def labels(files: Sequence[Path | str], base: Path | None = None) -> list[str]:
     relative_length = sum(map(len, relative_paths.values()))
     given_length = sum(map(len, relative_paths.keys()))
     if relative_length >= given_length:
-        relative_paths.clear()
+        return [printable(str(file)) for file in files]
     return [printable(relative_paths.get(str(file), str(file))) for file in files]

@@ -53,16 +53,23 @@ def _find_file(folder: Path, text: str) -> Path:
     if _exists(folder / text):
         return folder / text
     for spelling in dict.fromkeys((text, clean(text), clean(text).replace("\\", "/"))):
-        path = folder
-        for part in Path(spelling).parts:
-            forms = (part, unicodedata.normalize("NFC", part), unicodedata.normalize("NFD", part))
-            name = next((form for form in forms if _exists(path / form)), None)
-            if not name:
-                break
-            path /= name
-        else:  # every part of the path exists
-            return path if spelling else folder / text
+        if not spelling:  # cleaning has left nothing
+            break
+        if path := _find_in_any_normalization(folder, spelling):
+            return path
     return folder / text
+
+
+def _find_in_any_normalization(folder: Path, spelling: str) -> Path | None:
+    """Return the existing path that *spelling* names; each of its parts may be in NFC or NFD."""
+    path = folder
+    for part in Path(spelling).parts:
+        forms = (part, unicodedata.normalize("NFC", part), unicodedata.normalize("NFD", part))
+        name = next((form for form in forms if _exists(path / form)), None)
+        if not name:
+            return None
+        path /= name
+    return path
 
 
 def read_list(path: Path, folder: Path, name: str) -> Iterator[Source]:
@@ -93,13 +100,13 @@ def without_repeats(sources: Iterable[Source]) -> Iterator[Source]:
     # To save memory, map the hash of each name to the hash of its values, or None if it has none.
     values_by_name: dict[bytes, int | None] = {}
     for source in sources:
-        name = short_hash(source.name)
+        name_hash = short_hash(source.name)
         fields = () if source.derived_folder else sorted(source.fields.items())
         values_hash = hash((source.filename, *fields)) if fields or source.filename else None
-        if name not in values_by_name:
-            values_by_name[name] = values_hash
+        if name_hash not in values_by_name:
+            values_by_name[name_hash] = values_hash
             yield source
-        elif values_hash is not None and values_hash != values_by_name[name]:
+        elif values_hash is not None and values_hash != values_by_name[name_hash]:
             yield Source(source.location, problem=_REPEATED)
 
 

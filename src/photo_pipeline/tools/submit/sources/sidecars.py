@@ -62,20 +62,25 @@ class Sidecars:
         XMP overrides an export's metadata. XMP never causes a photo to be skipped, so a caller that
         only counts photos can turn *xmp* off.
         """
-        if export := self._flickr(name) or self._takeout(name):
-            self.with_json.add(name)
-        export = export or self._icloud.get(fold_name(name))
-        export = export or ExportEntry(skipped=self._skipped_original(name))
+        export = self._export_entry(name)
         xmp_files = []
-        for each in filter(None, map(self._folder.find, _xmp_names(name))):
-            self.used.add(each)
+        for xmp_name in filter(None, map(self._folder.find, _xmp_names(name))):
+            self.used.add(xmp_name)
             if xmp:
-                with _reading(each):
-                    xmp_files.append(self._folder.read(each))
+                with _reading(xmp_name):
+                    xmp_files.append(self._folder.read(xmp_name))
         fields = dict(export.fields)
         if xmp_files:
             fields.update(read_sidecars(xmp_files))
         return ExportEntry({field: text for field, text in fields.items() if text}, export.skipped)
+
+    def _export_entry(self, name: str) -> ExportEntry:
+        if entry := self._flickr(name) or self._takeout(name):
+            self.with_json.add(name)
+            return entry
+        if entry := self._icloud.get(fold_name(name)):
+            return entry
+        return ExportEntry(skipped=self._skipped_original(name))
 
     def _takeout(self, name: str) -> ExportEntry | None:
         stem, suffix = split_name(name)
@@ -85,9 +90,11 @@ class Sidecars:
                 # Takeout numbers edited copies separately. Their numbers match the series only if
                 # every photo has a copy, that is, if a copy with the series' last number exists.
                 is_edited_copy = base.startswith(f"{original}-")
-                last = max(series) if is_edited_copy else number
-                numbers_match = number == last or self._folder.find(f"{base}({last}){suffix}")
-                if number not in series or not numbers_match:
+                if is_edited_copy and number != max(series):
+                    last_copy = f"{base}({max(series)}){suffix}"
+                    if not self._folder.find(last_copy):
+                        continue
+                if number not in series:
                     continue
                 if entry := self._json(series[number]):
                     self.used.add(series[number])
@@ -124,23 +131,24 @@ class Sidecars:
         name = stem + suffix
         if name in self._known_series:
             return self._known_series[name]
-        found: list[dict[int, str]] = []
-        self._known_series[name] = found
-        for start in exports.takeout_stems(stem, suffix):
+        all_series: list[dict[int, str]] = []
+        self._known_series[name] = all_series
+        for json_stem in exports.takeout_stems(stem, suffix):
             series: dict[int, str] = {}
-            others = 0  # how many of the numbers so far belong to other photos
-            for number in self._numbers.get(fold_name(start), ()):
-                file = self._folder.find(f"{start}({number}).json" if number else f"{start}.json")
+            foreign_count = 0  # how many of the numbers so far belong to other photos
+            for number in self._numbers.get(fold_name(json_stem), ()):
+                json_name = f"{json_stem}({number}).json" if number else f"{json_stem}.json"
+                file = self._folder.find(json_name)
                 if not file:
                     continue
-                is_shortened = not start.startswith(name)
+                is_shortened = not json_stem.startswith(name)
                 if is_shortened and self._is_other(file, name):
-                    others += 1
+                    foreign_count += 1
                 else:
-                    series[number - others] = file
+                    series[number - foreign_count] = file
             if series:
-                found.append(series)
-        return found
+                all_series.append(series)
+        return all_series
 
     def _is_other(self, file: str, name: str) -> bool:
         """Return whether the JSON *file* belongs to a photo other than *name*."""
@@ -162,21 +170,21 @@ class Sidecars:
         return numbers
 
     def _flickr(self, name: str) -> ExportEntry | None:
-        for wanted in exports.flickr_names(name):
-            local_name = self._folder.find(wanted)
+        for json_name in exports.flickr_names(name):
+            local_name = self._folder.find(json_name)
             folders = [self._folder] if local_name else self._flickr_folders()
             for folder in folders:
-                with _reading(wanted), suppress(FileNotFoundError):
-                    return exports.read_flickr(folder.read(local_name or wanted))
+                with _reading(json_name), suppress(FileNotFoundError):
+                    return exports.read_flickr(folder.read(local_name or json_name))
         return None
 
     @cached_property
     def _icloud(self) -> dict[str, ExportEntry]:
         entries: dict[str, ExportEntry] = {}
-        for each in sorted(filter(exports.ICLOUD_FILE.fullmatch, self._folder.files)):
-            self.used.add(each)
-            with _reading(each):
-                for name, entry in exports.read_icloud(self._folder.read(each)):
+        for csv_name in sorted(filter(exports.ICLOUD_FILE.fullmatch, self._folder.files)):
+            self.used.add(csv_name)
+            with _reading(csv_name):
+                for name, entry in exports.read_icloud(self._folder.read(csv_name)):
                     # Of several rows for one name, keep a row that causes the photo to be skipped.
                     if name not in entries or not entries[name].skipped:
                         entries[name] = entry
