@@ -62,11 +62,11 @@ def load(group: str, name: str, read: Callable[[ModuleType], T]) -> T:
 @cache  # scanning every installed package takes about 30 ms
 def _entry_points() -> Mapping[str, Mapping[str, EntryPoint]]:
     """Return the entry points by group and name; raise SetupError if a name is invalid or taken."""
-    found: dict[str, dict[str, EntryPoint]] = {group: {} for group in _BUILT_IN}
+    by_group: dict[str, dict[str, EntryPoint]] = {group: {} for group in _BUILT_IN}
     used_by = dict.fromkeys((*_RESERVED, *pipeline.PIPELINE, *pipeline.SUBSCRIBERS), "the pipeline")
     errors = []
     installed = entry_points()
-    points = (point for group in found for point in installed.select(group=group))
+    points = (point for group in by_group for point in installed.select(group=group))
     for point in sorted(points, key=_describe):
         if not _NAME.fullmatch(point.name):
             errors.append(
@@ -76,11 +76,11 @@ def _entry_points() -> Mapping[str, Mapping[str, EntryPoint]]:
         elif taken := find_word(point.name, used_by):  # ignores separators and letter case
             errors.append(f"{_describe(point)}: {used_by[taken]} uses the name {taken!r} already")
         else:
-            found[point.group][point.name] = point
+            by_group[point.group][point.name] = point
             used_by[point.name] = _describe(point)
     if errors:
         raise SetupError("\n".join(errors))
-    return found
+    return by_group
 
 
 def _describe(point: EntryPoint) -> str:

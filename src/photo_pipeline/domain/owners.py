@@ -90,16 +90,16 @@ class StoredOwner(BaseModel, frozen=True, extra="ignore", populate_by_name=True)
         *pending* is the usage of unfinished uploads, which counts as already used.
         """
         pending = pending or Usage()
-        photos = self.usage.photos + pending.photos
-        used = self.usage.bytes + pending.bytes
+        photo_count = self.usage.photos + pending.photos
+        used_bytes = self.usage.bytes + pending.bytes
         note = f"; this includes unfinished uploads ({pending.photos})" if pending.photos else ""
-        if added and self.max_photos is not None and photos >= self.max_photos:
+        if added and self.max_photos is not None and photo_count >= self.max_photos:
             return QuotaExceededError(
-                f"the owner has {photos} photos, and max_photos is {self.max_photos}{note}"
+                f"the owner has {photo_count} photos, and max_photos is {self.max_photos}{note}"
             )
-        if self.max_bytes is not None and used + size > self.max_bytes:
+        if self.max_bytes is not None and used_bytes + size > self.max_bytes:
             return QuotaExceededError(
-                f"the photo does not fit: the owner has {used} bytes, and max_bytes is "
+                f"the photo does not fit: the owner has {used_bytes} bytes, and max_bytes is "
                 f"{self.max_bytes}{note}"
             )
         return None

@@ -505,15 +505,15 @@ class Photo(OriginalFile):
     def layers(self) -> TextLayers:
         """The sources of the photo's texts, including texts that earlier releases have stored."""
         embedded = embedded_layer(self.facts(RESIZE), self.embedded)
-        of_file = {"embedded": embedded, "filename": self.filename}
-        stored = self.text_layers or TextLayers()
-        layers = stored.model_copy(update=of_file)
-        legacy = layers.unexplained(self.texts, self.alt_text)
+        file_fields = {"embedded": embedded, "filename": self.filename}
+        stored_layers = self.text_layers or TextLayers()
+        layers = stored_layers.model_copy(update=file_fields)
+        legacy_texts = layers.unexplained(self.texts, self.alt_text)
         # If layers are stored, any other texts are edits that an earlier release made afterwards.
-        if not legacy or self.text_layers is not None:
-            return layers.adding(edits=legacy)
+        if not legacy_texts or self.text_layers is not None:
+            return layers.adding(edits=legacy_texts)
         was_edited = any(entry.type is EventType.PHOTO_EDITED for entry in self.timeline)
-        return layers.with_guessed(legacy, was_edited=was_edited)
+        return layers.with_guessed(legacy_texts, was_edited=was_edited)
 
     @property
     def faces(self) -> tuple[Box, ...]:

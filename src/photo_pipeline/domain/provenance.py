@@ -26,7 +26,7 @@ _KNOWN_SOURCE_TYPES: Final = {
         *("print", "screenCapture", "softwareImage", "virtualRecording"),
     )
 }
-_SOURCE_TYPE: Final = re.compile(
+_SOURCE_TYPE_PATTERN: Final = re.compile(
     r"(?P<prefix>https?://cv\.iptc\.org/newscodes/digitalsourcetype/|digsrctype:)?"
     r"(?P<code>[a-z]{3,64})/?",
     re.IGNORECASE,
@@ -43,15 +43,15 @@ ReservedRight = Literal[
     "prohibited-except-search",
 ]
 """What a preset can say about data mining."""
-_DATA_MINING_CODES: Final = {
+_PLUS_CODE_BY_WORD: Final = {
     "prohibited-ai-training": "PROHIBITED-AIMLTRAINING",
     "prohibited-generative-ai-training": "PROHIBITED-GENAIMLTRAINING",
     "prohibited-except-search": "PROHIBITED-EXCEPTSEARCHENGINEINDEXING",
 }
 """The codes that are not simply the value in upper case."""
-_DATA_MINING_WORDS: Final = {code: word for word, code in _DATA_MINING_CODES.items()}
-_KNOWN_DATA_MINING: Final = frozenset({"ALLOWED", "PROHIBITED", *_DATA_MINING_WORDS})
-_DATA_MINING: Final = re.compile(
+_WORD_BY_PLUS_CODE: Final = {code: word for word, code in _PLUS_CODE_BY_WORD.items()}
+_KNOWN_PLUS_CODES: Final = frozenset({"ALLOWED", "PROHIBITED", *_WORD_BY_PLUS_CODE})
+_DATA_MINING_PATTERN: Final = re.compile(
     r"(?:https?://ns\.useplus\.org/ldf/vocab/|plus:)?(?P<prefix>DMI-)?(?P<code>[a-z-]{3,64})/?",
     re.IGNORECASE,
 )
@@ -104,7 +104,7 @@ def read_source_type(value: str) -> str:
     """
     if _CHINESE_LABEL.search(value):
         return "trainedAlgorithmicMedia"
-    found = _SOURCE_TYPE.fullmatch(value.strip())
+    found = _SOURCE_TYPE_PATTERN.fullmatch(value.strip())
     if found is None:
         return ""
     code = found["code"]
@@ -115,14 +115,14 @@ def read_source_type(value: str) -> str:
 
 def read_data_mining(value: str) -> str:
     """Convert a PLUS data mining value to its short code; "" if it is invalid or unspecified."""
-    found = _DATA_MINING.fullmatch(value.strip())
+    found = _DATA_MINING_PATTERN.fullmatch(value.strip())
     if found is None:
         return ""
     code = found["code"].upper()
-    is_unknown_bare_word = not found["prefix"] and code not in _KNOWN_DATA_MINING
+    is_unknown_bare_word = not found["prefix"] and code not in _KNOWN_PLUS_CODES
     if code == UNSPECIFIED or is_unknown_bare_word:
         return ""
-    return _DATA_MINING_WORDS.get(code, code.lower())
+    return _WORD_BY_PLUS_CODE.get(code, code.lower())
 
 
 def read_uses(uses: Mapping[str, str]) -> str:
@@ -138,7 +138,7 @@ def read_uses(uses: Mapping[str, str]) -> str:
 
 def data_mining_uri(word: str) -> str:
     """Return the PLUS URI for a code from ``read_data_mining``."""
-    return DATA_MINING + _DATA_MINING_CODES.get(word, word.upper())
+    return DATA_MINING + _PLUS_CODE_BY_WORD.get(word, word.upper())
 
 
 def is_reserved(data_mining: str | None) -> bool | None:

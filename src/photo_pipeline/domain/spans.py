@@ -37,23 +37,23 @@ def trace_request(event: OutcomeEvent, traceparent: str) -> Json | None:
     """
     if not TRACEPARENT.fullmatch(traceparent):
         return None
-    _, trace_id, parent, flags = traceparent.split("-")
+    _, trace_id, parent_id, flags = traceparent.split("-")
     if not int(flags, 16) & _SAMPLED:
         return None
     photo = event.photo
     run = _latest_run(event)
     earlier_types = {entry.type for entry in photo.timeline if entry.revision < event.revision}
-    if parent == root_span_id(trace_id) and earlier_types.isdisjoint(OUTCOMES):
-        root = parent  # the trace began here, so this run is its root span
-        parent = ""
+    if parent_id == root_span_id(trace_id) and earlier_types.isdisjoint(OUTCOMES):
+        run_span_id = parent_id  # the trace began here, so this run is its root span
+        parent_id = ""
     else:
-        root = _span_id(event, "photo")
-    run_span = _span(root, "photo", run[0].at, event.at, parent=parent, kind=_CONSUMER)
+        run_span_id = _span_id(event, "photo")
+    run_span = _span(run_span_id, "photo", run[0].at, event.at, parent=parent_id, kind=_CONSUMER)
     run_span["status"] = _status(photo.error)
     run_span["attributes"] = _attributes(
         {"photo.id": photo.id, "photo.preset": photo.preset, "photo.bytes": photo.bytes}
     )
-    spans = [run_span, *(span | {"parentSpanId": root} for span in _steps(event, run))]
+    spans = [run_span, *(span | {"parentSpanId": run_span_id} for span in _steps(event, run))]
     resource = {"attributes": _attributes({"service.name": _SERVICE})}
     scope = {
         "scope": {"name": "photo_pipeline"},
@@ -71,20 +71,20 @@ def _latest_run(event: OutcomeEvent) -> list[TimelineDocument]:
 def _steps(event: OutcomeEvent, run: list[TimelineDocument]) -> Iterator[Json]:
     """Yield a span for each wait, and one for each attempt of a stage."""
     waits_since = run[0].at
-    started = None
+    open_attempt = None
     for entry in run:
         if entry.type is EventType.STAGE_STARTED:
-            if started is not None:  # the worker of the earlier attempt has died
+            if open_attempt is not None:  # the worker of the earlier attempt has died
                 lost = StageError(code="lost", message="the attempt has no end", retryable=True)
-                yield _attempt(event, started, entry.at, lost)
+                yield _attempt(event, open_attempt, entry.at, lost)
             elif entry.at > waits_since:
                 name = f"{entry.stage} waits"
                 yield _span(_span_id(event, name, entry), name, waits_since, entry.at)
-            started = entry
-        elif entry.type in _ENDS and started is not None:
-            yield _attempt(event, started, entry.at, entry.error)
+            open_attempt = entry
+        elif entry.type in _ENDS and open_attempt is not None:
+            yield _attempt(event, open_attempt, entry.at, entry.error)
             waits_since = entry.at
-            started = None
+            open_attempt = None
 
 
 def _attempt(

@@ -14,10 +14,10 @@ _REACHABLE_AS_LOCALHOST: Final = ("127.0.0.1", "0.0.0.0", "::", "::1", "")  # no
 
 
 def each_address(host: str) -> list[str]:
-    found = split_list(host) or [host]
-    if "::" in found:  # a separate IPv4 socket, so that client addresses are not mapped to IPv6
-        found.append("0.0.0.0")  # noqa: S104  # "::" includes all IPv4 addresses
-    return list(dict.fromkeys(found))
+    addresses = split_list(host) or [host]
+    if "::" in addresses:  # a separate IPv4 socket, so that client addresses are not mapped to IPv6
+        addresses.append("0.0.0.0")  # noqa: S104  # "::" includes all IPv4 addresses
+    return list(dict.fromkeys(addresses))
 
 
 def local_url(host: str, port: int) -> str:

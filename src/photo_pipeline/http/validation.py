@@ -50,20 +50,20 @@ def parse_query(
     strict = model.model_config.get("extra") == "forbid"
     values: defaultdict[str, list[str]] = defaultdict(list)
     wildcard_values: defaultdict[str, list[str]] = defaultdict(list)  # by KEY
-    for raw, value in parameters:
-        pair = _named_value(wildcard, raw, value) if wildcard else None
-        if pair:
-            key, key_value = pair
+    for raw_name, value in parameters:
+        wildcard_pair = _named_value(wildcard, raw_name, value) if wildcard else None
+        if wildcard_pair:
+            key, key_value = wildcard_pair
             wildcard_values[key].append(key_value)
             continue
-        name = user_input.find_word(_INDEX.sub("", raw), fields)
-        is_cache_buster = not exact and raw in _CACHE_BUSTERS
+        name = user_input.find_word(_INDEX.sub("", raw_name), fields)
         if name is not None:
             values[name].append(value)
-        elif is_cache_buster:
             continue
-        elif strict or user_input.find_similar(raw, fields, cutoff=user_input.MIN_SIMILARITY):
-            raise InvalidQueryError(f"{raw}: {unknown_field(model)}")
+        if not exact and raw_name in _CACHE_BUSTERS:
+            continue
+        if strict or user_input.find_similar(raw_name, fields, cutoff=user_input.MIN_SIMILARITY):
+            raise InvalidQueryError(f"{raw_name}: {unknown_field(model)}")
 
     scalars = {name for name in values if get_origin(fields[name].annotation) is not tuple}
     repeated = [name for name in scalars if len(values[name]) > 1]

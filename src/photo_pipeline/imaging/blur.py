@@ -46,8 +46,8 @@ def hide(image: Image.Image, faces: Iterable[Box]) -> None:
 
 def _hide(image: Image.Image, ellipse: tuple[float, float, float, float]) -> None:
     x0, y0, x1, y1 = ellipse
-    cell = max(1.0, min(x1 - x0, y1 - y0) / CELLS)
-    margin = cell / 2
+    cell_side = max(1.0, min(x1 - x0, y1 - y0) / CELLS)
+    margin = cell_side / 2
     left = max(0, floor(x0 - margin))
     top = max(0, floor(y0 - margin))
     right = min(image.width, ceil(x1 + margin))
@@ -59,17 +59,20 @@ def _hide(image: Image.Image, ellipse: tuple[float, float, float, float]) -> Non
     ImageDraw.Draw(ellipse_mask).ellipse((x0 - left, y0 - top, x1 - left, y1 - top), fill=255)
 
     # Average the region to a few cells, which destroys the face.
-    cells = max(1, round(region.width / cell)), max(1, round(region.height / cell))
-    face = region.resize(cells, BOX).convert("RGB").resize((GRID, GRID), BILINEAR)
+    columns_and_rows = (
+        max(1, round(region.width / cell_side)),
+        max(1, round(region.height / cell_side)),
+    )
+    face = region.resize(columns_and_rows, BOX).convert("RGB").resize((GRID, GRID), BILINEAR)
 
     # Fade the cells into the surrounding colours, so that the ellipse has no hard edge.
     face_weight = ellipse_mask.resize((GRID, GRID), BOX).filter(ImageFilter.GaussianBlur(FADE))
     face_weight = face_weight.point(lambda a: max(0, 2 * a - 255))  # 0 at the edge of the ellipse
-    soft = Image.composite(face, _surroundings(region, ellipse_mask, face), face_weight)
-    soft = soft.resize(region.size, BILINEAR)
+    patch = Image.composite(face, _surroundings(region, ellipse_mask, face), face_weight)
+    patch = patch.resize(region.size, BILINEAR)
     if region.mode == "RGBA":
-        soft.putalpha(region.getchannel("A"))
-    image.paste(soft, (left, top), ellipse_mask)
+        patch.putalpha(region.getchannel("A"))
+    image.paste(patch, (left, top), ellipse_mask)
 
 
 def _surroundings(region: Image.Image, ellipse_mask: Image.Image, face: Image.Image) -> Image.Image:

@@ -198,10 +198,10 @@ class SizedPicture:
         photo = self.photo
         recorded = photo.resizing.framing
         if recorded is None:
-            is_known = self.is_graphic or _focal_point(photo)
+            needs_no_analysis = self.is_graphic or _focal_point(photo)
             size = photo.width, photo.height
-            known = {"size": size, "graphic": self.is_graphic, "faces": photo.faces}
-            return known if is_known else None
+            basic_framing = {"size": size, "graphic": self.is_graphic, "faces": photo.faces}
+            return basic_framing if needs_no_analysis else None
         if recorded.get("faces") is None and photo.detection.face_count is not None:
             return {**recorded, "faces": photo.faces or photo.detection.doubtful_faces}
         return recorded
@@ -251,9 +251,9 @@ class SizedPicture:
         width, height = self.size.width, self.size.height
         if width and height:
             return width, height
-        wanted = width or height or 0
-        available = source.width if width else source.height
-        return scaled((source.width, source.height), min(wanted, available), available)
+        requested_side = width or height or 0
+        source_side = source.width if width else source.height
+        return scaled((source.width, source.height), min(requested_side, source_side), source_side)
 
     @property
     def parameters(self) -> Mapping[str, Any]:
@@ -276,10 +276,10 @@ class SizedPicture:
     @cached_property
     def sha256(self) -> str:
         """A hash of all that the picture depends on; it also identifies the bytes."""
-        files = self.source.sha256
+        source_hashes = self.source.sha256
         if self.unwatermarked:
-            files += self.unwatermarked.sha256
-        inputs_json = f'["{files}", {self._parameters_json}]'
+            source_hashes += self.unwatermarked.sha256
+        inputs_json = f'["{source_hashes}", {self._parameters_json}]'
         if self.fills_box and self.framing_version:
             inputs_json += json.dumps(self._framing_inputs, sort_keys=True)
         return hashlib.sha256(inputs_json.encode()).hexdigest()
@@ -338,28 +338,44 @@ def negotiated_picture(photo: Photo, size: Size, accepted: Sequence[str]) -> Siz
     elif size.height and not size.width:
         largest = max(source.height for source in sources)
         size = replace(size, height=min(size.height, largest))
-    closest = _closest(sources, size)
+    closest_sources = _closest(sources, size)
     if size.format:
-        return _in_format(photo, size, closest, size.format)
-    plain_format = _plain_format(photo, closest, accepted)
-    plain = _in_format(photo, size, closest, plain_format)  # JPEG or PNG
+        return _in_format(photo, size, closest_sources, size.format)
+    plain_format = _plain_format(photo, closest_sources, accepted)
+    plain = _in_format(photo, size, closest_sources, plain_format)  # JPEG or PNG
     if plain.format in accepted and _has_extras(plain):
         return plain
     if plain.is_graphic and "webp" in accepted:
-        # Near-lossless WebP is smaller and crisper than AVIF. But a graphic that is too detailed
-        # for it is stored as JPEG, and would become a lossy WebP, which smudges coloured text.
-        formats = {r.format for r in sources if r.width >= plain.source.width}
-        unsuitable = "webp" if formats == {"jpeg"} else "avif"
-        accepted = [format_ for format_ in accepted if format_ != unsuitable]
-    longest = max(plain.dimensions)
+        accepted = _formats_for_graphic(plain, sources, accepted)
+    longest_side = max(plain.dimensions)
     # The options are the modern formats that the client prefers, and then the plain format.
-    preferred = takewhile(lambda format_: format_ != plain.format, accepted)
-    modern = (f for f in preferred if f in ("avif", "webp") and longest <= FORMATS[f].max_side)
-    options = [*(_in_format(photo, size, closest, format_) for format_ in modern), plain]
-    stored = next((p for p in options if p.source_suffices and p.format in accepted), None)
-    if stored and _is_better_unconverted(stored):
-        return stored
+    preferred_formats = takewhile(lambda format_: format_ != plain.format, accepted)
+    modern_formats = (
+        f
+        for f in preferred_formats
+        if f in ("avif", "webp") and longest_side <= FORMATS[f].max_side
+    )
+    options = [
+        *(_in_format(photo, size, closest_sources, format_) for format_ in modern_formats),
+        plain,
+    ]
+    stored_option = next((p for p in options if p.source_suffices and p.format in accepted), None)
+    if stored_option and _is_better_unconverted(stored_option):
+        return stored_option
     return options[0]
+
+
+def _formats_for_graphic(
+    plain: SizedPicture, sources: Sequence[Rendition], accepted: Sequence[str]
+) -> list[str]:
+    """Return *accepted* without either WebP or AVIF, whichever suits this graphic less.
+
+    Near-lossless WebP is smaller and crisper than AVIF. But a graphic that is too detailed for it
+    is stored as JPEG, and would become a lossy WebP, which smudges coloured text.
+    """
+    stored_formats = {r.format for r in sources if r.width >= plain.source.width}
+    unsuitable = "webp" if stored_formats == {"jpeg"} else "avif"
+    return [format_ for format_ in accepted if format_ != unsuitable]
 
 
 def srcset_sizes(
@@ -474,16 +490,16 @@ def _has_same_watermark(photo: Photo, smaller: Rendition, larger: Rendition) -> 
     if has_own_styles:
         return False
     facts = photo.watermarking
-    small, _, _ = smaller.name.rpartition("-watermarked")
-    large, _, _ = larger.name.rpartition("-watermarked")
+    small_name, _, _ = smaller.name.rpartition("-watermarked")
+    large_name, _, _ = larger.name.rpartition("-watermarked")
     texts = facts.drawn_texts  # lacks a watermark that was omitted as illegible
-    if not {small, large} <= texts.keys() or texts[small] != texts[large]:
+    if not {small_name, large_name} <= texts.keys() or texts[small_name] != texts[large_name]:
         return False
     # A small rendition may have an enlarged watermark, to keep it legible. So compare the widths of
     # the boxes (left, top, width, height, as fractions). A tiled watermark has the width 1 at any
     # scale, so it never counts as the same.
-    small_box = facts.box(small)
-    large_box = facts.box(large)
+    small_box = facts.box(small_name)
+    large_box = facts.box(large_name)
     small_width = small_box[2] if small_box else 1
     large_width = large_box[2] if large_box else 1
     return bool(small_width < 1 and small_width <= MAX_WATERMARK_GROWTH * large_width)

@@ -42,12 +42,10 @@ def sources(picture: SizedPicture) -> Iterator[SizeSource]:
 def _better_sources(picture: SizedPicture) -> Iterator[SizeSource]:
     renditions = sorted([picture.source, *picture.larger_copies], key=lambda r: r.width)
     much_larger = [r for r in renditions if _is_much_larger(r.width, picture)]
-    if much_larger and not picture.is_graphic:  # a graphic is crispest at its largest size
-        best = much_larger[0]
-    else:
-        best = renditions[-1]
-        if picture.has_better_original:
-            yield _from_original(picture)
+    needs_largest = not much_larger or picture.is_graphic  # a graphic is crispest from the largest
+    if needs_largest and picture.has_better_original:
+        yield _from_original(picture)
+    best = renditions[-1] if needs_largest else much_larger[0]
     if best is not picture.source:
         yield _from_rendition(picture, best)
 

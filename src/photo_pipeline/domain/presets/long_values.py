@@ -52,15 +52,15 @@ def map_texts(value: Any, change: Callable[[str], str]) -> Any:
 def excess(parameters: Mapping[str, Any]) -> str | None:
     """Return why *parameters* are too large to be stored, or None."""
     long_values: dict[str, str] = {}
-    short = len(json.dumps(detach(parameters, long_values)))
-    sizes = [len(value.encode()) for value in long_values.values()]
-    for size, limit, what in (
-        (short, MAX_SHORT_MIB, "short parameters"),
-        (max(sizes, default=0), MAX_LONG_MIB, "one parameter"),
-        (short + sum(sizes), MAX_MIB, "parameters with their logos"),
+    short_bytes = len(json.dumps(detach(parameters, long_values)))
+    long_sizes = [len(value.encode()) for value in long_values.values()]
+    for size, limit_mib, what in (
+        (short_bytes, MAX_SHORT_MIB, "short parameters"),
+        (max(long_sizes, default=0), MAX_LONG_MIB, "one parameter"),
+        (short_bytes + sum(long_sizes), MAX_MIB, "parameters with their logos"),
     ):
-        if size > limit * MIB:
-            return f"{what} must have at most {limit} MiB, not {size / MIB:.1f}"
+        if size > limit_mib * MIB:
+            return f"{what} must have at most {limit_mib} MiB, not {size / MIB:.1f}"
     return None
 
 

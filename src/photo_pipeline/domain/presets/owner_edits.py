@@ -54,17 +54,19 @@ def _is_stricter_in_some_way(first: Preset, second: Preset) -> bool:
 
 def _detection(own: Preset, current: Preset) -> dict[str, Any]:
     """Return the *current* parameters of ``detect``, but with the picture parameters of *own*."""
-    before = own.stages.get(_DETECT, {"rendition": ORIGINAL})
+    own_parameters = own.stages.get(_DETECT, {"rendition": ORIGINAL})
     parameters = {
         name: value
         for name, value in current.stages[_DETECT].items()
         if name not in _PICTURE_PARAMETERS
     }
-    parameters |= {name: before[name] for name in _PICTURE_PARAMETERS if name in before}
+    parameters |= {
+        name: own_parameters[name] for name in _PICTURE_PARAMETERS if name in own_parameters
+    }
     if renditions_to_blur(own.stages):
         # Blurring is valid only with the detector `faces`, and if `min_face` is at least
         # `blur_score`. `blur_score` comes from *own*, so take `min_face` from there too.
-        parameters["min_face"] = before["min_face"]
+        parameters["min_face"] = own_parameters["min_face"]
         if "faces" not in parameters["detectors"]:
             parameters["detectors"] = [*parameters["detectors"], "faces"]
     return parameters

@@ -43,14 +43,14 @@ def shorten(text: str, length: int) -> str:
 
 def _sources(name: str, attribution: Attribution) -> tuple[Any, ...]:
     """Return the candidate values of the placeholder *name*, best first."""
-    named = {
+    built_in = {
         "year": (attribution.year,),
         "creator": (attribution.creator, attribution.owner_name, attribution.embedded_creator),
         "copyright": (attribution.copyright,),
         "owner": (attribution.owner_name,),
     }
-    if name in named:
-        return named[name]
+    if name in built_in:
+        return built_in[name]
     # {metadata.a.b} means metadata["a.b"], or else metadata["a"]["b"].
     key = name.removeprefix(_METADATA)
     nested: Any = attribution.metadata
@@ -64,8 +64,11 @@ def _one_line(value: Any) -> str:
     if isinstance(value, bool) or not isinstance(value, str | int | float):
         return ""
     spaced = " ".join(_VARIATION_SELECTOR.sub("", str(value)).split())
-    kept = "".join(c for c in spaced if c in _JOINERS or unicodedata.category(c) not in _INVISIBLE)
-    is_readable = any(unicodedata.category(c)[0] in "LNS" for c in kept)  # letter, number, symbol
+    visible = "".join(
+        c for c in spaced if c in _JOINERS or unicodedata.category(c) not in _INVISIBLE
+    )
+    categories = (unicodedata.category(c)[0] for c in visible)
+    is_readable = any(category in "LNS" for category in categories)  # letter, number, symbol
     if not is_readable:
         return ""
-    return " ".join(kept.split()).strip(f" {_JOINERS}")
+    return " ".join(visible.split()).strip(f" {_JOINERS}")

@@ -172,7 +172,7 @@ def make_presets(tables: Mapping[str, Any], stages: Mapping[str, Stage[Any]]) ->
             errors.append(f"{name!r}: a name {NAME_RULE}")
         table = respell_keys(raw, keys)
         errors += [
-            f"{name}.{key}: {_unknown(key, value, keys)}"
+            f"{name}.{key}: {_unknown_key_message(key, value, keys)}"
             for key, value in table.items()
             if key not in keys
         ]
@@ -187,12 +187,12 @@ def make_presets(tables: Mapping[str, Any], stages: Mapping[str, Stage[Any]]) ->
 def _make_preset(
     name: str, table: Mapping[str, Any], stages: Mapping[str, Stage[Any]], errors: list[str]
 ) -> Preset | None:
-    earlier_errors = len(errors)
+    error_count_before = len(errors)
     description = table.get(DESCRIPTION, "")
     if not isinstance(description, str) or len(description) > MAX_DESCRIPTION:
         errors.append(f"{name}.{DESCRIPTION}: must be text of at most {MAX_DESCRIPTION} characters")
-    gate = _word(name, GATE, table.get(GATE, Gate.OFF), Gate, errors)
-    serve = _word(name, SERVE, table.get(SERVE, Serve.PUBLIC), Serve, errors)
+    gate = _parse_enum(name, GATE, table.get(GATE, Gate.OFF), Gate, errors)
+    serve = _parse_enum(name, SERVE, table.get(SERVE, Serve.PUBLIC), Serve, errors)
     on_demand = table.get(ON_DEMAND, True)
     if not isinstance(on_demand, bool):
         errors.append(f"{name}.{ON_DEMAND}: must be true or false")
@@ -205,7 +205,7 @@ def _make_preset(
         errors.append(f"{name}: {reason}")
     if gate != Gate.OFF and not chain.moderated:
         errors.append(f"{name}.{GATE}: needs the detector {UNSAFE!r}, which no stage runs")
-    if gate is None or serve is None or len(errors) > earlier_errors:
+    if gate is None or serve is None or len(errors) > error_count_before:
         return None
     return Preset(
         name=name,
@@ -228,7 +228,7 @@ def is_usual(name: str, stage: Stage[Any]) -> bool:
     return name in PIPELINE or stage.in_every_preset
 
 
-def _unknown(key: str, value: object, keys: Sequence[str]) -> str:
+def _unknown_key_message(key: str, value: object, keys: Sequence[str]) -> str:
     looks_like_stage = isinstance(value, Mapping | bool)
     if looks_like_stage and not find_similar(key, keys):
         stages = ", ".join(keys[len(OWN_KEYS) :])  # *keys* are OWN_KEYS, then the stages
@@ -255,7 +255,7 @@ def _chain_stages(
     because it is unknown which renditions they could read.
     """
     chain = _Chain()
-    is_complete = True
+    all_parameters_valid = True
     for stage_name, stage in stages.items():
         location = f"{name}.{stage_name}"
         raw = table.get(stage_name, is_usual(stage_name, stage))  # a table, True or False
@@ -266,13 +266,13 @@ def _chain_stages(
             parameters = _parameters(stage, raw, available)
         except ValidationError as error:
             errors += validation.validation_messages(error, stage.parameters, location)
-            is_complete = False
+            all_parameters_valid = False
             continue
         if stage_name in PIPELINE and getattr(parameters, "edit", None):
             errors.append(
                 f"{location}.edit: belongs to one photo; set it with PATCH /photos/{{id}}"
             )
-        if not is_complete:
+        if not all_parameters_valid:
             continue
         errors += [
             f"{location}: reads rendition {picture!r}, which no earlier stage makes "
@@ -299,10 +299,12 @@ def _chain_stages(
         chain.pictures += renditions
         chain.parameters[stage_name] = parameters.model_dump(mode="json")
         chain.moderated |= stage.judge(parameters) is not None
-    return chain if is_complete else None
+    return chain if all_parameters_valid else None
 
 
-def _word(name: str, key: str, raw: object, words: type[Word], errors: list[str]) -> Word | None:
+def _parse_enum(
+    name: str, key: str, raw: object, words: type[Word], errors: list[str]
+) -> Word | None:
     """Parse *raw* as a member of the enum *words*, or add an error and return None."""
     found = find_word(raw, words) if isinstance(raw, str) else None
     if found is None:

@@ -19,22 +19,24 @@ _TOML_TYPES: Final = {"model_type": "must be a table", "tuple_type": "must be a 
 def validation_messages(
     error: ValidationError, model: type[BaseModel], table: str
 ) -> Iterator[str]:
-    errors = error.errors(include_url=False)
+    problems = error.errors(include_url=False)
     # The locations of all tables and lists that contain an error.
-    parents = {each["loc"][:length] for each in errors for length in range(len(each["loc"]))}
-    for each in errors:
-        if each["type"] == "too_short" and each["loc"] in parents:
+    parents = {
+        problem["loc"][:length] for problem in problems for length in range(len(problem["loc"]))
+    }
+    for problem in problems:
+        if problem["type"] == "too_short" and problem["loc"] in parents:
             continue  # the list is too short only because its invalid items do not count
-        location, known_keys = _location(model, each["loc"])
-        message = _TOML_TYPES.get(each["type"]) or validation_message(each)
-        if each["type"] == "model_type" and not each["loc"]:
+        location, known_keys = _location(model, problem["loc"])
+        message = _TOML_TYPES.get(problem["type"]) or validation_message(problem)
+        if problem["type"] == "model_type" and not problem["loc"]:
             message += ", or false to leave the stage out"
-        if each["type"] == "extra_forbidden":
-            key = str(each["loc"][-1])
+        if problem["type"] == "extra_forbidden":
+            key = str(problem["loc"][-1])
             location.append(key)
             message = unknown_key(key, known_keys)
-        elif each["type"] == "literal_error":
-            similar = _similar_word(each)
+        elif problem["type"] == "literal_error":
+            similar = _similar_word(problem)
             if similar:
                 message += f"; did you mean {similar}?"
         path = ".".join((table, *location))

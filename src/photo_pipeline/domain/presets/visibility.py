@@ -60,15 +60,15 @@ class Lineage:
 
     def derive(self, stage: str, reads: Sequence[str], renditions: Sequence[str]) -> None:
         """Give each of the *renditions* of *stage* the strictest restriction of its sources."""
-        inherited = []
+        rendition_levels = []
         for rendition in renditions:
             sources = _sources(stage, rendition, reads)
-            of_sources = (self.pictures.get(name, Restriction.NONE) for name in sources)
-            strictest = max(of_sources, default=Restriction.NONE)
-            inherited.append(strictest)
+            source_levels = (self.pictures.get(name, Restriction.NONE) for name in sources)
+            strictest = max(source_levels, default=Restriction.NONE)
+            rendition_levels.append(strictest)
             self.restrict(strictest, pictures=[rendition])
         # The stage gets the restriction that all its renditions share.
-        self.restrict(min(inherited, default=Restriction.NONE), stages=[stage])
+        self.restrict(min(rendition_levels, default=Restriction.NONE), stages=[stage])
 
     def restrict(
         self, restriction: Restriction, *, pictures: Iterable[str] = (), stages: Iterable[str] = ()

@@ -56,8 +56,8 @@ class Likeness(NamedTuple):
     @classmethod
     def of(cls, photo: Photo) -> Self:
         """Return the likeness of *photo*, without a hash before detection."""
-        found = cls(photo.sha256, photo.detection.dct_hash)
-        return found if found.is_distinct else cls(photo.sha256)
+        likeness = cls(photo.sha256, photo.detection.dct_hash)
+        return likeness if likeness.is_distinct else cls(photo.sha256)
 
     @property
     def is_distinct(self) -> bool:
@@ -183,14 +183,14 @@ def matching_label(picture: HashedPicture, entries: Iterable[BlocklistEntry]) ->
 
     If it only resembles some *entries*, return the label of the first as a DoubtfulLabel.
     """
-    listed = [(entry.label, each) for entry in entries for each in entry.pictures]
-    distances = ((picture.copy_distance(each), label) for label, each in listed)
+    labelled_pictures = [(entry.label, blocked) for entry in entries for blocked in entry.pictures]
+    distances = ((picture.copy_distance(blocked), label) for label, blocked in labelled_pictures)
     copies = [(distance, label) for distance, label in distances if distance is not None]
     if copies:
         _, label = min(copies)
         return label
-    for label, each in listed:
-        if picture.resembles(each):
+    for label, blocked in labelled_pictures:
+        if picture.resembles(blocked):
             return DoubtfulLabel(label)
     return None
 

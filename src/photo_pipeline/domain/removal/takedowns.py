@@ -98,9 +98,9 @@ def takedowns_of(photo: Photo, entry: BlocklistEntry | None = None) -> Iterator[
     if entry is not None:
         yield blocking_of(entry)
     if preservation := photo.preservation:
-        until = TakedownDetails(preserve_until=preservation.until)
+        details = TakedownDetails(preserve_until=preservation.until)
         kind = TakedownKind.PRESERVED
-        yield Takedown(subject=photo.id, kind=kind, at=preservation.at, details=until)
+        yield Takedown(subject=photo.id, kind=kind, at=preservation.at, details=details)
     if photo.status is PhotoStatus.DELETED:
         yield removal_of(photo)
         return
@@ -110,12 +110,12 @@ def takedowns_of(photo: Photo, entry: BlocklistEntry | None = None) -> Iterator[
         yield _restriction_of(photo, photo.taken_down_at)
     if at := photo.replaced_at:
         # Leave out the file's checksum, because the record remains after the photo is erased.
-        where = TakedownDetails(subfolder=photo.subfolder)
-        yield Takedown(subject=photo.id, kind=TakedownKind.REPLACED, at=at, details=where)
+        details = TakedownDetails(subfolder=photo.subfolder)
+        yield Takedown(subject=photo.id, kind=TakedownKind.REPLACED, at=at, details=details)
     # A replacement also sets `last_edit`, but it already has its own record.
-    if (last := photo.last_edit) and last.at != photo.replaced_at:
-        edit = TakedownDetails(edit=photo.edit, original_released=last.original_released)
-        yield Takedown(subject=photo.id, kind=TakedownKind.EDITED, at=last.at, details=edit)
+    if (last_edit := photo.last_edit) and last_edit.at != photo.replaced_at:
+        details = TakedownDetails(edit=photo.edit, original_released=last_edit.original_released)
+        yield Takedown(subject=photo.id, kind=TakedownKind.EDITED, at=last_edit.at, details=details)
 
 
 def _restriction_of(photo: Photo, at: datetime) -> Takedown:
@@ -136,9 +136,9 @@ def removal_kind(*, erased: bool, by_owner: bool) -> TakedownKind:
 
 def removal_of(tombstone: Photo, kind: TakedownKind | None = None) -> Takedown:
     """Return a removal record with the time of the deletion; *kind* overrides the tombstone's."""
-    deferred = tombstone.trash and tombstone.trash.erasure  # it waits for a preservation to end
-    erased = bool(tombstone.erasure or deferred)
-    is_full = tombstone.fully_erased or deferred is ErasureScope.ALL
+    deferred_erasure = tombstone.trash and tombstone.trash.erasure  # until a preservation ends
+    erased = bool(tombstone.erasure or deferred_erasure)
+    is_full = tombstone.fully_erased or deferred_erasure is ErasureScope.ALL
     kind = kind or removal_kind(erased=erased, by_owner=not is_full)
     details = TakedownDetails(restorable_until=tombstone.restorable_until)
     return Takedown(subject=tombstone.id, kind=kind, at=tombstone.timeline[-1].at, details=details)
@@ -238,8 +238,14 @@ def lacks_change(photo: Photo, record: Takedown) -> bool:
         return False
     follows_edit = photo.last_edit is None or photo.last_edit.at < record.at
     follows_file = photo.replaced_at is None or photo.replaced_at < record.at
-    if record.kind in (TakedownKind.EDITED, TakedownKind.REPLACED):
-        return follows_edit if record.kind is TakedownKind.EDITED else follows_file
+    if record.kind is TakedownKind.EDITED:
+        return follows_edit
+    if record.kind is TakedownKind.REPLACED:
+        return follows_file
+    return _lacks_verdict(photo, record, follows_edit=follows_edit)
+
+
+def _lacks_verdict(photo: Photo, record: Takedown, *, follows_edit: bool) -> bool:
     if any(entry.at >= record.at for entry in _verdicts(photo)):
         return False
     verdict = photo.moderation and photo.moderation.verdict

@@ -46,15 +46,15 @@ def photo_trashed(photo: Photo, trash: Trash | None, *, at: datetime) -> Change:
         trash = Trash(until=CLOSED)
     # The deletion sets dotted paths. Save the whole top-level field of each path.
     names = {_STATUS, *(path.partition(".")[0] for path in deletion.sets)}
-    stored = photo.model_dump(mode="python", include=names)
+    dump = photo.model_dump(mode="python", include=names)
     # A dump omits the fields that have their default.
-    fields = {name: stored.get(name, getattr(photo, name)) for name in sorted(names)}
+    saved_fields = {name: dump.get(name, getattr(photo, name)) for name in sorted(names)}
     if photo.replacement:  # a dump omits its run
-        fields["replacement"]["run"] = photo.replacement.run
-    filled = trash.model_copy(update={"fields": fields})
+        saved_fields["replacement"]["run"] = photo.replacement.run
+    filled_trash = trash.model_copy(update={"fields": saved_fields})
     return replace(
         deletion,
-        sets={**deletion.sets, "trash": filled.model_dump(mode="python")},
+        sets={**deletion.sets, "trash": filled_trash.model_dump(mode="python")},
         expects={"revision": photo.revision, **same_preservation(photo)},
     )
 
@@ -84,7 +84,7 @@ def photo_restored(tombstone: Photo, blocklist_label: str | None, *, at: datetim
     sets = dict(tombstone.trash.fields if tombstone.trash else {})
     del sets[_STATUS]
     sets |= {"trash": None, "was_rejected": False}
-    if moderation := _blocked(photo, blocklist_label, at):
+    if moderation := _blocklist_verdict(photo, blocklist_label, at):
         photo = photo.model_copy(update={"moderation": moderation})
         sets["moderation"] = moderation.model_dump(mode="python")
     restoration = Change(
@@ -101,12 +101,12 @@ def photo_restored(tombstone: Photo, blocklist_label: str | None, *, at: datetim
     if photo.status in TERMINAL or photo.background:
         return [restoration]
     # A run can start only from a finished photo.
-    finished = replace(restoration, photo_status=PhotoStatus.DONE)
+    restoration_as_done = replace(restoration, photo_status=PhotoStatus.DONE)
     new_run = replace(_resumed(photo, blocklist_label, at), expects={})
-    return [finished, new_run]
+    return [restoration_as_done, new_run]
 
 
-def _blocked(photo: Photo, label: str | None, at: datetime) -> Moderation | None:
+def _blocklist_verdict(photo: Photo, label: str | None, at: datetime) -> Moderation | None:
     if label is None:
         return None
     moderation = awaiting(photo.preset.gate, photo.moderation, known=label, at=at)

@@ -84,9 +84,9 @@ def with_new_picture(
 
 def _may_reveal_more(photo: Photo) -> bool:
     """Return whether another focal point may show what detection or a moderator has not seen."""
-    uncropped = {each.name for each in photo.renditions if is_uncropped(each, photo)}
-    judged = analysed_picture(photo.preset.stages)
-    whole_was_seen = bool(uncropped) and judged in {*uncropped, ORIGINAL}
+    uncropped_names = {each.name for each in photo.renditions if is_uncropped(each, photo)}
+    analysed_name = analysed_picture(photo.preset.stages)
+    whole_was_seen = bool(uncropped_names) and analysed_name in {*uncropped_names, ORIGINAL}
     return photo.moderation is not None and not whole_was_seen
 
 

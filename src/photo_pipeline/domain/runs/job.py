@@ -197,21 +197,23 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
         # For example, a restore fails if that photo's owner has a full quota.
         if self.action in (JobAction.ERASE, JobAction.RESTORE, JobAction.REJECT_COPIES):
             return self
-        failed = ended.result is Result.FAILED
-        streak = self.failed_in_a_row + 1 if failed else 0
-        sampled = self.sampled + 1
-        sample_failed = self.sample_failed + int(failed)
-        reason = None
+        is_failure = ended.result is Result.FAILED
+        streak = self.failed_in_a_row + 1 if is_failure else 0
+        sample_size = self.sampled + 1
+        failures_in_sample = self.sample_failed + int(is_failure)
+        stop_reason = None
         if streak >= FAILED_IN_A_ROW:
-            reason = f"{streak} photos failed in a row, the last with: {ended.error}"
-        elif sampled == SAMPLE:
-            if sample_failed >= FAILED_OF_SAMPLE:
-                reason = f"{sample_failed} of {SAMPLE} photos failed"
-            sampled = sample_failed = 0
-        job = self.changed(failed_in_a_row=streak, sampled=sampled, sample_failed=sample_failed)
-        if reason is None:
+            stop_reason = f"{streak} photos failed in a row, the last with: {ended.error}"
+        elif sample_size == SAMPLE:
+            if failures_in_sample >= FAILED_OF_SAMPLE:
+                stop_reason = f"{failures_in_sample} of {SAMPLE} photos failed"
+            sample_size = failures_in_sample = 0
+        job = self.changed(
+            failed_in_a_row=streak, sampled=sample_size, sample_failed=failures_in_sample
+        )
+        if stop_reason is None:
             return job
-        return job.changed(state=JobState.STOPPED, finished_at=at, reason=reason)
+        return job.changed(state=JobState.STOPPED, finished_at=at, reason=stop_reason)
 
     def measure(self, at: datetime) -> Self:
         """Update the speed, an exponential moving average, at most every MEASURE_INTERVAL_S."""

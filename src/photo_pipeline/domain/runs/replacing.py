@@ -81,11 +81,13 @@ def with_candidate(photo: Photo, candidate: Candidate | None = None) -> Photo:
         layers = layers.model_copy(update={EMBEDDED: photo.embedded})
     layers = layers.with_new_file(candidate.filename, embedded)
     # A token's fixed texts override both files, but the token cannot change what others have sent.
-    sent = layers.sidecar.keys() | layers.upload.keys()
-    fixed = {name: text for name, text in candidate.fixed_texts.items() if name not in sent}
-    layers = layers.adding(upload=fixed)
-    texts = layers.stored | layers.shown
-    return Photo(**vars(photo) | vars(candidate) | _UNEDITED | texts)
+    sent_names = layers.sidecar.keys() | layers.upload.keys()
+    token_texts = {
+        name: text for name, text in candidate.fixed_texts.items() if name not in sent_names
+    }
+    layers = layers.adding(upload=token_texts)
+    text_fields = layers.stored | layers.shown
+    return Photo(**vars(photo) | vars(candidate) | _UNEDITED | text_fields)
 
 
 def for_candidate(change: Change) -> Change:

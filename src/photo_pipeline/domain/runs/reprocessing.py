@@ -114,11 +114,11 @@ def _without_untraceable(photo: Photo, preset: Preset, pipeline: Sequence[str]) 
     """
     strictest = max(map(preset.restriction, preset.withheld), default=0)
     stages = dict(photo.stages)
-    changed = False
-    from_packages = [name for name in pipeline if name not in PIPELINE and name in stages]
-    for name in from_packages:
-        changed |= preset.stages.get(name) != photo.preset.stages.get(name)
+    sources_unknown = False
+    package_stages = [name for name in pipeline if name not in PIPELINE and name in stages]
+    for name in package_stages:
+        sources_unknown |= preset.stages.get(name) != photo.preset.stages.get(name)
         stage_restriction = preset.restriction(picture="", stage=name)  # no particular picture
-        if changed and stage_restriction < strictest:
+        if sources_unknown and stage_restriction < strictest:
             stages[name] = stages[name].model_copy(update={"recipe": None, "renditions": ()})
     return photo.model_copy(update={"stages": stages})

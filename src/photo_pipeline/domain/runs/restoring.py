@@ -92,20 +92,20 @@ def repeated_restriction(
     details = record.details
     at = utc_now()
     own = PlannedPreset(preset=photo.preset, pipeline=photo.pipeline)
-    held_as = details.held_as
+    required_verdict = details.held_as
     reason = HELD
     if planned is None and details.preset_version != photo.preset.version:
-        held_as = held_as or Verdict.REVIEW
+        required_verdict = required_verdict or Verdict.REVIEW
         reason = UNKNOWN_PRESET.format(details.preset)
     planned = planned or own
     moderation = photo.moderation
-    is_held = moderation is not None and moderation.verdict in (*WAITING, Verdict.REJECTED)
-    if held_as and not is_held:
+    is_already_held = moderation is not None and moderation.verdict in (*WAITING, Verdict.REJECTED)
+    if required_verdict and not is_already_held:
         gate = moderation.gate if moderation else Gate.OFF
-        moderation = Moderation(gate=gate, verdict=held_as, reason=reason, at=at)
-    has_name = photo.preset.name == planned.preset.name
-    has_version = photo.preset.version == planned.preset.version
-    if has_name and has_version and moderation == photo.moderation:
+        moderation = Moderation(gate=gate, verdict=required_verdict, reason=reason, at=at)
+    same_name = photo.preset.name == planned.preset.name
+    same_version = photo.preset.version == planned.preset.version
+    if same_name and same_version and moderation == photo.moderation:
         return None
     change = rerun(
         photo.model_copy(update={"status": PhotoStatus.DONE, "moderation": moderation}),
@@ -167,13 +167,13 @@ def repeated_replacement(
     stages = {name: slot.model_copy(update={"facts": {}}) for name, slot in photo.stages.items()}
     unprocessed = {"stages": stages, "embedded": {}}
     candidate = Candidate(**vars(photo) | vars(file) | unprocessed)
-    new = with_candidate(photo, candidate)
+    with_new_file = with_candidate(photo, candidate)
     label = blocklist_label or blocklist_label_of(photo.moderation)  # a blocked photo stays held
-    change = repeated_edit(new, record, label, at=at)
-    sets = file_fields(new, record.at) | dict.fromkeys(("candidate", "replacement"))
-    replaced = [each for each in (photo, *formers) if each.original != file.original]
+    change = repeated_edit(with_new_file, record, label, at=at)
+    sets = file_fields(with_new_file, record.at) | dict.fromkeys(("candidate", "replacement"))
+    replaced_files = [each for each in (photo, *formers) if each.original != file.original]
     # The backup does not tell whether a held file was approved before it was replaced.
-    sets |= with_former_originals(photo, *replaced, awaits_archive=has_archive)
+    sets |= with_former_originals(photo, *replaced_files, awaits_archive=has_archive)
     sets |= {"file_since": photo.revision + 1, "swapped_after": photo.revision}
     return replace(change, sets={**sets, **change.sets})
 

@@ -58,39 +58,42 @@ def search_keys(source: str, value: Any, *, unlimited: bool = False) -> list[str
     A source without keys gets the key "". With an empty list, MongoDB would index the document like
     a document whose keys were never computed.
     """
-    exact: Iterable[str] = ()
-    in_picture: Iterable[str] = ()
+    exact_keys: Iterable[str] = ()
+    picture_keys: Iterable[str] = ()
     text = ""
     limit = MAX_KEYS
     match source, value:
         case _, None:
             pass
         case "folder", _:
-            exact = _folder_keys(value)
+            exact_keys = _folder_keys(value)
             text = value
         case "batch", _:
-            exact = (batch_key(value),)
+            exact_keys = (batch_key(value),)
         case "preset", _:
-            exact = (preset_key(value["name"]), preset_key(value["name"], value.get("version", "")))
+            exact_keys = (
+                preset_key(value["name"]),
+                preset_key(value["name"], value.get("version", "")),
+            )
         case "metadata", _:
-            values = list(_values(value))
-            exact = (metadata_key(name, each) for name, each in values)
-            text = " ".join(each for _, each in values)
+            named_values = list(_values(value))
+            exact_keys = (metadata_key(name, each) for name, each in named_values)
+            text = " ".join(each for _, each in named_values)
         case "found", _:  # the results of detection
             text = " ".join(value.get("tags", ()))
-            in_picture = map(picture_key, index_words(value.get("text", ""), None))
+            picture_keys = map(picture_key, index_words(value.get("text", ""), None))
         case "keywords", _:
             text = " ".join(value)
             limit = MAX_KEYWORD_KEYS
         case "creator", _:  # may be a list of names; each name also gets a key
-            exact = map(creator_key, (value, *value.split(SEPARATOR)))
+            exact_keys = map(creator_key, (value, *value.split(SEPARATOR)))
             text = value
         case "details", _:
             text = " ".join(value.get(name, "") for name in SEARCHED_DETAILS)
         case _:
             text = value
     words = index_words(text, None if unlimited else limit)
-    keys = [*dict.fromkeys(exact), *words, *in_picture]
+    keys = [*dict.fromkeys(exact_keys), *words, *picture_keys]
     return [KEYS_VERSION, *keys] if keys else [""]
 
 

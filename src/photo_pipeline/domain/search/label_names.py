@@ -31,20 +31,20 @@ class LabelNames:
 
     def __init__(self, languages: Mapping[str, Names]) -> None:
         self._displayed = {
-            language: {label: next(_each(synonyms)) for label, synonyms in names.items()}
+            language: {label: next(_each_name(synonyms)) for label, synonyms in names.items()}
             for language, names in languages.items()
         }
         self._label_by_name = {
             fold(name): label for names in self._displayed.values() for label, name in names.items()
         }
         self._labels = {label for names in languages.values() for label in names}
-        self._words = {language: _by_word(names) for language, names in languages.items()}
-        self._stop_words = {code: _frequent(words) for code, words in self._words.items()}
-        self._significant = {
+        self._words = {language: _word_index(names) for language, names in languages.items()}
+        self._stop_words = {code: _find_stop_words(words) for code, words in self._words.items()}
+        self._significant_words = {
             code: [(word, label) for word, label in words if word not in self._stop_words[code]]
             for code, words in self._words.items()
         }
-        self._english = {word for label in self._labels for word in split_words(label)}
+        self._english_words = {word for label in self._labels for word in split_words(label)}
 
     def name(self, language: str, label: str) -> str | None:
         return self._displayed.get(language, {}).get(label)
@@ -62,7 +62,7 @@ class LabelNames:
         """
         if len(word) < MIN_PREFIX_LENGTH:
             return ()
-        find = _with_exact_word if word in self._english else _with_prefix
+        find = _with_exact_word if word in self._english_words else _with_prefix
         labels = (label for words in self._words.values() for label in find(words, word))
         return tuple(dict.fromkeys(labels))
 
@@ -75,32 +75,32 @@ class LabelNames:
         if language not in self._words or not query_words or len(text) < MIN_PREFIX_LENGTH:
             return ()
         stop_words = self._stop_words[language]
-        wanted = [word for word in query_words if word not in stop_words] or query_words
-        words = self._significant[language]
-        found = set.intersection(*(set(_with_prefix(words, word)) for word in wanted))
-        shown = self._displayed[language]
-        start = " ".join(query_words)
+        prefixes = [word for word in query_words if word not in stop_words] or query_words
+        word_index = self._significant_words[language]
+        labels = set.intersection(*(set(_with_prefix(word_index, word)) for word in prefixes))
+        display_names = self._displayed[language]
+        query = " ".join(query_words)
 
         def best_first(label: str) -> tuple[bool, str]:
-            begins_with_text = fold(shown[label]).startswith(start)
+            begins_with_text = fold(display_names[label]).startswith(query)
             return not begins_with_text, label
 
-        return tuple(sorted(found, key=best_first))
+        return tuple(sorted(labels, key=best_first))
 
 
 _Words = list[tuple[str, str]]  # sorted pairs of a word and its label
 
 
-def _each(names: str | list[str]) -> Iterator[str]:
+def _each_name(names: str | list[str]) -> Iterator[str]:
     yield from [names] if isinstance(names, str) else names
 
 
-def _by_word(names: Names) -> _Words:
-    named = ((name, label) for label, synonyms in names.items() for name in _each(synonyms))
+def _word_index(names: Names) -> _Words:
+    named = ((name, label) for label, synonyms in names.items() for name in _each_name(synonyms))
     return sorted({(word, label) for name, label in named for word in split_words(name)})
 
 
-def _frequent(words: _Words) -> set[str]:
+def _find_stop_words(words: _Words) -> set[str]:
     label_counts = Counter(word for word, _ in words)
     return {word for word, count in label_counts.items() if count > MAX_LABELS_PER_WORD}
 

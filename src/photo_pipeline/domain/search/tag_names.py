@@ -92,10 +92,11 @@ def _look_up(forms: Collection[Iterable[str]], tags: _TagsByName) -> frozenset[s
 
     *forms* has one item for each word of the phrase: the word's forms, such as "dogs" and "dog".
     """
-    if len(forms) <= MAX_WORDS:
-        for words in product(*forms):
-            if found := tags.get(" ".join(words)):
-                return frozenset(found)
+    if len(forms) > MAX_WORDS:
+        return frozenset()
+    for words in product(*forms):
+        if named_tags := tags.get(" ".join(words)):
+            return frozenset(named_tags)
     return frozenset()
 
 

@@ -54,13 +54,13 @@ class SearchTerms(BaseModel, frozen=True, extra="ignore"):
     def of(cls, facts: Mapping[str, Any]) -> Self:
         """Return the search terms in the *facts* of the stage ``detect``."""
         detection = DetectFacts(facts)
-        value = detection.dct_hash
+        dct_hash = detection.dct_hash
         return cls(
             tags=tuple(sorted(_words(facts))),
             faces=detection.face_count,
             colours=tuple(dict.fromkeys(detection.colour_names)),
-            hash=value,
-            bands=bands(value) if value else (),
+            hash=dct_hash,
+            bands=bands(dct_hash) if dct_hash else (),
             text=" ".join(line["text"] for line in detection.text if "view" not in line),
         )
 

@@ -60,9 +60,9 @@ _QUOTED: Final = re.compile(
 )
 # A digit that makes the dash before it a minus sign. A word that consists of four or more digits,
 # such as a year, does not match.
-_SIGNED: Final = rf"(?!\d{{4,}}(?![^\s{_COMMAS}]))\d"
+_DIGIT_AFTER_MINUS: Final = rf"(?!\d{{4,}}(?![^\s{_COMMAS}]))\d"
 _EXCLUSION_OR_QUOTED: Final = re.compile(
-    rf"{_LEADING_DASH}(?!{_SIGNED})(?:(?P<phrase>{_PHRASE})|(?P<word>{_WORD}))"
+    rf"{_LEADING_DASH}(?!{_DIGIT_AFTER_MINUS})(?:(?P<phrase>{_PHRASE})|(?P<word>{_WORD}))"
     rf"|(?P<quoted>{_QUOTED.pattern})",
     re.MULTILINE,
 )
@@ -108,8 +108,8 @@ def split_exclusions(query: str) -> tuple[str, list[str]]:
             excluded.append(found["phrase"])
         elif found["word"]:
             excluded += re.findall(rf"[^{_COMMAS}]+", found["word"])
-    wanted = _EXCLUSION_OR_QUOTED.sub(lambda match: match["quoted"] or " ", query)
-    return wanted, _unique(excluded)
+    remaining_query = _EXCLUSION_OR_QUOTED.sub(lambda match: match["quoted"] or " ", query)
+    return remaining_query, _unique(excluded)
 
 
 def find_ambiguous_word(query: str) -> str | None:
@@ -118,8 +118,8 @@ def find_ambiguous_word(query: str) -> str | None:
     Release 0.4.0 excluded the last word of ``regatta -7`` and of ``"regatta -favourite"``.
     A measurement is not ambiguous, and neither is a number inside quotes: ``"Party -1.jpg"``.
     """
-    wanted, _ = split_exclusions(query)
-    without_quoted_signs = _QUOTED.sub(lambda quoted: _SIGN.sub("", quoted[0]), wanted)
+    remaining_query, _ = split_exclusions(query)
+    without_quoted_signs = _QUOTED.sub(lambda quoted: _SIGN.sub("", quoted[0]), remaining_query)
     found = _DASHED_WORD.search(without_quoted_signs)
     return found[0] if found else None
 
@@ -148,11 +148,13 @@ def _runs(text: str) -> Iterator[tuple[str, bool]]:
 
 def _spaced_words(text: str) -> list[str]:
     folded = fold_spelling(text)
-    return re.findall(r"\d+|[a-z]+", folded) if folded.isascii() else _word().findall(folded)
+    if folded.isascii():
+        return re.findall(r"\d+|[a-z]+", folded)
+    return _spaced_word_pattern().findall(folded)
 
 
 @cache
-def _word() -> re.Pattern[str]:
+def _spaced_word_pattern() -> re.Pattern[str]:
     # ``re`` has no class for combining marks, and does not count them as letters.
     characters = map(chr, range(0x20000))
     marks = "".join(each for each in characters if unicodedata.category(each).startswith("M"))

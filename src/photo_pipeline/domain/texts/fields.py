@@ -201,16 +201,19 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         Fields that *upload* omits stay unchanged, and "" removes a field. *sidecar* replaces the
         earlier sidecar, except for the *fixed* fields.
         """
-        sent = {name: text for name, text in (sidecar or {}).items() if name not in fixed}
-        kept = {name: text for name, text in self.sidecar.items() if name in fixed}
-        # If the layers are `mixed`, the earlier sidecar's fields are in `self.upload`.
-        replaced = {*upload, *(sent if self.mixed else ())}
+        new_sidecar = {name: text for name, text in (sidecar or {}).items() if name not in fixed}
+        fixed_sidecar = {name: text for name, text in self.sidecar.items() if name in fixed}
+        replaced_names = set(upload)
+        if self.mixed:  # the earlier sidecar's fields are in `self.upload`
+            replaced_names.update(new_sidecar)
         # Existing empty texts stay, because the back end has set them to hide the file's texts.
-        texts = {name: text for name, text in self.upload.items() if name not in replaced}
+        remaining_upload = {
+            name: text for name, text in self.upload.items() if name not in replaced_names
+        }
         update = {
-            "upload": texts | {name: text for name, text in upload.items() if text},
-            "sidecar": self.sidecar if sidecar is None else sent | kept,
-            "mixed": self.mixed and not sent,
+            "upload": remaining_upload | {name: text for name, text in upload.items() if text},
+            "sidecar": self.sidecar if sidecar is None else new_sidecar | fixed_sidecar,
+            "mixed": self.mixed and not new_sidecar,
         }
         return self.model_copy(update=update)
 
@@ -232,17 +235,17 @@ def _completed(texts: Texts, former: Texts) -> dict[str, str]:
 def with_texts(metadata: MetadataParameters, subject: Subject) -> MetadataParameters:
     """Return *metadata* with the texts of *subject* that renditions keep."""
     groups = with_implied(metadata.keep)
-    kept = {name for name, group in GROUPS.items() if group in groups}
-    given = dict(subject.texts)
+    kept_names = {name for name, group in GROUPS.items() if group in groups}
+    client_texts = dict(subject.texts)
     if subject.taken_at is not None:
-        given[TAKEN_AT] = subject.taken_at
+        client_texts[TAKEN_AT] = subject.taken_at
     if metadata.data_mining:
-        kept.add(DATA_MINING)
+        kept_names.add(DATA_MINING)
     overrides = {
         "alt_text": subject.alt_text if Group.ALT_TEXT in groups else None,
-        "texts": {name: text for name, text in given.items() if name in kept},
-        "sidecar": {name: text for name, text in subject.sidecar.items() if name in kept},
-        "inherited": {name: text for name, text in subject.inherited.items() if name in kept},
+        "texts": {name: text for name, text in client_texts.items() if name in kept_names},
+        "sidecar": {name: text for name, text in subject.sidecar.items() if name in kept_names},
+        "inherited": {name: text for name, text in subject.inherited.items() if name in kept_names},
     }
     return metadata.model_copy(update={name: value for name, value in overrides.items() if value})
 

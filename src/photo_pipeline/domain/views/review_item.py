@@ -10,7 +10,7 @@ from photo_pipeline.domain import document
 from photo_pipeline.domain.facts.detect import UNSAFE, DetectFacts
 from photo_pipeline.domain.moderation import WAITING, Moderation, Verdict
 from photo_pipeline.domain.owners import OWNER_MEANS
-from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, TimelineEntry
+from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Rendition, TimelineEntry
 from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.reports import ReviewCause, causes_of, open_reports
 from photo_pipeline.domain.search.label_rules import shown_facts
@@ -173,8 +173,8 @@ def review_item(
         "reports": report_documents(open_reports(photo).entries),
         "thresholds": _thresholds(detection),
         "pictures": {name: public_url.http(f"/review/{photo.id}/{name}") for name in names},
-        "whole": _whole(photo),
-        "same_uploader": of_uploader and _others(moderation, of_uploader),
+        "whole": _pictures_to_judge(photo),
+        "same_uploader": of_uploader and _count_other_photos(moderation, of_uploader),
         "keywords": photo.keywords or (),
         "labels": [label["name"] for label in detection.labels],
         "tags": [tag["name"] for tag in detection.tags],
@@ -188,14 +188,21 @@ def review_item(
     return ReviewItem(**fields)
 
 
-def _whole(photo: Photo) -> dict[str, int]:
+def _pictures_to_judge(photo: Photo) -> dict[str, int]:
     """Return the longest side of each picture to judge. Crops and stills may hide content."""
     uncropped = [r for r in photo.renditions if is_uncropped(r, photo)]
-    unwatermarked = [r for r in uncropped if r.stage == RESIZE] or uncropped
-    with_all_frames = [r for r in unwatermarked if r.moving] if photo.moves else unwatermarked
-    if not with_all_frames and photo.format in SHOWN_BY_BROWSERS:
+    from_resize = [r for r in uncropped if r.stage == RESIZE]  # these have no watermark or blur
+    candidates = from_resize or uncropped
+    with_all_frames = [r for r in candidates if r.moving] if photo.moves else candidates
+    if with_all_frames:
+        return _longest_sides(with_all_frames)
+    if photo.format in SHOWN_BY_BROWSERS:
         return {ORIGINAL: max(photo.original_size)}
-    return {r.name: max(r.width, r.height) for r in with_all_frames or unwatermarked}
+    return _longest_sides(candidates)  # stills of an animation, or nothing
+
+
+def _longest_sides(renditions: list[Rendition]) -> dict[str, int]:
+    return {r.name: max(r.width, r.height) for r in renditions}
 
 
 def _thresholds(detection: DetectFacts) -> ReviewThresholds | None:
@@ -205,7 +212,7 @@ def _thresholds(detection: DetectFacts) -> ReviewThresholds | None:
     return ReviewThresholds.model_validate(report.thresholds)
 
 
-def _others(moderation: Moderation, counts: Mapping[Verdict, int]) -> OtherPhotos:
+def _count_other_photos(moderation: Moderation, counts: Mapping[Verdict, int]) -> OtherPhotos:
     """Return *counts* without the photo under review."""
     others = dict(counts)
     others[moderation.verdict] = max(0, counts.get(moderation.verdict, 0) - 1)

@@ -43,17 +43,19 @@ def differences(pairs: Sequence[Rows]) -> list[tuple[float | None, float]]:
 
     The similarity is None for rows of one pixel. Many pairs cost little more than one.
     """
-    found: dict[int, tuple[float | None, float]] = {}
-    for width, size in {(pair.width, len(pair.one)) for pair in pairs}:  # one batch per shape
-        batch = [n for n, pair in enumerate(pairs) if (pair.width, len(pair.one)) == (width, size)]
-        rows = b"".join([pairs[n].one for n in batch] + [pairs[n].other for n in batch])
-        pixels = np.frombuffer(rows, np.uint8).reshape(2, len(batch), -1, width, 3)
+    result_by_index: dict[int, tuple[float | None, float]] = {}
+    for width, byte_count in {(pair.width, len(pair.one)) for pair in pairs}:  # one batch per shape
+        indices = [
+            n for n, pair in enumerate(pairs) if (pair.width, len(pair.one)) == (width, byte_count)
+        ]
+        rows = b"".join([pairs[n].one for n in indices] + [pairs[n].other for n in indices])
+        pixels = np.frombuffer(rows, np.uint8).reshape(2, len(indices), -1, width, 3)
         one, other = pixels.astype(np.float32)
-        structures = ssim(one, other) if width > 1 else [None] * len(batch)
+        structures = ssim(one, other) if width > 1 else [None] * len(indices)
         colours = colour_difference(one, other)
-        for n, structure, colour in zip(batch, structures, colours, strict=True):
-            found[n] = structure, colour
-    return [found[n] for n in range(len(pairs))]
+        for n, structure, colour in zip(indices, structures, colours, strict=True):
+            result_by_index[n] = structure, colour
+    return [result_by_index[n] for n in range(len(pairs))]
 
 
 def ssim(one: Pixels, other: Pixels) -> list[float]:

@@ -77,9 +77,9 @@ class Reference:
         watermark_rows = original.drawn
         row = watermark_rows[len(watermark_rows) // 2]
         width = choose_bands(rendition.size, rendition.size).width
-        found = rendition.averaged_row(row, width, reduction)
-        expected = original.averaged_row(row, width, reduction)
-        return Rows(width, found, expected)
+        rendition_row = rendition.averaged_row(row, width, reduction)
+        reference_row = original.averaged_row(row, width, reduction)
+        return Rows(width, rendition_row, reference_row)
 
     def rows(self, wanted: Bands, region: Box, background: str) -> bytes:
         """Return the bands *wanted* of *region* as RGB, with *background* behind transparency."""
@@ -147,21 +147,25 @@ def compare(renditions: Sequence[Made], samples: Sequence[Rows | None]) -> list[
     rendition that seems wrong is compared again exactly. If it then differs no more than usual for
     lossy encoding, its receipt omits the structural similarity (SSIM), so that no limit applies.
     """
-    # Compare all samples in one batch. A rendition without a sample has no result in `found`.
-    found = iter(differences([rows for rows in samples if rows]))
-    receipts = [_receipt(*next(found)) if rows else UNLIKE for rows in samples]
-    for n, (made, receipt) in enumerate(zip(renditions, receipts, strict=True)):
-        if not receipt.deviations:
-            continue
-        rows = sample(made, exactly=True)
-        if rows is None:
-            continue
-        structure, colour = differences([rows])[0]
-        exact = _receipt(structure, colour)
-        if exact.deviations and _is_usual_loss(exact, made):
-            exact = exact.model_copy(update={"ssim": None})
-        receipts[n] = exact
-    return receipts
+    # Compare all samples in one batch. A rendition without a sample has no result in the batch.
+    batch = iter(differences([rows for rows in samples if rows]))
+    quick_receipts = [_receipt(*next(batch)) if rows else UNLIKE for rows in samples]
+    return [
+        _compare_exactly(made, receipt) if receipt.deviations else receipt
+        for made, receipt in zip(renditions, quick_receipts, strict=True)
+    ]
+
+
+def _compare_exactly(made: Made, quick_receipt: FidelityReceipt) -> FidelityReceipt:
+    """Return the receipt of an exact comparison, or *quick_receipt* if none is possible."""
+    rows = sample(made, exactly=True)
+    if rows is None:
+        return quick_receipt
+    structure, colour = differences([rows])[0]
+    receipt = _receipt(structure, colour)
+    if receipt.deviations and _is_usual_loss(receipt, made):
+        return receipt.model_copy(update={"ssim": None})
+    return receipt
 
 
 def _is_usual_loss(receipt: FidelityReceipt, made: Made) -> bool:
@@ -196,30 +200,30 @@ def sample(made: Made, *, exactly: bool = False) -> Rows | None:
     fraction of a pixel. That changes the band's mean, although the rendition is correct. *exactly*
     avoids this: it uses every pixel, and resamples the photo to the rendition's size.
     """
-    photo = made.reference
+    reference = made.reference
     region = made.region
     reduction = 1 if exactly else MAX_REDUCTION
     try:
         with only_our_errors():
-            if watermark_row := photo.drawn(made.data, reduction):
+            if watermark_row := reference.drawn(made.data, reduction):
                 return watermark_row
-            source: Strips | Image.Image | None = strips(made.data)
-            if source is None or exactly:
-                _, source = open_header(io.BytesIO(made.data), max_pixels=None)
-            if not _same_shape(source.size, photo.size(region)):
+            rendition: Strips | Image.Image | None = strips(made.data)
+            if rendition is None or exactly:
+                _, rendition = open_header(io.BytesIO(made.data), max_pixels=None)
+            if not _same_shape(rendition.size, reference.size(region)):
                 return None
-            wanted = choose_bands(source.size, photo.size(region))
-            transparent = isinstance(source, Image.Image) and source.has_transparency_data
+            bands = choose_bands(rendition.size, reference.size(region))
+            transparent = isinstance(rendition, Image.Image) and rendition.has_transparency_data
             background = KEY_COLOUR if transparent else made.background
             if exactly:
-                photo = photo.resampled(region, source.size)
+                reference = reference.resampled(region, rendition.size)
                 region = WHOLE
-                _, height = source.size
-                wanted = wanted.at_least(MIN_BAND_HEIGHT / height)
-            found = _rows(source, wanted, background, reduction)
+                _, height = rendition.size
+                bands = bands.at_least(MIN_BAND_HEIGHT / height)
+            rendition_rows = _rows(rendition, bands, background, reduction)
     except PhotoPipelineError:
         return None
-    return Rows(wanted.width, found, photo.rows(wanted, region, background))
+    return Rows(bands.width, rendition_rows, reference.rows(bands, region, background))
 
 
 def _same_shape(size: tuple[int, int], original: tuple[float, float]) -> bool:
@@ -235,16 +239,14 @@ def _same_shape(size: tuple[int, int], original: tuple[float, float]) -> bool:
     )
 
 
-def _rows(
-    source: Strips | Image.Image, wanted: Bands, background: str, max_reduction: int
-) -> bytes:
+def _rows(source: Strips | Image.Image, bands: Bands, background: str, max_reduction: int) -> bytes:
     """Return the bands of an encoded picture, decoding as little of it as its format allows.
 
     A JPEG is decoded at 1/*max_reduction* of its size or more.
     """
     width, height = source.size
-    scale = decoding_scale(width, wanted.width, max_reduction)
-    spans = [(top * height, bottom * height) for top, bottom in wanted.spans]
+    scale = decoding_scale(width, bands.width, max_reduction)
+    spans = [(top * height, bottom * height) for top, bottom in bands.spans]
     if isinstance(source, Strips):
         source, spans = source.around(spans, scale)
     elif isinstance(source, JpegImageFile):
@@ -254,4 +256,4 @@ def _rows(
     source.load()
     right = width / scale
     boxes = [(0.0, top / scale, right, bottom / scale) for top, bottom in spans]
-    return averaged(source, boxes, wanted.width, background)
+    return averaged(source, boxes, bands.width, background)

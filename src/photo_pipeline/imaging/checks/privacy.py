@@ -29,22 +29,23 @@ def privacy(
     from ``gain_map.container.split``, must contain no metadata. The receipt's ``found`` counts all
     other metadata by group, and is empty for a clean rendition.
     """
-    kept: dict[str, str] = {}
-    found: list[str] = []
-    present = set()
+    kept_fields: dict[str, str] = {}
+    leaks: list[str] = []
+    rendition_groups = set()
     if gain_map:
-        present.add(Group.FURTHER_PICTURES)
+        rendition_groups.add(Group.FURTHER_PICTURES)
         for block in file_blocks(gain_map, every_byte=True):
-            found += (str(item.group) for item in _checked(block))
+            leaks += (str(item.group) for item in _checked(block))
     for block in file_blocks(data, every_byte=True):
         for item in _checked(block):
-            present.add(item.group)
+            rendition_groups.add(item.group)
             if block.kind in STANDARDS and item.field and expected.get(item.field) == item.value:
-                kept[item.field] = item.value
+                kept_fields[item.field] = item.value
             # Content Credentials are allowed. Private data in them is reported under other groups.
             elif item.group is not Group.CREDENTIALS:
-                found.append(str(item.group))
-    return _receipt(source.groups - present, tuple(kept.items()), tuple(sorted(found)))
+                leaks.append(str(item.group))
+    removed_groups = source.groups - rendition_groups
+    return _receipt(removed_groups, tuple(kept_fields.items()), tuple(sorted(leaks)))
 
 
 @lru_cache(maxsize=4)

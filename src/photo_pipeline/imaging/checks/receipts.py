@@ -1,6 +1,6 @@
 """Check encoded renditions, and return a receipt for each."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from photo_pipeline.domain.receipt import Receipt
@@ -27,26 +27,36 @@ class Expected:
 
 def receipts(expected: Mapping[str, Expected]) -> dict[str, Receipt]:
     """Return a receipt for each rendition, by name; equal renditions are checked once."""
-    # Renditions are equal if they share the same bytes object, region and background.
-    keys = {
-        name: (id(each.made.data), each.made.region, each.made.background)
-        for name, each in expected.items()
-    }
-    distinct = {keys[name]: each for name, each in expected.items()}
-    photos = []
+    distinct = {_identity(each.made): each for each in expected.values()}
+    by_identity = dict(zip(distinct, _check_all(distinct.values()), strict=True))
+    return {name: by_identity[_identity(each.made)] for name, each in expected.items()}
+
+
+def _identity(made: Made) -> Hashable:
+    """Return what equal renditions share: the same bytes object, region and background."""
+    return id(made.data), made.region, made.background
+
+
+def _check_all(renditions: Iterable[Expected]) -> list[Receipt]:
+    """Return the receipts of *renditions*, in order. Their pixels are compared in one batch."""
+    pictures = []
     samples = []
-    privacy_by_key = {}
-    for key, each in distinct.items():
-        picture, gain_map = split(each.made.data)
-        photo = crop_padding(replace(each.made, data=picture))
-        photos.append(photo)
+    privacy_receipts = []
+    for each in renditions:
+        picture_bytes, gain_map = split(each.made.data)
+        picture = crop_padding(replace(each.made, data=picture_bytes))
+        pictures.append(picture)
         # Call ``sample`` before ``privacy``: it finds the segments of a watermarked JPEG faster,
         # and caches them for ``privacy``.
-        samples.append(sample(photo))
-        privacy_by_key[key] = privacy(picture, each.source, each.fields, gain_map)
-    compared = zip(distinct, compare(photos, samples), strict=True)
-    found = {key: Receipt(privacy=privacy_by_key[key], fidelity=result) for key, result in compared}
-    return {name: found[key] for name, key in keys.items()}
+        samples.append(sample(picture))
+        privacy_receipts.append(privacy(picture_bytes, each.source, each.fields, gain_map))
+    fidelity_receipts = compare(pictures, samples)
+    return [
+        Receipt(privacy=privacy_receipt, fidelity=fidelity_receipt)
+        for privacy_receipt, fidelity_receipt in zip(
+            privacy_receipts, fidelity_receipts, strict=True
+        )
+    ]
 
 
 def certified(pictures: Sequence[Picture], expected: Mapping[str, Expected]) -> tuple[Picture, ...]:

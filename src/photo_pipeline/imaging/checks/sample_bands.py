@@ -62,21 +62,38 @@ def choose_bands(size: tuple[int, int], original: tuple[float, float]) -> Bands:
     if min(size) < MIN_SHORT_SIDE:
         whole_height = (0.0, 1.0)
         return Bands(width=1, spans=(whole_height,))
-    width, height = original
-    if max(size) >= MIN_LARGE_SIDE:
-        rounded = max(1, round(width)), max(1, round(height))
-        columns, _ = fit(rounded, COMPARED_SIDE)
-        band_height = min(1.0, max(BAND_HEIGHT, MCU / 2 / height))
-        middle = (height // 2 // MCU + 0.5) * MCU / height  # centre of the middle row of blocks
-        top = min(max(0.0, middle - band_height / 2), 1 - band_height)
-        middle_band = (top, top + band_height)
-        bottom_band = (1 - band_height, 1.0)
-        return Bands(min(columns, size[0]), (middle_band, bottom_band))
-    # A tiny picture gets bands at equal distances, from its top edge to its bottom edge.
-    columns, rows = fit(size, max(1, max(size) // TINY_REDUCTION))
-    band_height = min(1.0, TINY_ROWS / rows)
-    count = min(TINY_BANDS, rows)
-    tops = [(1 - band_height) * n / max(1, count - 1) for n in range(count)]
+    if max(size) < MIN_LARGE_SIDE:
+        return _evenly_spaced_bands(size)
+
+    picture_width, _ = size
+    original_width, original_height = original
+    rounded_size = max(1, round(original_width)), max(1, round(original_height))
+    columns, _ = fit(rounded_size, COMPARED_SIDE)
+
+    # In pixels of the original:
+    min_band_px = MCU / 2
+    block_rows_above_middle = original_height // 2 // MCU
+    centre_px = (block_rows_above_middle + 0.5) * MCU  # the centre of the middle row of blocks
+
+    # In shares of the original's height:
+    band_height = min(1.0, max(BAND_HEIGHT, min_band_px / original_height))
+    max_top = 1 - band_height
+    centred_top = centre_px / original_height - band_height / 2
+    top = min(max(0.0, centred_top), max_top)
+    middle_band = (top, top + band_height)
+    bottom_band = (max_top, 1.0)
+    return Bands(min(columns, picture_width), (middle_band, bottom_band))
+
+
+def _evenly_spaced_bands(size: tuple[int, int]) -> Bands:
+    """Return the bands of a tiny picture, from its top edge to its bottom edge."""
+    shrunk_side = max(1, max(size) // TINY_REDUCTION)
+    columns, rows = fit(size, shrunk_side)
+    band_count = min(TINY_BANDS, rows)
+    gap_count = max(1, band_count - 1)
+    band_height = min(1.0, TINY_ROWS / rows)  # a share of the picture's height
+    max_top = 1 - band_height
+    tops = [max_top * index / gap_count for index in range(band_count)]
     return Bands(columns, tuple((top, top + band_height) for top in tops))
 
 
@@ -103,11 +120,18 @@ def _crop(image: Image.Image, box: Box, area: Box, background: str) -> tuple[Ima
     left, top, right, bottom = box
     margin = (bottom - top) / 2
     _, area_top, _, area_bottom = area
-    x = math.floor(left)
-    y = math.floor(max(area_top, top - margin))
-    lowest = min(area_bottom, image.height, bottom + margin)
-    part = image.crop((x, y, min(image.width, math.ceil(right)), math.ceil(lowest)))
+    crop_left = math.floor(left)
+    crop_top = math.floor(max(area_top, top - margin))
+    crop_right = min(image.width, math.ceil(right))
+    crop_bottom = math.ceil(min(area_bottom, image.height, bottom + margin))
+    part = image.crop((crop_left, crop_top, crop_right, crop_bottom))
     if part.has_transparency_data:
         part = as_mode(part, "RGBA")
     part = on_background(part, background)
-    return part, (left - x, top - y, min(right - x, part.width), min(bottom - y, part.height))
+    box_in_part = (
+        left - crop_left,
+        top - crop_top,
+        min(right - crop_left, part.width),
+        min(bottom - crop_top, part.height),
+    )
+    return part, box_in_part

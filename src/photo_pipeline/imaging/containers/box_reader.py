@@ -65,16 +65,17 @@ def _box(data: Data, start: int, end: int) -> tuple[Box, int]:
     if size == 1:  # a 64-bit size follows
         content_start = start + LARGE_HEADER_BYTES
         (size,) = struct.unpack(">Q", data[start + HEADER_BYTES : content_start])
-    stop = start + size if size else end  # size 0 means "up to the end"
-    return Box(kind, content_start, stop), stop
+    box_end = start + size if size else end  # size 0 means "up to the end"
+    return Box(kind, content_start, box_end), box_end
 
 
 def find_box(data: Data, inside: Box, *path: bytes) -> Box | None:
     """Return the first box at *path*, such as ``mdia``, ``minf``; None if one is missing."""
-    found: Box | None = inside
+    parent = inside
     for kind in path:
-        if found is None:
+        children = read_boxes(data, parent.start, parent.end)
+        child = next((box for box in children if box.kind == kind), None)
+        if child is None:
             return None
-        inner = read_boxes(data, found.start, found.end)
-        found = next((box for box in inner if box.kind == kind), None)
-    return found
+        parent = child
+    return parent

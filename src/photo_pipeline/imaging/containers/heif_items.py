@@ -77,23 +77,23 @@ def read_locations(
     if b"iloc" not in boxes:
         return {}
     numbers = _Numbers(data, boxes[b"iloc"])
-    idat = boxes[b"idat"].start if b"idat" in boxes else 0
+    idat_start = boxes[b"idat"].start if b"idat" in boxes else 0
     sizes = numbers.read(2)  # four field sizes in bytes, 4 bits each
     offset_size, length_size, base_size, index_size = (sizes >> n & 0xF for n in (12, 8, 4, 0))
     id_size = 4 if numbers.version > 1 else 2
     locations: dict[int, list[tuple[int, int]]] = {}
-    entries = _Entries()
+    budget = _Entries()
     item_count = numbers.read(id_size)
-    for _ in entries.count(item_count):
+    for _ in budget.count(item_count):
         item = numbers.read(id_size)
         construction_method = numbers.read(2) & 0xF if numbers.version else 0
         numbers.read(2)  # data reference: always the file itself
         origin = numbers.read(base_size)
         if construction_method == _IN_IDAT:
-            origin += idat
+            origin += idat_start
         extents = []
         extent_count = numbers.read(2)
-        for _ in entries.count(extent_count):
+        for _ in budget.count(extent_count):
             if numbers.version:
                 numbers.read(index_size)
             start = origin + numbers.read(offset_size)
@@ -106,37 +106,41 @@ def read_locations(
 def read_references(data: Data, iref: Box) -> Mapping[tuple[bytes, int], Sequence[int]]:
     """Return the numbers of the referenced items, by reference type and referring item."""
     id_size = 4 if data[iref.start] else 2  # 2 bytes in version 0
-    entries = _Entries()
-    found: defaultdict[tuple[bytes, int], list[int]] = defaultdict(list)
+    budget = _Entries()
+    references: defaultdict[tuple[bytes, int], list[int]] = defaultdict(list)
     for box in read_boxes(data, iref.after_flags, iref.end):
         numbers = _Numbers(data, box, head=0)
         item = numbers.read(id_size)
         count = numbers.read(2)
-        found[box.kind, item] += [numbers.read(id_size) for _ in entries.count(count)]
-    return found
+        references[box.kind, item] += [numbers.read(id_size) for _ in budget.count(count)]
+    return references
 
 
 def read_properties(data: Data, iprp: Box, item: int) -> list[Box]:
     """Return the property boxes of *item*, such as its size and rotation."""
-    available: list[Box] = []
+    all_properties: list[Box] = []
     associations = []
     for box in read_boxes(data, iprp.start, iprp.end):
         if box.kind == b"ipco":
-            available = available or list(read_boxes(data, box.start, box.end))
+            all_properties = all_properties or list(read_boxes(data, box.start, box.end))
         elif box.kind == b"ipma":
             associations.append(box)
-    found = []
-    entries = _Entries()
+    item_properties = []
+    budget = _Entries()
     for ipma in associations:  # lists each item's properties as 1-based indices into ``ipco``
         numbers = _Numbers(data, ipma)
         # An index has 1 or 2 bytes. The mask drops its top bit, which is the flag "essential".
-        size, mask = (2, 0x7FFF) if numbers.flags & 1 else (1, 0x7F)
+        index_size, mask = (2, 0x7FFF) if numbers.flags & 1 else (1, 0x7F)
         id_size = 4 if numbers.version else 2
         item_count = numbers.read(4)
-        for _ in entries.count(item_count):
+        for _ in budget.count(item_count):
             is_wanted = numbers.read(id_size) == item
             count = numbers.read(1)
-            indices = [numbers.read(size) & mask for _ in entries.count(count)]
+            indices = [numbers.read(index_size) & mask for _ in budget.count(count)]
             if is_wanted:
-                found += [available[index - 1] for index in indices if 0 < index <= len(available)]
-    return found
+                item_properties += [
+                    all_properties[index - 1]
+                    for index in indices
+                    if 0 < index <= len(all_properties)
+                ]
+    return item_properties

@@ -53,9 +53,9 @@ class HeifPicture:
 
 def read_metas(data: Data) -> tuple[list[Box], Box | None]:
     """Return the outermost boxes ``meta``, and ``moov`` if the file has one."""
-    found = [box for box in file_boxes(data) if box.kind in {b"meta", b"moov"}]
-    metas = [box for box in found if box.kind == b"meta"]
-    return metas, next((box for box in found if box.kind == b"moov"), None)
+    boxes = [box for box in file_boxes(data) if box.kind in {b"meta", b"moov"}]
+    metas = [box for box in boxes if box.kind == b"meta"]
+    return metas, next((box for box in boxes if box.kind == b"moov"), None)
 
 
 def all_items(data: Data) -> Iterator[heif_items.HeifItem]:
@@ -147,10 +147,10 @@ def _track(data: Data, moov: Box) -> HeifPicture:
 
 
 def boxes_by_kind(data: Data, meta: Box) -> dict[bytes, Box]:
-    found: dict[bytes, Box] = {}
+    first_boxes: dict[bytes, Box] = {}
     for box in read_boxes(data, meta.after_flags, meta.end):
-        found.setdefault(box.kind, box)
-    return found
+        first_boxes.setdefault(box.kind, box)
+    return first_boxes
 
 
 def _track_exif(data: Data, track: Box) -> bytes:
@@ -167,12 +167,12 @@ def _track_exif(data: Data, track: Box) -> bytes:
 
 def _exif(data: Data, extents: Sequence[tuple[int, int]]) -> bytes:
     """Return the TIFF structure of an EXIF item, whose first 4 bytes give its offset (A.2.1)."""
-    found = b""
+    payload = b""
     for start, end in extents:
-        bytes_left = MAX_DISPLAY_BYTES - len(found)
-        found += data[start : min(end, start + bytes_left)]
-    tiff_at = 4 + int.from_bytes(found[:4], "big")
-    return found[tiff_at:]
+        bytes_left = MAX_DISPLAY_BYTES - len(payload)
+        payload += data[start : min(end, start + bytes_left)]
+    tiff_at = 4 + int.from_bytes(payload[:4], "big")
+    return payload[tiff_at:]
 
 
 def _transformed(

@@ -56,31 +56,31 @@ def jpeg_blocks(data: bytes, *, every_byte: bool) -> Iterator[Block]:
     scan and checks only the file's end. That finds metadata, but cannot prove its absence.
     """
     # Extended XMP and JUMBF boxes can span several segments. Their parts are joined below.
-    extended: list[bytes] = []
-    boxes: list[_BoxPart] = []
-    found, _, end = segments(data) if every_byte else head(data)
-    for marker, start, stop in found:
+    xmp_parts: list[bytes] = []
+    jumbf_parts: list[_BoxPart] = []
+    segment_spans, _, read_up_to = segments(data) if every_byte else head(data)
+    for marker, payload_start, payload_end in segment_spans:
         if marker in PICTURE:
             continue
-        payload = data[start:stop]
+        payload = data[payload_start:payload_end]
         if marker == APP1 and payload.startswith(EXTENDED_XMP):
-            extended.append(payload[len(EXTENDED_XMP) :])
+            xmp_parts.append(payload[len(EXTENDED_XMP) :])
         elif marker == APP11 and payload.startswith(JUMBF) and len(payload) > JUMBF_PART.size:
             _, box, number = JUMBF_PART.unpack_from(payload)
-            boxes.append(_BoxPart(box, number, payload[JUMBF_PART.size :]))
+            jumbf_parts.append(_BoxPart(box, number, payload[JUMBF_PART.size :]))
         else:
             yield from _segment(marker, payload)
-    if end is None:
+    if read_up_to is None:
         raise BrokenContainerError("the picture has no end")
     # Sorting puts the parts in order: each begins with its GUID, the full length and its offset.
-    for _, parts in groupby(sorted(extended), lambda part: part[:GUID_BYTES]):
+    for _, parts in groupby(sorted(xmp_parts), lambda part: part[:GUID_BYTES]):
         yield Block(BlockKind.XMP, b"".join(part[EXTENDED_XMP_HEAD:] for part in parts))
-    for _, box_parts in groupby(sorted(boxes), lambda part: part.box):
+    for _, box_parts in groupby(sorted(jumbf_parts), lambda part: part.box):
         yield _box([part.payload for part in box_parts])
     if not every_byte and data[-LAST_BYTES:].rstrip(b"\0").endswith(EOI):
-        end = len(data)  # the file ends like a JPEG, so assume that it has no trailing data
-    if end < len(data):
-        yield Block(BlockKind.TRAILING, data[end:] if every_byte else b"")
+        read_up_to = len(data)  # the file ends like a JPEG, so assume that it has no trailing data
+    if read_up_to < len(data):
+        yield Block(BlockKind.TRAILING, data[read_up_to:] if every_byte else b"")
 
 
 def _box(parts: Sequence[bytes]) -> Block:

@@ -62,30 +62,34 @@ def segments_of_changed(
     *original*, and *changed* are the changed rows' indices. Returns None if another row differs.
     """
     global _latest  # noqa: PLW0603
-    found, _, start = head(data)
-    above = memoryview(original)[rows[0] : rows[changed.start]]
+    header_segments, _, scan_start = head(data)
+    bytes_above = memoryview(original)[rows[0] : rows[changed.start]]
     # Include the restart or end marker, so that no marker is split between two parts.
     below_at = rows[changed.stop] - MARKER_BYTES if changed.stop < len(rows) else -MARKER_BYTES
-    below = memoryview(original)[below_at:]
-    if start is None or not data.startswith(above, start) or not data.endswith(below):
+    bytes_below = memoryview(original)[below_at:]
+    if (
+        scan_start is None
+        or not data.startswith(bytes_above, scan_start)
+        or not data.endswith(bytes_below)
+    ):
         return None
-    changed_start = start + len(above)
-    changed_end = len(data) - len(below)
+    changed_start = scan_start + len(bytes_above)
+    changed_end = len(data) - len(bytes_below)
     if changed_start > changed_end:
         return None
-    # The changed rows must contain no marker but restarts, which are collected in ``between``. So
+    # The changed rows must contain no marker but restarts, which go into ``new_restarts``. So
     # the scan must end exactly at the appended end marker.
-    between: list[int] = []
-    scan_length = _scan_end(data[changed_start:changed_end] + EOI, at=0, restarts=between)
+    new_restarts: list[int] = []
+    scan_length = _scan_end(data[changed_start:changed_end] + EOI, at=0, restarts=new_restarts)
     if scan_length != changed_end - changed_start:
         return None
     # The restart markers above, within and below the changed rows, as offsets in *data*.
-    shift_above = start - rows[0]
+    shift_above = scan_start - rows[0]
     shift_below = len(data) - len(original)
     restarts = [row - MARKER_BYTES + shift_above for row in rows[1 : changed.start + 1]]
-    restarts += [changed_start + offset for offset in between]
+    restarts += [changed_start + offset for offset in new_restarts]
     restarts += [row - MARKER_BYTES + shift_below for row in rows[changed.stop :]]
-    _latest = _Cached(data, Segments(found, restarts, len(data)))
+    _latest = _Cached(data, Segments(header_segments, restarts, len(data)))
     return _latest.segments
 
 
@@ -163,13 +167,13 @@ def _scan_end(data: bytes, at: int, restarts: list[int]) -> int:
     Among entropy-coded bytes, 0xFF 0x00 is not a marker (B.1.1.2). NumPy would search no faster.
     """
     find = data.find
-    prefix = at - 2  # so that the first search starts at *at*
-    while (prefix := find(PREFIX, prefix + 2)) >= 0:
-        if code := data[prefix + 1]:
+    prefix_at = at - 2  # so that the first search starts at *at*
+    while (prefix_at := find(PREFIX, prefix_at + 2)) >= 0:
+        if code := data[prefix_at + 1]:
             if code in RESTARTS:
-                restarts.append(prefix)
+                restarts.append(prefix_at)
             elif code == PREFIX:
-                prefix -= 1  # a fill byte: the next one may begin a marker
+                prefix_at -= 1  # a fill byte: the next one may begin a marker
             else:
-                return prefix
+                return prefix_at
     raise BrokenContainerError("the picture has no end")

@@ -85,10 +85,13 @@ def _find_sps(bits: _Bits) -> _Bits:
 def _hevc_colour(bits: _Bits) -> tuple[int, int]:
     sub_layers = (bits.read(8) >> 1) & 0b111  # sps_max_sub_layers_minus1
     bits.read(96)  # profile_tier_level
-    present = [bits.read(2) for _ in range(8 if sub_layers else 0)]  # profile and level flags
-    # A sub-layer's profile has 88 bits, and its level 8.
-    bits.read(sum(88 * (flags >> 1) + 8 * (flags & 1) for flags in present[:sub_layers]))
-    if bits.golomb(2) == CHROMA_444:  # id, chroma_format_idc
+    layer_flags = [bits.read(2) for _ in range(8 if sub_layers else 0)]  # profile and level flags
+    for flags in layer_flags[:sub_layers]:
+        profile_bits = 88 if flags & 0b10 else 0
+        level_bits = 8 if flags & 0b01 else 0
+        bits.read(profile_bits + level_bits)
+    chroma_format = bits.golomb(2)  # id, chroma_format_idc
+    if chroma_format == CHROMA_444:
         bits.read()  # separate_colour_plane_flag
     bits.golomb(2)  # size
     bits.golomb(4 if bits.read() else 0)  # conformance window
@@ -105,8 +108,13 @@ def _hevc_colour(bits: _Bits) -> tuple[int, int]:
     if bits.read():  # long-term references
         references = bits.golomb()
         bits.read(references * (order_bits + 1))
-    if not bits.read(3) & 1:  # temporal_mvp, strong_intra_smoothing, vui_parameters_present_flag
-        return heif_picture.UNSPECIFIED_COLOUR
+    bits.read(2)  # temporal_mvp, strong_intra_smoothing
+    has_vui = bits.read()
+    return _vui_colour(bits) if has_vui else heif_picture.UNSPECIFIED_COLOUR
+
+
+def _vui_colour(bits: _Bits) -> tuple[int, int]:
+    """Read primaries and transfer from the video usability information (VUI) of HEVC."""
     if bits.read() and bits.read(8) == EXTENDED_SAR:  # aspect_ratio_info
         bits.read(32)  # sar_width, sar_height
     if bits.read():  # overscan_info_present_flag
@@ -175,7 +183,9 @@ def _av1_colour(bits: _Bits) -> tuple[int, int]:
         if has_screen_tools and not bits.read():  # seq_choose_integer_mv
             bits.read()  # seq_force_integer_mv
         bits.read(3 if has_order_hints else 0)  # order_hint_bits
-    if bits.read(4) & 1 and profile > 1:  # superres, cdef, restoration, high_bitdepth
+    bits.read(3)  # superres, cdef, restoration
+    has_high_bitdepth = bits.read()
+    if has_high_bitdepth and profile > 1:
         bits.read()  # twelve_bit
     bits.read(0 if profile == 1 else 1)  # mono_chrome
     if bits.read():  # color_description_present_flag

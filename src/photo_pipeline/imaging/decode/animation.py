@@ -96,15 +96,15 @@ def open_frames(
     Raises UnreadableImageError, TooManyPixelsError or MemoryError.
     """
     source = reopened(data)
-    turn = orientation.orientation(source)
+    exif_orientation = orientation.orientation(source)
     with only_our_errors():
-        shown = list(_shown(source, turn, size, crop, edit))
-        plays = _plays(source, data)
-    transparent = any(image.mode == "RGBA" for image, _ in shown)
+        timed_frames = list(_shown(source, exif_orientation, size, crop, edit))
+        play_count = _plays(source, data)
+    transparent = any(image.mode == "RGBA" for image, _ in timed_frames)
     return Frames(
-        images=tuple(as_mode(image, "RGBA") if transparent else image for image, _ in shown),
-        durations_ms=tuple(duration for _, duration in shown),
-        loop=plays,
+        images=tuple(as_mode(image, "RGBA") if transparent else image for image, _ in timed_frames),
+        durations_ms=tuple(duration for _, duration in timed_frames),
+        loop=play_count,
     )
 
 
@@ -125,13 +125,17 @@ def _plays(source: ImageFile, data: bytes) -> int:
 
 
 def _shown(
-    source: ImageFile, turn: int, size: tuple[int, int], crop: Region, edit: PhotoEdit | None
+    source: ImageFile,
+    exif_orientation: int,
+    size: tuple[int, int],
+    crop: Region,
+    edit: PhotoEdit | None,
 ) -> Iterator[tuple[Image.Image, int]]:
     for number in _played(source):
         source.seek(number)
         source.load()
         duration = round(source.info.get("duration", 0))
-        frame = orientation.upright(plain(source.copy()), turn)
+        frame = orientation.upright(plain(source.copy()), exif_orientation)
         frame = apply_edit(frame, edit, frame.size)
         width, height = frame.size
         left, top, right, bottom = crop

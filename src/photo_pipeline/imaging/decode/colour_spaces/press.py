@@ -27,10 +27,10 @@ def to_rgb(image: Image.Image) -> Image.Image:
     Colours between full inks are interpolated in CIELAB. In photographs, they differ from those
     of the press profile by a CIEDE2000 of about 2.
     """
-    colours, black, levels = _tables()
-    printed = image.filter(colours)  # ignores the fourth channel
-    printed.paste((BLACK, BLACK, BLACK), mask=image.getchannel("K").point(black))
-    return printed.point(levels)
+    cmy_table, black_coverage, black_point_curve = _tables()
+    printed = image.filter(cmy_table)  # ignores the fourth channel
+    printed.paste((BLACK, BLACK, BLACK), mask=image.getchannel("K").point(black_coverage))
+    return printed.point(black_point_curve)
 
 
 @lru_cache(maxsize=1)
@@ -41,11 +41,11 @@ def _tables() -> tuple[ImageFilter.Color3DLUT, list[int], list[int]]:
     yellow, magenta, cyan = (np.stack([1 - ink, ink]) for ink in coverages)
     # Trilinear interpolation between the eight corners in FULL_INKS. The indices a, b and c choose
     # a corner; y, m and d are the grid points of yellow, magenta and cyan; l is the Lab channel.
-    mixed = np.einsum("ay,bm,cd,abcl->ymdl", yellow, magenta, cyan, np.array(FULL_INKS))
-    colours = from_lab(mixed.reshape(-1, 3)) / 255
-    black = [round(255 * (ink / 255) ** black_gain) for ink in range(256)]
+    lab_grid = np.einsum("ay,bm,cd,abcl->ymdl", yellow, magenta, cyan, np.array(FULL_INKS))
+    rgb_grid = from_lab(lab_grid.reshape(-1, 3)) / 255
+    black_coverage = [round(255 * (ink / 255) ** black_gain) for ink in range(256)]
     compensated = np.clip((LINEAR - LINEAR[BLACK]) / (1 - LINEAR[BLACK]), 0, 1)
     srgb_levels = np.interp(compensated, LINEAR, np.arange(256)).round().astype(int)
-    levels = srgb_levels.tolist() * 3  # the same table for red, green and blue
-    table = ImageFilter.Color3DLUT(STEPS, colours.ravel().tolist(), target_mode="RGB")
-    return table, black, levels
+    black_point_curve = srgb_levels.tolist() * 3  # the same table for red, green and blue
+    cmy_table = ImageFilter.Color3DLUT(STEPS, rgb_grid.ravel().tolist(), target_mode="RGB")
+    return cmy_table, black_coverage, black_point_curve

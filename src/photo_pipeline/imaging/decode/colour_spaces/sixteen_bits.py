@@ -109,8 +109,8 @@ def _low_bytes(data: bytes) -> Image.Image:
 def _tags(profile: bytes) -> dict[bytes, bytes]:
     """Return the tags of an ICC profile, or {} if a lookup table overrides its curves."""
     count = min(MAX_TAGS, int.from_bytes(profile[TAGS_AT - 4 : TAGS_AT], "big"))
-    found = struct.iter_unpack(">4sII", profile[TAGS_AT : TAGS_AT + TAG_BYTES * count])
-    tags = {name: profile[start : start + size] for name, start, size in found}
+    entries = struct.iter_unpack(">4sII", profile[TAGS_AT : TAGS_AT + TAG_BYTES * count])
+    tags = {name: profile[start : start + size] for name, start, size in entries}
     return {} if b"A2B0" in tags else tags
 
 

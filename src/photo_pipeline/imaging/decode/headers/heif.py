@@ -47,13 +47,14 @@ def check_heic(data: Data) -> None:
     parsing error such as BrokenContainerError if the lists of items are damaged.
     """
     # A ``mini`` box has items that ``all_items`` does not find, so refuse the box itself.
-    kinds = {box.kind for box in file_boxes(data) if box.kind == b"mini"}
+    box_kinds = {box.kind for box in file_boxes(data)}
+    item_kinds = {b"mini"} if b"mini" in box_kinds else set()
     for item in all_items(data):
-        kinds.add(item.kind)
+        item_kinds.add(item.kind)
         if not all(text.isascii() for text in (item.kind, *item.texts)):
             raise UnreadableImageError("The image cannot be read: the name of an item is not ASCII")
-    for kind in kinds - HEIC_ITEMS:
-        name = kind.decode("latin-1")
+    if refused_kinds := item_kinds - HEIC_ITEMS:
+        name = refused_kinds.pop().decode("latin-1")
         if not name.isprintable():
             raise BrokenContainerError("an item has no type")
         raise UnreadableImageError(

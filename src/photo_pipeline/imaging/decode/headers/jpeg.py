@@ -27,41 +27,41 @@ DISPLAY_SEGMENTS: Final = (b"Exif\0\0", b"http://ns.adobe.com/xap/1.0/\0")
 def read_jpeg(source: IO[bytes]) -> JpegImageFile:
     """Open a JPEG without pixels, tables, profiles and previews; refuse too many scans."""
     data = FileBytes(source)
-    header, scan = _header(data)
+    header, scan_start = _header(data)
     image = JpegImageFile(io.BytesIO(header))
-    check_scans(image, data, scan)
+    check_scans(image, data, scan_start)
     return image
 
 
 def _header(data: FileBytes) -> tuple[bytes, int]:
     """Return the segments that describe the displayed picture, and where the first scan starts."""
-    kept = bytearray(SOI)
+    short_header = bytearray(SOI)
     at = len(SOI)
     file_size = len(data)
     while at + MARKER_BYTES <= file_size:
-        head = data[at : at + MARKER_BYTES + LENGTH_BYTES]
-        prefix, marker = head[:MARKER_BYTES]
+        marker_and_length = data[at : at + MARKER_BYTES + LENGTH_BYTES]
+        prefix, marker = marker_and_length[:MARKER_BYTES]
         if prefix != PREFIX or marker in {0, PREFIX}:  # junk, which readers skip
             at += 1
             continue
         if marker in WITHOUT_LENGTH:
             at += MARKER_BYTES
             continue
-        length = int.from_bytes(head[MARKER_BYTES:], "big")
+        length = int.from_bytes(marker_and_length[MARKER_BYTES:], "big")
         end = at + MARKER_BYTES + length
         if end > file_size:
             break
         is_invalid = marker < min(FRAME_MARKERS)  # keep it, so that Pillow refuses the file
         if marker == SOS or is_invalid:
-            return bytes(kept + data[at:end]), end
+            return bytes(short_header + data[at:end]), end
         if marker == APP1:
             signature = data[at + 4 : at + 40]  # the first bytes after marker and length
-            is_kept = signature.startswith(DISPLAY_SEGMENTS)
+            affects_display = signature.startswith(DISPLAY_SEGMENTS)
         else:
-            is_kept = marker == APP0 or marker in FRAME_MARKERS
+            affects_display = marker == APP0 or marker in FRAME_MARKERS
         # The frame header has a higher limit, so that large metadata does not crowd it out.
         limit = MAX_DISPLAY_BYTES * (2 if marker in FRAME_MARKERS else 1)
-        if is_kept and len(kept) < limit:
-            kept += data[at:end]
+        if affects_display and len(short_header) < limit:
+            short_header += data[at:end]
         at = end
     raise BrokenContainerError("no picture")

@@ -60,45 +60,45 @@ class Directories:
         self._data = data
         self._kept = kept
         self._order: Literal["little", "big"] = "little" if data[:2] == b"II" else "big"
-        order = "<" if data[:2] == b"II" else ">"
+        order_code = "<" if data[:2] == b"II" else ">"
         # The formats of a directory's entry count, and of all other counts and offsets.
-        count, number = ("Q", "Q") if BIG_TIFF in data[2:4] else ("H", "I")
-        self._count = struct.Struct(order + count)
-        self._number = struct.Struct(order + number)
+        count_code, offset_code = ("Q", "Q") if BIG_TIFF in data[2:4] else ("H", "I")
+        self._count_field = struct.Struct(order_code + count_code)
+        self._offset_field = struct.Struct(order_code + offset_code)
         # An entry has a tag, a type, the number of values, and the values or their offset.
-        self._entry = struct.Struct(f"{order}HH{number}{self._number.size}s")
-        magic_size = self._number.size  # the first offset is at byte 4 in a TIFF, 8 in a BigTIFF
-        self.first = self._read(self._number, at=magic_size)
+        self._entry = struct.Struct(f"{order_code}HH{offset_code}{self._offset_field.size}s")
+        magic_size = self._offset_field.size  # 4 bytes in a TIFF, 8 in a BigTIFF
+        self.first = self._read(self._offset_field, at=magic_size)
 
     def numbers(self, tags: Tags, tag: int) -> list[float]:
         """Return the values of *tag*, or [] unless they are unsigned integers or fractions."""
         type_, _, value = tags.get(tag, _MISSING)
         if type_ not in UNSIGNED:
             return []
-        byte_order = self._number.format[0]
-        found = [n for (n,) in struct.iter_unpack(byte_order + UNSIGNED[type_], value)]
+        byte_order = self._offset_field.format[0]
+        integers = [n for (n,) in struct.iter_unpack(byte_order + UNSIGNED[type_], value)]
         if type_ == FRACTION:
-            fractions = zip(found[::2], found[1::2], strict=True)
+            fractions = zip(integers[::2], integers[1::2], strict=True)
             return [numerator / (denominator or 1) for numerator, denominator in fractions]
-        return found
+        return integers
 
     def without_pixels(self) -> bytes:
         """Return a TIFF with only the kept tags, of the page that ``open_tiff`` would choose."""
-        start = self._number.size  # the header, up to the offset of the first directory
-        tags, following = self.read(self.first)
-        first = tags
+        magic_size = self._offset_field.size  # the header, up to the offset of the first directory
+        tags, next_at = self.read(self.first)
+        first_tags = tags
         # Skip leading previews, except in a file with SubIFDs. If all are previews, use the first.
-        max_skipped = 0 if SUBIFD in first else MAX_PREVIEWS
+        max_skipped = 0 if SUBIFD in first_tags else MAX_PREVIEWS
         for _ in range(max_skipped):
-            if not following or not self._is_reduced(tags):
+            if not next_at or not self._is_reduced(tags):
                 break
-            tags, following = self.read(following)
+            tags, next_at = self.read(next_at)
         if self._is_reduced(tags):
-            tags = first
-        return self._data[:start] + self._packed(tags)
+            tags = first_tags
+        return self._data[:magic_size] + self._packed(tags)
 
-    def _read(self, number: struct.Struct, at: int) -> int:
-        return int(number.unpack(self._data[at : at + number.size])[0])
+    def _read(self, field: struct.Struct, at: int) -> int:
+        return int(field.unpack(self._data[at : at + field.size])[0])
 
     def _is_reduced(self, tags: Tags) -> bool:
         value = tags.get(SUBFILE_TYPE, _MISSING).value
@@ -108,36 +108,36 @@ class Directories:
         """Return the tags at offset *at*, and the offset of the next directory or 0."""
         tags: Tags = {}
         data = self._data
-        number = self._number
+        offset_field = self._offset_field
         entry = self._entry
-        start = at + self._count.size
-        end = start + self._read(self._count, at) * entry.size
-        for offset in range(start, end, entry.size):
-            tag, type_, length, value = entry.unpack(data[offset : offset + entry.size])
-            size = length * VALUE_BYTES[type_] if type_ < len(VALUE_BYTES) else 0
+        start = at + self._count_field.size
+        end = start + self._read(self._count_field, at) * entry.size
+        for entry_at in range(start, end, entry.size):
+            tag, type_, value_count, value = entry.unpack(data[entry_at : entry_at + entry.size])
+            byte_count = value_count * VALUE_BYTES[type_] if type_ < len(VALUE_BYTES) else 0
             is_wanted = tag in self._kept and tag not in tags  # ignore a tag's repetitions
-            if not is_wanted or not 0 < size <= MAX_VALUE_BYTES:
+            if not is_wanted or not 0 < byte_count <= MAX_VALUE_BYTES:
                 continue
-            if size > number.size:  # the entry holds the offset of the value
-                (value_at,) = number.unpack(value)
-                value = data[value_at : value_at + size]
-            if len(value) >= size:
-                tags[tag] = TiffEntry(type_, length, value[:size])
-        following = int.from_bytes(data[end : end + number.size], self._order)
-        return tags, following
+            if byte_count > offset_field.size:  # the entry holds the offset of the value
+                (value_at,) = offset_field.unpack(value)
+                value = data[value_at : value_at + byte_count]
+            if len(value) >= byte_count:
+                tags[tag] = TiffEntry(type_, value_count, value[:byte_count])
+        next_at = int.from_bytes(data[end : end + offset_field.size], self._order)
+        return tags, next_at
 
     def _packed(self, tags: Tags) -> bytes:
         """Return what follows the magic number in a TIFF with one page, which has *tags*."""
-        number = self._number
-        header_size = 2 * self._number.size
-        table = self._count.pack(len(tags))
+        offset_field = self._offset_field
+        header_size = 2 * self._offset_field.size
+        table = self._count_field.pack(len(tags))
         values = b""
-        values_at = header_size + len(table) + len(tags) * self._entry.size + number.size
-        for tag, (type_, length, value) in tags.items():
+        values_at = header_size + len(table) + len(tags) * self._entry.size + offset_field.size
+        for tag, (type_, value_count, value) in tags.items():
             offset_or_value = value
-            if len(value) > number.size:
-                offset_or_value = number.pack(values_at + len(values))
+            if len(value) > offset_field.size:
+                offset_or_value = offset_field.pack(values_at + len(values))
                 values += value
-            table += self._entry.pack(tag, type_, length, offset_or_value)
-        no_next_directory = bytes(number.size)
-        return number.pack(header_size) + table + no_next_directory + values
+            table += self._entry.pack(tag, type_, value_count, offset_or_value)
+        no_next_directory = bytes(offset_field.size)
+        return offset_field.pack(header_size) + table + no_next_directory + values

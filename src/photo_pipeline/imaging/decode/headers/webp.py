@@ -41,19 +41,19 @@ def read_webp(source: IO[bytes]) -> WithoutPixels:
 
 def _metadata(data: FileBytes, end: int, *, flags: int) -> dict[str, bytes]:
     """Return the EXIF and XMP that *flags* announce, and validate the chunks up to *end*."""
-    found: dict[str, bytes] = {}
+    metadata: dict[str, bytes] = {}
     at = WEBP_FIRST_CHUNK
     has_picture = False
     for _ in range(MAX_WEBP_CHUNKS):
         if at >= end:
             if not has_picture:
                 raise BrokenContainerError("no picture")
-            return found
+            return metadata
         start = at + CHUNK_HEAD
         kind, length = struct.unpack("<4sI", data[at:start])
         name, flag = METADATA.get(kind, ("", 0))
-        if flags & flag and name not in found:
-            found[name] = data[start : start + min(length, MAX_DISPLAY_BYTES)]
+        if flags & flag and name not in metadata:
+            metadata[name] = data[start : start + min(length, MAX_DISPLAY_BYTES)]
         has_picture |= kind in {b"VP8 ", b"VP8L", b"ANMF"}
         at = start + length + length % 2  # RIFF pads chunks to an even size
         if at > end:

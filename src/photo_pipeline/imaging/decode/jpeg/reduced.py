@@ -31,21 +31,21 @@ def load_reduced(
     """
     shortest, longest = sorted(source.size)
     min_longest = max(size) * (1 - tolerance)
-    fitting = (n for n in SCALES if longest // n >= min_longest and shortest // n >= MIN_SIDE)
-    scale = next(fitting, 1)
+    usable_scales = (n for n in SCALES if longest // n >= min_longest and shortest // n >= MIN_SIDE)
+    scale = next(usable_scales, 1)
     if scale == 1:
         source.load()
         return size, None
     _low_pass(source, scale)
-    reduced = source.width // scale, source.height // scale
-    drafted = source.draft(None, reduced)
+    reduced_size = source.width // scale, source.height // scale
+    mode_and_region = source.draft(None, reduced_size)
     source.load()
-    if tolerance and max(reduced) <= max(size):
+    if tolerance and max(reduced_size) <= max(size):
         # Cut off an incomplete last row or column: it is not worth resampling.
-        return reduced, (0, 0, *reduced)
-    if not drafted:
+        return reduced_size, (0, 0, *reduced_size)
+    if not mode_and_region:
         return size, None
-    _mode, region = drafted
+    _mode, region = mode_and_region
     return size, region
 
 
@@ -58,13 +58,15 @@ def _low_pass(source: JpegImageFile, scale: int) -> None:
     if not isinstance(source.fp, io.BytesIO):  # never change a file on disk
         return
     # ``layer`` has each channel's id, horizontal and vertical sampling factor, and table id.
-    largest = max((horizontal, vertical) for _, horizontal, vertical, _ in source.layer)
-    subsampled = {table for _, *sampling, table in source.layer if tuple(sampling) != largest}
-    found = head(source.fp.getvalue()).found
+    max_sampling = max((horizontal, vertical) for _, horizontal, vertical, _ in source.layer)
+    chroma_tables = {
+        table for _, *sampling, table in source.layer if tuple(sampling) != max_sampling
+    }
+    segments = head(source.fp.getvalue()).found
     with source.fp.getbuffer() as data:
-        for marker, start, end in found:
+        for marker, start, end in segments:
             if marker == DQT:
-                _clear(data[start:end], BLOCK // scale, subsampled)
+                _clear(data[start:end], BLOCK // scale, chroma_tables)
 
 
 def _clear(tables: memoryview, side: int, excluded: Container[int]) -> None:

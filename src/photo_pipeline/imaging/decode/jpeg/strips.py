@@ -56,9 +56,13 @@ class Strips(NamedTuple):
         """Cut the JPEG *data* into strips; return None if it differs outside the ``drawn`` rows."""
         if not self.drawn or not data.startswith(jpeg_segments.SOI):
             return None
-        known = jpeg_segments.segments_of_changed(data, self.data, self.rows, self.drawn)
-        new = _cut(data, known) if known else None
-        return new if new and (new.size, new.coding) == (self.size, self.coding) else None
+        segments = jpeg_segments.segments_of_changed(data, self.data, self.rows, self.drawn)
+        new_strips = _cut(data, segments) if segments else None
+        return (
+            new_strips
+            if new_strips and (new_strips.size, new_strips.coding) == (self.size, self.coding)
+            else None
+        )
 
     def around(
         self, spans: Iterable[tuple[float, float]], scale: int
@@ -68,18 +72,19 @@ class Strips(NamedTuple):
         *spans* are tops and bottoms in pixels, in order from above. Rows up to half a span's height
         away are decoded too, because averaging a span uses them.
         """
-        numbers: list[int] = []
+        row_numbers: list[int] = []
         shifted_spans = []
         for top, bottom in spans:
             margin = max(0.0, (bottom - top) / 2 - 0.5)  # the last half pixel has hardly any weight
-            first = max(0, int((top - margin) // self.height))
-            last = min(len(self.rows) - 1, int((bottom + margin) // self.height))
-            first_new = max(first, numbers[-1] + 1) if numbers else first  # spans may share rows
-            numbers += range(first_new, last + 1)
+            first_row = max(0, int((top - margin) // self.height))
+            last_row = min(len(self.rows) - 1, int((bottom + margin) // self.height))
+            # Spans may share rows, which are decoded only once.
+            first_new = max(first_row, row_numbers[-1] + 1) if row_numbers else first_row
+            row_numbers += range(first_new, last_row + 1)
             # The span moves up by the height of the rows above it that are not decoded.
-            shift = (first - numbers.index(first)) * self.height
+            shift = (first_row - row_numbers.index(first_row)) * self.height
             shifted_spans.append((top - shift, bottom - shift))
-        return self.decoded(numbers, scale), shifted_spans
+        return self.decoded(row_numbers, scale), shifted_spans
 
     def decoded(self, numbers: Sequence[int], scale: int) -> Image.Image:
         """Decode the rows *numbers*, one below the other, at 1/*scale* (1, 2, 4 or 8)."""
@@ -138,26 +143,31 @@ def strips(data: bytes) -> Strips | None:
 
 def _cut(data: bytes, parts: jpeg_segments.Segments) -> Strips | None:
     """Cut *data* at the restart markers in *parts*; return None if its layout is unsupported."""
-    found, restarts, end = parts
-    starts = {marker: start for marker, start, _ in found}
-    frame = starts.get(SOF0)
-    interval = starts.get(DRI)
-    if end != len(data) or not frame or not interval or not UNSUPPORTED.isdisjoint(starts):
+    segments, restarts, end = parts
+    start_by_marker = {marker: start for marker, start, _ in segments}
+    frame_at = start_by_marker.get(SOF0)
+    interval_at = start_by_marker.get(DRI)
+    if (
+        end != len(data)
+        or not frame_at
+        or not interval_at
+        or not UNSUPPORTED.isdisjoint(start_by_marker)
+    ):
         return None
-    scans = [stop for marker, _, stop in found if marker == jpeg_segments.SOS]
-    height_at = frame + 1  # after the sample precision
+    scan_starts = [stop for marker, _, stop in segments if marker == jpeg_segments.SOS]
+    height_at = frame_at + 1  # after the sample precision
     height, width, channels = struct.unpack_from(">HHB", data, height_at)
-    if len(scans) != 1 or channels != CHANNELS:
+    if len(scan_starts) != 1 or channels != CHANNELS:
         return None
     # From byte 6 of the frame header, each channel has 3 bytes. The second byte holds the
     # horizontal and the vertical sampling factor, 4 bits each.
-    factors = data[frame + 7 : frame + 15 : 3]
+    factors = data[frame_at + 7 : frame_at + 15 : 3]
     mcu_width = BLOCK * (max(factors) >> 4)
     mcu_height = BLOCK * max([factor & 0xF for factor in factors])
-    rows = [scans[0], *[position + MARKER_BYTES for position in restarts]]
-    (mcus_per_restart,) = struct.unpack_from(">H", data, interval)
-    if mcus_per_restart != ceil(width / mcu_width) or len(rows) != ceil(height / mcu_height):
+    row_starts = [scan_starts[0], *[position + MARKER_BYTES for position in restarts]]
+    (mcus_per_restart,) = struct.unpack_from(">H", data, interval_at)
+    if mcus_per_restart != ceil(width / mcu_width) or len(row_starts) != ceil(height / mcu_height):
         return None
-    first_needed = next(start for marker, start, _ in found if marker not in NOT_NEEDED)
-    tables = first_needed - MARKER_BYTES - LENGTH_BYTES  # where that segment begins
-    return Strips(data, (width, height), mcu_height, rows, tables, height_at)
+    first_needed = next(start for marker, start, _ in segments if marker not in NOT_NEEDED)
+    tables_at = first_needed - MARKER_BYTES - LENGTH_BYTES  # where that segment begins
+    return Strips(data, (width, height), mcu_height, row_starts, tables_at, height_at)
