@@ -20,15 +20,15 @@ from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 
 async def find_label(photo: Photo, label_of: Callable[..., Awaitable[str | None]]) -> str | None:
     """Return the label of an entry that matches any view of *photo*, preferably a certain one."""
-    doubtful = None
+    doubtful_label = None
     for likeness, fingerprint in hashed_pictures(photo):
         look_up = partial(label_of, fingerprint=fingerprint) if fingerprint else label_of
         label = await look_up(likeness)
         if isinstance(label, DoubtfulLabel):
-            doubtful = doubtful or label
+            doubtful_label = doubtful_label or label
         elif label is not None:
             return label
-    return doubtful
+    return doubtful_label
 
 
 async def label_to_hold(photo: Photo, blocklist: MongoBlocklist) -> str | None:
@@ -40,12 +40,13 @@ async def label_to_hold(photo: Photo, blocklist: MongoBlocklist) -> str | None:
     # Reprocessing without detection removes the photo's perceptual hash, so it cannot match again.
     # Such a photo stays held as long as the blocklist has any entry with its earlier label.
     earlier_label = blocklist_label_of(photo.moderation)
-    was_detected = any(entry.stage == DETECT for entry in photo.timeline)
-    lost_hash = was_detected and not any(likeness.hash for likeness in likenesses(photo))
     if isinstance(earlier_label, DoubtfulLabel):
         # A doubtful match needs the fingerprints, which detection by release 0.4.0 removes too.
-        lost_hash = not photo.detection.fingerprints
-    if not earlier_label or not lost_hash:
+        has_lost_hash = not photo.detection.fingerprints
+    else:
+        was_detected = any(entry.stage == DETECT for entry in photo.timeline)
+        has_lost_hash = was_detected and not any(likeness.hash for likeness in likenesses(photo))
+    if not earlier_label or not has_lost_hash:
         return None
     entries = await blocklist.page(before=None, limit=1, label=earlier_label)
     return earlier_label if entries else None

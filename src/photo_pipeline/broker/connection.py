@@ -118,14 +118,14 @@ class Link:
         self._confirms = confirms
         self._connection: AbstractConnection | None = None
         self._channel: AbstractChannel | None = None
-        self._no_confirms: AbstractChannel | None = None  # the channel without confirms
+        self._unconfirmed_channel: AbstractChannel | None = None
         self._up = asyncio.Event()
         # rebuild() sets these two: it ends the current connection, with or without a warning.
         self._broken = asyncio.Event()
         self._quietly = False
         self._host = ""
         self._failure = ""  # where and why the last try failed
-        self._warned_of = ""  # the reason in the last warning of this outage
+        self._warned_reason = ""  # the reason in the last warning of this outage
         self._first_failure_at: float | None = None
         self.is_starting = True  # until the link is up, or has warned of a failure
 
@@ -164,8 +164,8 @@ class Link:
     async def unconfirmed_channel(self) -> AbstractChannel:
         """Return the channel without confirms; raise BrokerUnavailableError unless it is ready."""
         await self.unblocked_channel(timeout_s=0)
-        assert self._no_confirms is not None  # noqa: S101  # set before _up
-        return self._no_confirms
+        assert self._unconfirmed_channel is not None  # noqa: S101  # set before _up
+        return self._unconfirmed_channel
 
     async def check(self) -> None:
         await self.channel(timeout_s=0)
@@ -230,25 +230,28 @@ class Link:
             with amqp_errors():
                 async with asyncio.timeout(SET_UP_TIMEOUT_S):
                     self._channel = await self._set_up(connection)
-                    self._no_confirms = self._channel
+                    self._unconfirmed_channel = self._channel
                     if self._confirms:
-                        self._no_confirms = await connection.channel(publisher_confirms=False)
+                        self._unconfirmed_channel = await connection.channel(
+                            publisher_confirms=False
+                        )
             self._connection = connection
             self._failure = ""
-            self._warned_of = ""
+            self._warned_reason = ""
             self.is_starting = False
             self._up.set()
             log.debug("broker.connected", connection=self._name)
             reason = await self._wait_for_end(
-                connection.closed(), self._channel.closed(), self._no_confirms.closed()
+                connection.closed(), self._channel.closed(), self._unconfirmed_channel.closed()
             )
         except (BrokerUnavailableError, *AMQP_ERRORS) as error:
-            self._note_failure("broker.set_up_failed", error, quietly=self._is_normal(error))
+            is_normal = self._is_normal_at_start(error)
+            self._note_failure("broker.set_up_failed", error, quietly=is_normal)
             return False
         finally:
             self._up.clear()
             self._channel = None
-            self._no_confirms = None
+            self._unconfirmed_channel = None
             self._connection = None
             with suppress(*AMQP_ERRORS):
                 async with asyncio.timeout(CLOSE_TIMEOUT_S):
@@ -270,18 +273,18 @@ class Link:
             await self._on_up(self, channel)
         return channel
 
-    async def _wait_for_end(self, *closed: Awaitable[object]) -> str:
-        """Wait until one of *closed* completes, or ``rebuild`` is called; return the reason."""
-        ends = [asyncio.ensure_future(end) for end in (*closed, self._broken.wait())]
+    async def _wait_for_end(self, *close_events: Awaitable[object]) -> str:
+        """Wait for one of *close_events*, or for a call of ``rebuild``; return the reason."""
+        waiters = [asyncio.ensure_future(each) for each in (*close_events, self._broken.wait())]
         try:
-            await asyncio.wait(ends, return_when=asyncio.FIRST_COMPLETED)
+            await asyncio.wait(waiters, return_when=asyncio.FIRST_COMPLETED)
         finally:
-            ended = [end for end in ends if end.done()]
-            await cancel_all(*ends)
-        errors = [end.exception() for end in ended if not end.cancelled()]
+            finished_waiters = [each for each in waiters if each.done()]
+            await cancel_all(*waiters)
+        errors = [each.exception() for each in finished_waiters if not each.cancelled()]
         return next((str(error) for error in errors if error is not None), "closed")
 
-    def _is_normal(self, error: BaseException) -> bool:
+    def _is_normal_at_start(self, error: BaseException) -> bool:
         """Return whether a failed set-up may be part of a healthy start."""
         now = time.monotonic()
         if self._first_failure_at is None:
@@ -293,10 +296,10 @@ class Link:
         """Keep the reason for operators, and log a warning only if the reason is new."""
         reason = _reason(error)
         self._failure = f"{self._host}: {reason}"
-        is_repeated = reason == self._warned_of
+        is_repeated = reason == self._warned_reason
         log_at_level = log.debug if quietly or is_repeated else log.warning
         if not quietly:
-            self._warned_of = reason
+            self._warned_reason = reason
             self.is_starting = False
         log_at_level(event, connection=self._name, host=self._host, error=reason)
 

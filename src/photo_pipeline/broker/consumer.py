@@ -115,17 +115,17 @@ class Consumer:
         """
         while True:
             await asyncio.sleep(CHECK_INTERVAL_S)
-            reason = await self._unusable()
-            if reason is None:
-                reason = await _failure(writable(PAUSE_AFTER_S))
+            pause_reason = await self._unusable()
+            if pause_reason is None:
+                pause_reason = await _failure(writable(PAUSE_AFTER_S))
             try:
                 channel = await link.channel(timeout_s=0)
             except BrokerUnavailableError:
                 continue  # disconnected altogether: the link reconnects
-            self._set_pause_reason(reason)
+            self._set_pause_reason(pause_reason)
             try:
                 with amqp_errors():
-                    if reason:
+                    if pause_reason:
                         await self._cancel()
                     else:
                         await self._consume(channel)

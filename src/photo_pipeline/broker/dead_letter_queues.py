@@ -42,21 +42,21 @@ class DeadLetterQueues:
                     await connect(self._url) as connection,
                 ):
                     channel = await connection.channel(publisher_confirms=False)
-                    found = await self._remove(channel, key, set(ids))
-        log.info("dead_letters.taken_out", key=key, wanted=len(ids), found=found)
-        return found
+                    removed_count = await self._remove(channel, key, set(ids))
+        log.info("dead_letters.taken_out", key=key, wanted=len(ids), found=removed_count)
+        return removed_count
 
-    async def _remove(self, channel: AbstractChannel, key: str, missing: set[str]) -> int:
+    async def _remove(self, channel: AbstractChannel, key: str, remaining_ids: set[str]) -> int:
         queue = await channel.get_queue(self._names.dead_queue(key), ensure=False)
-        wanted = len(missing)
+        initial_count = len(remaining_ids)
         for _ in range(MAX_MESSAGES):
-            if not missing:
+            if not remaining_ids:
                 break
             message = await queue.get(fail=False)
             if message is None:
                 break
             id_ = case_id(key, message.message_id, message.body)
-            if id_ in missing:
+            if id_ in remaining_ids:
                 await message.ack()
-                missing.discard(id_)
-        return wanted - len(missing)
+                remaining_ids.discard(id_)
+        return initial_count - len(remaining_ids)

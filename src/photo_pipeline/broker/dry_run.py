@@ -25,19 +25,20 @@ async def ask_worker(
     with amqp_errors():
         async with await connect(url) as connection:
             channel = await connection.channel(on_return_raises=True)
-            responses: asyncio.Queue[bytes] = asyncio.Queue(maxsize=1)  # only the first counts
+            # Only the first response counts.
+            received_bodies: asyncio.Queue[bytes] = asyncio.Queue(maxsize=1)
 
             async def on_response(response: AbstractIncomingMessage) -> None:
-                if not responses.full():
-                    responses.put_nowait(response.body)
+                if not received_bodies.full():
+                    received_bodies.put_nowait(response.body)
 
-            replies = await channel.declare_queue(exclusive=True, auto_delete=True)
-            await replies.consume(on_response, no_ack=True)
+            reply_queue = await channel.declare_queue(exclusive=True, auto_delete=True)
+            await reply_queue.consume(on_response, no_ack=True)
             request = as_message(
                 message.encode(),
                 photo_id=message.photo_id,
                 headers=trace.headers(),
-                reply_to=replies.name,
+                reply_to=reply_queue.name,
             )
             exchange = await channel.get_exchange(names.work, ensure=False)
             try:
@@ -47,7 +48,7 @@ async def ask_worker(
                     f"no worker is running for stage {message.stage}"
                 ) from error
             limit_s = (message.answer_before - utc_now()).total_seconds()
-            return await _first(responses, message.stage, limit_s)
+            return await _first(received_bodies, message.stage, limit_s)
 
 
 async def _first(responses: asyncio.Queue[bytes], stage: str, limit_s: float) -> DryRunResponse:

@@ -28,17 +28,18 @@ async def inspect_broker(url: str, topology: Topology) -> BrokerState:
         async with await connect(url) as connection:
             exchanges = [each for each in topology.exchanges if await _exists(connection, each)]
             queues = [each for each in topology.queues if await _exists(connection, each)]
-            existing = {exchange.name for exchange in exchanges}
-            bindable = [_bound_only_to(existing, queue) for queue in queues]
+            exchange_names = {exchange.name for exchange in exchanges}
+            bindable_queues = [_bound_only_to(exchange_names, queue) for queue in queues]
             channel = await connection.channel()
-            await declare(channel, Topology(tuple(exchanges), tuple(bindable)))
-            if missing := len(topology.queues) - len(queues):
+            await declare(channel, Topology(tuple(exchanges), tuple(bindable_queues)))
+            missing_count = len(topology.queues) - len(queues)
+            if missing_count:
                 # Test the permission to create the missing queues: declare one with their prefix.
                 name = f"{topology.exchanges[0].name}.check.{uuid4().hex}"
                 await channel.declare_queue(name, exclusive=True, auto_delete=True)
             assert connection.transport is not None  # noqa: S101  # it is connected
             properties = connection.transport.connection.server_properties
-            return BrokerState(str(properties.get("version", "")), missing)
+            return BrokerState(str(properties.get("version", "")), missing_count)
 
 
 def _bound_only_to(exchanges: set[str], queue: Queue) -> Queue:
@@ -47,13 +48,13 @@ def _bound_only_to(exchanges: set[str], queue: Queue) -> Queue:
     return replace(queue, bindings=bindings)
 
 
-async def _exists(connection: AbstractConnection, wanted: Exchange | Queue) -> bool:
+async def _exists(connection: AbstractConnection, entity: Exchange | Queue) -> bool:
     channel = await connection.channel()
     try:
-        if isinstance(wanted, Queue):
-            await channel.get_queue(wanted.name, ensure=True)
+        if isinstance(entity, Queue):
+            await channel.get_queue(entity.name, ensure=True)
         else:
-            await channel.get_exchange(wanted.name, ensure=True)
+            await channel.get_exchange(entity.name, ensure=True)
     except ChannelNotFoundEntity:
         return False  # RabbitMQ has closed the channel
     await channel.close()

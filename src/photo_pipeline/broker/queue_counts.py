@@ -57,21 +57,21 @@ async def count_stranded(
     Stage queues are left out, because ``reconcile`` publishes their messages again. *topology*
     names the subscribers and retry delays. Raises BrokerUnavailableError.
     """
-    found: dict[str, dict[str, int]] = {}
+    stranded_counts: dict[str, dict[str, int]] = {}
     with amqp_errors():
         async with asyncio.timeout(STRANDED_TIMEOUT_S), await connect(url) as connection:
             for prefix in prefixes:
                 names = Names(prefix)
-                queues = [names.subscriber_queue(each) for each in topology.subscribers]
-                delayed = [names.retry(delay) for delay in topology.retry_delays_s]
-                for name in (*queues, *delayed):
+                subscriber_queues = [names.subscriber_queue(each) for each in topology.subscribers]
+                retry_queues = [names.retry(delay) for delay in topology.retry_delays_s]
+                for name in (*subscriber_queues, *retry_queues):
                     channel = await connection.channel()
                     try:
                         queue = await channel.declare_queue(name, passive=True)
                     except ChannelNotFoundEntity:
                         continue  # RabbitMQ has closed the channel
-                    count = queue.declaration_result
-                    if count.message_count and not count.consumer_count:
-                        found.setdefault(prefix, {})[name] = count.message_count
+                    result = queue.declaration_result
+                    if result.message_count and not result.consumer_count:
+                        stranded_counts.setdefault(prefix, {})[name] = result.message_count
                     await channel.close()
-    return found
+    return stranded_counts

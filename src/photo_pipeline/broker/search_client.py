@@ -63,8 +63,9 @@ class SearchClient:
                 response = await self._ask_once(request)
             except BrokerUnavailableError as error:
                 raise SearchUnavailableError(f"search needs RabbitMQ: {error.message}") from error
-            if (reason := response.unavailable) is None:
+            if response.unavailable is None:
                 return response
+            reason = response.unavailable
         raise SearchUnavailableError(reason)
 
     async def _ask_once(self, request: SearchRequest) -> SearchResponse:
@@ -73,25 +74,26 @@ class SearchClient:
         message = as_message(
             request.encode(), headers=trace_of({}).headers(), reply_to=self._reply_queue
         )
-        response = asyncio.Future[SearchResponse]()
-        self._pending[request.request_id] = response
-        started = loop.time()
+        future = asyncio.Future[SearchResponse]()
+        self._pending[request.request_id] = future
+        started_at = loop.time()
         try:
             with amqp_errors():
                 exchange = await channel.get_exchange(self._names.work, ensure=False)
                 await exchange.publish(message, SEARCH, timeout=CONFIRM_TIMEOUT_S)
             # Wait in short steps, to fail early if no consumer is there to respond.
-            while loop.time() - started < SEARCH_TIMEOUT_S:
-                await asyncio.wait([response], timeout=CHECK_INTERVAL_S)
-                if response.done():
-                    return response.result()
+            while loop.time() - started_at < SEARCH_TIMEOUT_S:
+                await asyncio.wait([future], timeout=CHECK_INTERVAL_S)
+                if future.done():
+                    return future.result()
                 if channel.is_closed:
                     raise BrokerUnavailableError("the connection was dropped")
-                if not self._had_no_consumer and loop.time() - started <= RECONNECT_S:
-                    continue  # the consumer may be reconnecting
-                if self.has_local_replica and loop.time() - started <= LOADING_S:
-                    continue  # the replica of this process may be loading
-                if not await self._has_consumer() and not response.done():
+                waited_s = loop.time() - started_at
+                may_be_reconnecting = not self._had_no_consumer and waited_s <= RECONNECT_S
+                may_be_loading = self.has_local_replica and waited_s <= LOADING_S
+                if may_be_reconnecting or may_be_loading:
+                    continue
+                if not await self._has_consumer() and not future.done():
                     self._had_no_consumer = True
                     raise SearchUnavailableError(NOT_RUNNING)
         finally:
@@ -117,17 +119,18 @@ class SearchClient:
         await self._link.keep_up()
 
     async def _on_up(self, _: Link, channel: AbstractChannel) -> None:
-        replies = await channel.declare_queue(exclusive=True, auto_delete=True)
-        await replies.consume(self._on_response, no_ack=True)
-        self._reply_queue = replies.name
+        reply_queue = await channel.declare_queue(exclusive=True, auto_delete=True)
+        await reply_queue.consume(self._on_response, no_ack=True)
+        self._reply_queue = reply_queue.name
 
     async def _on_response(self, message: AbstractIncomingMessage) -> None:
         self._had_no_consumer = False
         with suppress(MalformedMessageError):
             response = SearchResponse.decode(message.body)
             # The response may be late, or a duplicate after a redelivery.
-            if (waiting := self._pending.get(response.request_id)) and not waiting.done():
-                waiting.set_result(response)
+            future = self._pending.get(response.request_id)
+            if future and not future.done():
+                future.set_result(response)
 
 
 @asynccontextmanager

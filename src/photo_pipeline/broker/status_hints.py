@@ -23,17 +23,17 @@ class StatusHints:
 
     def __init__(self, publish: Publish) -> None:
         self._publish = publish
-        self._waiting: list[tuple[StatusEvent, Trace]] = []
+        self._pending_changes: list[tuple[StatusEvent, Trace]] = []
         self._published_at = float("-inf")
         self._timer: asyncio.TimerHandle | None = None
-        self._publishing: set[asyncio.Task[None]] = set()
+        self._tasks: set[asyncio.Task[None]] = set()
 
     def add(self, *events: StatusEvent, trace: Trace) -> None:
         """Add *events* to the next hint.
 
         That hint is due PROGRESS_INTERVAL_S after the previous hint, or at once for a final event.
         """
-        self._waiting += ((event, trace) for event in events)
+        self._pending_changes += ((event, trace) for event in events)
         loop = asyncio.get_running_loop()
         due = self._published_at + PROGRESS_INTERVAL_S
         if loop.time() >= due or any(event.ends_photo for event in events):
@@ -45,14 +45,14 @@ class StatusHints:
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
-        if self._waiting:
+        if self._pending_changes:
             self._published_at = asyncio.get_running_loop().time()
-            events, traces = zip(*self._waiting, strict=True)
-            self._waiting = []
+            events, traces = zip(*self._pending_changes, strict=True)
+            self._pending_changes = []
             task = asyncio.create_task(self._publish(status_hint(events), traces[-1]))
-            self._publishing.add(task)
-            task.add_done_callback(self._publishing.discard)
+            self._tasks.add(task)
+            task.add_done_callback(self._tasks.discard)
 
     async def flush(self) -> None:
         self._publish_all()
-        await asyncio.gather(*self._publishing)
+        await asyncio.gather(*self._tasks)

@@ -194,7 +194,7 @@ def build_topology(
     # Drop duplicate delays: stages and subscribers share one queue for each delay.
     delay_by_queue = {names.retry(delay): delay for delay in retry_delays_s}
     delays_s = tuple(delay_by_queue.values())
-    keys = (*stages, *(names.subscriber_key(s) for s in subscribers))
+    routing_keys = (*stages, *(names.subscriber_key(each) for each in subscribers))
     exchanges = (
         Exchange(names.work, "direct"),
         Exchange(names.dead, "direct"),
@@ -202,18 +202,31 @@ def build_topology(
         Exchange(names.status, "topic"),
         *(Exchange(names.retry(delay), "fanout") for delay in delays_s),
     )
-    dead = (Queue(names.dead_queue(key), (Binding(names.dead, key),), _UNLIMITED) for key in keys)
-    # This queue gets a copy of each dead letter; the original stays until replayed or discarded.
-    copies = Queue(names.dead_files, tuple(Binding(names.dead, key) for key in keys), _UNLIMITED)
-    work = (
-        Queue(names.stage_queue(s), (Binding(names.work, s),), _work_arguments(names, s))
-        for s in stages
+    dead_queues = (
+        Queue(names.dead_queue(key), (Binding(names.dead, key),), _UNLIMITED)
+        for key in routing_keys
     )
-    outcome = (_subscriber_queue(names, s) for s in subscribers)
-    delayed = (_delay_queue(names, delay) for delay in delays_s)
-    sizes = Queue(names.sizes, (Binding(names.work, SIZES),), _SIZES_ARGUMENTS)
-    search = Queue(names.search, (Binding(names.work, SEARCH),), _SEARCH_ARGUMENTS)
-    queues = (*dead, copies, *work, *outcome, *delayed, sizes, search)
+    # This queue gets a copy of each dead letter; the original stays until replayed or discarded.
+    copy_queue = Queue(
+        names.dead_files, tuple(Binding(names.dead, key) for key in routing_keys), _UNLIMITED
+    )
+    stage_queues = (
+        Queue(names.stage_queue(each), (Binding(names.work, each),), _work_arguments(names, each))
+        for each in stages
+    )
+    subscriber_queues = (_subscriber_queue(names, each) for each in subscribers)
+    delay_queues = (_delay_queue(names, delay) for delay in delays_s)
+    sizes_queue = Queue(names.sizes, (Binding(names.work, SIZES),), _SIZES_ARGUMENTS)
+    search_queue = Queue(names.search, (Binding(names.work, SEARCH),), _SEARCH_ARGUMENTS)
+    queues = (
+        *dead_queues,
+        copy_queue,
+        *stage_queues,
+        *subscriber_queues,
+        *delay_queues,
+        sizes_queue,
+        search_queue,
+    )
     return Topology(exchanges, queues, stages, subscribers, delays_s)
 
 

@@ -103,26 +103,27 @@ class Watchdog:
                 self._link.rebuild(quietly=True)
 
     async def _observe(self, now: float) -> None:
-        own = self._state()
+        state = self._state()
         try:
             await self._link.check()
         except BrokerUnavailableError:
-            own = None  # the link is already reconnecting
-        if own is None:
+            state = None  # the link is already reconnecting
+        if state is None:
             self._observations.clear()
             return
-        if own.in_progress or own.arrived != self._arrived:
+        has_received = state.arrived != self._arrived
+        if state.in_progress or has_received:
             self._last_busy_at = now
-        if own.arrived != self._arrived:
-            self._arrived = own.arrived
+        if has_received:
+            self._arrived = state.arrived
             self._rebuilds = 0
-        counted = None
+        queue_count = None
         try:
-            counts = await count_messages(self._link, [own.queue])
-            counted = counts[own.queue]
+            count_by_queue = await count_messages(self._link, [state.queue])
+            queue_count = count_by_queue[state.queue]
         except BrokerUnavailableError as error:
-            log.debug("consumer.not_seen", queue=own.queue, error=error.message)
-        self._observations.append(Observation(own, counted))
+            log.debug("consumer.not_seen", queue=state.queue, error=error.message)
+        self._observations.append(Observation(state, queue_count))
 
     def _rebuild(self, fault: str) -> None:
         queue = self._observations[-1].own.queue

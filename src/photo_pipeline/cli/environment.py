@@ -40,10 +40,10 @@ def service(url: str | None) -> ServiceOptions:
 
     # Read only these variables and their _FILE forms: an invalid server setting must not matter.
     names = ("PHOTO_URL", "PHOTO_HTTP_HOST", "PHOTO_HTTP_PORT", "PHOTO_API_KEY")
-    wanted = {
+    client_variables = {
         name: value for name, value in os.environ.items() if name.removesuffix("_FILE") in names
     }
-    settings = read_settings(wanted)
+    settings = read_settings(client_variables)
     http = settings.http
     return {
         "url": url or http.url or local_url(http.http_host, http.http_port or 8000),
@@ -92,8 +92,8 @@ def check_start(roles: Collection[str], settings: "Settings") -> None:
     check_ports(roles, settings.http)
     if "api" in roles:
         read_plans(settings)
-        if (keys := settings.access.api_keys_file) is not None:
+        if (keys_file := settings.access.api_keys_file) is not None:
             from photo_pipeline.api.access.api_keys.key_file import read_keys
 
             with reading_setting("PHOTO_API_KEYS_FILE"):
-                read_keys(keys)
+                read_keys(keys_file)

@@ -117,7 +117,7 @@ class Client:
         file: File,
         name: str | None,
         texts: Mapping[str, str],
-        key: str,
+        idempotency_key: str,
     ) -> Uploaded:
         # Browsers do not percent-encode names (RFC 7578, 5.1.3), and servers do not decode them.
         data = aiohttp.FormData(quote_fields=False)
@@ -131,16 +131,16 @@ class Client:
                 limit_s=RESPONSE_S + part.size / MIN_BYTES_PER_S,
                 data=data,
                 # The IETF draft for this header requires a quoted string.
-                headers={"Idempotency-Key": f'"{key}"'} if key else None,
+                headers={"Idempotency-Key": f'"{idempotency_key}"'} if idempotency_key else None,
                 allow_redirects=False,  # most redirects would turn the POST into a GET
             ) as response:
-                accepted = await read_object(response, HTTPStatus.ACCEPTED)
-        photo_id = accepted.get("id")
+                body = await read_object(response, HTTPStatus.ACCEPTED)
+        photo_id = body.get("id")
         if not isinstance(photo_id, str):
             raise UnexpectedAnswerError("the response to the upload has no photo id")
-        ignored = tuple((each["field"], each["reason"]) for each in accepted.get("ignored", ()))
+        ignored = tuple((each["field"], each["reason"]) for each in body.get("ignored", ()))
         repeated = REPLAYED in response.headers
-        return Uploaded(photo_id, key, repeated=repeated, ignored=ignored)
+        return Uploaded(photo_id, idempotency_key, repeated=repeated, ignored=ignored)
 
     async def create_upload_url(self, **fields: Unpack[UploadUrlFields]) -> UploadUrl:
         """Return a URL to which a browser can upload one photo without a key."""
@@ -196,21 +196,21 @@ class Client:
 
     async def save(self, rendition: RenditionDocument, target: str | os.PathLike[str]) -> None:
         """Download *rendition* to *target* if its SHA-256 matches; may also raise OSError."""
-        partial = Path(target).with_name(f".{Path(target).name}.part")
+        partial_path = Path(target).with_name(f".{Path(target).name}.part")
         url = self._http.with_own_host(rendition.url)
         hasher = hashlib.sha256()
         try:
             async with self._http.request("GET", url, limit_s=None) as response:
                 await raise_unless_status(response, HTTPStatus.OK)
-                with partial.open("wb") as file:
+                with partial_path.open("wb") as file:
                     async for chunk in response.content.iter_chunked(CHUNK_BYTES):
                         hasher.update(chunk)
                         await asyncio.to_thread(file.write, chunk)
             if hasher.hexdigest() != rendition.sha256:
                 raise UnexpectedAnswerError(f"{rendition.url} does not match its SHA-256")
-            partial.replace(target)
+            partial_path.replace(target)
         finally:
-            partial.unlink(missing_ok=True)
+            partial_path.unlink(missing_ok=True)
 
     async def update(self, photo_id: Id, **changes: Unpack[Changes]) -> StatusDocument:
         """Change a photo. ``edit`` and ``focal_point`` start a new run, which ``wait`` awaits."""
@@ -237,10 +237,10 @@ class Client:
 
     async def restore_all(self, **terms: Unpack[TrashTerms]) -> Job:
         """Start a job that restores the photos in the trash that match all *terms*."""
-        photos: dict[str, list[str]] = {}
+        values_by_term: dict[str, list[str]] = {}
         for name, value in query_of(terms):
-            photos.setdefault(name, []).append(value)
-        body = {"action": "restore", "photos": photos}
+            values_by_term.setdefault(name, []).append(value)
+        body = {"action": "restore", "photos": values_by_term}
         return parse(Job, await self.call("POST", "jobs", body=body))
 
     async def report(
@@ -314,8 +314,8 @@ class Client:
 
         Uploads with the token get the *fixed* fields, and edits with it cannot change these fields.
         """
-        given = _without_none(preset=preset, lifetime_s=lifetime_s, **fixed)
-        body = {"owner": owner, "scopes": scopes, **given}
+        optional_fields = _without_none(preset=preset, lifetime_s=lifetime_s, **fixed)
+        body = {"owner": owner, "scopes": scopes, **optional_fields}
         return parse(Token, await self.call("POST", "tokens", body=body))
 
     async def set_owner(self, owner: Id, **settings: Unpack[OwnerSettings]) -> Owner:

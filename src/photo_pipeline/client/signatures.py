@@ -29,21 +29,23 @@ def verify_webhook(
     *body* is the raw request body, and *secret* the value of PHOTO_WEBHOOK_SECRET.
     """
     keys = signing_keys(secret)
-    received = {name.lower(): value for name, value in headers.items()}
+    received_headers = {name.lower(): value for name, value in headers.items()}
     for name in _HEADERS:
-        if name not in received or not received[name].isascii():
+        if name not in received_headers or not received_headers[name].isascii():
             raise InvalidWebhookError(f"the header {name} is missing or invalid")
-    webhook_id, sent_at, signatures = (received[name] for name in _HEADERS)
+    webhook_id, sent_at, signatures = (received_headers[name] for name in _HEADERS)
     is_unix_time = re.fullmatch("[0-9]{1,11}", sent_at) is not None
     if not is_unix_time or abs(time.time() - int(sent_at)) > tolerance_s:
         raise InvalidWebhookError(
             f"webhook-timestamp is not within {tolerance_s:g} s of now; compare the clocks"
         )
-    expected = signed_headers(*keys, webhook_id=webhook_id, timestamp=int(sent_at), body=body)
+    expected_headers = signed_headers(
+        *keys, webhook_id=webhook_id, timestamp=int(sent_at), body=body
+    )
     # Both sides may have several signatures, one for each secret. A single match is enough.
     if not any(
         hmac.compare_digest(ours, theirs)
-        for ours in expected["webhook-signature"].split()
+        for ours in expected_headers["webhook-signature"].split()
         for theirs in signatures.split()
     ):
         raise InvalidWebhookError("wrong signature; check the secret, and pass the raw body")
@@ -59,13 +61,13 @@ def sign_url(url: str, secret: str, *, lifetime_s: float = 3600) -> str:
     *url* may be a path, and may already be signed. *secret* is the value of PHOTO_SIGNING_SECRETS.
     """
     parsed = URL(url)
-    secrets = split_list(secret)
-    picture = _PICTURE.search(parsed.path)
-    if picture is None:
+    listed_keys = split_list(secret)
+    path_match = _PICTURE.search(parsed.path)
+    if path_match is None:
         raise ValueError(f"{url} is not the URL of a picture, such as /photos/{{id}}/640")
-    if not secrets:
+    if not listed_keys:
         raise ValueError("the secret is empty")
     expiry = str(int(time.time() + lifetime_s))
-    signing_key = secrets[0].encode()
-    signed = {EXPIRY: expiry, SIGNATURE: signature(signing_key, picture.group(), expiry)}
-    return str(parsed.update_query(signed))
+    signing_key = listed_keys[0].encode()
+    query = {EXPIRY: expiry, SIGNATURE: signature(signing_key, path_match.group(), expiry)}
+    return str(parsed.update_query(query))

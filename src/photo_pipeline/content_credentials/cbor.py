@@ -75,27 +75,26 @@ def _decode(data: bytes, at: int, depth_left: int) -> tuple[Any, int]:
         (value,) = struct.unpack_from(FLOATS[low_bits], data, at + 1)
         return value, at + 1 + struct.calcsize(FLOATS[low_bits])
     number, at = _number(data, at + 1, low_bits)
-    match major:
-        case 0 | 1:  # UNSIGNED or NEGATIVE
-            value = -1 - number if major == NEGATIVE else number
-            return value, at
-        case 2 | 3:  # BYTES or TEXT
-            end = at + number
-            if end > len(data):
-                raise ValueError("invalid CBOR: truncated")
-            value = data[at:end].decode() if major == TEXT else data[at:end]
-            return value, end
-        case 4 | 5:  # ARRAY, or MAP with alternating keys and values
-            items = []
-            for _ in range(number if major == ARRAY else 2 * number):
-                item, at = _decode(data, at, depth_left - 1)
-                items.append(item)
-            value = items if major == ARRAY else dict(zip(items[::2], items[1::2], strict=True))
-            return value, at
-        case 6:  # a tag, such as that of a date
-            return _decode(data, at, depth_left - 1)
-        case _:  # SIMPLE
-            return CONSTANTS[number - FALSE], at
+    if major in (UNSIGNED, NEGATIVE):
+        value = -1 - number if major == NEGATIVE else number
+        return value, at
+    if major in (BYTES, TEXT):
+        end = at + number
+        if end > len(data):
+            raise ValueError("invalid CBOR: truncated")
+        value = data[at:end].decode() if major == TEXT else data[at:end]
+        return value, end
+    if major in (ARRAY, MAP):
+        item_count = number if major == ARRAY else 2 * number  # a map alternates keys and values
+        items = []
+        for _ in range(item_count):
+            item, at = _decode(data, at, depth_left - 1)
+            items.append(item)
+        value = items if major == ARRAY else dict(zip(items[::2], items[1::2], strict=True))
+        return value, at
+    if major == _TAG:  # skip the tag, such as that of a date, and return the value after it
+        return _decode(data, at, depth_left - 1)
+    return CONSTANTS[number - FALSE], at  # the major type is SIMPLE
 
 
 def _number(data: bytes, at: int, low_bits: int) -> tuple[int, int]:

@@ -60,13 +60,13 @@ def read_certificate(chain_file: Path, key_file: Path) -> Certificate:
     key = _read_key(key_file)
     pem = _read_pem("PHOTO_C2PA_CHAIN_FILE", chain_file)
     try:
-        found = x509.load_pem_x509_certificates(pem)
+        certificates = x509.load_pem_x509_certificates(pem)
     except ValueError as error:
         raise SettingsError("PHOTO_C2PA_CHAIN_FILE contains no certificate in PEM") from error
-    leaf = next((each for each in found if each.public_key() == key.public_key()), None)
+    leaf = next((each for each in certificates if each.public_key() == key.public_key()), None)
     if leaf is None:
         raise SettingsError("PHOTO_C2PA_CHAIN_FILE has no certificate for PHOTO_C2PA_KEY_FILE")
-    chain = _chain(leaf, found)
+    chain = _chain(leaf, certificates)
     expires = min(each.not_valid_after_utc for each in chain)
     now = datetime.now(UTC)
     if problem := _problem(leaf):
@@ -115,10 +115,12 @@ def _read_key(path: Path) -> PrivateKey:
     )
 
 
-def _chain(leaf: x509.Certificate, found: Sequence[x509.Certificate]) -> list[x509.Certificate]:
-    """Return *leaf* and its intermediate certificates from *found*, without the root."""
+def _chain(
+    leaf: x509.Certificate, certificates: Sequence[x509.Certificate]
+) -> list[x509.Certificate]:
+    """Return *leaf* and its intermediate certificates from *certificates*, without the root."""
     chain = [leaf]
-    while issuer := next((each for each in found if each.subject == chain[-1].issuer), None):
+    while issuer := next((each for each in certificates if each.subject == chain[-1].issuer), None):
         if issuer.subject == issuer.issuer or issuer in chain:
             break  # at the root, or at a cycle
         chain.append(issuer)

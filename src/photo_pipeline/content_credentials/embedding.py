@@ -54,12 +54,12 @@ def insertion_offset(data: bytes) -> int:
 def wrapped(data: bytes, store: bytes) -> bytes:
     """Return *store* as the segments or the chunk to insert into the file *data*."""
     if data.startswith(JPEG):
-        head = store[:BOX_HEAD]
-        rest = store[BOX_HEAD:]
+        box_head = store[:BOX_HEAD]
+        box_content = store[BOX_HEAD:]
         segments = b""
-        for number, at in enumerate(range(0, len(rest), MAX_PAYLOAD), start=1):
-            payload = JUMBF + struct.pack(">HI", BOX_NUMBER, number) + head
-            payload += rest[at : at + MAX_PAYLOAD]
+        for number, at in enumerate(range(0, len(box_content), MAX_PAYLOAD), start=1):
+            payload = JUMBF + struct.pack(">HI", BOX_NUMBER, number) + box_head
+            payload += box_content[at : at + MAX_PAYLOAD]
             segments += struct.pack(">BBH", 0xFF, APP11, 2 + len(payload)) + payload
         return segments
     if data.startswith(PNG):
@@ -77,14 +77,14 @@ def inserted(data: bytes, segments: bytes) -> bytes:
 
 def removed(data: bytes) -> bytes:
     """Return the file *data* without its manifest store."""
-    kept = []
+    kept_parts = []
     at = 0
     for start, end in _parts(data):
-        kept.append(data[at:start])
+        kept_parts.append(data[at:start])
         at = end
-    if not kept:  # the file has no manifest store
+    if not kept_parts:  # the file has no manifest store
         return data
-    unsigned = b"".join((*kept, data[at:]))
+    unsigned = b"".join((*kept_parts, data[at:]))
     return with_size(unsigned, len(unsigned))
 
 
@@ -98,11 +98,11 @@ def with_size(data: bytes, size: int) -> bytes:
         return b"".join((data[:4], riff_size, data[8:]))
     if not data.startswith(JPEG):
         return data
-    if at := _entries(data):
-        kind, _, *rest_of_entry = ENTRY.unpack_from(data, at)
-        _, second_size, *_ = ENTRY.unpack_from(data, at + ENTRY.size)
+    if entries_at := _entries(data):
+        kind, _, *rest_of_entry = ENTRY.unpack_from(data, entries_at)
+        _, second_size, *_ = ENTRY.unpack_from(data, entries_at + ENTRY.size)
         entry = ENTRY.pack(kind, size - second_size, *rest_of_entry)
-        return b"".join((data[:at], entry, data[at + ENTRY.size :]))
+        return b"".join((data[:entries_at], entry, data[entries_at + ENTRY.size :]))
     return data
 
 

@@ -72,12 +72,12 @@ def read_contents(data: bytes) -> Iterator[Content]:
     if len(data) > MAX_STORE_BYTES:
         raise ValueError(f"more than {MAX_STORE_BYTES} bytes")
     value_bytes = 0
-    for found in _read(data, (), MAX_DEPTH, count()):
-        if found.kind in VALUES:
-            value_bytes += len(found.payload)
+    for content in _read(data, (), MAX_DEPTH, count()):
+        if content.kind in VALUES:
+            value_bytes += len(content.payload)
             if value_bytes > MAX_VALUE_BYTES:
                 raise ValueError(f"more than {MAX_VALUE_BYTES} bytes of values")
-        yield found
+        yield content
 
 
 def _read(
@@ -101,10 +101,10 @@ def _read(
         rest = description[FLAGS_AT + 1 :]
         if flags & LABELLED:
             label, _, rest = rest.partition(b"\0")
-        inner = (*labels, label.decode())
+        inner_labels = (*labels, label.decode())
         if rest:  # a salt, or else unknown data, for which we make up the box type "????"
-            yield Content(inner, b"salt" if flags & PRIVATE else b"????", rest)
-        yield from _read(payload[content_at:], inner, depth_left - 1, box_counter)
+            yield Content(inner_labels, b"salt" if flags & PRIVATE else b"????", rest)
+        yield from _read(payload[content_at:], inner_labels, depth_left - 1, box_counter)
 
 
 def _next(data: bytes, at: int) -> tuple[bytes, bytes, int]:

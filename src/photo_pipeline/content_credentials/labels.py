@@ -38,9 +38,10 @@ def read_labels(store: bytes) -> SourceLabels:
         for box in read_contents(store):  # the newest manifest is the last
             label = box.labels[-1] if box.labels else ""
             if label.startswith(ACTIONS):
-                codes += _source_types(box.value())
+                codes += _action_source_types(box.value())
             elif label.startswith(INGREDIENT):
-                codes += _source_type(box.value())
+                if code := _source_type(box.value()):
+                    codes.append(code)
             elif label.startswith(DATA_MINING):
                 data_mining = read_uses(_uses(box.value())) or data_mining
     ai_codes = (code for code in codes if code in AI_SOURCE_TYPES)
@@ -48,23 +49,23 @@ def read_labels(store: bytes) -> SourceLabels:
     return SourceLabels(next(ai_codes, first_code), data_mining)
 
 
-def _source_types(assertion: Any) -> Iterator[str]:
+def _action_source_types(assertion: Any) -> Iterator[str]:
     actions = assertion.get("actions") if isinstance(assertion, dict) else None
     if not isinstance(actions, list):
         return
     for action in actions:
-        for code in _source_type(action):
-            # The source type of a later action, such as a crop, does not describe the picture.
-            if code in AI_SOURCE_TYPES or action.get("action") in FIRST_ACTIONS:
-                yield code
+        code = _source_type(action)
+        if not code:
+            continue
+        # The source type of a later action, such as a crop, does not describe the picture.
+        if code in AI_SOURCE_TYPES or action.get("action") in FIRST_ACTIONS:
+            yield code
 
 
-def _source_type(described: Any) -> Iterator[str]:
-    uri = described.get("digitalSourceType") if isinstance(described, dict) else None
-    if not isinstance(uri, str):
-        return
-    if code := read_source_type(uri):
-        yield code
+def _source_type(entry: Any) -> str | None:
+    """Return the code of the source type in *entry*, which is an action or an ingredient."""
+    uri = entry.get("digitalSourceType") if isinstance(entry, dict) else None
+    return read_source_type(uri) if isinstance(uri, str) else None
 
 
 def _uses(assertion: Any) -> dict[str, str]:

@@ -104,9 +104,9 @@ def sign(
     data = embedding.removed(data)  # two manifests in a file would make both invalid
     unsigned_hash = sha256(data)
     history = _history(tuple(actions), source_type)
-    content = json.dumps([unsigned_hash.hexdigest(), signer.id, actions, source_type, embed])
+    id_source = json.dumps([unsigned_hash.hexdigest(), signer.id, actions, source_type, embed])
     # C2PA requires a version 4 UUID.
-    manifest_id = UUID(bytes=sha256(content.encode()).digest()[:16], version=4)
+    manifest_id = UUID(bytes=sha256(id_source.encode()).digest()[:16], version=4)
     if not embed:
         store = _store(manifest_id, history, unsigned_hash.digest(), signer.sign)
         return Signed(data, store, unsigned_hash.hexdigest())
@@ -114,13 +114,14 @@ def sign(
     magic = next(start for start in embedding.MAGIC if data.startswith(start))
     # Offsets with equally long encodings need the same space, so they can share a cache entry.
     cached_offset = cbor.smallest_alike(at)
-    space = _space(magic, cached_offset, history, signer.unsigned())._replace(at=at)
+    cached_space = _space(magic, cached_offset, history, signer.unsigned())
+    space = cached_space._replace(at=at)
     # The hash covers the finished file without the manifest.
     with_final_headers = embedding.with_size(data, len(data) + space.length)
     file_hash = unsigned_hash if with_final_headers is data else sha256(with_final_headers)
     store = _store(manifest_id, history, file_hash.digest(), signer.sign, space)
-    signed = embedding.inserted(data, embedding.wrapped(data, store))
-    return Signed(signed, store, unsigned_hash.hexdigest())
+    signed_file = embedding.inserted(data, embedding.wrapped(data, store))
+    return Signed(signed_file, store, unsigned_hash.hexdigest())
 
 
 def is_unchanged(data: bytes, store: bytes) -> bool:
@@ -166,14 +167,14 @@ class _Space(NamedTuple):
 def _history(actions: tuple[str, ...], source_type: str) -> tuple[_Assertion, ...]:
     """Return the assertions of the edits; cached, because most photos have the same edits."""
     ingredient = _assertion(INGREDIENT, {"relationship": "parentOf", **_source_type(source_type)})
-    opened = {"action": "c2pa.opened", "parameters": {"ingredients": [ingredient.reference]}}
+    first_action = {"action": "c2pa.opened", "parameters": {"ingredients": [ingredient.reference]}}
     edits = [
         {"action": action, **_source_type("" if action in NOT_EDITORIAL else ALTERED)}
         for action in actions
     ]
     # A stage might declare only some of its edits, so only an empty list is marked as complete.
-    done = {"actions": [opened, *edits], "allActionsIncluded": not actions}
-    return ingredient, _assertion(ACTIONS, done)
+    action_record = {"actions": [first_action, *edits], "allActionsIncluded": not actions}
+    return ingredient, _assertion(ACTIONS, action_record)
 
 
 def _source_type(code: str) -> dict[str, str]:
@@ -191,15 +192,15 @@ def _space(magic: bytes, at: int, history: tuple[_Assertion, ...], signature: by
     space = _Space(at, ESTIMATED_STORE_BYTES, b"")
     while True:
         store = _store(UUID(int=0), history, bytes(32), lambda _: signature, space)
-        length = len(embedding.wrapped(magic, store))
+        measured_length = len(embedding.wrapped(magic, store))
         if len(store) % 2:
             # Make the length even: WebP pads an odd chunk, and only some validators hash that byte.
             space = space._replace(pad=b"" if space.pad else b"\0")
-        elif len(cbor.encode(length)) == len(cbor.encode(space.length)):
+        elif len(cbor.encode(measured_length)) == len(cbor.encode(space.length)):
             # The real length takes as many bytes as the estimate, so the size stays the same.
-            return space._replace(length=length)
+            return space._replace(length=measured_length)
         else:
-            space = space._replace(length=length)
+            space = space._replace(length=measured_length)
 
 
 def _store(

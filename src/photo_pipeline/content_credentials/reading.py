@@ -72,14 +72,14 @@ def unreadable(reason: str) -> dict[str, Any]:
 
 def _read_with_timeout(data: bytes, store: bytes) -> dict[str, Any]:
     """Read *data* in a thread: the library cannot be interrupted, only abandoned."""
-    found: list[dict[str, Any]] = []
-    thread = Thread(target=lambda: found.append(_read(data, store)), daemon=True)
+    results: list[dict[str, Any]] = []
+    thread = Thread(target=lambda: results.append(_read(data, store)), daemon=True)
     try:
         thread.start()
     except RuntimeError:  # no memory for the thread's stack
         return unreadable("out_of_memory")
     thread.join(MAX_SECONDS)
-    return found[0] if found else unreadable("timeout")
+    return results[0] if results else unreadable("timeout")
 
 
 def _read(data: bytes, store: bytes) -> dict[str, Any]:

@@ -34,17 +34,25 @@ def detect(zxing: ModuleType, picture: Image.Image, _: Thresholds) -> Facts:
 def _detect_small(zxing: ModuleType, picture: Image.Image, _: Thresholds) -> Facts:
     """Return ``codes``, even small ones, by searching for all formats at full resolution."""
     formats = zxing.BarcodeFormat
-    wanted = [formats.QRCode, formats.AllLinear, formats.DataMatrix, formats.Aztec, formats.PDF417]
-    return _read(zxing, [(picture.convert("L"), {"formats": wanted})])
+    all_formats = [
+        formats.QRCode,
+        formats.AllLinear,
+        formats.DataMatrix,
+        formats.Aztec,
+        formats.PDF417,
+    ]
+    return _read(zxing, [(picture.convert("L"), {"formats": all_formats})])
 
 
 def _read(zxing: ModuleType, searches: Iterable[tuple[Image.Image, dict[str, Any]]]) -> Facts:
     """Run the *searches*, and skip the codes that an earlier search has found."""
     codes: list[dict[str, Any]] = []
     for grey, options in searches:
-        known = {(code["format"], code["text"]) for code in codes}
-        found = (_describe(code, grey.size) for code in zxing.read_barcodes(grey, **options))
-        codes += [code for code in found if (code["format"], code["text"]) not in known]
+        earlier_contents = {(code["format"], code["text"]) for code in codes}
+        results = (_describe(code, grey.size) for code in zxing.read_barcodes(grey, **options))
+        codes += [
+            code for code in results if (code["format"], code["text"]) not in earlier_contents
+        ]
     codes.sort(key=_area, reverse=True)
     return {"codes": codes[:MAX_CODES]}
 
@@ -60,15 +68,18 @@ def _searches(formats: Any, grey: Image.Image) -> Iterator[tuple[Image.Image, di
     Only QR codes are searched at full size. Doing so for all formats takes four times as long.
     """
     yield grey, {"formats": formats.QRCode}
-    quick = {"try_invert": False, "try_downscale": False}
+    quick_options = {"try_invert": False, "try_downscale": False}
     width, height = grey.size
     some_rows = width, min(height, SCAN_LINES)
     some_columns = min(width, SCAN_LINES), height
     for size in (some_rows, some_columns):
-        yield grey.resize(size, Image.Resampling.NEAREST), {"formats": formats.AllLinear, **quick}
-    rarer = [formats.DataMatrix, formats.Aztec, formats.PDF417]
+        yield (
+            grey.resize(size, Image.Resampling.NEAREST),
+            {"formats": formats.AllLinear, **quick_options},
+        )
+    matrix_formats = [formats.DataMatrix, formats.Aztec, formats.PDF417]
     reduction = math.ceil(max(grey.size) / MAX_MATRIX_SIDE)
-    yield grey.reduce(reduction), {"formats": rarer, **quick}
+    yield grey.reduce(reduction), {"formats": matrix_formats, **quick_options}
 
 
 def _describe(code: Any, size: tuple[int, int]) -> dict[str, Any]:

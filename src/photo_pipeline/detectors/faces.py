@@ -105,51 +105,52 @@ def detect(
     """
     pieces = split(picture.size)
     left, top, right, bottom = pieces[0]  # all pieces have the same size
-    width, height = fit((right - left, bottom - top), effort.longest)
-    size = round(width * ZOOM), round(height * ZOOM)
-    scale = size[0] / (right - left)
+    piece_width, piece_height = right - left, bottom - top
+    width, height = fit((piece_width, piece_height), effort.longest)
+    scan_size = round(width * ZOOM), round(height * ZOOM)
+    scale = scan_size[0] / piece_width
     kernel = BICUBIC if scale > 1 else BILINEAR
     min_score = thresholds["score"]
     scans = []
     for piece in pieces:
-        image = shrink(picture, size, piece, by=kernel)
+        image = shrink(picture, scan_size, piece, by=kernel)
         corner = np.array(piece[:2], np.float32) * scale
         scans.append((corner, _scan_levels(cascade, image, min_score)))
-    scaled = (picture.width * scale, picture.height * scale) if len(pieces) > 1 else size
-    faces = _faces(scans, scaled, min_score, effort)
+    whole_size = (picture.width * scale, picture.height * scale) if len(pieces) > 1 else scan_size
+    faces = _faces(scans, whole_size, min_score, effort)
     if faces or effort.in_doubt:
         return {"faces": faces}
-    doubtful = _faces(scans, scaled, DOUBTFUL_SCORE, effort._replace(in_doubt=True))
-    if not doubtful:
+    doubtful_faces = _faces(scans, whole_size, DOUBTFUL_SCORE, effort._replace(in_doubt=True))
+    if not doubtful_faces:
         return {"faces": faces}
-    return {"faces": faces, DOUBTFUL_FACES: [face["box"] for face in doubtful]}
+    return {"faces": faces, DOUBTFUL_FACES: [face["box"] for face in doubtful_faces]}
 
 
 def _faces(
     scans: list[tuple[Array, list[_Level]]],
-    scaled: tuple[float, float],
+    whole_size: tuple[float, float],
     min_score: float,
     effort: Effort,
 ) -> list[Facts]:
-    """Merge the faces of all pieces of a picture whose size at level 0 is *scaled*.
+    """Merge the faces of all pieces of a picture whose size at level 0 is *whole_size*.
 
     *scans* has a pair for each piece: its top left corner in the picture, and its levels.
     """
-    found = []
+    by_piece = []
     for corner, levels in scans:
         boxes, scores, points = _select(levels, min_score, effort)
-        found.append((boxes + np.tile(corner, 2), scores, points + corner))
-    boxes, scores, points = (np.concatenate(parts) for parts in zip(*found, strict=True))
+        by_piece.append(Candidates(boxes + np.tile(corner, 2), scores, points + corner))
+    boxes, scores, points = _concatenate(by_piece)
     faces: list[Facts] = []
     for i in non_max_suppression(boxes, scores, OVERLAP, most=effort.faces):
-        fractions = np.clip(points[i] / scaled, 0, 1)
+        fractions = np.clip(points[i] / whole_size, 0, 1)
         landmarks = {
             name: [round(float(value), FRACTION_DIGITS) for value in point]
             for name, point in zip(LANDMARKS, fractions, strict=True)
         }
         score = round(float(scores[i]), SCORE_DIGITS)
         faces.append(
-            {"box": as_fractions(boxes[i], scaled), "score": score, "landmarks": landmarks}
+            {"box": as_fractions(boxes[i], whole_size), "score": score, "landmarks": landmarks}
         )
     return faces
 
@@ -189,25 +190,31 @@ def _scan_levels(network: Session, image: Image.Image, min_score: float) -> list
 
 def _select(levels: list[_Level], min_score: float, effort: Effort) -> Candidates:
     """Return the proposals of *levels* that count as faces."""
-    found = []
-    supporters = []  # for each level, the boxes that can confirm a large face: see MIN_SUPPORT
-    for (boxes, outputs, points), sides in levels:
+    supporters = [  # for each level, the boxes that can confirm a large face: see MIN_SUPPORT
+        boxes[(outputs >= MIN_SUPPORT) & (sides >= SAME * LARGEST)]
+        for (boxes, outputs, _), sides in levels
+    ]
+    by_level = []
+    for level, (proposals, sides) in enumerate(levels):
+        boxes, outputs, points = proposals
         floor = 0 if effort.in_doubt else np.interp(sides, (SMALLEST, LARGEST), (0, MAX_FLOOR))
         scores = _scores(((outputs - floor) / (1 - floor)).astype(np.float32))
-        kept = np.flatnonzero(scores >= min_score)
-        kept = kept[non_max_suppression(boxes[kept], scores[kept], OVERLAP, most=effort.candidates)]
-        accepted = sides[kept] < LARGEST  # small faces need no support
-        found.append((boxes[kept], scores[kept], points[kept], accepted))
-        supporters.append(boxes[(outputs >= MIN_SUPPORT) & (sides >= SAME * LARGEST)])
-    # Also accept the large faces that were found at full size (level 0), or that have support.
-    for level, (boxes, _, _, accepted) in enumerate(found):
-        no_boxes = boxes[:0]  # ``concatenate`` needs an array even if there is no other level
-        others = np.concatenate([no_boxes, *supporters[:level], *supporters[level + 1 :]])
-        large = ~accepted
-        has_support = (overlaps(boxes[large], others) > SAME).any(1)
-        accepted[large] = (level == 0) | has_support
-    boxes, scores, points, accepted = (np.concatenate(parts) for parts in zip(*found, strict=True))
-    return Candidates(boxes[accepted], scores[accepted], points[accepted])
+        rows = np.flatnonzero(scores >= min_score)
+        rows = rows[non_max_suppression(boxes[rows], scores[rows], OVERLAP, most=effort.candidates)]
+        if level > 0:  # in a downscaled copy, a large face needs support from another level
+            other_boxes = np.concatenate([*supporters[:level], *supporters[level + 1 :]])
+            large_rows = rows[sides[rows] >= LARGEST]
+            has_support = (overlaps(boxes[large_rows], other_boxes) > SAME).any(1)
+            is_face = sides < LARGEST
+            is_face[large_rows] = has_support
+            rows = rows[is_face[rows]]
+        by_level.append(Candidates(boxes[rows], scores[rows], points[rows]))
+    return _concatenate(by_level)
+
+
+def _concatenate(groups: list[Candidates]) -> Candidates:
+    boxes, scores, points = zip(*groups, strict=True)
+    return Candidates(np.concatenate(boxes), np.concatenate(scores), np.concatenate(points))
 
 
 def _scores(outputs: Array) -> Array:
@@ -225,24 +232,24 @@ def _scan(network: Session, image: Image.Image, min_score: float) -> Candidates:
     for plane, band in zip(pixels[0], reversed(image.split()), strict=True):  # RGB to BGR
         plane[: image.height, : image.width] = np.asarray(band)
     outputs = [output[0] for output in run(network, pixels)]
-    found = []
+    by_grid = []
     for i, stride in enumerate(STRIDES):  # the outputs are ordered by kind, then by grid
         class_scores, objectness, encoded_boxes, points = outputs[i :: len(STRIDES)]
-        raw = (class_scores * objectness)[:, 0]
-        kept = np.flatnonzero((raw >= MIN_SUPPORT) | (_scores(raw) >= min_score))
-        encoded_boxes = encoded_boxes[kept]
-        points = points[kept]
-        rows, columns = np.divmod(kept, width // stride)
+        raw_scores = (class_scores * objectness)[:, 0]
+        cells = np.flatnonzero((raw_scores >= MIN_SUPPORT) | (_scores(raw_scores) >= min_score))
+        encoded_boxes = encoded_boxes[cells]
+        points = points[cells]
+        rows, columns = np.divmod(cells, width // stride)
         corners = np.stack([columns, rows], 1).astype(np.float32) * stride
         # The network measures in cells, from the top left corner of each cell.
         centre_offsets = encoded_boxes[:, :2]
         log_sizes = encoded_boxes[:, 2:]
         centres = corners + centre_offsets * stride
-        halves = np.exp(log_sizes) * stride / 2
-        boxes = np.concatenate([centres - halves, centres + halves], 1)
+        half_sizes = np.exp(log_sizes) * stride / 2
+        boxes = np.concatenate([centres - half_sizes, centres + half_sizes], 1)
         landmarks = corners[:, None] + points.reshape(-1, len(LANDMARKS), 2) * stride
-        found.append(Candidates(boxes, raw[kept], landmarks))
-    return Candidates(*(np.concatenate(parts) for parts in zip(*found, strict=True)))
+        by_grid.append(Candidates(boxes, raw_scores[cells], landmarks))
+    return _concatenate(by_grid)
 
 
 @cache

@@ -99,16 +99,16 @@ def faces_to_hide(picture: Image.Image, score: float) -> FacesToHide:
     """
     left, top, right, bottom = split(picture.size)[0]  # a long picture is searched in equal pieces
     length_in_pieces = max(picture.size) / max(right - left, bottom - top)
-    longest = min(round(ENLARGED_TO * length_in_pieces), LONG_ENLARGED_TO)
-    wanted = {THOROUGH_FACES.name: {"score": score}}
-    found = run_detectors(larger(picture, longest), wanted, (THOROUGH_FACES,))
-    report = found.reports[THOROUGH_FACES.name]
+    longest_side = min(round(ENLARGED_TO * length_in_pieces), LONG_ENLARGED_TO)
+    thresholds = {THOROUGH_FACES.name: {"score": score}}
+    detections = run_detectors(larger(picture, longest_side), thresholds, (THOROUGH_FACES,))
+    report = detections.reports[THOROUGH_FACES.name]
     if report["status"] != "run":
         raise BlurUnavailableError(f"the face detector cannot run: {report['reason']}")
-    faces = tuple(tuple(face["box"]) for face in found.facts["faces"])
+    faces = tuple(tuple(face["box"]) for face in detections.facts["faces"])
     if len(faces) >= THOROUGH.faces:
         raise BlurUnavailableError(f"too many faces to blur: {len(faces)} or more")
-    return FacesToHide(faces, found.timings_ms[THOROUGH_FACES.name])
+    return FacesToHide(faces, detections.timings_ms[THOROUGH_FACES.name])
 
 
 def _detect_all_rotations(network: Session, picture: Image.Image, thresholds: Thresholds) -> Facts:
@@ -117,20 +117,20 @@ def _detect_all_rotations(network: Session, picture: Image.Image, thresholds: Th
     A face may be found in several rotations. The default searches score such duplicates more
     reliably, so their results take precedence over those of the THOROUGH search.
     """
-    found = [*detect(network, picture, thresholds)["faces"]]
+    faces = [*detect(network, picture, thresholds)["faces"]]
     for turn in TURNS:
-        found += [
+        faces += [
             {"box": _rotate_back(face["box"], turn), "score": face["score"]}
             for face in detect(network, picture.transpose(turn), thresholds)["faces"]
         ]
-    default_count = len(found)
-    found += detect(network, picture, thresholds, THOROUGH)["faces"]
-    boxes = np.array([face["box"] for face in found], np.float32).reshape(-1, 4)
+    default_count = len(faces)
+    faces += detect(network, picture, thresholds, THOROUGH)["faces"]
+    boxes = np.array([face["box"] for face in faces], np.float32).reshape(-1, 4)
     boxes[:, 2:] += boxes[:, :2]  # width and height become right and bottom
-    ranks = np.array([face["score"] for face in found], np.float32)
+    ranks = np.array([face["score"] for face in faces], np.float32)
     ranks[:default_count] += 1  # scores are at most 1, so these faces now rank first
-    kept = non_max_suppression(boxes, ranks, OVERLAP, most=THOROUGH.faces)
-    return {"faces": [{name: found[i][name] for name in ("box", "score")} for i in kept]}
+    best_rows = non_max_suppression(boxes, ranks, OVERLAP, most=THOROUGH.faces)
+    return {"faces": [{name: faces[i][name] for name in ("box", "score")} for i in best_rows]}
 
 
 def _rotate_back(box: Box, turn: Image.Transpose) -> Box:

@@ -57,9 +57,11 @@ def add_small_codes(large: Image.Image, found: Detections) -> None:
     if CODES not in found.facts:
         return
     if (results := run_on_view(large, SMALL_CODES, found)) is not None:
-        known = {(code["format"], code["text"]) for code in found.facts[CODES]}
-        new = [code for code in results if (code["format"], code["text"]) not in known]
-        found.facts[CODES] = [*found.facts[CODES], *new][:MAX_CODES]
+        known_contents = {(code["format"], code["text"]) for code in found.facts[CODES]}
+        new_codes = [
+            code for code in results if (code["format"], code["text"]) not in known_contents
+        ]
+        found.facts[CODES] = [*found.facts[CODES], *new_codes][:MAX_CODES]
 
 
 def _search_views(views: Views, found: Detections, detector: Detector[Any], key: str) -> None:
@@ -74,8 +76,10 @@ def _search_views(views: Views, found: Detections, detector: Detector[Any], key:
             continue
         if (results := run_on_view(picture, detector, found)) is None:
             continue
-        known = {each[key] for each in found.facts[name]}
-        found.facts[name] += [{**each, "view": view} for each in results if each[key] not in known]
+        known_values = {each[key] for each in found.facts[name]}
+        found.facts[name] += [
+            {**each, "view": view} for each in results if each[key] not in known_values
+        ]
 
 
 def _searched(views: Views) -> dict[str, Image.Image]:

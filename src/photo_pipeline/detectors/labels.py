@@ -55,13 +55,13 @@ high score even if the model cannot decide between its classes."""
 def detect(session: Session, picture: Image.Image, thresholds: Thresholds) -> Facts:
     """Return ``labels`` and ``groups``, highest score first, with name and score (0 to 1)."""
     scores = _classify(session, picture, CENTRE_CROP)
-    best = scores.max()
-    if best >= thresholds["label"] and max(best, *_groups(scores).values()) < CONFIDENT:
+    best_score = scores.max()
+    if best_score >= thresholds["label"] and max(best_score, *_groups(scores).values()) < CONFIDENT:
         mirrored_scores = _classify(session, ImageOps.mirror(picture), share=1)
         scores = np.minimum(scores, mirrored_scores)
     rounding_margin = 10**-SCORE_DIGITS  # a slightly lower score may round up to the threshold
-    likely = np.flatnonzero(scores >= thresholds["label"] - rounding_margin)
-    labels = _above(((NAMES[i], scores[i]) for i in likely), thresholds["label"])
+    likely_classes = np.flatnonzero(scores >= thresholds["label"] - rounding_margin)
+    labels = _above(((NAMES[i], scores[i]) for i in likely_classes), thresholds["label"])
     groups = _above(_groups(scores).items(), thresholds["group"])
     return {"labels": labels[:MAX_LABELS], "groups": groups}
 
@@ -83,9 +83,9 @@ def _classify(session: Session, picture: Image.Image, share: float) -> Array:
 
 def _above(scores: Iterable[tuple[str, float]], threshold: float) -> list[dict[str, object]]:
     rounded = ((name, round(float(score), SCORE_DIGITS)) for name, score in scores)
-    found = [(name, score) for name, score in rounded if score >= threshold]
-    found.sort(key=itemgetter(1), reverse=True)  # by score
-    return [{"name": name, "score": score} for name, score in found]
+    matches = [(name, score) for name, score in rounded if score >= threshold]
+    matches.sort(key=itemgetter(1), reverse=True)  # by score
+    return [{"name": name, "score": score} for name, score in matches]
 
 
 def _load() -> Loaded[Session]:

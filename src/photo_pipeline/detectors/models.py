@@ -158,11 +158,16 @@ def text_model_problem() -> ModelProblem | None:
     """Return why texts cannot be turned into vectors, or None; PHOTO_UNDERSTANDING is ignored."""
     if find_spec("sentencepiece") is None:
         return ModelProblem.NOT_INSTALLED
-    return next(filter(None, (model.problem() for model in TEXT_MODELS)), None)
+    for model in TEXT_MODELS:
+        if problem := model.problem():
+            return problem
+    return None
 
 
 def code_reader_problem() -> ModelProblem | None:
-    return missing_runtime() or (None if find_spec("zxingcpp") else ModelProblem.NOT_INSTALLED)
+    if problem := missing_runtime():
+        return problem
+    return None if find_spec("zxingcpp") else ModelProblem.NOT_INSTALLED
 
 
 def object_model_problem() -> ModelProblem | None:
@@ -176,7 +181,9 @@ def object_model_problem() -> ModelProblem | None:
         return ModelProblem.NO_MODEL
     if labels is not None:
         check_class_names(labels)
-    return missing_runtime() or (None if model.is_file() else ModelProblem.FILE_MISSING)
+    if problem := missing_runtime():
+        return problem
+    return None if model.is_file() else ModelProblem.FILE_MISSING
 
 
 def face_model_problem() -> ModelProblem | None:
@@ -248,8 +255,8 @@ def can_find_faces() -> bool:
 
 def problems(detectors: Collection[str | None] = _CHECKS) -> dict[str, ModelProblem]:
     """Return why the built-in detectors among *detectors* cannot run, by name."""
-    found = {name: check() for name, check in _CHECKS.items() if name in detectors}
-    return {name: problem for name, problem in found.items() if problem}
+    results = {name: check() for name, check in _CHECKS.items() if name in detectors}
+    return {name: problem for name, problem in results.items() if problem}
 
 
 def missing() -> dict[str, str]:

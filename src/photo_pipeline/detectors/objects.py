@@ -46,22 +46,22 @@ def detect(model: YoloModel, picture: Image.Image, thresholds: Thresholds) -> Fa
     square = Image.new("RGB", (model.side, model.side), (model.layout.padding,) * CHANNELS)
     square.paste(picture.resize((width, height), Image.Resampling.BILINEAR, reducing_gap=2), corner)
     outputs = run(model.session, _input(model, np.asarray(square, np.float32)))
-    found = model.layout.decode(outputs, model.side, len(model.names))
-    confident = found.scores >= thresholds["score"]
-    boxes = found.boxes[confident]
-    scores = found.scores[confident]
-    classes = found.classes[confident]
+    proposals = model.layout.decode(outputs, model.side, len(model.names))
+    is_confident = proposals.scores >= thresholds["score"]
+    boxes = proposals.boxes[is_confident]
+    scores = proposals.scores[is_confident]
+    classes = proposals.classes[is_confident]
     # Shift the classes far apart, so that a box suppresses only boxes of its own class.
-    shifted = boxes + classes[:, None].astype(np.float32) * (4 * model.side)
-    unpadded = boxes - np.tile(np.asarray(corner, np.float32), 2)
+    shifted_boxes = boxes + classes[:, None].astype(np.float32) * (4 * model.side)
+    unpadded_boxes = boxes - np.tile(np.asarray(corner, np.float32), 2)
     return {
         "objects": [
             {
                 "label": model.names[int(classes[i])],
                 "score": round(float(scores[i]), SCORE_DIGITS),
-                "box": as_fractions(unpadded[i], (width, height)),
+                "box": as_fractions(unpadded_boxes[i], (width, height)),
             }
-            for i in non_max_suppression(shifted, scores, OVERLAP, most=MAX_OBJECTS)
+            for i in non_max_suppression(shifted_boxes, scores, OVERLAP, most=MAX_OBJECTS)
         ]
     }
 
@@ -82,11 +82,13 @@ def open_objects(path: Path, labels: Path | None) -> Loaded[YoloModel]:
     session = open_session(data)
     inputs = session.get_inputs()
     if len(inputs) != 1 or len(inputs[0].shape) != 4 or inputs[0].type != FLOAT32_TENSOR:  # noqa: PLR2004  # batch, rows, columns, RGB
-        found = ", ".join(f"{each.type} {each.shape}" for each in inputs)
-        raise ModelUnavailableError(f"the object model takes {found}, not one picture in float32")
-    shape = inputs[0].shape
-    channels_last = shape[-1] == CHANNELS
-    rows, columns = shape[1:3] if channels_last else shape[2:]
+        signature = ", ".join(f"{each.type} {each.shape}" for each in inputs)
+        raise ModelUnavailableError(
+            f"the object model takes {signature}, not one picture in float32"
+        )
+    declared_shape = inputs[0].shape
+    channels_last = declared_shape[-1] == CHANNELS
+    rows, columns = declared_shape[1:3] if channels_last else declared_shape[2:]
     # A side is a number only if the model fixes it. A variable side has a name, or is None.
     fixed_sides = {each for each in (rows, columns) if isinstance(each, int)}
     side = max(fixed_sides, default=DEFAULT_SIDE)
@@ -96,13 +98,14 @@ def open_objects(path: Path, labels: Path | None) -> Loaded[YoloModel]:
         )
     input_shape = (1, side, side, CHANNELS) if channels_last else (1, CHANNELS, side, side)
     blank = np.zeros(input_shape, np.float32)
-    shapes = [tuple(output.shape) for output in run(session, blank)]
+    output_shapes = [tuple(output.shape) for output in run(session, blank)]
     names = _names(session, labels)
-    layout = recognise_layout(shapes, len(names), side)
+    layout = recognise_layout(output_shapes, len(names), side)
     if layout is None:
         hint = f"; {labels} must have one class a line" if labels else ""
         raise ModelUnavailableError(
-            f"unknown layout of the object model: outputs {[list(s) for s in shapes]} for "
+            f"unknown layout of the object model: "
+            f"outputs {[list(shape) for shape in output_shapes]} for "
             f"{len(names)} classes at {side} pixels{hint}"
         )
     model = YoloModel(
@@ -114,11 +117,11 @@ def open_objects(path: Path, labels: Path | None) -> Loaded[YoloModel]:
 def _names(session: Session, labels: Path | None) -> tuple[str, ...]:
     if labels is not None:
         return read_class_names(labels)
-    if stored := session.get_modelmeta().custom_metadata_map.get("names"):
-        named: Any = literal_eval(stored)  # a list, or a dictionary by number in any order
-        if isinstance(named, dict):
-            named = [named[number] for number in sorted(named, key=int)]
-        return tuple(map(str, named))
+    if literal := session.get_modelmeta().custom_metadata_map.get("names"):
+        names: Any = literal_eval(literal)  # a list, or a dictionary by number in any order
+        if isinstance(names, dict):
+            names = [names[number] for number in sorted(names, key=int)]
+        return tuple(map(str, names))
     coco = files(__package__).joinpath("coco.txt").read_text(encoding="utf-8")
     return tuple(coco.splitlines())
 

@@ -98,16 +98,16 @@ def detect(
     If the ``extra_tags`` of *parameters* cannot be checked, ``extra_tags_missing`` has the reason.
     """
     vector = picture_vector(picture)
-    found = list(select_tags(model, vector, thresholds["score"]))
+    scored_tags = list(select_tags(model, vector, thresholds["score"]))
     facts = {}
     if parameters is not None and parameters.extra_tags:
-        extra = parameters.extra_tags
+        extra_tags = parameters.extra_tags
         try:
-            logits = logit(vectors_of(extra, parameters) @ vector)
-            found += zip(extra, map(score, logits), strict=True)
+            logits = logit(vectors_of(extra_tags, parameters) @ vector)
+            scored_tags += zip(extra_tags, map(score, logits), strict=True)
         except ModelUnavailableError as error:
             facts[EXTRA_TAGS_MISSING] = str(error)
-    return {"tags": _best_scores(found, thresholds["score"]), **facts}
+    return {"tags": _best_scores(scored_tags, thresholds["score"]), **facts}
 
 
 def _best_scores(scores: Iterable[tuple[str, float]], min_score: float) -> list[ScoredName]:
@@ -122,26 +122,30 @@ def _best_scores(scores: Iterable[tuple[str, float]], min_score: float) -> list[
 def select_tags(model: WordVectors, vector: Array, min_score: float) -> Iterator[tuple[str, float]]:
     """Yield the words for a picture's *vector* with their scores, and the tags that they imply."""
     logits = logit(model.vectors @ vector)
-    best = logits.max()
-    chosen: dict[Word, int] = {}  # the row of each chosen word
+    best_logit = logits.max()
+    chosen_rows: dict[Word, int] = {}  # the row of each chosen word
+
+    def is_subject(word: Word, row: int) -> bool:
+        is_near_best = logits[row] >= best_logit - MAX_BELOW_BEST
+        if not is_near_best or len(chosen_rows) >= MAX_SUBJECTS:
+            return False
+        # A word must differ from the chosen words, except from its own broader tags.
+        rival_rows = [each for other, each in chosen_rows.items() if other.name not in word.broader]
+        similarities = model.centred[rival_rows] @ model.centred[row]
+        return bool((similarities <= MAX_SIMILARITY).all())
+
     for row in np.argsort(-logits, kind="stable")[:MAX_CANDIDATES]:
         word = model.words[row]
-        penalty = 0 if logits[row] == best else RUNNER_UP_PENALTY
+        penalty = 0 if logits[row] == best_logit else RUNNER_UP_PENALTY
         adjustment = BONUS.get(word.name, penalty)  # a common word gets its bonus instead
-        value = score(logits[row] + adjustment)
-        if value < min_score or word in chosen:
+        word_score = score(logits[row] + adjustment)
+        if word_score < min_score or word in chosen_rows:
             continue
-        # A word must differ from the chosen words, except from its own broader tags.
-        rivals = [index for other, index in chosen.items() if other.name not in word.broader]
-        # A common word always counts. Any other word must be a subject of the picture: nearly as
-        # good as the best word, within the limit of subjects, and unlike its rivals.
-        if word.name in BONUS or (
-            logits[row] >= best - MAX_BELOW_BEST
-            and len(chosen) < MAX_SUBJECTS
-            and (model.centred[rivals] @ model.centred[row] <= MAX_SIMILARITY).all()
-        ):
-            chosen[word] = row
-            yield from ((name, value) for name in (word.name, *word.broader))
+        is_common = word.name in BONUS
+        if is_common or is_subject(word, row):
+            chosen_rows[word] = row
+            for name in (word.name, *word.broader):
+                yield name, word_score
 
 
 def word_vectors() -> WordVectors:
@@ -188,8 +192,8 @@ def _check_rules(
     """
     # A preset may raise min_tag to show fewer tags. That must not make its rules miss photos.
     min_tag = min(parameters.min_tag, DEFAULT_MIN_SCORE)
-    tagged = detect(model, picture, {"score": min_tag}, parameters)
-    scores = list(_scores_by_tags(tagged, parameters))
+    tag_facts = detect(model, picture, {"score": min_tag}, parameters)
+    scores = list(_scores_by_tags(tag_facts, parameters))
     for name, phrases in parameters.rules.items():
         cosines = vectors_of(phrases, parameters) @ picture_vector(picture)
         best_logit = logit(float(cosines.max()))
@@ -212,11 +216,11 @@ def with_tagged_rules(facts: Facts, parameters: DetectParameters) -> dict[str, A
 
 def _scores_by_tags(facts: Facts, parameters: DetectParameters) -> Iterator[tuple[str, float]]:
     """Yield each rule that names a tag in *facts*, with the score of the tag."""
-    tags = {tag["name"]: tag["score"] for tag in DetectFacts(shown_facts(facts)).tags}
-    extra_tags = tags.keys() & parameters.extra_tags
+    score_by_tag = {tag["name"]: tag["score"] for tag in DetectFacts(shown_facts(facts)).tags}
+    extra_tags = score_by_tag.keys() & parameters.extra_tags
     for name, phrases in parameters.rules.items():
-        for tag in named_tags(phrases, extra_tags) & tags.keys():
-            yield name, tags[tag]
+        for tag in named_tags(phrases, extra_tags) & score_by_tag.keys():
+            yield name, score_by_tag[tag]
 
 
 def rules_detector(parameters: DetectParameters) -> Detector[WordVectors]:

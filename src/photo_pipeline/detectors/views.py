@@ -25,18 +25,18 @@ def judge_views(views: Views, found: Detections) -> None:
     ``unsafe`` takes the result of the worst view, and names that view as ``view``. If the detector
     fails on any view, it has failed for the photo.
     """
-    name = UNSAFE.name
-    for view, picture in views.pictures.items():
-        view_facts: dict[str, Any] = {"name": view, "dct_hash": phash(picture.convert("L"))}
+    fact_name = UNSAFE.name
+    for view_name, picture in views.pictures.items():
+        view_facts: dict[str, Any] = {"name": view_name, "dct_hash": phash(picture.convert("L"))}
         found.facts.setdefault("views", []).append(view_facts)
         # No screen shows a gain map alone, and the model flags a tenth of harmless gain maps.
-        if name not in found.facts or view == MAP_ALONE:
+        if fact_name not in found.facts or view_name == MAP_ALONE:
             continue
         if (result := run_on_view(picture, UNSAFE, found)) is None:
             continue
-        view_facts[name] = result["score"]
-        if result["score"] > found.facts[name]["score"]:
-            found.facts[name] = {**result, "view": view}
+        view_facts[fact_name] = result["score"]
+        if result["score"] > found.facts[fact_name]["score"]:
+            found.facts[fact_name] = {**result, "view": view_name}
     if views.missing:
         found.facts["unchecked"] = views.missing
 
@@ -47,8 +47,8 @@ def fingerprint_views(luma: Image.Image, views: Views) -> dict[str, str]:
     A full fingerprint includes the hashes of crops, which take most of its time and space. So only
     the pictures that can become blocklist entries get one: the main and the unedited picture.
     """
-    found = {MAIN_VIEW: fingerprint(luma)}
+    by_view = {MAIN_VIEW: fingerprint(luma)}
     for name, picture in views.pictures.items():
         grey = picture.convert("L")
-        found[name] = fingerprint(grey) if name == UNEDITED_VIEW else Fingerprint(detail(grey))
-    return {name: each.encode() for name, each in found.items()}
+        by_view[name] = fingerprint(grey) if name == UNEDITED_VIEW else Fingerprint(detail(grey))
+    return {name: each.encode() for name, each in by_view.items()}

@@ -210,16 +210,21 @@ def stage_done(
     if stage == DETECT:
         sets["found"] = SearchTerms.of(facts).model_dump(mode="python")
         if moderation is not None or blocklist_label is not None:
-            before = moderation
-            if first_run and before is not None:  # the blocklist may have changed since the upload
-                before = awaiting(before.gate, before, known=blocklist_label, at=at)
-            verdict = after_detection(before, facts, at, moves=moves, known=blocklist_label)
-            sets["moderation"] = verdict.model_dump(mode="python") if verdict else None
+            baseline = moderation
+            if first_run and baseline is not None:
+                # The blocklist may have changed since the upload.
+                baseline = awaiting(baseline.gate, baseline, known=blocklist_label, at=at)
+            new_moderation = after_detection(
+                baseline, facts, at, moves=moves, known=blocklist_label
+            )
+            sets["moderation"] = (
+                new_moderation.model_dump(mode="python") if new_moderation else None
+            )
             expects = same_verdict(moderation)
             # An earlier run may have served the photo. Record a takedown, so that the photo stays
             # held even if the database is restored from an older backup.
-            is_flagged_now = not first_run and _waits(verdict) and not _waits(moderation)
-            if is_flagged_now or _begins_to_hold(moderation, verdict):
+            is_flagged_now = not first_run and _waits(new_moderation) and not _waits(moderation)
+            if is_flagged_now or _begins_to_hold(moderation, new_moderation):
                 purge = PurgeCause.TAKEDOWN
     if next_stage is None:  # keep a position, because the worker may crash before ``photo_done``
         sets |= _position(stage, StageStatus.DONE, at)
@@ -352,34 +357,36 @@ def photo_requeued(
     The change is legal only while the verdict is unchanged, so that it cannot overwrite a
     moderator's concurrent decision.
     """
-    first = list(pipeline).index(from_stage)
-    reused = {name: photo.stages[name] for name in pipeline[:first]}
-    repeated = {}
-    for name in pipeline[first:]:
+    start_index = list(pipeline).index(from_stage)
+    reused_slots = {name: photo.stages[name] for name in pipeline[:start_index]}
+    repeated_slots = {}
+    for name in pipeline[start_index:]:
         old = photo.stages.get(name, StageSlot())
-        repeated[name] = StageSlot(recipe=old.recipe, renditions=old.renditions, facts=old.facts)
+        repeated_slots[name] = StageSlot(
+            recipe=old.recipe, renditions=old.renditions, facts=old.facts
+        )
     search_terms: dict[str, Any] = {}
     if DETECT not in pipeline:
         search_terms["found"] = None
-    if DETECT in repeated and photo.detection.text and not stores_text(preset.stages):
+    if DETECT in repeated_slots and photo.detection.text and not stores_text(preset.stages):
         # A preset that blurs faces stores no OCR text. Remove the text now, as the run may fail.
-        repeated[DETECT] = _without_text(repeated[DETECT])
+        repeated_slots[DETECT] = _without_text(repeated_slots[DETECT])
         if photo.found:  # None if an edit has already removed the search terms
             search_terms["found"] = photo.found.model_dump(exclude={"text"})
-    repeated[from_stage] = repeated[from_stage].model_copy(update={"queued_at": at})
+    repeated_slots[from_stage] = repeated_slots[from_stage].model_copy(update={"queued_at": at})
     moderation = awaiting(preset.gate, photo.moderation, known=blocklist_label, at=at)
     if moderation is not None:
-        if DETECT in reused:  # detection will not run again, so judge its earlier results now
-            facts = reused[DETECT].facts
+        if DETECT in reused_slots:  # detection will not run again, so judge its earlier results now
+            facts = reused_slots[DETECT].facts
             moderation = after_detection(
                 moderation, facts, at, moves=photo.moves, known=blocklist_label
             )
         elif photo.moderation and blocklist_label is None and _stays_passed(photo, preset):
             moderation = photo.moderation.model_copy(update={"gate": preset.gate})
-    drops_renditions = not rendition_names(photo.preset.stages) <= rendition_names(preset.stages)
-    changes_access = drops_renditions or _access(preset) != _access(photo.preset)
-    restricts = changes_access or _begins_to_hold(photo.moderation, moderation)
-    slots = reused | repeated
+    keeps_renditions = rendition_names(photo.preset.stages) <= rendition_names(preset.stages)
+    changes_access = not keeps_renditions or _access(preset) != _access(photo.preset)
+    is_takedown = changes_access or _begins_to_hold(photo.moderation, moderation)
+    slots = reused_slots | repeated_slots
     return Change(
         photo_status=PhotoStatus.QUEUED,
         sets={
@@ -396,7 +403,7 @@ def photo_requeued(
         increments={"run": 1},
         fills_outbox=True,
         expects=same_verdict(photo.moderation),
-        purge=PurgeCause.TAKEDOWN if restricts else None,
+        purge=PurgeCause.TAKEDOWN if is_takedown else None,
         entry=TimelineEntry(at=at, type=EventType.PHOTO_QUEUED),
     )
 
@@ -450,21 +457,24 @@ def photo_deleted(photo: Photo, *, at: datetime) -> Change:
     fail.
     """
     is_rejected = photo.moderation is not None and photo.moderation.verdict is Verdict.REJECTED
-    cleared: dict[str, Any] = {"was_rejected": True} if is_rejected else {}
+    cleared_fields: dict[str, Any] = {"was_rejected": True} if is_rejected else {}
     for stage in photo.pipeline:
-        cleared |= _slot(stage, recipe=None, renditions=[], facts={})
+        cleared_fields |= _slot(stage, recipe=None, renditions=[], facts={})
     if photo.last_edit:
-        cleared |= {"last_edit.earlier_fingerprint": None, "last_edit.unedited_fingerprint": None}
+        cleared_fields |= {
+            "last_edit.earlier_fingerprint": None,
+            "last_edit.unedited_fingerprint": None,
+        }
     if photo.replacement:
-        cleared |= {"candidate": None, "replacement": None}
+        cleared_fields |= {"candidate": None, "replacement": None}
     if photo.former_originals:
-        cleared["former_originals"] = []
+        cleared_fields["former_originals"] = []
     if photo.background:
-        cleared["background"] = False
+        cleared_fields["background"] = False
     return Change(
         photo_status=PhotoStatus.DELETED,
         sets={
-            **cleared,
+            **cleared_fields,
             "metadata": {},
             "focal_point": None,
             "edit": None,
@@ -540,23 +550,25 @@ def decision_withdrawn(
     undecided = Moderation(gate=before.gate)
     facts = photo.facts(DETECT)
     moderation = judged(undecided, facts, at, moves=photo.moves, known=blocklist_label)
-    unflagged = blocklist_label is None and moderation.band in (None, "ok") and not moderation.flags
+    has_no_findings = (
+        blocklist_label is None and moderation.band in (None, "ok") and not moderation.flags
+    )
     had_other_findings = bool(before.flags) or before.band not in (None, moderation.band)
     if before.gate is Gate.OFF and blocklist_label is None and _was_never_flagged(before):
         # Nothing but the withdrawn decision could hold this photo, so serve it again.
-        passed = {"verdict": Verdict.PASSED, "reason": None, "flags": ()}
-        moderation = moderation.model_copy(update=passed)
+        pass_fields = {"verdict": Verdict.PASSED, "reason": None, "flags": ()}
+        moderation = moderation.model_copy(update=pass_fields)
     elif moderation.released and had_other_findings:
         # An earlier run flagged the photo. Passing a later run does not release it.
-        flagged = {"verdict": Verdict.REVIEW, "by": None, "reason": FLAGGED, "at": at}
-        moderation = before.model_copy(update=flagged | {"version": None, "statement": None})
-    elif _awaits_detection(photo) and unflagged:
+        review_fields = {"verdict": Verdict.REVIEW, "by": None, "reason": FLAGGED, "at": at}
+        moderation = before.model_copy(update=review_fields | {"version": None, "statement": None})
+    elif _awaits_detection(photo) and has_no_findings:
         moderation = Moderation(gate=before.gate)  # this run's detection must pass it first
-    reopened = Reports() if photo.report_count else closed_reports(photo.timeline)
-    if reopened.ask_to_hold:
+    reopened_reports = Reports() if photo.report_count else closed_reports(photo.timeline)
+    if reopened_reports.ask_to_hold:
         moderation = after_hold(moderation, at)
     entry = TimelineEntry(at=at, type=EventType.PHOTO_UNDECIDED, by=by, reason=reason)
-    return _verdict_changed(photo, moderation, entry, reopened)
+    return _verdict_changed(photo, moderation, entry, reopened_reports)
 
 
 def _was_never_flagged(moderation: Moderation) -> bool:
@@ -597,9 +609,10 @@ def photo_edited(
 
 def has_edits(photo: Photo, edits: Mapping[str, Any]) -> bool:
     """Return whether *photo* already has these *edits*, so that applying them changes nothing."""
-    wanted = _edited_fields(photo, edits)
-    current = {name: getattr(photo, name) for name in wanted}
-    same_values = json.dumps(current) == json.dumps(wanted)  # as JSON, so that 1 differs from True
+    new_values = _edited_fields(photo, edits)
+    current_values = {name: getattr(photo, name) for name in new_values}
+    # Compare as JSON, so that 1 differs from True.
+    same_values = json.dumps(current_values) == json.dumps(new_values)
     return same_values and _edited_layers(photo, edits) == photo.layers
 
 

@@ -173,8 +173,8 @@ def awaiting(
             before = after_hold(Moderation(gate=before.gate), at)
             has_left_blocklist = False
         if before.verdict in WAITING and not has_left_blocklist:
-            kept = before if loses_gate else before.model_copy(update={"gate": gate})
-            return kept if known is None else _held(kept, known, at)
+            still_waiting = before if loses_gate else before.model_copy(update={"gate": gate})
+            return still_waiting if known is None else _held(still_waiting, known, at)
         if loses_gate and not before.released:
             return Moderation(gate=before.gate, verdict=Verdict.REVIEW, reason=_LOST_GATE, at=at)
     if gate is not Gate.OFF:
@@ -247,8 +247,9 @@ def after_detection(
     if before.verdict in WAITING and known is None and passed_or_unscored:
         # Keep holding the photo: this run may have missed the blocklist only because its hash
         # differs. Drop the label, or `awaiting` would conclude that the entry was removed.
-        update = {"reason": _WAS_KNOWN, "blocklist_label": None}
-        return before.model_copy(update=update) if blocklist_label_of(before) else before
+        if blocklist_label_of(before):
+            return before.model_copy(update={"reason": _WAS_KNOWN, "blocklist_label": None})
+        return before
     return after
 
 
@@ -279,7 +280,7 @@ def judged(
         return _held(before.model_copy(update=update), known, at)
     verdict = Verdict.REVIEW
     reason = None
-    view = f" (view: {unsafe['view']})" if unsafe and "view" in unsafe else ""
+    view_note = f" (view: {unsafe['view']})" if unsafe and "view" in unsafe else ""
     match band:
         case "ok" if moves:
             reason = "detection checked only the first frame of the animation"
@@ -289,9 +290,9 @@ def judged(
             verdict = Verdict.PASSED
         case "review":
             holds_all = detection.report(UNSAFE).thresholds.get("review") == 0
-            reason = _EVERY_PHOTO if holds_all else FLAGGED + view
+            reason = _EVERY_PHOTO if holds_all else FLAGGED + view_note
         case "block":
-            reason = f"flagged as unsafe by detection{view}"
+            reason = f"flagged as unsafe by detection{view_note}"
             verdict = Verdict.BLOCKED if before.gate is Gate.BLOCK else Verdict.REVIEW
         case _:
             cause = detection.report(UNSAFE).reason or "no unsafe detector"
@@ -315,18 +316,18 @@ def _flag_reasons(flags: Sequence[Flag], detection: DetectFacts) -> Iterator[str
             yield f"{kind} not checked: {names} ({cause})"
 
 
-def _held(before: Moderation, known: str, at: datetime | None) -> Moderation:
-    """Return the verdict on a photo that matches a blocklist entry with the label *known*."""
+def _held(before: Moderation, label: str, at: datetime | None) -> Moderation:
+    """Return the verdict on a photo that matches a blocklist entry with this *label*."""
     verdict = Verdict.BLOCKED
-    reason = f"{_KNOWN}{known}"
-    if isinstance(known, DoubtfulLabel):
+    reason = f"{_KNOWN}{label}"
+    if isinstance(label, DoubtfulLabel):
         verdict = Verdict.REVIEW
-        reason = f"{_SIMILAR}{known}"
+        reason = f"{_SIMILAR}{label}"
         if _waits_for_another_reason(before):
             # Only mention the entry, so that removing it does not release the photo.
             other_reason, _, _ = (before.reason or FLAGGED).partition(f"; {_SIMILAR}")
             return before.model_copy(update={"reason": f"{other_reason}; {reason}"})
-    update = {"verdict": verdict, "reason": reason, "blocklist_label": str(known), "at": at}
+    update = {"verdict": verdict, "reason": reason, "blocklist_label": str(label), "at": at}
     return before.model_copy(update=update)
 
 

@@ -58,27 +58,27 @@ async def stream_photo(
     if since is None:
         yield snapshot_frame(photo, public_url)
         since = photo.revision
-    seen = since  # the last revision that the client has
+    client_revision = since  # the last revision that the client has
     changes = status_events(photo, since)
-    ended = photo.status in TERMINAL
+    run_has_ended = photo.status in TERMINAL
     while True:
         for change in changes:
             yield change_frame(change)
-            seen = change.revision
-        if ended or closed():
+            client_revision = change.revision
+        if run_has_ended or closed():
             return
         hint = await next_hint(inbox, POLL_INTERVAL_S)
         # Use the hint only if it leaves no gap and the owner is the same. After a change of owner,
         # only the store knows whether the client may still follow.
-        if hint is not None and hint.revision <= seen + 1 and hint.owner == photo.owner:
-            is_new = hint.revision > seen
+        if hint is not None and hint.revision <= client_revision + 1 and hint.owner == photo.owner:
+            is_new = hint.revision > client_revision
             changes = [hint] if is_new else []
             # ends_photo is also true for a moderator's verdict, which does not end the run.
-            ended = is_new and hint.ends_photo and hint.type not in WITHOUT_STATUS
+            run_has_ended = is_new and hint.ends_photo and hint.type not in WITHOUT_STATUS
         else:
             photo = await photos.get(photo_id)
-            changes = status_events(photo, seen)
-            ended = photo.status in TERMINAL
+            changes = status_events(photo, client_revision)
+            run_has_ended = photo.status in TERMINAL
 
 
 async def next_hint(inbox: Hints, timeout_s: float) -> StatusEvent | None:

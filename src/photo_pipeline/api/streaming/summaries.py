@@ -49,46 +49,52 @@ class RecentSummaries:
 
         Pass photos that are already *loaded* to save a query. Raises StoreUnavailableError.
         """
-        last = {change.photo_id: change for change in changes if change.type in SUMMARY_EVENTS}
-        revisions = {photo_id: change.revision for photo_id, change in last.items()}
+        last_changes = {
+            change.photo_id: change for change in changes if change.type in SUMMARY_EVENTS
+        }
+        revisions = {photo_id: change.revision for photo_id, change in last_changes.items()}
         summaries = await self._read(revisions, loaded)
         frames = []
         for change in changes:
-            if change is last.get(change.photo_id) and change.photo_id in summaries:
+            if change is last_changes.get(change.photo_id) and change.photo_id in summaries:
                 frames.append(_with_photo(change, summaries[change.photo_id]))
             else:
                 frames.append(change_frame(change))
         return frames
 
-    async def _read(self, revisions: Mapping[str, int], loaded: Sequence[Photo]) -> dict[str, str]:
-        """Return the summaries of photos that have these *revisions* or later ones."""
+    async def _read(
+        self, min_revisions: Mapping[str, int], loaded: Sequence[Photo]
+    ) -> dict[str, str]:
+        """Return the summaries of photos that have these *min_revisions* or later ones."""
         async with self._lock:  # one client queries MongoDB; the others then hit the cache
             expiry = self._public_url.signer.expiry()
             if expiry != self._expiry:
                 self._summaries.clear()
                 self._expiry = expiry
             self._remember(loaded)
-            missing = [
-                id_ for id_, min_revision in revisions.items() if self._revision(id_) < min_revision
+            ids_to_load = [
+                id_
+                for id_, min_revision in min_revisions.items()
+                if self._cached_revision(id_) < min_revision
             ]
-            if missing:
-                self._remember(await self._photos.get_all(missing))
-            found = {
+            if ids_to_load:
+                self._remember(await self._photos.get_all(ids_to_load))
+            json_by_id = {
                 id_: self._summaries[id_].json
-                for id_, min_revision in revisions.items()
-                if self._revision(id_) >= min_revision  # skips unreadable documents
+                for id_, min_revision in min_revisions.items()
+                if self._cached_revision(id_) >= min_revision  # skips unreadable documents
             }
             while len(self._summaries) > _MAX_CACHED:
                 self._summaries.popitem(last=False)
-            return found
+            return json_by_id
 
-    def _revision(self, photo_id: str) -> int:
+    def _cached_revision(self, photo_id: str) -> int:
         cached = self._summaries.get(photo_id)
         return cached.revision if cached else 0
 
     def _remember(self, photos: Sequence[Photo]) -> None:
         for photo in photos:
-            if photo.revision > self._revision(photo.id):
+            if photo.revision > self._cached_revision(photo.id):
                 text = shown(summary(photo, self._public_url)).model_dump_json()
                 self._summaries[photo.id] = _CachedSummary(photo.revision, text)
                 self._summaries.move_to_end(photo.id)

@@ -124,10 +124,10 @@ async def accept_assembled(request: web.Request, photo_id: str, form: Form, uplo
     # As with an upload URL, the id was created when the upload began, and concurrent requests may
     # bring different files for that id.
     photo = _as_direct_upload(photo)
-    async with DailyRun(services, sender.owner) as run:
-        await run.count()
-        run.started = await _store(request, photo, upload, sender, repeatable=True)
-    if run.started:
+    async with DailyRun(services, sender.owner) as daily_run:
+        await daily_run.count()
+        daily_run.started = await _store(request, photo, upload, sender, repeatable=True)
+    if daily_run.started:
         _announce(request, photo)
     else:
         earlier = await _created_before(services, photo, repeatable=True)
@@ -167,44 +167,48 @@ async def receive(
     services = request.app[SERVICES]
     stores = services.stores
     key = _scoped_key(request, sender, url)  # the idempotency key
-    run = DailyRun(services, url.owner if url else sender.owner)  # for the owner's daily limit
+    daily_run = DailyRun(services, url.owner if url else sender.owner)
     if not key:  # with a key, this may be a retry of an accepted upload, which no limit may refuse
-        await check_limits(sender, run, run.owner, size=1)  # the real size is not known yet
+        # The real size is not known yet.
+        await check_limits(sender, daily_run, daily_run.owner, size=1)
     admission = request.app[UPLOAD_LIMITER].admit(
         request.content,
         request.content_length,
         sender=sender.slot_holder,
         upload_url=None if url is None else url.photo_id,
     )
-    async with run, admission as body, services.blobs.upload() as upload:
+    async with daily_run, admission as body, services.blobs.upload() as upload:
         await _read_upload(request, body, form, upload, url)
         fingerprint = ""
         if key:  # look for the photo before validation, because presets and limits may change
             apply_fixed_fields(form, current_end_user())  # ignored values may differ in a retry
             written = await upload.written()
             fingerprint = fingerprint_of(form, written.sha256)
-            accepted = await _find_accepted(services, key, fingerprint, sender)
+            earlier_photo = await _find_accepted(services, key, fingerprint, sender)
             # The photo must have this file, unless its original was replaced after the upload.
-            if accepted and (accepted.sha256 == written.sha256 or accepted.replaced_at):
-                return AlreadyAccepted(accepted)
+            has_same_file = earlier_photo is not None and earlier_photo.sha256 == written.sha256
+            if earlier_photo and (has_same_file or earlier_photo.replaced_at):
+                return AlreadyAccepted(earlier_photo)
         file = await accept_file(services, sender, form, upload)
         photo_id = new_photo_id() if url is None else url.photo_id
         try:
             if key:  # after validation, so that a refused upload leaves its key free
-                await check_limits(sender, run, form.owner, file.written.size)
+                await check_limits(sender, daily_run, form.owner, file.written.size)
                 photo_id = await stores.idempotency.claim(key, fingerprint, photo_id, sender.name)
             photo = await _new_photo(request, photo_id, file, sender)
             if url:
                 photo = _as_direct_upload(photo)
-            await run.count()
-            if await _store(request, photo, upload, sender, repeatable=bool(key or url)):
-                run.started = True
+            await daily_run.count()
+            is_inserted = await _store(request, photo, upload, sender, repeatable=bool(key or url))
+            if is_inserted:
+                daily_run.started = True
                 return photo
         except (errors.QuotaExceededError, errors.DailyLimitError):
             # A concurrent attempt of this same upload may have filled the quota.
-            accepted = await _find_accepted(services, key, fingerprint, sender) if key else None
-            if accepted:
-                return AlreadyAccepted(accepted)
+            if key:
+                earlier_photo = await _find_accepted(services, key, fingerprint, sender)
+                if earlier_photo:
+                    return AlreadyAccepted(earlier_photo)
             raise
     # _store has inserted nothing, because a photo with this id already exists.
     return await _created_before(services, photo, repeatable=bool(key))
@@ -360,7 +364,8 @@ async def _undo(services: Services, photo: Photo, *, in_doubt: bool) -> None:
     The photo is then processed, which is better than a document without its file.
     """
     with suppress(errors.StoreUnavailableError):
-        if not in_doubt or await services.stores.photos.remove(photo.id):
+        has_no_document = not in_doubt or await services.stores.photos.remove(photo.id)
+        if has_no_document:
             await services.blobs.delete(photo.original)
             return
     log.warning("upload.result_unknown", photo_id=photo.id, key=photo.original)
@@ -371,12 +376,12 @@ async def _created_before(services: Services, photo: Photo, *, repeatable: bool)
 
     Raises UploadAddressUsedError if that photo has a different file, or *repeatable* is false.
     """
-    created = await services.stores.photos.get(photo.id)
-    if created.status is PhotoStatus.DELETED:
+    earlier_photo = await services.stores.photos.get(photo.id)
+    if earlier_photo.status is PhotoStatus.DELETED:
         # This upload has just written the file again.
-        await remove_deleted(created, services.all_stores.photos, services.blobs)
-    elif created.original != photo.original:
+        await remove_deleted(earlier_photo, services.all_stores.photos, services.blobs)
+    elif earlier_photo.original != photo.original:
         await services.blobs.delete(photo.original)
-    if not repeatable or created.sha256 != photo.sha256:
+    if not repeatable or earlier_photo.sha256 != photo.sha256:
         raise errors.UploadAddressUsedError
-    return AlreadyAccepted(created)
+    return AlreadyAccepted(earlier_photo)

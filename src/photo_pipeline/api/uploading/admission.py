@@ -94,10 +94,10 @@ class UploadLimiter:
         """
         fair_share = (self._http.max_uploads + 1) // 2
         slots_by_sender = Counter(slot.sender for slot in self._slots)
-        busiest, held = slots_by_sender.most_common(1)[0]
-        if held <= fair_share or busiest == sender:
+        busiest_sender, slot_count = slots_by_sender.most_common(1)[0]
+        if slot_count <= fair_share or busiest_sender == sender:
             raise OverloadedError(f"too many concurrent uploads (limit {self._http.max_uploads})")
-        slots_of_busiest = (slot for slot in self._slots if slot.sender == busiest)
+        slots_of_busiest = (slot for slot in self._slots if slot.sender == busiest_sender)
         evicted = min(slots_of_busiest, key=lambda slot: slot.body.received)  # wastes fewest bytes
         message = f"other callers need an upload slot; each gets at most {fair_share}"
         self._end(evicted, OverloadedError(message))
@@ -126,12 +126,12 @@ class UploadLimiter:
 
     async def _require_space(self, upload_bytes: int) -> None:
         now = asyncio.get_running_loop().time()
-        needed = self._http.storage_reserve_bytes + upload_bytes
-        if now >= self._checked_at + CHECK_SPACE_INTERVAL_S or self._free_bytes < needed:
+        needed_bytes = self._http.storage_reserve_bytes + upload_bytes
+        if now >= self._checked_at + CHECK_SPACE_INTERVAL_S or self._free_bytes < needed_bytes:
             self._free_bytes = await self._blobs.free_bytes()
             self._checked_at = now
-        if self._free_bytes < needed:
-            error = StorageReserveError(self._free_bytes, needed)
+        if self._free_bytes < needed_bytes:
+            error = StorageReserveError(self._free_bytes, needed_bytes)
             if now >= self._warned_at + WARN_INTERVAL_S:
                 self._warned_at = now
                 log.warning("uploads.refused", error=error.message)

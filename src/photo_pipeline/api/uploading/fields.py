@@ -50,10 +50,11 @@ def parse_focal_point(value: str) -> tuple[float, float] | None:
 
 def parse_alt_text(value: str) -> str | None:
     """Return an alt text with spaces for control characters, except line breaks; None if empty."""
-    text = "".join(
-        character if character == "\n" or unicodedata.category(character) != "Cc" else " "
-        for character in value.replace("\r\n", "\n")  # the line end of browsers
-    ).strip()
+    characters = []
+    for character in value.replace("\r\n", "\n"):  # the line end of browsers
+        is_allowed = character == "\n" or unicodedata.category(character) != "Cc"
+        characters.append(character if is_allowed else " ")
+    text = "".join(characters).strip()
     if len(text) > MAX_ALT_TEXT_LENGTH:
         raise FieldTooLargeError(
             f"alt_text has {len(text)} characters; at most {MAX_ALT_TEXT_LENGTH} are allowed"

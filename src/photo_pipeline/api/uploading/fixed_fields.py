@@ -49,19 +49,19 @@ def apply_fixed_fields(form: Form, user: EndUser | None) -> None:
     """
     if user is None:
         return
-    defaults = Form()
-    preset = user.fixed.get("preset")
-    if form.preset and preset:
+    empty_form = Form()
+    fixed_preset = user.fixed.get("preset")
+    if form.preset and fixed_preset:
         # Another spelling of the fixed preset's name must not count as a different value below.
-        form.preset = find_word(form.preset, [preset]) or form.preset
+        form.preset = find_word(form.preset, [fixed_preset]) or form.preset
     for name in _FORM_FIELDS:
         if user.may_write(name):
             continue
-        default = getattr(defaults, name)
-        fixed = user.fixed.get(name) or default
-        if getattr(form, name) not in (fixed, default):  # another value was sent
+        default_value = getattr(empty_form, name)
+        fixed_value = user.fixed.get(name) or default_value
+        if getattr(form, name) not in (fixed_value, default_value):  # another value was sent
             form.ignore(name, user.why_ignored(name))
-        setattr(form, name, fixed)
+        setattr(form, name, fixed_value)
     _apply_fixed_texts(form, user)
 
 
@@ -69,9 +69,10 @@ def _apply_fixed_texts(form: Form, user: EndUser) -> None:
     for name in SENT:  # title, caption and so on
         if user.may_write(name):
             continue
-        fixed = user.fixed.get(name)
-        sent = form.texts.pop(name, fixed)
-        if sent != fixed:
+        fixed_text = user.fixed.get(name)
+        sent_text = form.texts.pop(name, fixed_text)
+        if sent_text != fixed_text:
             form.ignore(name, user.why_ignored(name))
-        if fixed is not None:  # even an empty value overrides the metadata in the file or sidecar
-            form.texts[name] = fixed
+        # Even an empty value overrides the metadata in the file or sidecar.
+        if fixed_text is not None:
+            form.texts[name] = fixed_text

@@ -109,19 +109,19 @@ async def read_tus_metadata(header: str) -> Form:
     The header is a comma-separated list. Each item is a key, a space, and a value in base64.
     """
     form = Form()
-    paths = {}
+    path_by_key = {}
     for pair in header.split(","):
         name, _, value = pair.strip().partition(" ")
         part = Part(name, "", _from_base64(value))
         form.received.append(name)
         if name in _TUS_NAMES:
-            paths[name] = await _read_text(part)
+            path_by_key[name] = await _read_text(part)
         elif name in _KNOWN:
             await _read_field(part, form)
         elif value and len(form.received) <= MAX_PARTS:
             _ignore_unknown(form, name)
-    sent_paths = (paths.get(name, "") for name in _TUS_NAMES)
-    path = next((each for each in sent_paths if each not in ("", *_UNSET)), "")
+    paths_by_precedence = (path_by_key.get(name, "") for name in _TUS_NAMES)
+    path = next((each for each in paths_by_precedence if each not in ("", *_UNSET)), "")
     _set_path(form, path)
     return form
 
@@ -155,7 +155,8 @@ async def _read_part(part: Part, form: Form, upload: Upload, limits: FileLimits)
     if part.name in _FILE_FIELDS:
         if form.filename:
             raise errors.InvalidRequestError("send one file per request")
-        if await _receive_file(part, upload, limits):
+        has_photo = await _receive_file(part, upload, limits)
+        if has_photo:
             _set_path(form, part.filename)
     elif part.name in _KNOWN:
         await _read_field(part, form)

@@ -73,18 +73,20 @@ class MultipartReader:
         )
         return Part(name=disposition.get("name", ""), filename=filename, chunks=self._chunks())
 
-    async def _read_until(self, end: bytes) -> bytes:
-        """Return the text before *end*, and skip *end*."""
-        while (size := self._buffer.find(end)) < 0 and len(self._buffer) <= HEADER_BYTES:
+    async def _read_until(self, terminator: bytes) -> bytes:
+        """Return the text before *terminator*, and skip *terminator*."""
+        terminator_at = self._buffer.find(terminator)
+        while terminator_at < 0 and len(self._buffer) <= HEADER_BYTES:
             await self._receive()
-        if not 0 <= size <= HEADER_BYTES:
+            terminator_at = self._buffer.find(terminator)
+        if not 0 <= terminator_at <= HEADER_BYTES:
             raise InvalidRequestError("malformed multipart body: no boundary or no end of headers")
-        return self._take(size, skip=len(end))
+        return self._take(terminator_at, skip=len(terminator))
 
     async def _chunks(self) -> AsyncIterator[bytes]:
         """Yield the bytes before the next boundary, and skip the boundary."""
         delimiter = self._delimiter
-        while (size := self._buffer.find(delimiter)) < 0:
+        while (delimiter_at := self._buffer.find(delimiter)) < 0:
             # The buffer may end with the start of a delimiter. Keep those bytes until more arrive.
             max_tail_bytes = len(delimiter) - 1
             tail_at = self._buffer.rfind(b"\r", -max_tail_bytes)
@@ -93,7 +95,7 @@ class MultipartReader:
             if safe_size:
                 yield self._take(safe_size)
             await self._receive()
-        if chunk := self._take(size, skip=len(delimiter)):
+        if chunk := self._take(delimiter_at, skip=len(delimiter)):
             yield chunk
 
     def _take(self, size: int, skip: int = 0) -> bytes:

@@ -58,8 +58,8 @@ class Sender:
         """
         if not self.limits.preset:
             return
-        fixed = plans.presets.named(self.limits.preset)
-        avoids_gate = preset.gate is Gate.OFF and fixed.gate is not Gate.OFF
+        fixed_preset = plans.presets.named(self.limits.preset)
+        avoids_gate = preset.gate is Gate.OFF and fixed_preset.gate is not Gate.OFF
         if avoids_gate or not self.owner:
             self.preset(plans, preset.name)  # raises unless it is the fixed preset
 

@@ -35,23 +35,23 @@ def load_sidecar(text: str) -> Mapping[str, Any]:
 
 def parse_sidecar(fields: Mapping[str, Any]) -> tuple[dict[str, str], dict[str, str]]:
     """Return the usable *fields* as texts, and the reason why each other field is ignored."""
-    texts = {}
-    ignored = {}
+    usable_fields = {}
+    reasons_by_field = {}
     for name, value in fields.items():
-        values = value if isinstance(value, list) else [value or ""]
+        items = value if isinstance(value, list) else [value or ""]
         full_name = f"{SIDECAR}.{name}"
         if name not in FIELDS:
-            ignored[full_name] = "unknown field"
+            reasons_by_field[full_name] = "unknown field"
             continue
-        if not all(isinstance(each, str) for each in values):
-            ignored[full_name] = "must be text or a list of texts"
+        if not all(isinstance(each, str) for each in items):
+            reasons_by_field[full_name] = "must be text or a list of texts"
             continue
-        text = as_field(name, SEPARATOR.join(values))
+        text = as_field(name, SEPARATOR.join(items))
         if not text or is_camera_default(name, text):
             continue
         parse = _READERS.get(name, str)  # most fields take any text
         if parsed := parse(text):
-            texts[name] = parsed
+            usable_fields[name] = parsed
         else:
-            ignored[full_name] = "not a valid value for this field"
-    return texts, dict(islice(ignored.items(), MAX_IGNORED))
+            reasons_by_field[full_name] = "not a valid value for this field"
+    return usable_fields, dict(islice(reasons_by_field.items(), MAX_IGNORED))

@@ -21,22 +21,22 @@ def non_max_suppression(boxes: Boxes, scores: Boxes, overlap: float, *, most: in
     If two boxes overlap by more than *overlap*, the worse is dropped. *most* limits the result.
     """
     # Stable, so that equal scores have the same order on every machine.
-    order = np.argsort(-scores, kind="stable")[: MAX_CANDIDATES_PER_RESULT * most]
-    kept = order[:0]  # empty, with the same dtype
-    for start in range(0, len(order), BLOCK_SIZE):
-        block = order[start : start + BLOCK_SIZE]
-        covered_by_kept = (overlaps(boxes[kept], boxes[block]) > overlap).any(0)
+    ranked_rows = np.argsort(-scores, kind="stable")[: MAX_CANDIDATES_PER_RESULT * most]
+    kept_rows = ranked_rows[:0]  # empty, with the same dtype
+    for start in range(0, len(ranked_rows), BLOCK_SIZE):
+        block = ranked_rows[start : start + BLOCK_SIZE]
+        covered_by_kept = (overlaps(boxes[kept_rows], boxes[block]) > overlap).any(0)
         block = block[~covered_by_kept]
         # covers[i, j] says whether box i of the block covers the worse box j.
         covers = np.triu(overlaps(boxes[block], boxes[block]) > overlap, 1)
-        is_kept = np.ones(len(block), bool)
+        survives = np.ones(len(block), bool)
         for i in np.flatnonzero(covers.any(1)):
-            if is_kept[i]:
-                is_kept &= ~covers[i]
-        kept = np.concatenate([kept, block[is_kept]])
-        if len(kept) >= most:
+            if survives[i]:
+                survives &= ~covers[i]
+        kept_rows = np.concatenate([kept_rows, block[survives]])
+        if len(kept_rows) >= most:
             break
-    return [int(row) for row in kept[:most]]
+    return [int(row) for row in kept_rows[:most]]
 
 
 def overlaps(boxes: Boxes, others: Boxes) -> Boxes:

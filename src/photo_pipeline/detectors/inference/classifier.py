@@ -115,8 +115,9 @@ def _read_json(path: Path) -> Any:
 def _find_class(label: str, names: Mapping[Any, str]) -> list[int]:
     """Return the indexes of the classes named *label*. A name may list synonyms: "tabby, cat"."""
     synonyms = {int(i): re.split(r"\s*,\s*", name.strip().casefold()) for i, name in names.items()}
-    if found := [index for index in synonyms if label.casefold() in synonyms[index]]:
-        return found
+    indexes = [index for index in synonyms if label.casefold() in synonyms[index]]
+    if indexes:
+        return indexes
     classes = shorten("; ".join(names.values()), MAX_LISTED_CLASSES) or "none (no id2label)"
     raise ValueError(f"PHOTO_UNSAFE_LABELS names {label!r}, but its classes are: {classes}")
 
@@ -147,22 +148,24 @@ def _resize(picture: Image.Image, config: Mapping[str, Any], processor: str) -> 
     crop_width, crop_height = _sides(crop_size or size)
     # Find the width and height to which transformers would resize the picture before it crops.
     default_share = 0.875 if processor.startswith(("ConvNext", "Levit")) else 1
-    share = config.get("crop_pct") or default_share
-    width, height = (int(side / share) for side in _sides(size))
+    crop_share = config.get("crop_pct") or default_share
+    resized_width, resized_height = (int(side / crop_share) for side in _sides(size))
     if isinstance(size, int):
         is_shortest_edge = bool(KEEPS_ASPECT_RATIO.match(processor))
     else:
         is_shortest_edge = "width" not in size
     if processor.startswith("ConvNext") and crop_width >= MIN_UNCROPPED_SIDE:
-        width, height = crop_width, crop_height
+        resized_width, resized_height = crop_width, crop_height
     elif is_shortest_edge:
-        edge = width
-        width, height = (edge * side // min(picture.size) for side in picture.size)
+        shortest_edge = resized_width
+        resized_width, resized_height = (
+            shortest_edge * side // min(picture.size) for side in picture.size
+        )
     # Centre the crop in that size, and map its corners back to the pixels of *picture*.
-    left = (width - crop_width) // 2
-    top = (height - crop_height) // 2
+    left = (resized_width - crop_width) // 2
+    top = (resized_height - crop_height) // 2
     corners = np.array([(left, top), (left + crop_width, top + crop_height)])
-    (x0, y0), (x1, y1) = corners * picture.size / (width, height)
+    (x0, y0), (x1, y1) = corners * picture.size / (resized_width, resized_height)
     kernel = config.get("resample", Image.Resampling.BILINEAR)
     return picture.resize((crop_width, crop_height), kernel, (x0, y0, x1, y1))
 

@@ -78,5 +78,5 @@ def classifier_fingerprint() -> str | None:
         return None
     folder = classifier_folder(source)
     configs = [folder / CONFIG, folder / PREPROCESSOR] if onnx_files(folder) else [folder / CONFIG]
-    files = sha256_of(*weight_files(folder), *configs)
-    return ",".join((files, *sorted(model_settings().unsafe_labels)))
+    files_sha256 = sha256_of(*weight_files(folder), *configs)
+    return ",".join((files_sha256, *sorted(model_settings().unsafe_labels)))

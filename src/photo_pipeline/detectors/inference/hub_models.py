@@ -71,7 +71,9 @@ class HubModel:
         """Return why the model cannot be used, without reading its file, or None."""
         names = (self.stored_name, self.file) if self.accepts_original else (self.stored_name,)
         exists = any(path and path.is_file() for path in map(model_folder.stored_path, names))
-        return missing_runtime() or (None if exists else ModelProblem.NOT_DOWNLOADED)
+        if problem := missing_runtime():
+            return problem
+        return None if exists else ModelProblem.NOT_DOWNLOADED
 
     def install(self, data: bytes | memoryview) -> None:
         """Convert and store *data*. Raises OSError, or ModelUnavailableError for a wrong hash."""

@@ -69,8 +69,13 @@ def ocr_model_problem() -> ModelProblem | None:
     """Return why no text can be read, without reading a file, or None."""
     if folder := model_settings().ocr_model:
         is_complete = all((folder / name).is_file() for name in NAMES_IN_FOLDER)
-        return missing_runtime() or (None if is_complete else ModelProblem.FILE_MISSING)
-    return next(filter(None, (model.problem() for model in OCR_MODELS)), None)
+        if problem := missing_runtime():
+            return problem
+        return None if is_complete else ModelProblem.FILE_MISSING
+    for model in OCR_MODELS:
+        if problem := model.problem():
+            return problem
+    return None
 
 
 def ocr_files() -> OcrFiles:

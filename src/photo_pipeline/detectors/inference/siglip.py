@@ -71,15 +71,15 @@ def picture_vector(picture: Image.Image) -> Array:
     one run. Do not change the picture between such calls.
     """
     latest_picture = None if _LATEST.picture is None else _LATEST.picture()  # a weak reference
-    if _LATEST.vector is None or latest_picture is not picture:
-        # As in training: squeeze the whole picture into a square, with a bilinear filter.
-        pixels = np.asarray(shrink(picture, (SIDE, SIDE), by=BILINEAR))
-        ((vector,),) = run(_image_session(), pixels)  # one output with one row
-        vector.flags.writeable = False
-        _LATEST.picture = weakref.ref(picture)
-        _LATEST.vector = vector
-        return np.asarray(vector)
-    return _LATEST.vector
+    if _LATEST.vector is not None and latest_picture is picture:
+        return _LATEST.vector
+    # As in training: squeeze the whole picture into a square, with a bilinear filter.
+    pixels = np.asarray(shrink(picture, (SIDE, SIDE), by=BILINEAR))
+    ((vector,),) = run(_image_session(), pixels)  # one output with one row
+    vector.flags.writeable = False
+    _LATEST.picture = weakref.ref(picture)
+    _LATEST.vector = vector
+    return np.asarray(vector)
 
 
 def text_vector(text: str) -> Array:
@@ -104,14 +104,16 @@ def load_image_model() -> None:
 @cache
 def load_text_model() -> TextModel:
     """Load the text model once, or raise ModelUnavailableError."""
-    table, tokenizer, model = (each.path() for each in (TOKEN_TABLE, TOKENIZER, TEXT_MODEL))
+    table_path, tokenizer_path, model_path = (
+        each.path() for each in (TOKEN_TABLE, TOKENIZER, TEXT_MODEL)
+    )
     from sentencepiece import SentencePieceProcessor  # noqa: PLC0415  # optional
 
     return TextModel(
-        SentencePieceProcessor(model_file=str(tokenizer)),
-        np.fromfile(table, "<f4", TEXT_TOKENS * WIDTH).reshape(TEXT_TOKENS, WIDTH),
-        np.memmap(table, TOKEN_ROW, "r", offset=POSITIONS_BYTES),
-        open_session(model),
+        SentencePieceProcessor(model_file=str(tokenizer_path)),
+        np.fromfile(table_path, "<f4", TEXT_TOKENS * WIDTH).reshape(TEXT_TOKENS, WIDTH),
+        np.memmap(table_path, TOKEN_ROW, "r", offset=POSITIONS_BYTES),
+        open_session(model_path),
     )
 
 

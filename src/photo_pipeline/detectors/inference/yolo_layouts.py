@@ -73,20 +73,21 @@ def recognise_layout(  # noqa: PLR0911  # a table
     yolov5    [1, 3 * cells of strides 8 to 32 or 64, 5 + C] (v7)    RGB, 0 to 1
     ========  =====================================================  =========================
     """
-    cells = len(_cells(side, STRIDES))
-    more_cells = len(_cells(side, MORE_STRIDES))
+    cells_to_32 = len(_cells(side, STRIDES))
+    cells_to_64 = len(_cells(side, MORE_STRIDES))
     if len(shapes) == 2 * len(STRIDES) and all(len(shape) == 3 for shape in shapes):  # noqa: PLR2004  # batch, row, number
         return NANODET if _is_nanodet(shapes, classes, side) else None
+    yolov5_rows = {ANCHORS * cells_to_32, ANCHORS * cells_to_64}
     match tuple(shapes[0]) if shapes else ():
-        case (1, rows, width) if width == 5 + classes and rows == cells:
+        case (1, rows, width) if width == 5 + classes and rows == cells_to_32:
             return YOLOX
-        case (1, rows, width) if width == 5 + classes and rows / ANCHORS in {cells, more_cells}:
+        case (1, rows, width) if width == 5 + classes and rows in yolov5_rows:
             return YOLOV5
         case (1, rows, width) if rows == BOX_VALUES + classes and width > rows:
             return YOLOV8
         case (1, rows, 6) if rows <= MAX_END_TO_END:
             return YOLOV10
-        case (1, rows, width) if rows == more_cells and _is_distances(width - classes):
+        case (1, rows, width) if rows == cells_to_64 and _is_distances(width - classes):
             return NANODET_PLUS
     return None
 
@@ -98,12 +99,14 @@ def _is_distances(width: int) -> bool:
 
 def _is_nanodet(shapes: Shapes, classes: int, side: int) -> bool:
     """Return whether each stride has one output of class scores and one of distances."""
-    found = sorted((rows, width) for _, rows, width in shapes)
-    counts = [len(_cells(side, (stride,))) for stride in STRIDES]
-    other_widths = {width for _, width in found} - {classes}
+    actual_shapes = sorted((rows, width) for _, rows, width in shapes)
+    cell_counts = [len(_cells(side, (stride,))) for stride in STRIDES]
+    other_widths = {width for _, width in actual_shapes} - {classes}
     distances_width = other_widths.pop() if len(other_widths) == 1 else 0
-    expected = sorted((count, width) for count in counts for width in (classes, distances_width))
-    return _is_distances(distances_width) and found == expected
+    expected_shapes = sorted(
+        (count, width) for count in cell_counts for width in (classes, distances_width)
+    )
+    return _is_distances(distances_width) and actual_shapes == expected_shapes
 
 
 def _cells(side: int, strides: Sequence[int]) -> Array:
@@ -160,11 +163,12 @@ def _yolov10(outputs: Sequence[Array], side: int, classes: int) -> Objects:
     rows = outputs[0][0]
     boxes = rows[:, :BOX_VALUES]
     scores = rows[:, 4]
-    numbers = np.rint(rows[:, 5]).astype(np.int64)
+    class_numbers = np.rint(rows[:, 5]).astype(np.int64)
     if len(boxes) and boxes.max() <= MAX_FRACTION:
         boxes = boxes * np.float32(side)
-    known = (numbers >= 0) & (numbers < classes)  # a row without an object may have -1
-    return Objects(boxes[known], scores[known], numbers[known])
+    # A row without an object may have the class number -1.
+    has_class = (class_numbers >= 0) & (class_numbers < classes)
+    return Objects(boxes[has_class], scores[has_class], class_numbers[has_class])
 
 
 def _nanodet(outputs: Sequence[Array], side: int, classes: int) -> Objects:

@@ -5,6 +5,7 @@ picture has the view None. A *flag* is a reason for review, such as ``phone`` or
 """
 
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import chain
 from typing import Any, Final, NamedTuple
 
 from PIL import Image
@@ -44,7 +45,7 @@ def add_text(
         wanted_flags.append(WORD)
     views_to_read = views if wanted_flags else {}
     readings = _read_all(picture, views_to_read, found)
-    checked = [
+    checked_lines = [
         each._replace(view=view)
         for view, reading in readings.items()
         for each in check_lines(reading.lines, parameters)
@@ -52,15 +53,16 @@ def add_text(
     # Remove the detector's raw reading from the facts. Only selected lines are stored.
     has_run = found.facts.pop(TEXT.name, None) is not None
     if has_run and not parameters.blur_faces:  # a badge or a bib number identifies a person
-        found.facts[TEXT.name] = _lines_to_store(checked, parameters)
-    raised = {name for each in checked for name in each.flags} | _check_watermark(parameters)
+        found.facts[TEXT.name] = _lines_to_store(checked_lines, parameters)
+    raised_flags = {name for each in checked_lines for name in each.flags}
+    raised_flags |= _check_watermark(parameters)
     is_complete = has_run and all(reading.is_complete for reading in readings.values())
     # Text that was not read may contain anything. So after an incomplete reading, the flags that no
     # line has raised are returned too, as unchecked.
     return [
-        Flag(kind="text", name=name, checked=name in raised)
+        Flag(kind="text", name=name, checked=name in raised_flags)
         for name in wanted_flags
-        if name in raised or not is_complete
+        if name in raised_flags or not is_complete
     ]
 
 
@@ -76,7 +78,9 @@ def _read_all(
         return {}
     readings: dict[str | None, Reading] = {None: reading}
     for name, view in views.items():
-        reading = run_on_view(view, TEXT, found) if reading.is_complete else None
+        if not reading.is_complete:
+            break
+        reading = run_on_view(view, TEXT, found)
         if reading is None:
             break
         readings[name] = reading
@@ -86,14 +90,16 @@ def _read_all(
 def check_lines(lines: Sequence[Line], parameters: DetectParameters) -> list[CheckedLine]:
     """Return *lines* in reading order, with their flags."""
     rows = _rows(lines)
-    ordered = [line for row in rows for line in row]
+    ordered_lines = [line for row in rows for line in row]
     # Check each line alone, and joined with the other lines of its row. Joining alone is not
     # enough: a phone number may no longer match when other digits follow it.
-    alone = _flags_by_text([[line.text] for line in ordered], parameters)
-    joined = _flags_by_text([[line.text for line in row] for row in rows], parameters)
+    line_results = _flags_by_text([[line.text] for line in ordered_lines], parameters)
+    row_results = _flags_by_text([[line.text for line in row] for row in rows], parameters)
     return [
         CheckedLine(line, sorted(flags_alone | flags_joined))
-        for line, flags_alone, flags_joined in zip(ordered, alone, joined, strict=True)
+        for line, flags_alone, flags_joined in zip(
+            ordered_lines, line_results, row_results, strict=True
+        )
     ]
 
 
@@ -119,14 +125,14 @@ def _continues(first: Line, second: Line) -> bool:
 
 def _flags_by_text(rows: Sequence[Sequence[str]], parameters: DetectParameters) -> list[set[str]]:
     """Check *rows* as one page, and return the names of the flags for each of their texts."""
-    plain = [list(map(normalized, row)) for row in rows]
-    page = "\n".join(map(" ".join, plain))
+    normalized_rows = [list(map(normalized, row)) for row in rows]
+    page = "\n".join(map(" ".join, normalized_rows))
     findings = [each for each in find_contacts(page) if each.name in parameters.review_text]
     findings += find_words(page, parameters.review_words)
     # Each text gets the findings that overlap its part of the page.
     flags = []
     start = 0
-    for text in (text for row in plain for text in row):
+    for text in chain.from_iterable(normalized_rows):
         end = start + len(text)
         flags.append({each.name for each in findings if each.start < end and start < each.end})
         start = end + 1  # skip the space or line break
@@ -142,26 +148,28 @@ def _check_watermark(parameters: DetectParameters) -> set[str]:
 
 
 def _lines_to_store(
-    checked: Sequence[CheckedLine], parameters: DetectParameters
+    checked_lines: Sequence[CheckedLine], parameters: DetectParameters
 ) -> list[dict[str, Any]]:
     """Return at most MAX_LINES in their order. Flagged lines have priority, then tall lines."""
-    lines = list(_worth_storing(checked, parameters))
+    lines = list(_worth_storing(checked_lines, parameters))
     ranked = sorted(lines, key=lambda each: (not each.flags, -each.line.height))
     kept_in_order = sorted(ranked[:MAX_LINES], key=lines.index)
-    stored = []
+    line_facts = []
     for line, flags, view in kept_in_order:
         optional = {"flags": flags, "view": view}
-        stored.append(line._asdict() | {name: value for name, value in optional.items() if value})
-    return stored
+        line_facts.append(
+            line._asdict() | {name: value for name, value in optional.items() if value}
+        )
+    return line_facts
 
 
 def _worth_storing(
-    checked: Sequence[CheckedLine], parameters: DetectParameters
+    checked_lines: Sequence[CheckedLine], parameters: DetectParameters
 ) -> Iterator[CheckedLine]:
     """Yield the photo's legible or flagged lines, and the flagged lines that only a view has."""
     is_cropped = bool(parameters.edit and parameters.edit.crop)
-    known = set()
-    for each in checked:
+    stored_texts = set()
+    for each in checked_lines:
         text = each.line.text
         if each.view is None:
             is_word = len(text) > 1 or text.isdecimal()  # many shapes look like one letter
@@ -169,7 +177,7 @@ def _worth_storing(
         elif is_cropped and not each.view.startswith(LOGO_VIEW):
             is_kept = False  # some views, such as a DNG's previews, show what was cropped away
         else:
-            is_kept = bool(each.flags) and text not in known
+            is_kept = bool(each.flags) and text not in stored_texts
         if is_kept:
-            known.add(text)
+            stored_texts.add(text)
             yield each

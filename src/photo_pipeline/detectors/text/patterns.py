@@ -99,9 +99,14 @@ def normalized(text: str) -> str:
 def find_contacts(text: str) -> Iterator[TextMatch]:
     """Yield the contact details in a ``normalized`` *text*. None of them spans a line break."""
     without_emails = _blanked(_PATTERNS["email"], text)  # their parts look like URLs and handles
-    searched = {"email": text, "phone": _blanked(_NOT_PHONES, text)}
+    text_by_pattern = {
+        "email": text,
+        "url": without_emails,
+        "handle": without_emails,
+        "phone": _blanked(_NOT_PHONES, text),
+    }
     for name, pattern in _PATTERNS.items():
-        for match in pattern.finditer(searched.get(name, without_emails)):
+        for match in pattern.finditer(text_by_pattern[name]):
             yield TextMatch(name, *match.span())
 
 

@@ -117,14 +117,14 @@ def _pieces(corners: Corners) -> Iterator[Corners]:
         corners = np.roll(corners, 1, axis=0)
         width, height = height, width
     share = min(1, MAX_LINE_LENGTH * height / width)  # of the line's width, for each piece
-    count = math.ceil(2 / share - 1)  # neighbours overlap by at least half
+    piece_count = math.ceil(2 / share - 1)  # neighbours overlap by at least half
     top_left, bottom_left, _, top_right = corners
     left_side = np.array([top_left, bottom_left, bottom_left, top_left])
-    along = top_right - top_left
-    for start in np.linspace(0, 1 - share, count):
+    top_edge = top_right - top_left
+    for start in np.linspace(0, 1 - share, piece_count):
         # Move the two left corners along the line to the start, and the other two to the end.
         end = start + share
-        yield left_side + np.outer([start, start, end, end], along)
+        yield left_side + np.outer([start, start, end, end], top_edge)
 
 
 def _size(corners: Corners) -> tuple[int, int]:
@@ -156,18 +156,20 @@ def _recognize(model: OcrModel, strip: Image.Image) -> tuple[float, str]:
     pixels = _bgr(strip, width, LINE_HEIGHT) * 2 - 1  # from -1 to 1
     padded_right = np.pad(pixels, ((0, 0), (0, PADDING), (0, 0)))
     # The model steps from left to right. Each row has one step's probability for each character.
-    steps = _infer(model.recognizer, padded_right)
+    probabilities = _infer(model.recognizer, padded_right)
     # A wrong alphabet would turn all text into nonsense, in which moderation finds nothing.
-    if steps.shape[1] != len(model.alphabet):
+    if probabilities.shape[1] != len(model.alphabet):
         raise ValueError("the OCR model's list of characters belongs to another model")
-    best = steps.argmax(axis=1)
-    is_blank = best == 0
-    is_repeat = np.diff(best, prepend=0) == 0
-    kept = np.flatnonzero(~is_blank & ~is_repeat)  # CTC decoding
-    if not kept.size:
+    best_characters = probabilities.argmax(axis=1)
+    is_blank = best_characters == 0
+    is_repeat = np.diff(best_characters, prepend=0) == 0
+    kept_steps = np.flatnonzero(~is_blank & ~is_repeat)  # CTC decoding
+    if not kept_steps.size:
         return 0.0, ""
-    text = "".join(model.alphabet[index] for index in best[kept])
-    return float(steps[kept, best[kept]].mean()), printable(text).strip()
+    indexes = best_characters[kept_steps]
+    text = "".join(model.alphabet[index] for index in indexes)
+    score = float(probabilities[kept_steps, indexes].mean())
+    return score, printable(text).strip()
 
 
 def _bgr(picture: Image.Image, width: int, height: int) -> Array:

@@ -42,7 +42,10 @@ def _connected_regions(mask: NDArray[np.bool_]) -> list[list[_Run]]:
     """Group the runs of *mask* that touch each other, by union-find."""
     # Find where the mask changes within a row. These places alternate: a run starts, the run ends.
     ys, xs = np.nonzero(np.diff(mask, axis=1, prepend=False, append=False))
-    runs = list(zip(ys[::2].tolist(), xs[::2].tolist(), xs[1::2].tolist(), strict=True))
+    rows = ys[::2].tolist()
+    starts = xs[::2].tolist()
+    ends = xs[1::2].tolist()
+    runs = list(zip(rows, starts, ends, strict=True))
     parents = list(range(len(runs)))
 
     def root(index: int) -> int:
@@ -73,14 +76,14 @@ def _rectangle(runs: list[_Run]) -> Corners | None:
     rotated = _ROTATIONS @ ends.T  # the axes are angle, coordinate (x or y) and point
     lows = rotated.min(axis=2)
     highs = rotated.max(axis=2)
-    best = (highs - lows).prod(axis=1).argmin()
-    width, height = highs[best] - lows[best]
+    best_angle = (highs - lows).prod(axis=1).argmin()
+    width, height = highs[best_angle] - lows[best_angle]
     if min(width, height) < MIN_SIDE:
         return None
     perimeter = 2 * (width + height)
     margin = EXPANSION * width * height / perimeter + 0.5  # 0.5: from a pixel's centre to its edge
-    left, top = lows[best] - margin
-    right, bottom = highs[best] + margin
+    left, top = lows[best_angle] - margin
+    right, bottom = highs[best_angle] + margin
     upright = np.array([(left, top), (left, bottom), (right, bottom), (right, top)])
-    corners: Corners = upright @ _ROTATIONS[best]  # rotate back
+    corners: Corners = upright @ _ROTATIONS[best_angle]  # rotate back
     return corners

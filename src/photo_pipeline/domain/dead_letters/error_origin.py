@@ -37,8 +37,8 @@ def origin_of(error: BaseException) -> Origin:
     if isinstance(error, PhotoPipelineError) and error.origin is not None:
         return error.origin
     frames = tuple(_frames(error))
-    specific = tuple(frame for frame in frames if not frame.startswith("worker."))
-    return bounded(Origin(type(error).__name__, specific or frames[-1:]))
+    non_worker_frames = tuple(frame for frame in frames if not frame.startswith("worker."))
+    return bounded(Origin(type(error).__name__, non_worker_frames or frames[-1:]))
 
 
 def _frames(error: BaseException) -> Iterator[str]:
@@ -64,9 +64,9 @@ def _former(frame: str) -> str:
 
     For example, ``imaging.decode.opening.f`` was ``imaging.opening.f``.
     """
-    for package, former in RENAMES["former_packages"].items():
-        if frame.startswith(package):
-            frame = former + frame.removeprefix(package)
+    for prefix, former_prefix in RENAMES["former_packages"].items():
+        if frame.startswith(prefix):
+            frame = former_prefix + frame.removeprefix(prefix)
     if frame in _FORMER_NAMES:
         return _FORMER_NAMES[frame]
     module, _, function = frame.rpartition(".")

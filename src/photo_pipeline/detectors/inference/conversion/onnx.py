@@ -80,14 +80,14 @@ def model(
         + b"".join(_bytes(_INPUT, part) for part in inputs)
         + b"".join(_bytes(_OUTPUT, part) for part in outputs)
     )
+    opset_entries = (_text(1, domain) + _number(2, version) for domain, version in opsets.items())
+    metadata_entries = (_text(1, key) + _text(2, text) for key, text in (metadata or {}).items())
     return (
         _number(1, IR_VERSION)
         + _text(2, PRODUCER)
         + _bytes(_GRAPH, graph)
-        + b"".join(_bytes(8, _text(1, key) + _number(2, n)) for key, n in opsets.items())
-        + b"".join(
-            _bytes(14, _text(1, key) + _text(2, text)) for key, text in (metadata or {}).items()
-        )
+        + b"".join(_bytes(8, entry) for entry in opset_entries)
+        + b"".join(_bytes(14, entry) for entry in metadata_entries)
     )
 
 
@@ -105,7 +105,10 @@ def with_input_shape(data: bytes, shape: Sequence[Dimension]) -> bytes:
         elif field != _VALUE_INFO:  # shapes of intermediate values
             graph += encoded
     # Replace the graph, and copy the other fields of the model.
-    return b"".join(_bytes(n, graph) if n == _GRAPH else encoded for n, _, encoded in _fields(data))
+    return b"".join(
+        _bytes(number, graph) if number == _GRAPH else encoded
+        for number, _, encoded in _fields(data)
+    )
 
 
 class Graph:
@@ -168,13 +171,13 @@ def _attribute(name: str, value: Attribute) -> bytes:
         case int():
             return _text(1, name) + _number(3, value) + _number(20, _INT)
         case float():
-            number = _varint(2 << _TYPE_BITS | _FIXED32) + struct.pack("<f", value)  # field 2
-            return _text(1, name) + number + _number(20, _FLOAT)
+            float_field = _varint(2 << _TYPE_BITS | _FIXED32) + struct.pack("<f", value)  # field 2
+            return _text(1, name) + float_field + _number(20, _FLOAT)
         case str():
             return _text(1, name) + _text(4, value) + _number(20, _STRING)
         case _:
-            many = b"".join(_number(8, each) for each in value)
-            return _text(1, name) + many + _number(20, _INTS)
+            list_fields = b"".join(_number(8, each) for each in value)
+            return _text(1, name) + list_fields + _number(20, _INTS)
 
 
 def _number(field: int, number: int) -> bytes:

@@ -80,9 +80,9 @@ def convert_text_model(data: memoryview) -> bytes:
         name = f"encoder.layers.{layer}"
         x, _keys = net.attention(x, name)
         x = net.feed_forward(x, name)
-    last = net.norm(net.op("Gather", x, [TEXT_TOKENS - 1]), "final_layer_norm")
+    last_token = net.norm(net.op("Gather", x, [TEXT_TOKENS - 1]), "final_layer_norm")
     inputs = onnx.value("embeddings", [TEXT_TOKENS, WIDTH])
-    return net.model("siglip2-text", inputs, net.exact(last, *net.parameters("head")))
+    return net.model("siglip2-text", inputs, net.exact(last_token, *net.parameters("head")))
 
 
 def convert_token_table(data: memoryview) -> bytes:
@@ -188,8 +188,8 @@ class _Network:
             np.concatenate([q / np.float32(math.sqrt(HEAD_WIDTH)), k, v])
             for q, k, v in zip(*projections, strict=True)
         )
-        together = self._project(self.norm(x, f"{layer}.layer_norm1"), weight, bias)
-        heads = op("Reshape", together, [-1, 3 * HEADS, HEAD_WIDTH])
+        qkv = self._project(self.norm(x, f"{layer}.layer_norm1"), weight, bias)
+        heads = op("Reshape", qkv, [-1, 3 * HEADS, HEAD_WIDTH])
         heads = op("Transpose", heads, perm=[1, 0, 2])
         queries, keys, values = self._graph.add_many("Split", [heads], 3, num_outputs=3)
         scores = op("MatMul", queries, op("Transpose", keys, perm=[0, 2, 1]))
@@ -199,8 +199,8 @@ class _Network:
         return op("Add", x, attended), keys
 
     def feed_forward(self, x: str, layer: str) -> str:
-        normal = self.norm(x, f"{layer}.layer_norm2")
-        hidden = self._gelu(self._project(normal, *self.parameters(f"{layer}.mlp.fc1")))
+        normalized = self.norm(x, f"{layer}.layer_norm2")
+        hidden = self._gelu(self._project(normalized, *self.parameters(f"{layer}.mlp.fc1")))
         weight, bias = self.parameters(f"{layer}.mlp.fc2")
         return self.op("Add", x, self._int8_per_token(hidden, weight, bias, after_gelu=True))
 
@@ -213,21 +213,21 @@ class _Network:
         half = tokens // 2
         even = list(range(0, tokens, 2))
         odd = list(range(1, tokens, 2))
-        unit = op("LpNormalization", op("ReduceMean", keys, [0], keepdims=0))
-        cosines = op("Gemm", op("Gather", unit, even), op("Gather", unit, odd), transB=1)
+        unit_keys = op("LpNormalization", op("ReduceMean", keys, [0], keepdims=0))
+        cosines = op("Gemm", op("Gather", unit_keys, even), op("Gather", unit_keys, odd), transB=1)
         # Rank the even tokens by their similarity to their partners, the most similar first.
-        best = op("ReduceMax", cosines, [1], keepdims=0)
-        _, order = self._graph.add_many("TopK", self._names((best, [half])), 2)
-        merged = op("Slice", order, [0], [MERGED_TOKENS])
-        kept = op("Slice", order, [MERGED_TOKENS], [half])
-        targets = op("Gather", op("ArgMax", cosines, axis=1), merged)
+        best_cosines = op("ReduceMax", cosines, [1], keepdims=0)
+        _, order = self._graph.add_many("TopK", self._names((best_cosines, [half])), 2)
+        merged_indexes = op("Slice", order, [0], [MERGED_TOKENS])
+        kept_indexes = op("Slice", order, [MERGED_TOKENS], [half])
+        partners = op("Gather", op("ArgMax", cosines, axis=1), merged_indexes)
 
         def add_up(rows: Operand) -> str:
             """Add each merged even row to its odd partner, and keep the other rows."""
-            sources = op("Gather", rows, even)
-            moved = op("Gather", sources, merged)
-            sums = op("ScatterND", op("Gather", rows, odd), targets, moved, reduction="add")
-            return op("Concat", op("Gather", sources, kept), sums, axis=0)
+            even_rows = op("Gather", rows, even)
+            rows_to_add = op("Gather", even_rows, merged_indexes)
+            sums = op("ScatterND", op("Gather", rows, odd), partners, rows_to_add, reduction="add")
+            return op("Concat", op("Gather", even_rows, kept_indexes), sums, axis=0)
 
         new_sizes = add_up(sizes)
         weighted_sums = add_up(op("Mul", x, sizes))

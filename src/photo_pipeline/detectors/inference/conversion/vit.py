@@ -63,8 +63,8 @@ class _VisionTransformer:
 
     def attention(self, x: str, block: str) -> str:
         op = self._op
-        together = self._linear(self._norm(x, f"{block}.norm1"), f"{block}.attn.qkv")
-        heads = op("Reshape", together, [-1, 3 * HEADS, HEAD_WIDTH])
+        qkv = self._linear(self._norm(x, f"{block}.norm1"), f"{block}.attn.qkv")
+        heads = op("Reshape", qkv, [-1, 3 * HEADS, HEAD_WIDTH])
         heads = op("Transpose", heads, perm=[1, 0, 2])
         queries, keys, values = self.graph.add_many("Split", [heads], 3, num_outputs=3)
         queries = op("Div", queries, np.float32(math.sqrt(HEAD_WIDTH)))
