@@ -48,30 +48,32 @@ def is_copy(name: str, source: str) -> bool:
 
 
 def actions(
-    photo_size: tuple[int, int],
-    rendition_size: tuple[int, int],
-    stage_actions: Iterable[Edit],
+    uploaded: tuple[int, int],
+    made: tuple[int, int],
+    edits: Iterable[Edit],
     *,
     converted: bool,
     edit: PhotoEdit | None = None,
 ) -> list[str]:
     """Return the C2PA names of the actions that led to a rendition.
 
-    *edit* is the user's flip, rotation and crop, and *photo_size* is the size after that edit. Both
-    sizes are in displayed pixels. *stage_actions* are the changes that the stages have reported.
+    *edit* is the user's flip, rotation and crop, whereas *edits* are the actions that the stages
+    have reported. *uploaded* is the size of the photo after the user's edit, and *made* is the size
+    of the rendition, both in displayed pixels.
     """
-    edit = edit or UNEDITED
-    names = ["c2pa.orientation"] if edit.flip or edit.rotate else []
-    width, height = rendition_size
-    photo_width, photo_height = photo_size
+    user_edit = edit or UNEDITED
+    names = ["c2pa.orientation"] if user_edit.flip or user_edit.rotate else []
+    width, height = made
+    photo_width, photo_height = uploaded
     scale = max(width / photo_width, height / photo_height)
     # Compare the aspect ratios by cross-multiplying, with a tolerance of one pixel for rounding.
-    has_other_ratio = abs(width * photo_height - height * photo_width) > max(photo_size)
-    if edit.crop or has_other_ratio:
+    has_other_ratio = abs(width * photo_height - height * photo_width) > max(uploaded)
+    if user_edit.crop or has_other_ratio:
         names.append("c2pa.cropped")
     if scale != 1:
         names.append("c2pa.resized.proportional")
-    names += dict.fromkeys(stage_actions)  # without duplicates
+    stage_actions = dict.fromkeys(edits)  # without duplicates
+    names += stage_actions
     if converted:
         names.append("c2pa.converted")
     return names
