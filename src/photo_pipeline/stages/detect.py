@@ -78,8 +78,9 @@ def _defaults(earlier: tuple[str, ...]) -> dict[str, Any]:
     """Pick the smallest size that reaches RENDITION, else the largest size, else the original."""
     sizes = sorted((name for name in earlier if name.isdecimal()), key=int)
     large_enough = [name for name in sizes if int(name) >= int(RENDITION)]
-    candidates = large_enough or sizes[-1:] or [ORIGINAL]
-    return {"rendition": candidates[0]}
+    if large_enough:
+        return {"rendition": large_enough[0]}
+    return {"rendition": sizes[-1] if sizes else ORIGINAL}
 
 
 def _reads(parameters: DetectParameters) -> tuple[str, ...]:
@@ -111,8 +112,9 @@ def _withholds(parameters: DetectParameters, earlier: tuple[str, ...]) -> tuple[
     if not parameters.blur_faces:
         return ()
     # Also withhold the tiny preview, which shows a large face more clearly than a blurred copy.
-    hidden = (PLACEHOLDER,)
-    return hidden if parameters.unblurred == "signed" else (*earlier, *hidden)
+    if parameters.unblurred == "signed":
+        return (PLACEHOLDER,)
+    return (*earlier, PLACEHOLDER)
 
 
 def _reserves(parameters: DetectParameters, earlier: tuple[str, ...]) -> tuple[str, ...]:

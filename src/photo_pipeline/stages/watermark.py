@@ -151,9 +151,10 @@ class WatermarkParameters(WatermarkStyle):
 
     @model_validator(mode="after")
     def _text_or_image(self) -> Self:
-        both = [r.name for r in self.renditions if isinstance(r, OwnLook) and r.text and r.image]
-        if both:
-            raise ValueError(f"set either text or image, not both, for {', '.join(both)}")
+        own_looks = (each for each in self.renditions if isinstance(each, OwnLook))
+        conflicts = [look.name for look in own_looks if look.text and look.image]
+        if conflicts:
+            raise ValueError(f"set either text or image, not both, for {', '.join(conflicts)}")
         return self
 
 
@@ -251,15 +252,15 @@ def _ingredients(parameters: WatermarkParameters) -> dict[str, str]:
     ingredients = {"original": "2"} if ORIGINAL in _reads(parameters) else {}
     if parameters.owner_logo_data:  # Redo results from before detection checked owners' logos.
         ingredients["owner_logo"] = "1"
-    values = " ".join(parameters.placeholder_values.values())
-    has_copyright_sign = "©" in values or "(c)" in values.lower()
-    if has_copyright_sign or missing_glyphs(values):
+    inserted_text = " ".join(parameters.placeholder_values.values())
+    has_copyright_sign = "©" in inserted_text or "(c)" in inserted_text.lower()
+    if has_copyright_sign or missing_glyphs(inserted_text):
         # Older results may have two copyright signs, or the fallback text for a name with emoji.
         ingredients["values"] = "1"
-    if "\N{ZERO WIDTH JOINER}" in values and missing_glyphs(values):
+    if "\N{ZERO WIDTH JOINER}" in inserted_text and missing_glyphs(inserted_text):
         ingredients["emoji"] = "1"  # Older results may show a part of an emoji sequence.
-    texts = " ".join([*_templates(parameters), values])
-    if dependencies := system_dependencies(texts):
+    all_text = " ".join([*_templates(parameters), inserted_text])
+    if dependencies := system_dependencies(all_text):
         ingredients["lettering"] = " ".join(dependencies)
     return ingredients
 
@@ -269,7 +270,9 @@ def _defaults(earlier: tuple[str, ...]) -> dict[str, Any]:
     if set(RENDITIONS) <= set(earlier):
         return {}  # the field's own default applies
     renditions = earlier[1:]  # the first picture is the original
-    return {"renditions": renditions[: len(RENDITIONS)] if renditions else earlier}
+    if not renditions:
+        return {"renditions": earlier}  # watermark the original itself
+    return {"renditions": renditions[: len(RENDITIONS)]}
 
 
 def _reads(parameters: WatermarkParameters) -> tuple[str, ...]:

@@ -48,9 +48,9 @@ def recorded_files(photo: Photo) -> dict[str, RecordedFile]:
 async def incomplete_files(photo: Photo, blobs: Blobs) -> dict[str, int | None]:
     """Return the actual size of each file of *photo* whose size is wrong; None if it is missing."""
     files = recorded_files(photo)
-    sizes = await asyncio.gather(*map(blobs.size, files))
-    found = zip(files.items(), sizes, strict=True)
-    return {key: size for (key, recorded), size in found if size != recorded.bytes}
+    actual_sizes = await asyncio.gather(*map(blobs.size, files))
+    keys_and_sizes = zip(files, actual_sizes, strict=True)
+    return {key: size for key, size in keys_and_sizes if size != files[key].bytes}
 
 
 async def all_photos(
@@ -74,11 +74,17 @@ async def unknown_photos(
             for photo_id, keys in page.items():
                 originals = [key for key in keys if key.startswith(f"{ORIGINALS}/")]
                 if originals and photo_id not in in_database and is_photo_id(photo_id):
-                    # Choose the uploaded file, not a replacement, which lies one folder deeper.
-                    # Only a takedown record shows that a replacement was accepted. Among equally
-                    # deep files, ``reversed`` chooses the last in the listing.
-                    least_nested = min(reversed(originals), key=lambda key: key.count("/"))
-                    yield photo_id, least_nested
+                    yield photo_id, _uploaded_original(originals)
+
+
+def _uploaded_original(keys: Sequence[str]) -> str:
+    """Return the key of the uploaded file, not of a replacement, which lies one folder deeper.
+
+    Only a takedown record shows that a replacement was accepted.
+    """
+    min_depth = min(key.count("/") for key in keys)
+    least_nested = [key for key in keys if key.count("/") == min_depth]
+    return least_nested[-1]
 
 
 async def aged_pages(

@@ -33,7 +33,7 @@ class MissingTakedowns:
     blobs: Blobs
     shared: bool
     assumed: Mapping[str, Takedown] = field(default_factory=dict)
-    _listed: dict[str, dict[str, list[Takedown]]] = field(default_factory=dict)
+    _shard_cache: dict[str, dict[str, list[Takedown]]] = field(default_factory=dict)
 
     async def of_owners(self) -> list[Takedown]:
         """Return the missing erasures of owners, oldest first."""
@@ -61,10 +61,10 @@ class MissingTakedowns:
     async def history(self, photo_id: str) -> list[Takedown]:
         """Return all records of a photo, without their details."""
         shard = shard_of(photo_id)
-        if shard not in self._listed:  # cache one shard, because callers go shard by shard
-            self._listed.clear()
-            self._listed[shard] = await list_takedowns(shard, self.blobs)
-        return self._listed[shard].get(photo_id, [])
+        if shard not in self._shard_cache:  # cache one shard, because callers go shard by shard
+            self._shard_cache.clear()
+            self._shard_cache[shard] = await list_takedowns(shard, self.blobs)
+        return self._shard_cache[shard].get(photo_id, [])
 
     async def among(self, records: Mapping[str, Sequence[Takedown]]) -> list[Takedown]:
         """Return the *records* that the database lacks; the argument is keyed by photo id.
@@ -91,14 +91,7 @@ class MissingTakedowns:
         self, records: Sequence[Takedown], photo: Photo | None, entry: BlocklistEntry | None
     ) -> list[Takedown]:
         """Return the *records* of one photo that the database lacks, blocklist changes first."""
-        missing = []
-        # Undoing a rejection also removes the blocklist entry, even without an UNBLOCKED record.
-        undoing_kinds = (TakedownKind.UNDECIDED, TakedownKind.APPROVED)
-        blocking = latest(records, *takedowns.BLOCKINGS, *undoing_kinds)
-        if blocking and takedowns.lacks_blocking(entry, blocking):
-            kind = TakedownKind.UNBLOCKED if blocking.kind in undoing_kinds else blocking.kind
-            blocking = await with_details(blocking, self.blobs)
-            missing.append(blocking.model_copy(update={"kind": kind}))
+        missing = await self._lacking_blocklist_change(records, entry)
         is_preserved = bool(photo and photo.preserve_until)
         if preservation := latest(records, TakedownKind.PRESERVED):
             preservation = await with_details(preservation, self.blobs)
@@ -110,14 +103,26 @@ class MissingTakedowns:
                 is_preserved = is_active
         return missing + await self._lacking_rest(records, photo, is_preserved=is_preserved)
 
+    async def _lacking_blocklist_change(
+        self, records: Sequence[Takedown], entry: BlocklistEntry | None
+    ) -> list[Takedown]:
+        """Return the latest blocking or unblocking, if *entry* does not reflect it."""
+        # Undoing a rejection also removes the blocklist entry, even without an UNBLOCKED record.
+        undoing_kinds = (TakedownKind.UNDECIDED, TakedownKind.APPROVED)
+        change = latest(records, *takedowns.BLOCKINGS, *undoing_kinds)
+        if change is None or not takedowns.lacks_blocking(entry, change):
+            return []
+        kind = TakedownKind.UNBLOCKED if change.kind in undoing_kinds else change.kind
+        change = await with_details(change, self.blobs)
+        return [change.model_copy(update={"kind": kind})]
+
     async def _lacking_rest(
         self, records: Sequence[Takedown], photo: Photo | None, *, is_preserved: bool
     ) -> list[Takedown]:
         """Return the missing restore from the trash, changes and removal, in this order."""
         missing = []
-        # A full erasure includes an erasure by the owner.
-        erasure = latest(records, TakedownKind.ERASED)
-        erasure = erasure or latest(records, TakedownKind.ERASED_BY_OWNER)
+        full_erasure = latest(records, TakedownKind.ERASED)  # includes an erasure by the owner
+        erasure = full_erasure or latest(records, TakedownKind.ERASED_BY_OWNER)
         if erasure is not None and not is_preserved:
             return await self._lacking_erasure(records, photo, erasure)
         restore = latest(records, TakedownKind.RESTORED)
@@ -127,7 +132,7 @@ class MissingTakedowns:
         removal = erasure or takedowns.standing_deletion(records)
         if removal is None or not takedowns.lacks_removal(photo, removal):
             return missing + await self._lacking_changes(records, photo)
-        if removal is not erasure:  # a deletion; its details say how long it stays in the trash
+        if erasure is None:  # the removal is a deletion, whose details have its time in the trash
             removal = await with_details(removal, self.blobs)
         # If the files outlast the removal, reapply the changes too. Otherwise a restore from the
         # trash would publish what was taken down, and a preservation could keep another file than
@@ -157,15 +162,15 @@ class MissingTakedowns:
             return []
         edit = latest(records, TakedownKind.EDITED)
         verdict = latest(records, *takedowns.VERDICTS)
-        lacking = [each for each in (edit, verdict) if each and takedowns.lacks_change(photo, each)]
-        replaced = latest(records, TakedownKind.REPLACED)
-        if replaced and takedowns.lacks_change(photo, replaced):
-            lacking.append(replaced)
+        missing = [each for each in (edit, verdict) if each and takedowns.lacks_change(photo, each)]
+        replacement = latest(records, TakedownKind.REPLACED)
+        if replacement and takedowns.lacks_change(photo, replacement):
+            missing.append(replacement)
             # A later edit is repeated too, because a replacement resets it.
-            if edit and edit.at > replaced.at and edit not in lacking:
-                lacking.append(edit)
-        lacking.sort(key=lambda record: record.at)
+            if edit and edit.at > replacement.at and edit not in missing:
+                missing.append(edit)
+        missing.sort(key=lambda record: record.at)
         restriction = latest(records, TakedownKind.RESTRICTED)
         if restriction and takedowns.lacks_restriction(photo, restriction):
-            lacking.append(restriction)
-        return [await with_details(each, self.blobs) for each in lacking]
+            missing.append(restriction)
+        return [await with_details(each, self.blobs) for each in missing]

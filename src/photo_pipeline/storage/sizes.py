@@ -29,24 +29,26 @@ async def make_room(
     Above MAX_CUSTOM_SIZES, the oldest custom sizes are removed. Above the budget of bytes, sizes
     that were requested only once are removed first, and then the sizes that are in use.
     """
-    others = await stored_sizes(photo.id, blobs)
-    others.pop(new_key, None)
-    removed = []
+    bytes_by_key = await stored_sizes(photo.id, blobs)
+    bytes_by_key.pop(new_key, None)
+    keys_to_remove = []
     if _is_custom(new_key, photo):
-        custom = [key for key in others if _is_custom(key, photo)]
-        excess_count = max(0, len(custom) + 1 - MAX_CUSTOM_SIZES)
-        removed = custom[:excess_count]
-    kept = [key for key in others if key not in removed]
-    excess_bytes = new_bytes + sum(others[key] for key in kept) - budget_bytes(photo)
+        custom_keys = [key for key in bytes_by_key if _is_custom(key, photo)]
+        excess_count = max(0, len(custom_keys) + 1 - MAX_CUSTOM_SIZES)
+        keys_to_remove = custom_keys[:excess_count]
+    remaining_keys = [key for key in bytes_by_key if key not in keys_to_remove]
+    remaining_bytes = sum(bytes_by_key[key] for key in remaining_keys)
+    excess_bytes = new_bytes + remaining_bytes - budget_bytes(photo)
     if excess_bytes > 0:
-        in_use = await uses.used(kept)
-        unused_first = sorted(kept, key=lambda key: key in in_use)  # each group stays oldest first
+        used_keys = await uses.used(remaining_keys)
+        # The sort is stable, so each of the two groups stays oldest first.
+        unused_first = sorted(remaining_keys, key=lambda key: key in used_keys)
         for key in unused_first:
-            removed.append(key)
-            excess_bytes -= others[key]
+            keys_to_remove.append(key)
+            excess_bytes -= bytes_by_key[key]
             if excess_bytes <= 0:
                 break
-    await _remove(removed, blobs, uses)
+    await _remove(keys_to_remove, blobs, uses)
 
 
 async def remove_sizes(photo_id: str, blobs: Blobs, uses: MongoSizeUses | None) -> None:

@@ -113,8 +113,12 @@ def _subscriber_of(module: ModuleType) -> Subscriber:
         return subscriber
     if not hasattr(module, "open_subscriber"):
         raise TypeError(f"{module.__name__}.SUBSCRIBER is not a Subscriber")
-    present = {old: field for old, field in _LEGACY_ATTRIBUTES.items() if hasattr(module, old)}
-    return Subscriber(**{field: getattr(module, old) for old, field in present.items()})
+    fields = {
+        field: getattr(module, attribute)
+        for attribute, field in _LEGACY_ATTRIBUTES.items()
+        if hasattr(module, attribute)
+    }
+    return Subscriber(**fields)
 
 
 # Functions of earlier releases, kept for compatibility.

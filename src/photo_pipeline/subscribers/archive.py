@@ -101,16 +101,16 @@ class Archive:
                 log.info("archive.skipped", event_id=event.event_id, reason=reason)
                 break
             try:
-                copied = await self._keep_all(event, photo)
+                copied_files = await self._keep_all(event, photo)
             except (MissingBlobError, ArchiveCorruptError):
                 # A deletion or another run may have removed the files meanwhile, or stored them
                 # under other keys. So try again, unless the photo has not changed.
-                before = photo
+                previous_state = photo
                 photo = await self.photos.get(event.photo_id)
-                if photo == before:
+                if photo == previous_state:
                     raise
             else:
-                log.info("archive.kept", event_id=event.event_id, copied=copied)
+                log.info("archive.kept", event_id=event.event_id, copied=copied_files)
                 photo = await self.photos.get(event.photo_id)
                 break
         await self.erase_if_due(photo)  # it may have been deleted or erased while it was copied
@@ -243,23 +243,23 @@ def _files(event: OutcomeEvent, photo: Photo, blobs: Blobs) -> Iterator[File]:
         sha256=event.photo.sha256,
         read=partial(blobs.stream, photo.original),
     )
-    stored = {(r.name, r.sha256): r for r in photo.renditions}
+    stored_renditions = {(r.name, r.sha256): r for r in photo.renditions}
     # The event leaves out withheld renditions, but the archive is private and keeps them.
     withheld = (r for r in photo.renditions if photo.withholds(r.name, r.stage))
     sha256_by_name = {r.name: r.sha256 for r in withheld}
     sha256_by_name |= {r.name: r.sha256 for r in event.photo.renditions}
     for name, sha256 in sha256_by_name.items():
-        rendition = stored.get((name, sha256))
+        rendition = stored_renditions.get((name, sha256))
         if rendition is None:
             raise ArchiveCorruptError(
                 f"rendition {name} with SHA-256 {sha256} is in the event but not in the database"
             )
-        for key, (size, checksum) in rendition.files.items():
+        for key, (size, file_sha256) in rendition.files.items():
             yield File(
                 kind="rendition",
                 key=f"{_folder(event, photo)}/renditions/{name}{PurePosixPath(key).suffix}",
                 bytes=size,
-                sha256=checksum,
+                sha256=file_sha256,
                 read=partial(blobs.stream, key),
             )
     # Drop the URL signatures: they may differ when an event is repeated, but this file must not.

@@ -88,11 +88,11 @@ async def _open_export(url: str, metrics: Metrics) -> AsyncIterator[Handle]:
 
 
 def _run_started_at(photo: StatusDocument) -> datetime:
-    queued = (entry.at for entry in photo.timeline if entry.type is EventType.PHOTO_QUEUED)
-    accepted = max(queued, default=photo.created_at)
+    run_requests = (entry for entry in photo.timeline if entry.type is EventType.PHOTO_QUEUED)
+    accepted_at = max((entry.at for entry in run_requests), default=photo.created_at)
     # A background upload waits after it is accepted; its run starts when it enters a queue.
-    entered = (stage.queued_at for stage in photo.stages if stage.queued_at)
-    return min((at for at in entered if at >= accepted), default=accepted)
+    queue_entry_times = (stage.queued_at for stage in photo.stages if stage.queued_at)
+    return min((at for at in queue_entry_times if at >= accepted_at), default=accepted_at)
 
 
 SUBSCRIBER: Final = Subscriber(open=open_subscriber, events=OUTCOMES | VERDICT_EVENTS)

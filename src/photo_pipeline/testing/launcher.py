@@ -56,7 +56,7 @@ class Launcher:
         self._loop = loop
         self._stack = AsyncExitStack()
         self._servers: EmbeddedServers | None = None
-        self._started = 0
+        self._service_count = 0
         self._keys: defaultdict[str, str] = defaultdict(make_key)  # API keys by name
         self._settings = DEFAULTS | {
             "PHOTO_HTTP_PORT": str(free_ports(1)[0]),
@@ -85,8 +85,8 @@ class Launcher:
 
     async def _start(self, options: Options, stack: AsyncExitStack) -> Service:
         servers = await self._running_servers()
-        self._started += 1
-        name = f"test{self._started}"
+        self._service_count += 1
+        name = f"test{self._service_count}"
         folder = self._folder / name
         folder.mkdir()
         settings = self._settings | {key: str(value) for key, value in options.settings.items()}
@@ -98,27 +98,31 @@ class Launcher:
             signing_secret=settings["PHOTO_SIGNING_SECRETS"],
             _loop=self._loop,
         )
-        other_scopes = {key_name: parse_scopes(text) for key_name, text in options.keys.items()}
-        scopes = {_MAIN_KEY: tuple(Scope), **other_scopes}
-        key_lines = (key_line(each, scopes[each], self._keys[each]) for each in scopes)
-        recorder = await stack.enter_async_context(_recording(service))
-        test_settings = {
+        api_keys = self._api_keys_setting(options)
+        recorder_url = await stack.enter_async_context(_recording(service))
+        generated_settings = {
             "PHOTO_AMQP_URL": servers.amqp_url,
             "PHOTO_TOPOLOGY_PREFIX": f"{name}.",
             "PHOTO_MONGO_URL": str(URL(servers.mongo_url).with_path(name, keep_query=True)),
             "PHOTO_STORAGE_URL": (folder / "photos").as_uri(),
             "PHOTO_PUBLIC_URL": service.url,
-            "PHOTO_API_KEYS": ";".join(key_lines),
+            "PHOTO_API_KEYS": api_keys,
             "PHOTO_PRESETS_FILE": str(_presets_file(options.presets, folder)),
-            "PHOTO_WEBHOOK_URLS": " ".join((recorder, *options.webhook_urls)),
+            "PHOTO_WEBHOOK_URLS": " ".join((recorder_url, *options.webhook_urls)),
         }
-        process = Server(_launch(service, test_settings | settings, folder))
+        process = Server(_launch(service, generated_settings | settings, folder))
         stack.push_async_callback(_stop, process)
         await process.start()
         return service
 
+    def _api_keys_setting(self, options: Options) -> str:
+        """Return PHOTO_API_KEYS with the main key, which has all scopes, and the test's keys."""
+        other_scopes = {name: parse_scopes(text) for name, text in options.keys.items()}
+        scopes = {_MAIN_KEY: tuple(Scope), **other_scopes}
+        return ";".join(key_line(name, scopes[name], self._keys[name]) for name in scopes)
+
     async def _running_servers(self) -> EmbeddedServers:
-        due_for_replacement = self._started % MAX_SERVICES == 0
+        due_for_replacement = self._service_count % MAX_SERVICES == 0
         if self._servers and not due_for_replacement:
             return self._servers
         self._servers = None

@@ -147,9 +147,10 @@ def clean(text: str) -> str:
     ``docker --env-file`` passes quotes on, and chat programs turn them into curly ones.
     """
     text = _strip(text)
-    quotes = text[:1] + text[-1:]
+    ends = text[:1] + text[-1:]
+    is_quoted = len(text) > 1 and ends in _QUOTES
     # If the quotes also occur inside, they belong to list items, as in: "a", "b"
-    if len(text) > 1 and quotes in _QUOTES and not set(quotes) & set(text[1:-1]):
+    if is_quoted and set(ends).isdisjoint(text[1:-1]):
         text = _strip(text[1:-1])
     return text
 
@@ -205,10 +206,12 @@ def split_lines(text: str) -> list[str]:
     """
     lines = [_LINE_COMMENT.sub("", _strip(line)) for line in text.splitlines()]
     names = [clean(_BULLET_OR_TRAILING_COMMA.sub("", line)) for line in lines if line]
-    numbered = [match for match in map(_NUMBERED_LINE.fullmatch, names) if match]
+    matches = [match for match in map(_NUMBERED_LINE.fullmatch, names) if match]
     # The numbers are line numbers only if every line has one, and they run 0, 1, 2 and so on.
-    if len(names) > 1 and [int(match["number"]) for match in numbered] == list(range(len(names))):
-        return [clean(match["name"]) for match in numbered]
+    if len(names) > 1:
+        numbers = [int(match["number"]) for match in matches]
+        if numbers == list(range(len(names))):
+            return [clean(match["name"]) for match in matches]
     return names
 
 
@@ -249,9 +252,10 @@ def _parse_quantity(text: str, units: Mapping[str, float], wanted: str) -> float
     text = _MILLIONS.sub(lambda number: re.sub("[.,]", "", number[0]), text)
     text = _THOUSANDS.sub("", text).removeprefix("+")
     parts = re.findall(_PART, text) if _QUANTITY.fullmatch(text) else []
-    # Only a single number may lack its unit, so "1m30" is refused.
-    has_valid_units = all(unit in units and (unit or len(parts) == 1) for *_, unit in parts)
-    if not parts or not has_valid_units:
+    given_units = [unit for _, _, unit in parts]
+    has_unknown_unit = any(unit not in units for unit in given_units)
+    lacks_unit = len(parts) > 1 and "" in given_units  # "90" is valid, but "1m30" is not
+    if not parts or has_unknown_unit or lacks_unit:
         raise ValueError(f"must be {wanted}")
     return sum(float(number + exponent) * units[unit] for number, exponent, unit in parts)
 

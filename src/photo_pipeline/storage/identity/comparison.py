@@ -133,11 +133,11 @@ class StorageIdentity:
 
         Raises BlobUnavailableError or StoreUnavailableError if that cannot be found out.
         """
-        now = asyncio.get_running_loop().time
-        asked_at = now()
+        clock = asyncio.get_running_loop().time
+        asked_at = clock()
         async with self._lock:
             if self._compared_at < asked_at:  # skip if another caller has just compared
-                started_at = now()
+                started_at = clock()
                 try:
                     problem = await self.find_problem() or await self.find_restore()
                 except RetryableError as error:
@@ -174,23 +174,30 @@ class StorageIdentity:
             record = await self.records.find()
             marker_size = None if record is None else await self.blobs.size(key_of(record.id))
             if record is not None and marker_size is not None:  # this is the right storage
-                if may_claim and utc_now() - record.used_at > RENEW:
-                    await self.records.put(self._record(record.id), instead_of=record)
-                    if is_nameless(marker_size):  # an old marker lacks the database's name
-                        with suppress(BlobUnavailableError):  # the old marker works too
-                            await self._write_note(record.id)
+                if may_claim:
+                    await self._renew_if_due(record, marker_size)
                 return None
             # Without a marker, judge by whether the storage has the latest photos.
             photos = await self.photos.page(Selection(statuses=NOT_DELETED), PHOTOS_TO_CHECK)
             # An archive gets its own record for each URL, and is empty at a URL without a record.
             starts_empty = record is None and self.purpose.one_per_url
-            if photos and not starts_empty and not await self._holds_any(photos):
-                return self._describe_lost(record)
-            # Without photos to judge by, the recorded storage wins while a role still uses it.
-            if not photos and record is not None and utc_now() - record.used_at < UNUSED:
+            if photos:
+                if not starts_empty and not await self._holds_any(photos):
+                    return self._describe_lost(record)
+            elif record is not None and utc_now() - record.used_at < UNUSED:
+                # Without photos to judge by, the recorded storage wins while a role still uses it.
                 return self._describe_other(record)
             if not may_claim or await self._claim(record, has_photos=bool(photos)):
                 return None
+
+    async def _renew_if_due(self, record: StorageRecord, marker_size: int) -> None:
+        """Record that this storage is still in use, and update a marker of an earlier release."""
+        if utc_now() - record.used_at <= RENEW:
+            return
+        await self.records.put(self._record(record.id), instead_of=record)
+        if is_nameless(marker_size):  # an old marker lacks the database's name
+            with suppress(BlobUnavailableError):  # the old marker works too
+                await self._write_note(record.id)
 
     async def find_restore(self) -> Mismatch | None:
         """Return RESTORED if the database lacks takedowns that this storage records."""
@@ -207,14 +214,14 @@ class StorageIdentity:
         A storage that *has_photos* was restored without its marker, so it keeps the recorded id.
         Any other storage gets a new id, whose marker is removed again if the claim fails.
         """
-        keeps_id = record is not None and has_photos
-        storage_id = record.id if record is not None and has_photos else self._new_id
+        recorded_id = record.id if record is not None and has_photos else None
+        storage_id = self._new_id if recorded_id is None else recorded_id
         await self._write_note(storage_id)
         stored = await self.records.put(self._record(storage_id), instead_of=record)
         if stored is not None and stored.id == storage_id:
             log.info("storage.recorded", url=self.url)
             return True
-        if not keeps_id:
+        if recorded_id is None:
             await self.blobs.delete(key_of(storage_id))
         return False
 

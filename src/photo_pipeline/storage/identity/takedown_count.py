@@ -36,8 +36,8 @@ class TakedownCount:
         """Count a takedown that the database has."""
         if (record := await self._records.find()) is None:
             return
-        counted = await client.upsert(self._installation, _ID, {"$inc": {"count": 1}})
-        count = counted["count"]
+        document = await client.upsert(self._installation, _ID, {"$inc": {"count": 1}})
+        count = document["count"]
         await self._blobs.write(f"{FOLDER}/{record.id}.{count}", _TEXT)
         if count > KEPT_FILES:
             await self._blobs.delete(f"{FOLDER}/{record.id}.{count - KEPT_FILES}")
@@ -48,21 +48,21 @@ class TakedownCount:
         After the first comparison, the storage is listed only if the database's number has fallen.
         """
         if self._confirmed is not None:
-            count = await self._in_database()
-            if count >= self._confirmed:
-                self._confirmed = count
+            database_count = await self._in_database()
+            if database_count >= self._confirmed:
+                self._confirmed = database_count
                 return False
         # Read the storage first. A takedown is counted in the database before the storage, so in
         # the other order a concurrent takedown would look like a restore.
-        stored = await self._in_storage()
-        count = await self._in_database()
-        self._confirmed = count if count >= stored else None
-        return count < stored
+        storage_count = await self._in_storage()
+        database_count = await self._in_database()
+        self._confirmed = database_count if database_count >= storage_count else None
+        return database_count < storage_count
 
     async def catch_up(self) -> None:
         """Record that the database has all takedowns again."""
-        if stored := await self._in_storage():
-            await client.upsert(self._installation, _ID, {"$max": {"count": stored}})
+        if storage_count := await self._in_storage():
+            await client.upsert(self._installation, _ID, {"$max": {"count": storage_count}})
 
     async def _in_database(self) -> int:
         found = await client.find_one(self._installation, {"_id": _ID})

@@ -3,7 +3,7 @@
 import ctypes
 import os
 from collections.abc import Iterable, Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from functools import cache
 from io import FileIO
 from itertools import takewhile
@@ -21,13 +21,13 @@ _SYNC_FILE_RANGE_WRITE: Final = 2
 
 def write(descriptor: int, chunks: Sequence[bytes]) -> None:
     """Write all *chunks* with one system call, because each call has to reacquire the GIL."""
-    total = sum(map(len, chunks))
-    written = os.writev(descriptor, chunks) if total else 0
-    left = total - written
-    if left:  # a partial write, because of a full disk or a signal
+    total_bytes = sum(map(len, chunks))
+    written_bytes = os.writev(descriptor, chunks) if total_bytes else 0
+    bytes_left = total_bytes - written_bytes
+    if bytes_left:  # a partial write, because of a full disk or a signal
         data = memoryview(b"".join(chunks))
-        while left:
-            left -= os.write(descriptor, data[-left:])
+        while bytes_left:
+            bytes_left -= os.write(descriptor, data[-bytes_left:])
 
 
 def write_durably(root: Path, blobs: Mapping[str, bytes]) -> None:
@@ -40,7 +40,7 @@ def write_durably(root: Path, blobs: Mapping[str, bytes]) -> None:
     temporary_folder.mkdir(parents=True, exist_ok=True)
     # Map the final path of each file to its temporary path.
     temporary_paths = {root / checked_key(key): temporary_folder / uuid4().hex for key in blobs}
-    unsynced = _make_folders(target.parent for target in temporary_paths)
+    folders_to_sync = _make_folders(target.parent for target in temporary_paths)
     try:
         with ExitStack() as stack:
             files = [stack.enter_context(_create(*paths)) for paths in temporary_paths.items()]
@@ -56,7 +56,7 @@ def write_durably(root: Path, blobs: Mapping[str, bytes]) -> None:
             temporary.unlink(missing_ok=True)
         raise
     finally:  # also after an error, because a retry would assume that these folders are synced
-        for folder in unsynced:
+        for folder in folders_to_sync:
             sync_folder(folder)
 
 
@@ -80,13 +80,12 @@ def _create(target: Path, temporary: Path) -> FileIO:
 
 def _name(file: FileIO, target: Path, temporary: Path) -> None:
     """Give *file* the name *target*, replacing any existing file."""
-    if isinstance(file.name, int):  # the ``name`` of an unnamed file is its descriptor
-        try:
+    is_unnamed = isinstance(file.name, int)  # its ``name`` is then its descriptor
+    if is_unnamed:
+        with suppress(FileExistsError):
             _link(file, target)
-        except FileExistsError:  # a link cannot replace a file, but a rename can
-            _link(file, temporary)
-        else:
             return
+        _link(file, temporary)  # a link cannot replace a file, but the rename below can
     temporary.replace(target)
 
 
@@ -118,19 +117,19 @@ def _make_folders(folders: Iterable[Path]) -> set[Path]:
 
     A name is durable once the folder that holds it is synced. This includes new folders.
     """
-    unsynced = set()
+    folders_to_sync = set()
     for folder in set(folders):
-        missing = takewhile(lambda path: not path.exists(), (folder, *folder.parents))
-        unsynced |= {folder, *(path.parent for path in missing)}
+        new_folders = takewhile(lambda path: not path.exists(), (folder, *folder.parents))
+        folders_to_sync |= {folder, *(path.parent for path in new_folders)}
         folder.mkdir(parents=True, exist_ok=True)
-    return unsynced
+    return folders_to_sync
 
 
 def rename_durably(source: Path, target: Path) -> None:
     """Move a synced file from its temporary path to its final one."""
-    unsynced = _make_folders([target.parent])
+    folders_to_sync = _make_folders([target.parent])
     source.replace(target)
-    for folder in unsynced:
+    for folder in folders_to_sync:
         sync_folder(folder)
 
 

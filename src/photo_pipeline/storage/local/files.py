@@ -130,8 +130,8 @@ class FileBlobs:
     async def bytes_under(self, prefix: str) -> dict[str, int]:
         with os_errors(prefix):
             # ``_written`` is lazy, so the thread both lists the files and sorts them, oldest first.
-            found = await asyncio.to_thread(sorted, _written(self._root, self._path(prefix)))
-        return {key: size for _, key, size in found}
+            files = await asyncio.to_thread(sorted, _written(self._root, self._path(prefix)))
+        return {key: size for _, key, size in files}
 
     async def aged(
         self, shard: str, before: datetime, after: str = ""
@@ -139,12 +139,13 @@ class FileBlobs:
         """Yield each photo id beyond *after*, with the keys of its files older than *before*."""
         folders = [self._root / kind / shard for kind in (ORIGINALS, RENDITIONS)]
         with os_errors(f"shard {shard}"):
-            while names := await asyncio.to_thread(_next_names, folders, after):
-                for start in range(0, len(names), _PHOTOS_PER_CALL):
-                    batch = names[start : start + _PHOTOS_PER_CALL]
-                    for found in await asyncio.to_thread(_aged, self._root, folders, batch, before):
-                        yield found
-                after = names[-1]
+            while photo_ids := await asyncio.to_thread(_next_names, folders, after):
+                for start in range(0, len(photo_ids), _PHOTOS_PER_CALL):
+                    batch = photo_ids[start : start + _PHOTOS_PER_CALL]
+                    old_files = await asyncio.to_thread(_aged, self._root, folders, batch, before)
+                    for photo_id, keys in old_files:
+                        yield photo_id, keys
+                after = photo_ids[-1]
 
     async def drop_stale(self, before: datetime) -> int:
         with os_errors("the temporary folder"):
@@ -169,9 +170,9 @@ def _begin_read(path: str, start: int, stop: int | None) -> tuple[FileIO, bytes,
 def _read_chunk(file: FileIO, size: int, start: int, stop: int | None) -> bytes:
     """Return the chunk at *start*, and close the file after the last one."""
     end = size if stop is None else min(size, stop)
-    left = max(0, end - start)
-    chunk = os.pread(file.fileno(), min(left, CHUNK_BYTES), start)
-    if len(chunk) == left or not chunk:
+    bytes_left = max(0, end - start)
+    chunk = os.pread(file.fileno(), min(bytes_left, CHUNK_BYTES), start)
+    if len(chunk) == bytes_left or not chunk:
         file.close()
     return chunk
 
@@ -240,12 +241,12 @@ def _names(folder: Path) -> Iterator[str]:
 def _aged(
     root: Path, folders: Sequence[Path], photo_ids: Sequence[str], before: datetime
 ) -> list[tuple[str, list[str]]]:
-    found: dict[str, list[str]] = {}
-    for photo_id, shard in product(photo_ids, folders):
-        for written_at, key, _ in _written(root, shard / photo_id):
+    keys_by_photo: dict[str, list[str]] = {}
+    for photo_id, shard_folder in product(photo_ids, folders):
+        for written_at, key, _ in _written(root, shard_folder / photo_id):
             if written_at < before.timestamp():
-                found.setdefault(photo_id, []).append(key)
-    return list(found.items())
+                keys_by_photo.setdefault(photo_id, []).append(key)
+    return list(keys_by_photo.items())
 
 
 def _written(root: Path, top: Path) -> Iterator[tuple[float, str, int]]:

@@ -19,16 +19,16 @@ class ThreadBatches(Generic[T]):
     def __init__(self) -> None:
         self._calls: list[Callable[[], T]] = []
         # The task that will run ``_calls``; None if no batch is open for more calls.
-        self._results: asyncio.Task[list[T | Exception]] | None = None
+        self._open_batch: asyncio.Task[list[T | Exception]] | None = None
 
     async def call(self, function: Callable[[], T]) -> T:
         """Add *function* to the open batch, or to a new batch, and return its result."""
-        if self._results is None or len(self._calls) == MAX_CALLS:
+        if self._open_batch is None or len(self._calls) == MAX_CALLS:
             self._calls = []
-            self._results = asyncio.create_task(self._run(self._calls))  # runs next iteration
+            self._open_batch = asyncio.create_task(self._run(self._calls))  # runs next iteration
         index = len(self._calls)
         self._calls.append(function)
-        results = await asyncio.shield(self._results)
+        results = await asyncio.shield(self._open_batch)
         result = results[index]
         if isinstance(result, Exception):
             raise result
@@ -36,7 +36,7 @@ class ThreadBatches(Generic[T]):
 
     async def _run(self, calls: Sequence[Callable[[], T]]) -> list[T | Exception]:
         if calls is self._calls:  # this batch is still open, so close it
-            self._results = None
+            self._open_batch = None
         return await asyncio.get_running_loop().run_in_executor(None, _call_all, calls)
 
 

@@ -56,44 +56,46 @@ class MongoBlocklist:
     ) -> str | None:
         """Return the ``matching_label`` among all entries except the id *ignore*, or None."""
         picture = HashedPicture(likeness, fingerprint)
-        others: Document = {} if ignore is None else {"_id": {"$ne": ignore}}
+        not_ignored: Document = {} if ignore is None else {"_id": {"$ne": ignore}}
         with client.mongo_errors():
-            found = await self._find_by_hash(picture.variants, others)
-            found += await self._find_by_unedited_hash(picture.variants, others)
+            candidates = await self._find_by_hash(picture.variants, not_ignored)
+            candidates += await self._find_by_unedited_hash(picture.variants, not_ignored)
             if fingerprint and fingerprint.crops:
-                found += await self._find_by_crops(fingerprint, others)
-        return matching_label(picture, map(BlocklistEntry.model_validate, found))
+                candidates += await self._find_by_crops(fingerprint, not_ignored)
+        return matching_label(picture, map(BlocklistEntry.model_validate, candidates))
 
     async def _find_by_hash(self, variants: Sequence[Likeness], among: Document) -> list[Document]:
         """Rank the similar hashes from the index alone, then read only the nearest entries."""
-        similar = {**among, "keys": _similar_keys(variants)}
-        hashes = [
+        shares_a_key = {**among, "keys": _similar_keys(variants)}
+        listed_hashes = [
             Likeness(each["sha256"], each["hash"])
-            async for each in self._collection.find(similar, _HASHES).batch_size(_BATCH)
+            async for each in self._collection.find(shares_a_key, _HASHES).batch_size(_BATCH)
         ]
-        nearest = [each._asdict() for each in _nearest(variants, hashes)]
-        return await self._read(similar, nearest)
+        nearest_hashes = [each._asdict() for each in _nearest(variants, listed_hashes)]
+        return await self._read(shares_a_key, nearest_hashes)
 
     async def _find_by_unedited_hash(
         self, variants: Sequence[Likeness], among: Document
     ) -> list[Document]:
-        similar = {**among, _UNEDITED_KEYS: _similar_keys(variants)}
-        hashes = [
+        shares_a_key = {**among, _UNEDITED_KEYS: _similar_keys(variants)}
+        listed_hashes = [
             Likeness(None, each["unedited_hash"])
-            async for each in self._collection.find(similar, ["unedited_hash"])
+            async for each in self._collection.find(shares_a_key, ["unedited_hash"])
         ]
-        nearest = [{"unedited_hash": each.hash} for each in _nearest(variants, hashes)]
-        return await self._read(similar, nearest)
+        nearest_hashes = [
+            {"unedited_hash": each.hash} for each in _nearest(variants, listed_hashes)
+        ]
+        return await self._read(shares_a_key, nearest_hashes)
 
     async def _read(self, among: Document, hashes: Sequence[Document]) -> list[Document]:
         """Return the entries with these *hashes*, in their order, up to MAX_CANDIDATES."""
-        found: list[Document] = []
-        for each in hashes:
-            room = MAX_CANDIDATES - len(found)
+        entries: list[Document] = []
+        for has_hash in hashes:
+            room = MAX_CANDIDATES - len(entries)
             if room == 0:
                 break
-            found += await client.find_all(self._collection, {**among, **each}, limit=room)
-        return found
+            entries += await client.find_all(self._collection, {**among, **has_hash}, limit=room)
+        return entries
 
     async def _find_by_crops(self, fingerprint: Fingerprint, among: Document) -> list[Document]:
         """Return the entries that share the most keys with *fingerprint*."""
@@ -173,9 +175,11 @@ def _nearest(variants: Sequence[Likeness], listed: Sequence[Likeness]) -> list[L
     """Return the *listed* hashes that are similar to a variant, by variant and then by distance."""
     nearest: list[Likeness] = []
     for variant in variants:
-        distances = ((each, variant.distance(each)) for each in listed)
-        similar = {each: distance for each, distance in distances if distance is not None}
-        nearest += sorted(similar, key=similar.__getitem__)
+        distances: dict[Likeness, int] = {}
+        for listed_hash in listed:
+            if (distance := variant.distance(listed_hash)) is not None:
+                distances[listed_hash] = distance
+        nearest += sorted(distances, key=distances.__getitem__)
     return list(dict.fromkeys(nearest))
 
 

@@ -87,7 +87,8 @@ def _one_line(error: PyMongoError) -> str:
     cause, *_ = re.split(", (?:Timeout|full error):", str(error), maxsplit=1)
     text = _DETAILS.sub("", cause)
     before_hosts, *parts = _HOST.split(text)  # parts: host, reason, host, reason, …
-    if before_hosts or not parts:
+    begins_with_host = bool(parts) and not before_hosts
+    if not begins_with_host:
         return plain_reason(text)[:_MAX_ERROR_CHARS]
     hosts = parts[::2]
     reasons = parts[1::2]
@@ -167,9 +168,10 @@ async def take_lease(
     has_expired = {"$lte": ["$until", "$$NOW"]}  # also true for a new document
     values = {"$literal": {**fields, "process": process}}
     until = {"until": {"$add": ["$$NOW", round(for_s * 1000)]}}
-    taken = {"$mergeObjects": ["$$ROOT", values, until]}
+    new_lease = {"$mergeObjects": ["$$ROOT", values, until]}
+    is_available = {"$or": [is_holder, has_expired]}
     # The condition is part of the update, because the filter of an upsert cannot use $$NOW.
-    update = [{"$replaceWith": {"$cond": [{"$or": [is_holder, has_expired]}, taken, "$$ROOT"]}}]
+    update = [{"$replaceWith": {"$cond": [is_available, new_lease, "$$ROOT"]}}]
     lease = await upsert(collection, id_, update)
     return bool(lease["process"] == process)
 
@@ -247,10 +249,10 @@ async def _follow(url: UrlInFile, database: Database) -> Never:
     logged_error = ""
     while True:
         await asyncio.sleep(READ_URL_INTERVAL_S)
-        if (current := url.latest()) == used_url:
+        if (new_url := url.latest()) == used_url:
             continue
         try:
-            client = await _log_in(current)
+            new_client = await _log_in(new_url)
         except (SettingsError, StoreUnavailableError) as error:  # it may become valid later
             if error.message != logged_error:
                 log.warning("mongodb.new_url_refused", error=error.message)
@@ -258,10 +260,10 @@ async def _follow(url: UrlInFile, database: Database) -> Never:
             continue
         # The driver cannot change a client's password. But collections get the client from their
         # database for each operation, so replacing it there is enough.
-        previous = database.delegate.client
-        database.delegate._client = client.delegate  # noqa: SLF001
-        await asyncio.to_thread(previous.close)
-        used_url = current
+        old_client = database.delegate.client
+        database.delegate._client = new_client.delegate  # noqa: SLF001
+        await asyncio.to_thread(old_client.close)
+        used_url = new_url
         logged_error = ""
         log.info("mongodb.new_url_used")
 

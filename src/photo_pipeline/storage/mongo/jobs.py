@@ -65,14 +65,14 @@ class MongoJobs:
         self, job: StoredJob, photo_ids: AsyncIterator[Sequence[str]], plan: RerunPlan
     ) -> StoredJob:
         """Store a new job with its photos; return it with its id and total."""
-        latest = await client.upsert(self._state, _LATEST, {"$inc": {"job": 1}})
-        job_id: int = latest["job"]
+        counter = await client.upsert(self._state, _LATEST, {"$inc": {"job": 1}})
+        job_id: int = counter["job"]
         field = _PHOTOS_FOR_LATER if job.waiting else _PHOTOS
         total = await self._store_lists(job_id, photo_ids, field)
         job = job.model_copy(update={"id": job_id, "total": total})
         if not total:
             job = job.end({}, job.created_at)
-        stored = {
+        document = {
             **_state(job),
             "_id": job_id,
             # Stored as JSON text, because MongoDB rejects some field names and large numbers.
@@ -80,7 +80,7 @@ class MongoJobs:
             "plan": await self._detached(plan),
         }
         with client.mongo_errors():
-            await self._jobs.insert_one(stored)
+            await self._jobs.insert_one(document)
         return job
 
     async def _store_lists(
@@ -135,10 +135,10 @@ class MongoJobs:
 
     async def save(self, job: StoredJob) -> StoredJob | None:
         """Store the next state of a job; return None if it has changed since it was read."""
-        saved = job.model_copy(update={"revision": job.revision + 1})
+        next_state = job.model_copy(update={"revision": job.revision + 1})
         unchanged = {"_id": job.id, "revision": job.revision}
-        is_saved = await client.update_one(self._jobs, unchanged, {"$set": _state(saved)})
-        return saved if is_saved else None
+        is_saved = await client.update_one(self._jobs, unchanged, {"$set": _state(next_state)})
+        return next_state if is_saved else None
 
     async def begin_due(self) -> None:
         """Start the waiting jobs that are due. Several processes may call this at once."""
@@ -164,10 +164,12 @@ class MongoJobs:
 
         The list may be shorter, but is empty only if no photos are waiting.
         """
-        number, first = divmod(job.begun, PHOTOS_PER_LIST)
-        projection = {_PHOTOS: {"$slice": [first, limit]}}
-        found = await client.find_one(self._lists, {"_id": f"{job.id}/{number}"}, projection)
-        return found[_PHOTOS] if found else []
+        list_number, offset = divmod(job.begun, PHOTOS_PER_LIST)
+        projection = {_PHOTOS: {"$slice": [offset, limit]}}
+        document = await client.find_one(
+            self._lists, {"_id": f"{job.id}/{list_number}"}, projection
+        )
+        return document[_PHOTOS] if document else []
 
     async def photo_ids(self, job: StoredJob) -> list[str]:
         """Return the ids of all photos of *job*. The list is deleted after the job ends."""
@@ -195,9 +197,12 @@ class MongoJobs:
         # A job with a ``reason`` has stopped early, and may still be resumed.
         resumable: client.Document = {"$or": [{"finished_at": None}, {"reason": {"$ne": None}}]}
         with client.mongo_errors():
-            needed = await self._jobs.distinct("_id", resumable)
-            old = {"job": {"$nin": needed}, "at": {"$lt": utc_now() - LIST_AGE}}
-            result = await self._lists.delete_many(old)
+            resumable_job_ids = await self._jobs.distinct("_id", resumable)
+            obsolete_lists = {
+                "job": {"$nin": resumable_job_ids},
+                "at": {"$lt": utc_now() - LIST_AGE},
+            }
+            result = await self._lists.delete_many(obsolete_lists)
         return result.deleted_count
 
 

@@ -26,11 +26,12 @@ class LongValues:
         stages = detach(preset["stages"], values)
         if not values:
             return preset
-        new = values.keys() - self._cache.keys()
-        if new:
+        uncached_hashes = values.keys() - self._cache.keys()
+        if uncached_hashes:
             with mongo_errors():
-                stored = await self._collection.distinct("_id", {"_id": {"$in": list(new)}})
-            for digest in new.difference(stored):
+                by_hash = {"_id": {"$in": list(uncached_hashes)}}
+                stored_hashes = await self._collection.distinct("_id", by_hash)
+            for digest in uncached_hashes.difference(stored_hashes):
                 await insert(self._collection, {"_id": digest, "value": values[digest]})
         self._cache.update(values)
         return {**preset, "stages": stages, HASHES: list(values)}
@@ -39,14 +40,15 @@ class LongValues:
         """Put the long values back into the presets of *documents*."""
         all_presets = (document.get("preset", {}) for document in documents)
         presets = [preset for preset in all_presets if preset.get(HASHES)]
-        wanted = {digest for preset in presets for digest in preset[HASHES]}
-        if not wanted:
+        hashes = {digest for preset in presets for digest in preset[HASHES]}
+        if not hashes:
             return
-        values = {digest: self._cache[digest] for digest in wanted & self._cache.keys()}
-        if missing := list(wanted - values.keys()):
+        values = {digest: self._cache[digest] for digest in hashes & self._cache.keys()}
+        if uncached_hashes := list(hashes - values.keys()):
             with mongo_errors():
-                found = await self._collection.find({"_id": {"$in": missing}}).to_list(None)
-            values |= {document["_id"]: document["value"] for document in found}
+                by_hash = {"_id": {"$in": uncached_hashes}}
+                records = await self._collection.find(by_hash).to_list(None)
+            values |= {record["_id"]: record["value"] for record in records}
         self._cache.update(values)
         for preset in presets:
             preset["stages"] = attach(preset["stages"], values)

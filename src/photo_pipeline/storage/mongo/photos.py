@@ -195,27 +195,28 @@ class MongoPhotos:
     async def _update(self, photo_id: str, run: int, changes: Sequence[Change]) -> Applied:
         """Apply *changes* atomically; retry while other writers change the texts to be merged."""
         matching = {"_id": photo_id, "run": run, **filter_for(changes)}
-        has_texts = any(change.of_file is not None for change in changes)
+        merges_texts = any(change.of_file is not None for change in changes)
         # Texts from the file, such as a caption, must be merged with the stored texts. To save a
         # read, first assume that none are stored. If that update misses, read the photo and retry.
-        expected = _WITHOUT_TEXTS if has_texts else {}
-        seen: Photo | None = None
+        assumption = _WITHOUT_TEXTS if merges_texts else {}
+        last_read: Photo | None = None
         while True:
-            update = update_for(changes, seen)
+            update = update_for(changes, last_read)
             if preset := update["$set"].get("preset"):
                 update["$set"]["preset"] = await self._long_values.detach(preset)
             with client.mongo_errors():
                 document: Document | None = await self._collection.find_one_and_update(
-                    expected | matching, update, return_document=ReturnDocument.AFTER
+                    assumption | matching, update, return_document=ReturnDocument.AFTER
                 )
             if document is not None:
                 return Applied(await self._photo(document, photo_id), applied=True)
             photo = await self.get(photo_id)
             # Retry only if the update may have missed because it assumed outdated texts.
-            if not has_texts or (seen and seen.revision == photo.revision):
+            texts_were_current = last_read is not None and last_read.revision == photo.revision
+            if not merges_texts or texts_were_current:
                 return Applied(photo, applied=False)
-            seen = photo
-            expected = {"revision": photo.revision}
+            last_read = photo
+            assumption = {"revision": photo.revision}
 
     async def page(self, selection: Selection, limit: int) -> list[Photo]:
         reading = _Reading(self._collection, self._order, fields=None, convert=self._readable)
@@ -236,15 +237,15 @@ class MongoPhotos:
         direction = ASCENDING if selection.oldest_first else DESCENDING
         cursor = await self._cursor(selection)
         photos: list[T] = []
-        while (missing := limit - len(photos)) > 0:
+        while (free_slots := limit - len(photos)) > 0:
             bounds = page_bounds(selection, cursor)
             if isinstance(selection.until, str):  # a sort key, not a TakenKey
                 bounds = up_to(bounds, selection.until, oldest_first=selection.oldest_first)
             documents = await reading.order.page(
-                matching, bounds, missing, reading.fields, direction=direction
+                matching, bounds, free_slots, reading.fields, direction=direction
             )
             photos += await reading.convert(documents)
-            if len(documents) < missing:
+            if len(documents) < free_slots:
                 break
             # Fetch more in place of unreadable documents: a short page would look like the last.
             cursor = sort_key_of(documents[-1])
@@ -295,18 +296,18 @@ class MongoPhotos:
     async def near_duplicates(
         self, photo: Photo, limit: int, *, owners: tuple[str, ...] | None = None
     ) -> list[Photo]:
-        similar = await self.similar_ids(photo)
+        similar_ids = await self.similar_ids(photo)
         photos: list[Photo] = []
-        for start in range(0, len(similar), limit):
-            ids = similar[start : start + limit]
-            other_files: Document = {"_id": {"$in": ids}, "sha256": {"$ne": photo.sha256}}
+        for start in range(0, len(similar_ids), limit):
+            batch = similar_ids[start : start + limit]
+            other_files: Document = {"_id": {"$in": batch}, "sha256": {"$ne": photo.sha256}}
             other_files |= owned_by(owners)
             by_id = {other.id: other for other in await self._find(other_files, None, limit)}
-            photos += [by_id[photo_id] for photo_id in ids if photo_id in by_id]
+            photos += [by_id[photo_id] for photo_id in batch if photo_id in by_id]
             if len(photos) >= limit:
                 break
         nearest = photos[:limit]
-        return Incomplete(nearest) if isinstance(similar, Incomplete) else nearest
+        return Incomplete(nearest) if isinstance(similar_ids, Incomplete) else nearest
 
     def changed_since(
         self, since: datetime, *, owners: tuple[str, ...] | None = None
@@ -329,10 +330,10 @@ class MongoPhotos:
         }
 
     async def newest_id(self, before: str | None) -> str | None:
-        wanted: Document = {"status": {"$in": list(NOT_DELETED)}}
+        not_deleted: Document = {"status": {"$in": list(NOT_DELETED)}}
         bounds = {"$lt": before} if before else {}
-        found = await self._order.page(wanted, bounds, 1, {"listed_as": True})
-        return sort_key_of(found[0]) if found else None
+        documents = await self._order.page(not_deleted, bounds, 1, {"listed_as": True})
+        return sort_key_of(documents[0]) if documents else None
 
     async def oldest_waiting(self, stage: str) -> datetime | None:
         pending = {
@@ -385,11 +386,11 @@ class MongoPhotos:
         self, after: str | None, limit: int, causes: Sequence[ReviewCause] = tuple(ReviewCause)
     ) -> list[Photo]:
         following = {} if after is None else {"_id": {"$gt": after}}
-        found: dict[str, Photo] = {}
+        by_id: dict[str, Photo] = {}
         for cause in causes:  # one by one, so that each query follows the order of an index
             photos = await self._find(review.waiting_for(cause) | following, _OLDEST, limit)
-            found |= {photo.id: photo for photo in photos}
-        return [found[photo_id] for photo_id in sorted(found)[:limit]]
+            by_id |= {photo.id: photo for photo in photos}
+        return [by_id[photo_id] for photo_id in sorted(by_id)[:limit]]
 
     async def decided(self, selection: DecisionSelection, limit: int) -> list[Photo]:
         found = []
@@ -411,12 +412,14 @@ class MongoPhotos:
     async def begun(self, stage: str) -> list[datetime]:
         """Return the queueing time of each photo that *stage* has recently started."""
         running = {"position.stage": stage, "position.status": StageStatus.RUNNING}
-        started = {
+        recently_attempted = {
             f"stages.{stage}.attempts": {"$gt": 0},
             "updated_at": {"$gt": utc_now() - RECENT},
         }
         fields = [f"stages.{stage}.queued_at"]
-        documents = await client.find_all(self._collection, {"$or": [running, started]}, fields)
+        documents = await client.find_all(
+            self._collection, {"$or": [running, recently_attempted]}, fields
+        )
         times = (document["stages"].get(stage, {}).get("queued_at") for document in documents)
         return [time for time in times if time is not None]
 
@@ -453,12 +456,12 @@ class MongoPhotos:
         photos: list[T] = []
         after = selection.after_taken
         until = selection.until if isinstance(selection.until, TakenKey) else None
-        while (missing := limit - len(photos)) > 0:
+        while (free_slots := limit - len(photos)) > 0:
             documents = await page_by_taken(
-                reading.collection, matching, after, missing, reading.fields, until
+                reading.collection, matching, after, free_slots, reading.fields, until
             )
             photos += await reading.convert(documents)
-            if len(documents) < missing:
+            if len(documents) < free_slots:
                 break
             last = documents[-1]
             after = TakenKey(last.get("taken_at") or "", last["_id"])
@@ -471,8 +474,8 @@ class MongoPhotos:
     async def _sorted(self, matching: Document, field: str) -> AsyncIterator[Photo]:
         async for page in read_pages(self._collection, matching, [(field, ASCENDING)]):
             for document in page:
-                for photo in await self._readable([document]):
-                    yield photo
+                if readable := await self._readable([document]):
+                    yield readable[0]
 
     async def _photo(self, document: Document | None, photo_id: str) -> Photo:
         if document is None:

@@ -57,8 +57,9 @@ class MongoRetention:
         return await client.update_one(self._photos, unpreserved, {"$unset": {"trash.fields": ""}})
 
     async def preserve(self, photo_id: str, preservation: Preservation) -> bool:
-        exists = {"status": {"$ne": PhotoStatus.DELETED}}
-        has_files = {"_id": photo_id, "$or": [exists, {"trash.fields": {"$exists": True}}]}
+        not_deleted = {"status": {"$ne": PhotoStatus.DELETED}}
+        not_emptied = {"trash.fields": {"$exists": True}}
+        has_files = {"_id": photo_id, "$or": [not_deleted, not_emptied]}
         update = {
             "$set": {"preservation": preservation.model_dump()},
             "$max": {"updated_at": preservation.at},  # so that ``reconcile`` checks its record
@@ -80,22 +81,24 @@ class MongoRetention:
     async def limit_trash(self, owner: str, max_photos: int | None, max_bytes: int | None) -> None:
         if max_photos is None and max_bytes is None:
             return
-        own = {"owner": owner, **BY_OWNER}
-        totals = {"_id": None, "photos": {"$sum": 1}, "bytes": {"$sum": "$bytes"}}
-        summing: list[Document] = [{"$match": own}, {"$group": totals}]
+        owners_trash = {"owner": owner, **BY_OWNER}
+        group = {"_id": None, "photos": {"$sum": 1}, "bytes": {"$sum": "$bytes"}}
+        pipeline: list[Document] = [{"$match": owners_trash}, {"$group": group}]
         while True:  # close the oldest entry, until the rest fits the limits
             with client.mongo_errors():
                 # Find the oldest entry before counting. Concurrent calls that see the same excess
                 # then close the same entry, instead of one entry each.
-                oldest = await self._photos.find_one(own, ["_id"], sort=[(UNTIL, ASCENDING)])
-                sums = await self._photos.aggregate(summing).to_list(1)
+                oldest = await self._photos.find_one(
+                    owners_trash, ["_id"], sort=[(UNTIL, ASCENDING)]
+                )
+                sums = await self._photos.aggregate(pipeline).to_list(1)
             if oldest is None or not sums:
                 return
             too_many = max_photos is not None and sums[0]["photos"] > max_photos
             too_large = max_bytes is not None and sums[0]["bytes"] > max_bytes
             if not (too_many or too_large):
                 return
-            await client.update_one(self._photos, oldest | own, _CLOSE)
+            await client.update_one(self._photos, oldest | owners_trash, _CLOSE)
 
     async def withdraw_from_owner(self, tombstone: Photo) -> None:
         await client.update_one(self._photos, _in_trash(tombstone), WITHDRAW_FROM_OWNER)

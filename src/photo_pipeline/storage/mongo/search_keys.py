@@ -55,10 +55,14 @@ class MongoSearchKeys:
 
     async def is_complete(self, *, any_version: bool = False) -> bool:
         """Return whether all photos are known to have current keys, or keys of *any_version*."""
-        # Compare with [], because None means that the index is not built and nothing is known.
-        if await self._find(WITHOUT_KEYS, BY_KEY, 1) != []:
+        if await self._may_exist(WITHOUT_KEYS, BY_KEY):
             return False
-        return any_version or await self._find(WITH_OLD_KEYS, OLD_KEYS, 1) == []
+        return any_version or not await self._may_exist(WITH_OLD_KEYS, OLD_KEYS)
+
+    async def _may_exist(self, query: Document, index: str) -> bool:
+        """Return whether a photo matches *query*; also True while *index* is not built."""
+        documents = await self._find(query, index, limit=1)
+        return documents is None or len(documents) > 0
 
     async def compute(self, documents: Sequence[Document], *, unlimited: bool) -> list[set[str]]:
         """Compute the current search keys of each of *documents*, without storing them."""
@@ -118,13 +122,13 @@ class MongoSearchKeys:
         await self._long_values.attach(documents)
         updates = []
         for document in documents:
-            correct = _keys_and_version(document)
-            has_other_keys = document.get("found_by") != correct["found_by"]
-            if has_other_keys or _has_other_tags(document, correct):
+            new_fields = _keys_and_version(document)
+            has_other_keys = document.get("found_by") != new_fields["found_by"]
+            if has_other_keys or _has_other_tags(document, new_fields):
                 # If the photo changes meanwhile, the next call corrects its keys.
                 # Compare the file name too, because an erasure changes it but keeps the revision.
                 unchanged = {name: document.get(name) for name in ("_id", "revision", "filename")}
-                updates.append(UpdateOne(unchanged, {"$set": correct}))
+                updates.append(UpdateOne(unchanged, {"$set": new_fields}))
         if updates:
             with mongo_errors():
                 await self._collection.bulk_write(updates, ordered=False)
@@ -155,13 +159,13 @@ def _keys_and_version(document: Document) -> dict[str, Any]:
     """Return the ``$set`` fields with a photo's current search keys, tags and preset version."""
     try:
         preset = Preset.model_validate(document["preset"]).document()
-        current = {**document, "preset": preset}
-        sets = {"preset.version": preset["version"]}
+        updated_document = {**document, "preset": preset}
+        new_fields = {"preset.version": preset["version"]}
         facts = document.get("stages", {}).get(DETECT, {}).get("facts")
         if facts and document.get("found"):  # earlier releases indexed labels that are now withheld
-            sets["found.tags"] = SearchTerms.of(facts).tags
-            current["found"] = {**document["found"], "tags": sets["found.tags"]}
-        return search_fields(current) | sets
+            new_fields["found.tags"] = SearchTerms.of(facts).tags
+            updated_document["found"] = {**document["found"], "tags": new_fields["found.tags"]}
+        return search_fields(updated_document) | new_fields
     except _UNREADABLE as error:
         log.error("photo.unreadable", photo_id=document["_id"], error=str(error))
         return {"found_by": [{"keys": [""]}]}  # a dummy key, so that `add_missing` skips the photo

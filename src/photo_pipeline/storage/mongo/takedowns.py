@@ -15,6 +15,7 @@ from photo_pipeline.storage.mongo.queries.paging import read_pages
 from photo_pipeline.storage.mongo.retention import BY_OWNER, WITHDRAW_FROM_OWNER
 
 _PAGE_SIZE: Final = 1000
+_ANY_TEXT: Final = {"$gt": ""}  # matches neither null nor a missing field
 _EVENTS: Final = [*VERDICT_EVENTS, EventType.PHOTO_DELETED]
 _TAKEN_DOWN: Final = {
     "$or": [
@@ -46,9 +47,9 @@ class MongoTakedownSources:
         # Page through all changed photos, and then filter each page. Takedowns are rare, so a
         # single query could run into MongoDB's time limit before it has filled a page.
         async for page in read_pages(photos, changed, order, [], size=_PAGE_SIZE):
-            these = {"_id": {"$in": [each["_id"] for each in page]}}
+            in_page = {"_id": {"$in": [each["_id"] for each in page]}}
             with mongo_errors():
-                photo_ids = await photos.distinct("_id", these | _TAKEN_DOWN)
+                photo_ids = await photos.distinct("_id", in_page | _TAKEN_DOWN)
             yield photo_ids, page[-1]["updated_at"]
 
     async def note_takedown(self, photo_id: str, at: datetime) -> None:
@@ -67,10 +68,10 @@ class MongoTakedownSources:
         photos = self._database["photos"]
         update = [{"$set": {"recovered_at_revision": "$revision"}}]
         async for page in read_pages(photos, {}, [("_id", ASCENDING)], [], size=_PAGE_SIZE):
-            these = {"_id": {"$in": [each["_id"] for each in page]}}
+            in_page = {"_id": {"$in": [each["_id"] for each in page]}}
             with mongo_errors():
-                await photos.update_many({**these, "recovered_at_revision": None}, update)
-                await photos.update_many({**these, **BY_OWNER}, WITHDRAW_FROM_OWNER)
+                await photos.update_many({**in_page, "recovered_at_revision": None}, update)
+                await photos.update_many({**in_page, **BY_OWNER}, WITHDRAW_FROM_OWNER)
 
     async def upload_parts(self) -> set[str]:
         """Return the blob keys of the parts of all resumable uploads that have a record."""
@@ -83,20 +84,20 @@ class MongoTakedownSources:
 
     async def owner_erasures(self, since: datetime, until: datetime) -> list[int]:
         """Return the ids of the jobs that erase an owner, created between these times."""
-        erasures = {"owner_hash": {"$gt": ""}, "created_at": {"$gte": since, "$lte": until}}
+        erasures = {"owner_hash": _ANY_TEXT, "created_at": {"$gte": since, "$lte": until}}
         with mongo_errors():
             return list(await self._database["jobs"].distinct("_id", erasures))
 
     async def owners_by_hash(self, hashes: set[str]) -> dict[str, str]:
         """Return the ids of the owners with these *hashes* that the database knows."""
-        found: dict[str, str] = {}
+        owner_by_hash: dict[str, str] = {}
         for name, field in (("owners", "_id"), ("tokens", "owner"), ("upload_addresses", "owner")):
-            owned = {field: {"$gt": ""}}
+            has_owner = {field: _ANY_TEXT}
             order = [("_id", ASCENDING)]
-            async for page in read_pages(self._database[name], owned, order, [field]):
-                owners = {owner_hash(each[field]): each[field] for each in page}
-                found |= {digest: owners[digest] for digest in hashes & owners.keys()}
-        return found
+            async for page in read_pages(self._database[name], has_owner, order, [field]):
+                in_page = {owner_hash(each[field]): each[field] for each in page}
+                owner_by_hash |= {digest: in_page[digest] for digest in hashes & in_page.keys()}
+        return owner_by_hash
 
 
 class MongoTombstones:

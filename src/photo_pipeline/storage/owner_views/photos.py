@@ -138,13 +138,13 @@ class OwnerPhotos:
 
         Several owners may use the same batch id, so the list is built from their photos.
         """
-        first = await self._photos.counts.first_of_batches(self._owners)
-        found = [
+        first_photo_ids = await self._photos.counts.first_of_batches(self._owners)
+        batches = [
             Batch(id=batch, sort_key=sort_key)
-            for batch, sort_key in first.items()
+            for batch, sort_key in first_photo_ids.items()
             if (before is None or sort_key < before) and (not only or batch in only)
         ]
-        return sorted(found, key=attrgetter("sort_key"), reverse=True)[:limit]
+        return sorted(batches, key=attrgetter("sort_key"), reverse=True)[:limit]
 
     def _own(self, photo: Photo) -> Photo:
         if photo.owner not in self._owners:

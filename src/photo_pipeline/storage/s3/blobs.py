@@ -128,8 +128,8 @@ class S3Blobs:
 
     async def read(self, key: str) -> bytes:
         with s3_errors(key):
-            found = await obstore.get_async(self._store, checked_key(key))
-            return bytes(await found.bytes_async())
+            response = await obstore.get_async(self._store, checked_key(key))
+            return bytes(await response.bytes_async())
 
     async def open(self, key: str) -> BinaryIO:
         return await asyncio.to_thread(self._open, checked_key(key))
@@ -150,28 +150,30 @@ class S3Blobs:
         return without_sizes(self.fetch(key, start, stop))
 
     async def fetch(self, key: str, start: int = 0, stop: int | None = None) -> Fetched:
-        found = None
+        response = None
         if stop is None or start < stop:
             options = _range_options(start, stop)
             with s3_errors(key):
                 try:
-                    found = await obstore.get_async(self._store, checked_key(key), options=options)
+                    response = await obstore.get_async(
+                        self._store, checked_key(key), options=options
+                    )
                 except BaseError as error:
                     if not _PAST_THE_END.search(str(error)):
                         raise
-        if found is None:  # S3 refuses a range without any bytes
+        if response is None:  # S3 refuses a range without any bytes
             if (size := await self.size(key)) is None:
                 raise MissingBlobError(f"{key} is missing")
             yield b"", size
             return
-        size = found.meta["size"]
+        size = response.meta["size"]
         if not size:
             yield b"", size
         with s3_errors(key):
-            async for chunk in found.stream(CHUNK_BYTES):
+            async for chunk in response.stream(CHUNK_BYTES):
                 # obstore treats the size as a minimum, so split larger chunks.
-                for at in range(0, len(chunk), CHUNK_BYTES):
-                    yield chunk[at : at + CHUNK_BYTES], size
+                for offset in range(0, len(chunk), CHUNK_BYTES):
+                    yield chunk[offset : offset + CHUNK_BYTES], size
 
     async def write(self, key: str, data: bytes) -> None:
         await self._put(key, data)
@@ -186,8 +188,8 @@ class S3Blobs:
     async def size(self, key: str) -> int | None:
         try:
             with s3_errors(key):
-                found = await obstore.head_async(self._store, checked_key(key))
-                return found["size"]
+                metadata = await obstore.head_async(self._store, checked_key(key))
+                return metadata["size"]
         except MissingBlobError:
             return None
 
@@ -199,7 +201,7 @@ class S3Blobs:
     async def delete_under(self, prefix: str) -> str | None:
         with s3_errors(prefix):
             async for page in obstore.list(self._store, checked_key(prefix), chunk_size=PAGE):
-                await asyncio.gather(*(self._hide(found["path"]) for found in page))
+                await asyncio.gather(*(self._hide(entry["path"]) for entry in page))
         # Ignore `_keeps_versions` here: versioning may have been turned off only recently.
         return await self._delete_versions(f"{prefix}/")
 
@@ -217,10 +219,10 @@ class S3Blobs:
         except StorageDownError:
             if await self._has_versions():
                 raise
-        else:
-            if why_kept and await self._has_versions():
-                log.warning("storage.versions_kept", path=path, reason=why_kept)
-                return why_kept
+            return None
+        if why_kept and await self._has_versions():
+            log.warning("storage.versions_kept", path=path, reason=why_kept)
+            return why_kept
         return None
 
     async def _has_versions(self) -> bool:
@@ -256,7 +258,7 @@ class S3Blobs:
     async def names(self, folder: str) -> list[str]:
         with s3_errors(folder):
             pages = obstore.list(self._store, checked_key(folder), chunk_size=PAGE)
-            keys = [found["path"] async for page in pages for found in page]
+            keys = [entry["path"] async for page in pages for entry in page]
         return [key.rsplit("/", 1)[-1] for key in keys]
 
     async def keys_under(self, prefix: str) -> list[str]:
@@ -265,9 +267,9 @@ class S3Blobs:
     async def bytes_under(self, prefix: str) -> dict[str, int]:
         with s3_errors(prefix):
             pages = obstore.list(self._store, checked_key(prefix), chunk_size=PAGE)
-            found = [each async for page in pages for each in page]
-        found.sort(key=lambda each: (each["last_modified"], each["path"]))
-        return {each["path"]: each["size"] for each in found}
+            entries = [each async for page in pages for each in page]
+        entries.sort(key=lambda each: (each["last_modified"], each["path"]))
+        return {each["path"]: each["size"] for each in entries}
 
     async def aged(
         self, shard: str, before: datetime, after: str = ""
@@ -292,17 +294,17 @@ class S3Blobs:
         offset = f"{folder}/{after}0" if after else None  # sorts after all keys in "<after>/"
         with s3_errors(folder):
             async for page in obstore.list(self._store, folder, offset=offset, chunk_size=PAGE):
-                for found in page:
-                    if found["last_modified"] < before:
-                        key = found["path"]  # <kind>/<shard>/<photo id>/…
+                for entry in page:
+                    if entry["last_modified"] < before:
+                        key = entry["path"]  # <kind>/<shard>/<photo id>/…
                         yield _ListedBlob(photo_id=key.split("/")[SHARED_FOLDERS], key=key)
 
     async def drop_stale(self, before: datetime) -> int:
         # Temporary files are unnamed, and a lifecycle rule removes unfinished multipart uploads.
         with s3_errors(UPLOAD_PARTS):
-            found = await obstore.list(self._store, durable.TEMPORARY).collect_async()
-        old = (each["path"] for each in found if each["last_modified"] < before)
-        parts = [key for key in old if key.startswith(UPLOAD_PARTS)]
+            entries = await obstore.list(self._store, durable.TEMPORARY).collect_async()
+        old_keys = (each["path"] for each in entries if each["last_modified"] < before)
+        parts = [key for key in old_keys if key.startswith(UPLOAD_PARTS)]
         await asyncio.gather(*map(self.delete, parts))
         return len(parts)
 

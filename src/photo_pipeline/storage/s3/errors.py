@@ -61,8 +61,8 @@ def s3_errors(what: str) -> Iterator[None]:
         if reason.startswith(_FULL):
             raise StorageFullError(f"S3: no space left for {what} ({reason})") from None
         concerns_one_blob = _REFUSED.search(str(error)) and not reason.startswith(_CONCERNS_ALL)
-        cls = BlobUnavailableError if concerns_one_blob else StorageDownError
-        raise cls(f"S3: {reason} on {what}") from None
+        error_class = BlobUnavailableError if concerns_one_blob else StorageDownError
+        raise error_class(f"S3: {reason} on {what}") from None
 
 
 def reason_in(text: str) -> str:

@@ -103,8 +103,9 @@ class S3Bucket:
             raise StorageDownError(f"S3: {type(error).__name__} on {what}") from None
         if reason == "NoSuchKey":
             raise MissingBlobError(f"{what} is missing")
-        cls = StorageDownError if response.status in signed_requests.BUSY else BlobUnavailableError
-        raise cls(f"S3: {reason} on {what}")
+        is_busy = response.status in signed_requests.BUSY
+        error_class = StorageDownError if is_busy else BlobUnavailableError
+        raise error_class(f"S3: {reason} on {what}")
 
 
 def _parse_page(body: bytes, what: str) -> ET.Element:

@@ -76,7 +76,8 @@ class Versions:
         self, http: ClientSession, method: str, key: str, query: Mapping[str, str]
     ) -> str:
         async with await self._requests.send(http, method, key, query) as response:
-            if response.ok or (method == "DELETE" and response.status == HTTPStatus.NOT_FOUND):
+            is_already_deleted = method == "DELETE" and response.status == HTTPStatus.NOT_FOUND
+            if response.ok or is_already_deleted:
                 return await response.text()
             if method == "GET" and response.status == HTTPStatus.NOT_IMPLEMENTED:
                 raise _NoVersionsError

@@ -26,9 +26,9 @@ async def check_access(settings: Settings) -> Finding:
         ) as access:
             pass
     uses_legacy_defaults = defaults.strict is False  # None if MongoDB is unavailable
-    insecure = insecure_defaults(settings, roles=["api"]) if uses_legacy_defaults else ()
-    if insecure:
-        return warning("; ".join(insecure), REMEDY)
+    risks = insecure_defaults(settings, roles=["api"]) if uses_legacy_defaults else ()
+    if risks:
+        return warning("; ".join(risks), REMEDY)
     if access.enabled:
         return ok("callers must have a key, or sign in through a proxy")
     if is_loopback(host):

@@ -47,7 +47,7 @@ async def check_presets(settings: Settings) -> Finding:
             plans.usable(preset)
         except DetectionUnavailableError as error:
             moderating_detectors = [detector for _, detector in plans.judges(preset)]
-            return _incomplete(error.message, moderating_detectors)
+            return _detector_warning(error.message, moderating_detectors)
         for source in renditions_to_blur(preset.stages):
             copy = blurred_name(source)
             if preset.withholds(copy, DETECT):
@@ -76,7 +76,9 @@ async def check_stages(stages: Sequence[str], settings: WorkSettings) -> Finding
         return warning(f"{repository} is neither a downloaded model nor a folder", DOWNLOAD_REMEDY)
     try:
         async with sandbox(stages, settings.model_copy(update={"concurrency": 1})) as pool:
-            missing = {name: why for stage in stages for name, why in load(stage).missing().items()}
+            missing_detectors = {
+                name: why for stage in stages for name, why in load(stage).missing().items()
+            }
     except RetryableError as error:
         return failed(error.message, "give the process more memory, or lower PHOTO_CONCURRENCY")
     if pool.missing_barriers:
@@ -85,10 +87,12 @@ async def check_stages(stages: Sequence[str], settings: WorkSettings) -> Finding
             f"decoders are not fully sandboxed: missing {barriers}",
             "see docs/operations/running.md#sandbox",
         )
-    if missing:
-        reasons = ", ".join(f"{name} ({reason})" for name, reason in missing.items())
-        effect = "; photos with blur_faces cannot finish" if "faces" in missing else ""
-        return _incomplete(f"some detectors are unavailable: {reasons}{effect}", missing)
+    if missing_detectors:
+        reasons = ", ".join(f"{name} ({reason})" for name, reason in missing_detectors.items())
+        effect = "; photos with blur_faces cannot finish" if "faces" in missing_detectors else ""
+        return _detector_warning(
+            f"some detectors are unavailable: {reasons}{effect}", missing_detectors
+        )
     return ok("a child process starts, and its models load")
 
 
@@ -137,10 +141,12 @@ async def check_certificate(settings: SigningSettings) -> Finding:
     return ok(text)
 
 
-def _incomplete(text: str, detectors: Collection[str | None]) -> Finding:
+def _detector_warning(text: str, detectors: Collection[str | None]) -> Finding:
     """Return a warning about missing *detectors*, with the commands that fix it as its remedy."""
-    found = problems(detectors).values()
-    remedies = [problem.remedy for problem in ModelProblem if problem in found and problem.remedy]
+    current_problems = problems(detectors).values()
+    remedies = [
+        problem.remedy for problem in ModelProblem if problem in current_problems and problem.remedy
+    ]
     for command in remedies:  # *text* may name the command too; show it only once
         text = text.replace(f": {command}", "")
     return warning(text, " and ".join(remedies) or "correct PHOTO_OBJECT_MODEL")

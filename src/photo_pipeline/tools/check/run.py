@@ -97,9 +97,11 @@ def _subscriber_checks(roles: Sequence[str], settings: Settings) -> Iterator[tup
         ("notify", "webhooks", partial(check_webhooks, settings.notify)),
         ("archive", "archive", partial(check_archive, settings)),
     ):
-        if name in roles and (missing := load(name).missing_setting(settings)):
-            yield subject, partial(check_missing_setting, name, missing, settings.store)
-        elif name in roles:
+        if name not in roles:
+            continue
+        if setting := load(name).missing_setting(settings):
+            yield subject, partial(check_missing_setting, name, setting, settings.store)
+        else:
             yield subject, check
 
 
@@ -112,18 +114,18 @@ async def run_checks(
     """
     report = CheckReport(as_json=as_json)
     report.settings(list_settings(settings, setting_sources(os.environ)))
-    stop = asyncio.Event()
+    stop_retrying = asyncio.Event()
     if wait_s:
-        asyncio.get_running_loop().call_later(wait_s, stop.set)
+        asyncio.get_running_loop().call_later(wait_s, stop_retrying.set)
     else:
-        stop.set()
-    running = {
-        subject: asyncio.create_task(_retry(check, stop, partial(report.waiting, subject)))
+        stop_retrying.set()
+    tasks = {
+        subject: asyncio.create_task(_retry(check, stop_retrying, partial(report.waiting, subject)))
         for subject, check in checks(roles, settings)
     }
-    for subject, task in running.items():
+    for subject, task in tasks.items():
         report.finding(subject, await task)
-    if running["MongoDB"].result().verdict is not Severity.FAILED:
+    if tasks["MongoDB"].result().verdict is not Severity.FAILED:
         for subject, finding in (await running_findings(settings.store)).items():
             report.finding(subject, finding)
     return report.finish(roles)
@@ -133,12 +135,7 @@ async def _retry(check: Check, stop: asyncio.Event, on_wait: Callable[[Finding],
     """Repeat *check* until it succeeds or *stop* is set; report each new reason to wait."""
     reported = None
     while True:
-        try:
-            finding = await check()
-        except SetupError as error:  # its message includes the remedy
-            finding = failed("; ".join(error.message.splitlines()), "", lasting=True)
-        except Exception as error:  # noqa: BLE001  # the other checks continue
-            finding = failed(f"{type(error).__name__}: {error}", "report this as a bug")
+        finding = await _run_once(check)
         if finding.verdict is not Severity.FAILED:
             return finding
         if finding.lasting:
@@ -148,3 +145,13 @@ async def _retry(check: Check, stop: asyncio.Event, on_wait: Callable[[Finding],
             reported = finding
         if await wait_for_stop(stop, RETRY_INTERVAL_S):
             return finding
+
+
+async def _run_once(check: Check) -> Finding:
+    """Return the finding of *check*; an exception becomes a failed finding."""
+    try:
+        return await check()
+    except SetupError as error:  # its message includes the remedy
+        return failed("; ".join(error.message.splitlines()), "", lasting=True)
+    except Exception as error:  # noqa: BLE001  # the other checks continue
+        return failed(f"{type(error).__name__}: {error}", "report this as a bug")

@@ -94,42 +94,43 @@ async def check_rabbitmq(settings: BrokerSettings, *, optional: bool = False) ->
         retry_delays_s=settings.retry_delays_s,
         subscribers=installed_subscribers(settings),
     )
-    states: list[BrokerState] = []
-    errors: dict[str, _Remedy] = {}
+    reachable_nodes: list[BrokerState] = []
+    remedy_by_error: dict[str, _Remedy] = {}
     for url in each_host(settings.amqp_url):
         try:
-            states.append(await inspect_broker(url, topology))
+            reachable_nodes.append(await inspect_broker(url, topology))
         except BrokerUnavailableError as error:
-            errors[f"{hosts_of(url)}: {error.message}"] = _rabbitmq_remedy(error)
-    first_remedy = next((each.text for each in errors.values()), "")
-    if not states and optional:
-        return warning(f"{'; '.join(errors)}; uploads are accepted but not processed", first_remedy)
-    if not states:
-        lasting = all(each.lasting for each in errors.values())
-        return failed("; ".join(errors), first_remedy, lasting=lasting)
-    state = states[0]
+            remedy_by_error[f"{hosts_of(url)}: {error.message}"] = _rabbitmq_remedy(error)
+    error_text = "; ".join(remedy_by_error)
+    first_remedy = next((each.text for each in remedy_by_error.values()), "")
+    if not reachable_nodes and optional:
+        return warning(f"{error_text}; uploads are accepted but not processed", first_remedy)
+    if not reachable_nodes:
+        lasting = all(each.lasting for each in remedy_by_error.values())
+        return failed(error_text, first_remedy, lasting=lasting)
+    state = reachable_nodes[0]
     text = f"{state.version} at {hosts_of(settings.amqp_url)}"
     text += "; the roles will declare the queues" if state.missing else "; the queues exist"
-    if errors:
-        return warning(f"{text}; but {'; '.join(errors)}", first_remedy)
+    if remedy_by_error:
+        return warning(f"{text}; but {error_text}", first_remedy)
     return _check_version(state.version, SUPPORTED_RABBITMQ, text)
 
 
 async def check_mongodb(settings: StoreSettings) -> Finding:
-    where = hosts_of(settings.mongo_url)
+    hosts = hosts_of(settings.mongo_url)
     try:
         async with open_database(settings.mongo_url) as database:
             state = await inspect_database(database)
-            measured = await measure_skew(database)
+            skew_range = await measure_skew(database)
     except StoreUnavailableError as error:
         reason = error.message.removeprefix("MongoDB: ")
         remedy = _mongodb_remedy(error)
         mentions_host = re.match(r"\S+:\d+: ", reason)
-        text = reason if mentions_host else f"{where}: {reason}"
+        text = reason if mentions_host else f"{hosts}: {reason}"
         return failed(text, remedy.text, lasting=remedy.lasting)
     kind = f"replica set {state.replica_set}" if state.replica_set else "a single server"
-    skew_s = measured.nearest(0)  # a slow response is no skew
-    text = f"{state.version} at {where}, {kind}; clock skew {abs(skew_s):.1f} s"
+    skew_s = skew_range.nearest(0)  # the smallest possible skew: a slow response is no skew
+    text = f"{state.version} at {hosts}, {kind}; clock skew {abs(skew_s):.1f} s"
     if abs(skew_s) > MAX_SKEW_S:
         direction = "ahead" if skew_s > 0 else "behind"
         advice = "synchronize the clocks of this machine and of MongoDB's machines with NTP"

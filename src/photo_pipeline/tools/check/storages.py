@@ -1,5 +1,6 @@
 """Check the photo storage and the archive."""
 
+from contextlib import suppress
 from datetime import timedelta
 from typing import Final
 
@@ -15,6 +16,7 @@ from photo_pipeline.roles.storages import storage_identity
 from photo_pipeline.settings import Settings, StoreSettings
 from photo_pipeline.storage.backends import open_blobs, open_picture_links
 from photo_pipeline.storage.blobs import MAX_DISK_BYTES, Blobs, archived_original_key
+from photo_pipeline.storage.identity.comparison import Mismatch
 from photo_pipeline.storage.identity.confirmed_blobs import require_room
 from photo_pipeline.storage.identity.purpose import ARCHIVE, PHOTOS, Purpose
 from photo_pipeline.storage.mongo.client import open_database
@@ -75,28 +77,22 @@ async def _examine(
 
     Set *erases* if the service deletes photos from this storage.
     """
-    compared = True
+    was_compared = False
     blobs = open_blobs(url)
     try:
-        try:
-            async with open_database(store.mongo_url) as database:
-                identity = storage_identity(url, purpose, database)
-                problem = await identity.find_problem(may_claim=False)
-                if not problem:
-                    problem = await identity.find_restore()
-                if problem:
-                    return failed(problem.reason, problem.remedy), 0
-        except StoreUnavailableError:
-            compared = False
+        with suppress(StoreUnavailableError):
+            if mismatch := await _find_mismatch(url, purpose, store):
+                return failed(mismatch.reason, mismatch.remedy), 0
+            was_compared = True
         free_bytes = await _try_to_write(blobs)
         why_versions_remain = await blobs.why_deleted_remain() if erases else None
     except BlobUnavailableError as error:
-        full = isinstance(error, StorageFullError)
-        remedy = "free up space" if full else _remedy(variable, url)
+        is_full = isinstance(error, StorageFullError)
+        remedy = "free up space" if is_full else _remedy(variable, url)
         return failed(f"{url}: {error.message}", remedy), 0
-    free = "" if free_bytes > MAX_DISK_BYTES else f", {free_bytes / GB:,.0f} GB free"
-    text = f"{url}: writable{free}"
-    if not compared:  # no role uses a storage before it is known to belong to the database
+    space_text = "" if free_bytes > MAX_DISK_BYTES else f", {free_bytes / GB:,.0f} GB free"
+    text = f"{url}: writable{space_text}"
+    if not was_compared:  # no role uses a storage before it is known to belong to the database
         return failed(f"{text}; not compared with the database", "fix MongoDB first"), free_bytes
     if why_versions_remain:
         finding = warning(
@@ -105,6 +101,13 @@ async def _examine(
         )
         return finding, free_bytes
     return ok(text), free_bytes
+
+
+async def _find_mismatch(url: str, purpose: Purpose, store: StoreSettings) -> Mismatch | None:
+    """Return why the storage at *url* does not match the database, without changing either."""
+    async with open_database(store.mongo_url) as database:
+        identity = storage_identity(url, purpose, database)
+        return await identity.find_problem(may_claim=False) or await identity.find_restore()
 
 
 async def _try_to_write(blobs: Blobs) -> int:

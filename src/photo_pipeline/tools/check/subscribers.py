@@ -62,10 +62,11 @@ async def check_purges(settings: NotifySettings) -> Finding:
 
 async def _resolve(url: str) -> list[str]:
     parts = urlsplit(url)
-    found = await asyncio.get_running_loop().getaddrinfo(
+    address_infos = await asyncio.get_running_loop().getaddrinfo(
         parts.hostname, parts.port, type=socket.SOCK_STREAM
     )
-    return list(dict.fromkeys(str(address[0]) for *_, address in found))
+    ip_addresses = (str(socket_address[0]) for *_, socket_address in address_infos)
+    return list(dict.fromkeys(ip_addresses))
 
 
 async def check_missing_setting(subscriber: str, setting: str, store: StoreSettings) -> Finding:

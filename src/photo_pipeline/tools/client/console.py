@@ -63,6 +63,16 @@ def fits(console: Console, table: Table, *, wrapped: bool = False) -> bool:
 
 def stacked_table(console: Console, lines: Sequence[Line]) -> Table:
     """Return a table whose first line is the header; a narrow terminal stacks each cell group."""
+    table = _flat_table(console, lines)
+    can_stack = any(len(group) != 1 for group in lines[0])
+    if not can_stack or not console.is_terminal or fits(console, table):
+        return table
+    first_column_width = max(_ID_WIDTH, console.width - _OTHER_WIDTH)
+    return _flat_table(console, [_stacked(line, first_column_width) for line in lines])
+
+
+def _flat_table(console: Console, lines: Sequence[Line]) -> Table:
+    """Return a table with a column for each cell, regardless of the groups."""
     edges = box.SIMPLE_HEAD if console.is_terminal else None
     gap = 1 if console.is_terminal else 2
     table = Table(box=edges, padding=(0, gap, 0, 0), pad_edge=False)
@@ -72,12 +82,7 @@ def stacked_table(console: Console, lines: Sequence[Line]) -> Table:
         table.add_column(title, no_wrap=number == 0, overflow="fold")
     for row in rows:
         table.add_row(*chain.from_iterable(row))
-    is_stacked = all(len(group) == 1 for group in header)
-    if is_stacked or not console.is_terminal or fits(console, table):
-        return table
-    # The table is too wide, so build it again with one column for each group of cells.
-    width = max(_ID_WIDTH, console.width - _OTHER_WIDTH)
-    return stacked_table(console, [_stacked(line, width) for line in lines])
+    return table
 
 
 def print_table(console: Console, *rows: Sequence[Sequence[str]]) -> None:

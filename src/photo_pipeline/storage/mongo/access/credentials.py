@@ -127,7 +127,8 @@ class MongoUploadUrls:
 
     async def ensure_indexes(self) -> None:
         await client.expire(self._collection, "expires_at", EXPIRED_URL_RETENTION)
-        by_owner = IndexModel("owner", partialFilterExpression={"owner": {"$gt": ""}})
+        has_owner = {"owner": {"$gt": ""}}
+        by_owner = IndexModel("owner", partialFilterExpression=has_owner)
         await client.create_indexes(self._collection, [by_owner])
 
     async def add(self, upload_url: StoredUploadUrl) -> None:

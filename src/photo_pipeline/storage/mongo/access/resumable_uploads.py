@@ -71,8 +71,9 @@ class MongoResumableUploads:
 
     async def find(self, upload_id: str, holder: str | None) -> ResumableUpload | None:
         """Return an upload that has not ended. Without a *holder*, it may be anybody's."""
-        held = _held_by({"$ne": None} if holder is None else holder)
-        found = await client.find_one(self._uploads, {"_id": upload_id, **held})
+        anybody: Document = {"$ne": None}
+        ongoing = _held_by(anybody if holder is None else holder)
+        found = await client.find_one(self._uploads, {"_id": upload_id, **ongoing})
         return ResumableUpload.model_validate(found) if found else None
 
     async def unfinished(self, holder: str) -> int:
@@ -108,7 +109,8 @@ class MongoResumableUploads:
         All other changes require that the writer is still the same.
         """
         unchanged = {"_id": upload.id, "parts": upload.parts, "finished": False}
-        if not values.get("writer"):
+        takes_over = bool(values.get("writer"))
+        if not takes_over:
             unchanged["writer"] = upload.writer
         unchanged |= _held_by(upload.holder)
         return await client.update_one(self._uploads, unchanged, {"$set": values})
@@ -120,9 +122,9 @@ class MongoResumableUploads:
     async def discard(self, upload_id: str, blobs: Blobs) -> None:
         """Remove an upload, its hold and its parts. ``reconcile`` completes a partial removal."""
         with client.mongo_errors():
-            if found := await self._uploads.find_one_and_update({"_id": upload_id}, end_upload()):
-                await self.release(upload_id, found["owner"])
-                await asyncio.gather(*map(blobs.delete, found["parts"]))
+            if upload := await self._uploads.find_one_and_update({"_id": upload_id}, end_upload()):
+                await self.release(upload_id, upload["owner"])
+                await asyncio.gather(*map(blobs.delete, upload["parts"]))
                 await self._uploads.delete_one({"_id": upload_id})
 
     async def discard_expired(self, blobs: Blobs, stop: asyncio.Event) -> int:
@@ -147,8 +149,8 @@ def _held_by(holder: str | Document | None) -> Document:
 
 def _idle() -> Document:
     """Return the filter for unfinished uploads that have received nothing for IDLE_AFTER_S."""
-    since = utc_now() - timedelta(seconds=IDLE_AFTER_S)
+    cutoff = utc_now() - timedelta(seconds=IDLE_AFTER_S)
     # Release 0.4.0 stores no ``active_at``, so its uploads are idle from their creation.
     # Their creation time is ``expires_at`` minus UPLOAD_LIFETIME.
-    created_before = {"active_at": None, "expires_at": {"$lte": since + UPLOAD_LIFETIME}}
-    return {"finished": False, "$or": [{"active_at": {"$lte": since}}, created_before]}
+    idle_since_creation = {"active_at": None, "expires_at": {"$lte": cutoff + UPLOAD_LIFETIME}}
+    return {"finished": False, "$or": [{"active_at": {"$lte": cutoff}}, idle_since_creation]}

@@ -102,53 +102,27 @@ class MongoDeadLetters:
         """
         matching = _filter(selection)
         limit = estimates.EXACT_UP_TO
-        # Group the newest cases by fingerprint and uploader, and then by fingerprint alone.
-        pipeline: list[Document] = [
-            {"$match": matching},
-            {"$sort": dict(_NEWEST)},
-            {"$limit": limit},
-            {
-                "$group": {
-                    "_id": {"fingerprint": "$fingerprint", "by": "$photo.uploaded_by"},
-                    "count": {"$sum": 1},
-                    "first": {"$min": "$died_at"},
-                    "last": {"$max": "$died_at"},
-                    "latest": {"$max": {"at": "$filed_at", "id": "$_id"}},
-                }
-            },
-            {
-                "$group": {
-                    "_id": "$_id.fingerprint",
-                    "count": {"$sum": "$count"},
-                    "first": {"$min": "$first"},
-                    "last": {"$max": "$last"},
-                    "latest": {"$max": "$latest"},
-                    "uploaders": {"$push": {"name": "$_id.by", "count": "$count"}},
-                }
-            },
-            {"$sort": {"count": DESCENDING, "last": DESCENDING, "_id": ASCENDING}},
-            {"$limit": GROUPS},
-        ]
+        pipeline = _grouping_pipeline(matching, limit)
         with client.mongo_errors():
-            found = await self._collection.aggregate(pipeline).to_list(GROUPS)
-            counted_all = len(found) < GROUPS and sum(group["count"] for group in found) < limit
+            groups = await self._collection.aggregate(pipeline).to_list(GROUPS)
+            counted_all = len(groups) < GROUPS and sum(group["count"] for group in groups) < limit
             exceeds_limit = False
             if not counted_all:  # look for one more case beyond the limit
                 beyond_limit = await self._collection.count_documents(matching, skip=limit, limit=1)
                 exceeds_limit = beyond_limit > 0
-            latest_ids = [group["latest"]["id"] for group in found]
+            latest_ids = [group["latest"]["id"] for group in groups]
             cursor = self._collection.find({"_id": {"$in": latest_ids}})
             case_by_id = {each["_id"]: _case(each) async for each in cursor}
         return [
             CaseGroup(
                 fingerprint=group["_id"],
                 count=Estimate(group["count"]) if exceeds_limit else group["count"],
-                first_died_at=group["first"],
-                last_died_at=group["last"],
+                first_died_at=group["first_died_at"],
+                last_died_at=group["last_died_at"],
                 latest=case_by_id[group["latest"]["id"]],
                 uploaders=_counts(group["uploaders"]),
             )
-            for group in found
+            for group in groups
             if group["latest"]["id"] in case_by_id  # unless that case was removed in the meantime
         ]
 
@@ -199,9 +173,40 @@ class MongoDeadLetters:
 
     async def photo_ids(self) -> AsyncIterator[list[str]]:
         """Yield the photo ids of the cases that are not erased, in batches."""
-        intact = {"photo_id": {"$gt": ""}, "erased_at": None}
+        any_id = {"$gt": ""}
+        intact = {"photo_id": any_id, "erased_at": None}
         async for page in read_pages(self._collection, intact, _OLDEST, ["photo_id"], size=_BATCH):
             yield [document["photo_id"] for document in page]
+
+
+def _grouping_pipeline(matching: Document, limit: int) -> list[Document]:
+    """Group the newest *limit* cases by fingerprint and uploader, and then by fingerprint alone."""
+    return [
+        {"$match": matching},
+        {"$sort": dict(_NEWEST)},
+        {"$limit": limit},
+        {
+            "$group": {
+                "_id": {"fingerprint": "$fingerprint", "by": "$photo.uploaded_by"},
+                "count": {"$sum": 1},
+                "first_died_at": {"$min": "$died_at"},
+                "last_died_at": {"$max": "$died_at"},
+                "latest": {"$max": {"at": "$filed_at", "id": "$_id"}},
+            }
+        },
+        {
+            "$group": {
+                "_id": "$_id.fingerprint",
+                "count": {"$sum": "$count"},
+                "first_died_at": {"$min": "$first_died_at"},
+                "last_died_at": {"$max": "$last_died_at"},
+                "latest": {"$max": "$latest"},
+                "uploaders": {"$push": {"name": "$_id.by", "count": "$count"}},
+            }
+        },
+        {"$sort": {"count": DESCENDING, "last_died_at": DESCENDING, "_id": ASCENDING}},
+        {"$limit": GROUPS},
+    ]
 
 
 def _counts(uploaders: Sequence[Document]) -> Mapping[str | None, int]:

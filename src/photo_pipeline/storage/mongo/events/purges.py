@@ -83,9 +83,11 @@ class MongoPurges:
 
     async def owe(self, photo_id: str, at: datetime) -> None:
         """Record a purge for a change at the time *at*, unless a purge already covers it."""
-        missing = {"_id": photo_id, "purge.at": {"$not": {"$gte": at}}}
+        not_covered = {"_id": photo_id, "purge.at": {"$not": {"$gte": at}}}
         with client.mongo_errors():
-            await self._photos.update_one(missing, {"$set": owing_purge(at, PurgeCause.TAKEDOWN)})
+            await self._photos.update_one(
+                not_covered, {"$set": owing_purge(at, PurgeCause.TAKEDOWN)}
+            )
 
     async def lead(self, process: str, for_s: float, errors: Mapping[str, str]) -> bool:
         """Take or renew the lease on sending purges; return False if another process holds it.
@@ -102,16 +104,16 @@ class MongoPurges:
 
     async def assign(self, caches: Sequence[str], *, reassign: bool) -> None:
         """Assign new purges to *caches*. With *reassign*, also move purges from removed caches."""
-        waiting = [*caches, *map(_repetition, caches)]
+        requests = [*caches, *map(_repetition, caches)]
         unassigned: client.Document = {_WAITING: ALL_CACHES}
         if reassign:  # include the purges that wait for a removed cache
-            waits_for_other_cache = {_WAITING: {"$elemMatch": {"$nin": waiting}}}
+            waits_for_other_cache = {_WAITING: {"$elemMatch": {"$nin": requests}}}
             unassigned = {"$and": [_OWED, waits_for_other_cache]}
-        while found := await self._find(unassigned, _ASSIGN_BATCH, order=None):
-            these = {"_id": {"$in": [purge.photo_id for purge in found]}}
+        while purges := await self._find(unassigned, _ASSIGN_BATCH, order=None):
+            by_id = {"_id": {"$in": [purge.photo_id for purge in purges]}}
             with client.mongo_errors():
-                await self._photos.update_many(these, {"$set": {_WAITING: waiting}})
-            if len(found) < _ASSIGN_BATCH:
+                await self._photos.update_many(by_id, {"$set": {_WAITING: requests}})
+            if len(purges) < _ASSIGN_BATCH:
                 break
 
     async def due(self, cache: str, repeat_before: datetime, limit: int) -> list[OwedPurge]:

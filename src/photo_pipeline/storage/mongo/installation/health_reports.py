@@ -40,12 +40,15 @@ class MongoHealthReports:
 
     async def failed_checks(self) -> list[FailedCheck]:
         """Return each check that fails in any process, with the first process's reason."""
-        current = {**_REPORTS, "expires_at": {"$gt": utc_now()}}
+        unexpired = {**_REPORTS, "expires_at": {"$gt": utc_now()}}
         with mongo_errors():
-            reports = await self._collection.find(current).sort("_id").to_list(None)
-        found: dict[str, FailedCheck] = {}
+            reports = await self._collection.find(unexpired).sort("_id").to_list(None)
+        checks_by_name: dict[str, FailedCheck] = {}
         for report in reports:
+            process = report["_id"].removeprefix(_PREFIX)
             for failure in report["failures"]:
-                failed = found.setdefault(failure["check"], FailedCheck(**failure, processes=[]))
-                failed.processes.append(report["_id"].removeprefix(_PREFIX))
-        return list(found.values())
+                name = failure["check"]
+                if name not in checks_by_name:
+                    checks_by_name[name] = FailedCheck(**failure, processes=[])
+                checks_by_name[name].processes.append(process)
+        return list(checks_by_name.values())

@@ -105,22 +105,15 @@ class MongoErasures:
         document = photo.model_dump(mode="python", by_alias=True, exclude={"owed_since"})
         document["preset"] = photo.preset.document()
 
-        # Jobs may overlap, so replace only an older erasure. An erasure that the owner requested
-        # is partial: a full erasure always replaces it, and it never replaces a full erasure.
-        older = {"erasure.job": {"$not": {"$gte": erasure.job}}}
-        replaceable: client.Document = {"$or": [older, _BY_OWNER]}
-        if erasure.by_owner:
-            replaceable = {"$or": [{"erasure": None}, older | _BY_OWNER]}
-
         # Earlier releases did not record purges, so purge again if the tombstone has no record.
         fallback_purge = {"$literal": new_purge(photo.updated_at, PurgeCause.TAKEDOWN)}
-        kept = {  # these fields record pending work, so they survive the erasure
+        pending_work = {  # these fields survive the erasure
             "owed_since": "$owed_since",
             "purge": {"$ifNull": ["$purge", fallback_purge]},
             "trash_emptied": "$trash_emptied",  # the archive has yet to see it
         }
-        erased = {"$literal": document | search_fields(document)}
-        replacement = {"$replaceWith": {"$mergeObjects": [erased, kept]}}
+        new_document = {"$literal": document | search_fields(document)}
+        replacement = {"$replaceWith": {"$mergeObjects": [new_document, pending_work]}}
 
         with client.mongo_errors():
             await self._database["idempotency_keys"].delete_many({"photo_id": photo.id})
@@ -132,7 +125,7 @@ class MongoErasures:
                 entries = {"_id": re.compile(f"^{photo.id}")}
                 keep_only_hashes = {"$set": {"label": ERASED, "by": None, "photo_id": None}}
                 await self._database["known_pictures"].update_many(entries, keep_only_hashes)
-            await self._photos.update_one(by_id | replaceable, [replacement])
+            await self._photos.update_one(by_id | _erasable_by(erasure), [replacement])
 
     async def state_of(self, photo_id: str) -> tuple[Erasure | None, str | None]:
         """Return the erasure and the owner of a photo, without reading its whole document."""
@@ -177,3 +170,15 @@ class MongoErasures:
                 # A concurrent upload may have recreated the owner's record before it was refused.
                 await self._database["owners"].delete_one({"_id": photo.owner, **_EMPTY_OWNER})
             await self._photos.update_one({"_id": photo.id}, {"$unset": unset})
+
+
+def _erasable_by(erasure: Erasure) -> client.Document:
+    """Return the filter for the tombstones that *erasure* may overwrite.
+
+    Jobs may overlap, so an erasure replaces only an older one. An erasure that the owner requested
+    is partial: a full erasure always replaces it, and it never replaces a full erasure.
+    """
+    older_or_none = {"erasure.job": {"$not": {"$gte": erasure.job}}}
+    if erasure.by_owner:
+        return {"$or": [{"erasure": None}, older_or_none | _BY_OWNER]}
+    return {"$or": [older_or_none, _BY_OWNER]}

@@ -42,11 +42,11 @@ class FormerLogos:
         if await client.find_one(self._photos, {"owner": owner, **_MAY_DRAW}, ["_id"]):
             return
         with client.mongo_errors():
-            shown = []
+            used_ids = []
             for path in _DRAWN_LOGOS:
                 digests = await self._photos.distinct(path, {"owner": owner})
-                shown += [_logo_id(owner, digest) for digest in digests]
-            unused = {"_id": {"$in": [_id_pattern(owner)], "$nin": shown}}
+                used_ids += [_logo_id(owner, digest) for digest in digests]
+            unused = {"_id": {"$in": [_id_pattern(owner)], "$nin": used_ids}}
             await self._collection.delete_many(unused)
 
     async def erase(self, owner: str) -> None:

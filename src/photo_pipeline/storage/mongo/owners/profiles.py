@@ -64,7 +64,9 @@ class MongoOwners:
 
     async def _replaced_logo(self, owner: str, fields: Mapping[str, Any]) -> bytes | None:
         """Return the owner's logo if *fields* replace or remove it."""
-        stored = await self.get(owner) if "logo" in fields else None
+        if "logo" not in fields:
+            return None
+        stored = await self.get(owner)
         if stored is None or stored.logo == fields["logo"]:
             return None
         return stored.logo

@@ -72,8 +72,8 @@ class OwnerUsage:
     async def create(self, owner: str) -> Document:
         """Return the owner's document; create it first if it is missing."""
         while (document := await self.read(owner)) is None:
-            counted = await self._count(owner)
-            await insert(self._owners, {"_id": owner, "version": 0, **counted})
+            counters = await self._count(owner)
+            await insert(self._owners, {"_id": owner, "version": 0, **counters})
         return document
 
     async def verify(self, document: Document, *, recount_old: bool = False) -> Document:
@@ -86,10 +86,10 @@ class OwnerUsage:
         in_doubt = document["pending"] or not counted_at or has_expired
         if not in_doubt or is_busy(document):
             return document
-        counted = await self._count(document["_id"])
+        new_counters = await self._count(document["_id"])
         unchanged = {"_id": document["_id"], "version": document["version"]}
         with mongo_errors():
-            await self._owners.update_one(unchanged, {"$set": counted, "$inc": {"version": 1}})
+            await self._owners.update_one(unchanged, {"$set": new_counters, "$inc": {"version": 1}})
         return await self.read(document["_id"]) or document
 
     async def invalidate(self) -> None:
@@ -112,15 +112,15 @@ class OwnerUsage:
         owner = StoredOwner.model_validate(document)
         pending_bytes = _pending_bytes(document, photo_id)
         upload_ids = pending_bytes.keys() & owner.reserved.keys()
-        idle = await self._uploads.find_idle(upload_ids) if upload_ids else []
-        displaced = []
+        idle_ids = await self._uploads.find_idle(upload_ids) if upload_ids else []
+        ids_to_end = []
         while refusal := owner.refusal(change.bytes, _total(pending_bytes), change.photos):
-            if not idle:
+            if not idle_ids:
                 raise refusal
-            upload_id = idle.pop(0)
-            displaced.append(upload_id)
+            upload_id = idle_ids.pop(0)
+            ids_to_end.append(upload_id)
             del pending_bytes[upload_id]
-        return displaced
+        return ids_to_end
 
     async def _make_room(self, document: Document, change: Usage, photo_id: str) -> None:
         """End the idle uploads that are in the way of *change*, or raise QuotaExceededError."""
@@ -169,7 +169,8 @@ class OwnerUsage:
             yield
         except Exception as error:
             # If it is unknown whether MongoDB did the write, leave the entry to cause a recount.
-            if not (isinstance(error, StoreUnavailableError) and error.in_doubt):
+            is_in_doubt = isinstance(error, StoreUnavailableError) and error.in_doubt
+            if not is_in_doubt:
                 await self._settle(owner, entry, change if reservation.applied else None)
             raise
         await self._settle(owner, entry, change if reservation.applied else None)
@@ -183,13 +184,15 @@ class OwnerUsage:
     async def _settle(self, owner: str, entry: Document, applied: Usage | None) -> None:
         """Replace *entry* with the *applied* change. If this fails, a recount corrects it."""
         change = asdict(applied or Usage())
-        counts = {f"usage.{name}": value for name, value in change.items()}
+        increments = {f"usage.{name}": value for name, value in change.items()}
         # A photo counts once, so an applied change also removes concurrent entries for that photo.
-        settled = {"photo": entry["photo"]} if applied else {"id": entry["id"]}
-        update = {"$pull": {"pending": settled, "holds": settled}, "$inc": {"version": 1, **counts}}
+        settled_entries = {"photo": entry["photo"]} if applied else {"id": entry["id"]}
+        removal = {"pending": settled_entries, "holds": settled_entries}
+        update = {"$pull": removal, "$inc": {"version": 1, **increments}}
+        still_pending = {"_id": owner, "pending.id": entry["id"]}
         with suppress(StoreUnavailableError), mongo_errors():
-            found = await self._owners.update_one({"_id": owner, "pending.id": entry["id"]}, update)
-            if applied and not found.matched_count:  # a recount may or may not have seen the write
+            result = await self._owners.update_one(still_pending, update)
+            if applied and not result.matched_count:  # a recount may or may not have seen the write
                 await self._owners.update_one({"_id": owner}, _FORCE_RECOUNT)
 
     async def _count(self, owner: str) -> Document:

@@ -20,20 +20,21 @@ async def distinct_keys(
     # because a shard reads the document of each key.
     if is_sharded(photos):
         at_once = 1
-    found: dict[str, None] = {}  # an ordered set
+    distinct_values: dict[str, None] = {}  # an ordered set
     after: Document = {"$gte": prefix}
     with mongo_errors():
-        while limit is None or len(found) < limit:
-            values = await _keys(photos, field, after, at_once)
-            is_last = len(values) < at_once
-            if values and is_sharded(photos):
-                values = [await _first_of_all(photos, field, after, min(values))]
-                is_last = False  # other shards may have more values
-            found |= dict.fromkeys(value for value in values if value.startswith(prefix))
-            if is_last or not values[-1].startswith(prefix):
+        while limit is None or len(distinct_values) < limit:
+            page = await _keys(photos, field, after, at_once)
+            is_last_page = len(page) < at_once
+            if page and is_sharded(photos):
+                lowest_value = await _first_of_all(photos, field, after, min(page))
+                page = [lowest_value]
+                is_last_page = False  # other shards may have more values
+            distinct_values |= dict.fromkeys(value for value in page if value.startswith(prefix))
+            if is_last_page or not page[-1].startswith(prefix):
                 break
-            after = {"$gt": values[-1]}
-    return list(found)[:limit]
+            after = {"$gt": page[-1]}
+    return list(distinct_values)[:limit]
 
 
 async def _keys(photos: Collection, field: str, condition: Document, limit: int) -> list[str]:

@@ -47,23 +47,23 @@ async def upload_horizon(
     # A term has a horizon only if its index is sorted like the query. A query with search keys
     # (such as words) sorts by SHORT_SORT_KEY, which only the index of those keys contains.
     if has_keys(matching):
-        ordered = [term for term in terms if has_keys({"$and": [term]})]
+        ordered_terms = [term for term in terms if has_keys({"$and": [term]})]
     else:
-        ordered = [term for term in terms if term.keys() <= _IN_UPLOAD_ORDER]
-    unordered = [term for term in terms if term not in ordered]
-    if await _any_rare(photos, unordered):
+        ordered_terms = [term for term in terms if term.keys() <= _IN_UPLOAD_ORDER]
+    other_terms = [term for term in terms if term not in ordered_terms]
+    if await _any_rare(photos, other_terms):
         return None
     direction = ASCENDING if oldest_first else DESCENDING
     times = await asyncio.gather(
-        *(_horizon_time(photos, term, bounds, direction) for term in ordered)
+        *(_horizon_time(photos, term, bounds, direction) for term in ordered_terms)
     )
     if None in times:  # a term has few enough photos, or its index is not built yet
         return None
     farthest = max if oldest_first else min  # the rarest term reaches farthest
-    time = farthest(filter(None, times))
+    hex_time = farthest(filter(None, times))
     # Build a UUID from the time alone, because the real id may be that of another owner's photo.
     rest_of_id = "ffff-ffff-ffffffffffff" if oldest_first else "0000-0000-000000000000"
-    return f"{time[:8]}-{time[8:]}-{rest_of_id}"
+    return f"{hex_time[:8]}-{hex_time[8:]}-{rest_of_id}"
 
 
 def up_to(bounds: Document, horizon: str, *, oldest_first: bool) -> Document:
@@ -78,21 +78,21 @@ async def taken_horizon(
 ) -> TakenKey | None:
     """Return the position at which a search by date taken stops, or None if it need not stop."""
     indexed_fields = {"owner", "status", TAKEN_AT}
-    indexed = {name: wanted for name, wanted in matching.items() if name in indexed_fields}
-    others = [term for term in _terms(matching) if not term.keys() <= indexed.keys()]
+    index_query = {name: value for name, value in matching.items() if name in indexed_fields}
+    other_terms = [term for term in _terms(matching) if not term.keys() <= index_query.keys()]
     if bounds:
-        others.append({"_id": bounds})
-    index_suffices = indexed == matching and not bounds
-    if index_suffices or await _any_rare(photos, others):
+        other_terms.append({"_id": bounds})
+    index_suffices = index_query == matching and not bounds
+    if index_suffices or await _any_rare(photos, other_terms):
         return None
-    index = "by_owner_taken" if "owner" in indexed else "by_taken"
-    for query, order in taken_ranges(indexed, after):
-        if last := await _last_candidate(photos, query, order, index):
+    index = "by_owner_taken" if "owner" in index_query else "by_taken"
+    for query, order in taken_ranges(index_query, after):
+        if candidate := await _last_candidate(photos, query, order, index):
             sort_field, _ = order[0]
             if sort_field == TAKEN_AT:  # stop before this time; the next page begins with it
-                return TakenKey(last[TAKEN_AT])
+                return TakenKey(candidate[TAKEN_AT])
             # This range is sorted by id, because its photos have the same time, or no time.
-            return TakenKey(query[TAKEN_AT] or "", last["_id"])
+            return TakenKey(query[TAKEN_AT] or "", candidate["_id"])
     return None
 
 
@@ -125,15 +125,16 @@ async def _horizon_time(
 ) -> str | None:
     """Return the time, in hex, at which *term* reaches MAX_CANDIDATES photos, or None."""
     # A photo's sort key is its id, or ``listed_as`` for a direct upload, so search both indexes.
-    ranges = {"_id": bounds, "listed_as": {"$gt": "", **bounds}}
+    is_set: Document = {"$gt": ""}
+    ranges = {"_id": bounds, "listed_as": {**is_set, **bounds}}
     if KEYS in term:
         ranges = {SHORT_SORT_KEY: shortened(bounds)}
     times = []
-    for field, within in ranges.items():
+    for field, field_bounds in ranges.items():
         index = [*((name, ASCENDING) for name in term), (field, DESCENDING)]
-        query = {**term, field: within} if within else term
-        if last := await _last_candidate(photos, query, [(field, direction)], index):
-            hex_digits = str(last[field]).replace("-", "")
+        query = {**term, field: field_bounds} if field_bounds else term
+        if candidate := await _last_candidate(photos, query, [(field, direction)], index):
+            hex_digits = str(candidate[field]).replace("-", "")
             times.append(hex_digits[:_TIME_DIGITS])
     nearest = min if direction == ASCENDING else max
     return nearest(times, default=None)

@@ -28,8 +28,11 @@ async def near_ids(
     """
     candidates = {"found.bands": {"$in": list(bands)}}
     with mongo_errors():
-        count = await photos.count_documents(candidates, limit=MAX_COMPARED) if bounded else 0
-        if count < MAX_COMPARED:
+        has_too_many = False
+        if bounded:
+            count = await photos.count_documents(candidates, limit=MAX_COMPARED)
+            has_too_many = count >= MAX_COMPARED
+        if not has_too_many:
             return _ranked(await _distances(photos, hash_, candidates))
         limit = MAX_COMPARED // (2 * BANDS)  # for each band, above and below the hash
         searches = []
@@ -38,8 +41,8 @@ async def near_ids(
                 neighbours = {"found.bands": band, _HASH: {comparison: hash_}}
                 searches.append(_distances(photos, hash_, neighbours, order, limit))
         distances: dict[str, int] = {}
-        for found in await asyncio.gather(*searches):
-            distances |= found
+        for band_distances in await asyncio.gather(*searches):
+            distances |= band_distances
     return Incomplete(_ranked(distances))
 
 
@@ -48,9 +51,9 @@ async def _distances(
 ) -> dict[str, int]:
     """Return the Hamming distance of each similar photo in *query*, reading only the index."""
     sort = [(_HASH, order)] if order else None
-    found = photos.find(query, [_HASH], sort=sort, limit=limit, batch_size=_BATCH)
+    cursor = photos.find(query, [_HASH], sort=sort, limit=limit, batch_size=_BATCH)
     distances = {}
-    async for other in found:
+    async for other in cursor:
         distance = hamming(other["found"]["hash"], hash_)
         if distance <= NEAR:
             distances[other["_id"]] = distance

@@ -74,32 +74,32 @@ class MongoPhotoCounts:
         if capped := [status for status in statuses if counts[status] == limit]:
             # Divide the uncounted photos among these statuses, by their shares in a sample.
             # Usually only "done" reaches the limit, and then no sample is needed.
-            counted = sum(count for count in counts.values() if count < limit)
-            rest = await self._library.size(owners) - counted
+            exact_total = sum(count for count in counts.values() if count < limit)
+            capped_total = await self._library.size(owners) - exact_total
             sample = await self._library.sample(owners) if len(capped) > 1 else ()
             shares = Counter(capped)  # start at 1, so that no share is zero
             shares.update(photo["status"] for photo in sample if photo["status"] in capped)
             for status in capped:
-                estimate = rest * shares[status] // shares.total()
+                estimate = capped_total * shares[status] // shares.total()
                 counts[status] = Estimate(max(limit, estimate))
         return {status: counts[status] for status in NOT_DELETED}
 
     async def between(self, begin: str, end: str) -> int | None:
-        wanted = {"status": {"$in": list(NOT_DELETED)}}
-        return await _in_time(self._order.count_between(wanted, begin, end))
+        not_deleted = {"status": {"$in": list(NOT_DELETED)}}
+        return await _in_time(self._order.count_between(not_deleted, begin, end))
 
     async def selected(self, selection: Selection) -> int | None:
         matching = await query_for(selection, self._collection)
         bounds = page_bounds(selection)
-        without: Document | None = None
+        deleted_matches: Document | None = None
         has_search_terms = "$and" in matching
         if selection.statuses == NOT_DELETED and has_search_terms:
             # The index of the search keys lacks the status. So count photos of any status, and
             # subtract the few deleted photos, which is ten times faster than reading all others.
             if not selection.tags:  # a deleted photo has no tags
-                without = {**matching, "status": PhotoStatus.DELETED}
+                deleted_matches = {**matching, "status": PhotoStatus.DELETED}
             del matching["status"]
-        return await _in_time(self._difference(matching, without, bounds))
+        return await _in_time(self._difference(matching, deleted_matches, bounds))
 
     async def _difference(
         self, matching: Document, without: Document | None, bounds: Document
@@ -130,17 +130,18 @@ class MongoPhotoCounts:
             owners,
             matched_by=lambda photo: [(photo.get("batch", ""), photo["status"])],
         )
-        found: dict[str, dict[PhotoStatus, int]] = {batch: {} for batch in batches}
-        for (batch, status), photos in counts.items():
-            if photos:
-                found[batch][status] = photos
-        return found
+        counts_by_batch: dict[str, dict[PhotoStatus, int]] = {batch: {} for batch in batches}
+        for (batch, status), count in counts.items():
+            if count:
+                counts_by_batch[batch][status] = count
+        return counts_by_batch
 
     async def first_of_batches(self, owners: tuple[str, ...]) -> Mapping[str, str]:
-        first: dict[str, str] = {}
+        first_ids: dict[str, str] = {}
+        any_batch = {"$gt": ""}
         for owner in owners:  # one by one, so that MongoDB reads one index key for each batch
             pipeline: list[Document] = [
-                {"$match": {"owner": owner, "batch": {"$gt": ""}}},
+                {"$match": {"owner": owner, "batch": any_batch}},
                 {"$sort": {"batch": 1, "_id": 1}},
                 {"$group": {"_id": "$batch", "photo": {"$first": "$_id"}}},
             ]
@@ -148,8 +149,8 @@ class MongoPhotoCounts:
                 async for each in self._collection.aggregate(pipeline):
                     batch = each["_id"]
                     photo_id = each["photo"]
-                    first[batch] = min(photo_id, first.get(batch, photo_id))
-        return first
+                    first_ids[batch] = min(photo_id, first_ids.get(batch, photo_id))
+        return first_ids
 
     async def ended(self, begin: datetime, end: datetime) -> Ended | None:
         between = {"finished_at": {"$gte": begin, "$lt": end}}
@@ -221,17 +222,17 @@ class MongoPhotoCounts:
         """Group the matching photos of *owners*, which is faster than listing all tags."""
         if "\0" in prefix:  # no tag contains NUL, and MongoDB rejects it in a pattern
             return {}
-        wanted = {TAGS: {"$in": [re.compile(f"^{re.escape(prefix)}"), *others]}}
+        has_tag = {TAGS: {"$in": [re.compile(f"^{re.escape(prefix)}"), *others]}}
         pipeline: list[Document] = [
-            {"$match": {**owned_by(owners), **wanted}},
+            {"$match": {**owned_by(owners), **has_tag}},
             {"$unwind": f"${TAGS}"},
-            {"$match": wanted},
+            {"$match": has_tag},
             {"$sortByCount": f"${TAGS}"},
             {"$limit": MAX_TAGS},
         ]
         with mongo_errors():
-            found = await self._collection.aggregate(pipeline).to_list(None)
-        return {each["_id"]: each["count"] for each in found}
+            groups = await self._collection.aggregate(pipeline).to_list(None)
+        return {each["_id"]: each["count"] for each in groups}
 
     async def _count_or_estimate(
         self,
@@ -260,12 +261,15 @@ class MongoPhotoCounts:
         """Count the photos of each query up to *limit*, all in one request."""
         if not queries:
             return {}
-        first, *more = (_counted(query, n, limit) for n, query in enumerate(queries.values()))
-        joined = [{"$unionWith": {"coll": "photos", "pipeline": each}} for each in more]
+        first_pipeline, *other_pipelines = (
+            _counted(query, number, limit) for number, query in enumerate(queries.values())
+        )
+        unions = [{"$unionWith": {"coll": "photos", "pipeline": each}} for each in other_pipelines]
         with mongo_errors():
-            found = await self._for_counting.aggregate([*first, *joined]).to_list(None)
-        photos = {each["query"]: each["photos"] for each in found}  # omits queries without photos
-        return {key: photos.get(number, 0) for number, key in enumerate(queries)}
+            rows = await self._for_counting.aggregate([*first_pipeline, *unions]).to_list(None)
+        # A query without photos has no row.
+        count_by_number = {row["query"]: row["photos"] for row in rows}
+        return {key: count_by_number.get(number, 0) for number, key in enumerate(queries)}
 
 
 def _counted(query: Document, number: int, limit: int | None) -> list[Document]:

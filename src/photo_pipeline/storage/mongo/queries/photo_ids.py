@@ -83,9 +83,9 @@ class MongoPhotoIds:
         has_full_key_list: Document = {f"{KEYS}.{MAX_KEYS}": {"$exists": True}}
         query = {"_id": {"$in": ids}, **has_full_key_list}
         with_long_texts = await find_all(self._collection, query, list(_sources(selection)))
-        wanted = await self._matching(selection, with_long_texts)
-        unwanted = {each["_id"] for each in with_long_texts}.difference(wanted)
-        return [each for each in ids if each not in unwanted]
+        matching_ids = await self._matching(selection, with_long_texts)
+        excluded_ids = {each["_id"] for each in with_long_texts}.difference(matching_ids)
+        return [each for each in ids if each not in excluded_ids]
 
     async def _is_indexed(self, sources: Collection[str]) -> bool:
         """Return whether all photos have the current search keys for the fields *sources*."""
@@ -107,9 +107,9 @@ class MongoPhotoIds:
                 async for page in read_pages(
                     self._collection, query, order, fields, size=size, timeout_s=PAGE_TIMEOUT_S
                 ):
-                    found = [each for each in page if not folders or _is_in(each, folders)]
-                    if found:
-                        yield found
+                    documents = [each for each in page if not folders or _is_in(each, folders)]
+                    if documents:
+                        yield documents
 
     async def _ranges(self, matching: Document, bounds: Document) -> AsyncIterator[Document]:
         """Split *bounds* into ranges of upload time, each short enough for a quick query."""
@@ -144,16 +144,18 @@ def _matches(selection: Selection, keys: set[str], tags: Sequence[str]) -> bool:
     # Words that were read in the picture have a prefix. Without it, they match like other words.
     with_picture_text = {key.removeprefix(picture_key("")) for key in keys}
 
-    def found(word: str, *, picture_text: bool = True) -> bool:
-        searched = with_picture_text if picture_text else keys
+    def contains(word: str, *, picture_text: bool = True) -> bool:
+        searched_keys = with_picture_text if picture_text else keys
         labels = selection.labels.get(word, ())
-        return has_word(word, searched) or any(tag in labels for tag in tags)
+        return has_word(word, searched_keys) or any(tag in labels for tag in tags)
 
     passes_outdated_filter = selection.outdated is None or any(
         preset_key(name) in keys and preset_key(name, version) not in keys
         for name, version in selection.outdated.items()
     )
     has_values = all(not keys.isdisjoint(values) for values in selection.keys)
-    has_words = all(found(word, picture_text=selection.picture_text) for word in selection.words)
-    is_excluded = any(all(map(found, words)) for words in selection.excluded)
-    return passes_outdated_filter and has_values and has_words and not is_excluded
+    has_all_words = all(
+        contains(word, picture_text=selection.picture_text) for word in selection.words
+    )
+    is_excluded = any(all(map(contains, words)) for words in selection.excluded)
+    return passes_outdated_filter and has_values and has_all_words and not is_excluded

@@ -109,8 +109,9 @@ def page_bounds(selection: Selection, cursor: str | None = None) -> Document:
 
 def _in_folders(folders: Sequence[str]) -> Document:
     # "0" is the character after "/", so each range has exactly the paths that begin "<folder>/".
-    below = ({"$gte": f"{each}/", "$lt": f"{each}0"} for each in folders)
-    return {"$or": [{"folder": paths} for paths in (one_or_any(tuple(folders)), *below)]}
+    in_subfolders = [{"folder": {"$gte": f"{each}/", "$lt": f"{each}0"}} for each in folders]
+    directly_inside = {"folder": one_or_any(tuple(folders))}
+    return {"$or": [directly_inside, *in_subfolders]}
 
 
 def _any_of(keys: Sequence[object]) -> object:
@@ -124,24 +125,24 @@ async def _having(word: str, selection: Selection, photos: Collection) -> list[D
     completions = await asyncio.gather(*(_completions(prefix, photos) for prefix in prefixes))
     is_expanded = max(map(len, completions)) <= MAX_COMPLETIONS  # otherwise search by prefix
     singular_or_plural = _as_keys(other_numbers(word), picture_text=selection.picture_text)
-    words = [key for keys in completions for key in keys]
-    words += singular_or_plural
+    exact_keys = [key for keys in completions for key in keys]
+    exact_keys += singular_or_plural
     if is_expanded:
-        text = {KEYS: _any_of(words)}
+        in_text = {KEYS: _any_of(exact_keys)}
     else:
-        text = {KEYS: _any_of([*map(_starting, prefixes), *singular_or_plural])}
+        in_text = {KEYS: _any_of([*map(_starting, prefixes), *singular_or_plural])}
     if not labels:
-        return [text]
-    label = {TAGS: one_or_any(tuple(labels))}
-    if not words:  # no stored text has the word
-        return [label]
-    either = {"$or": [text, label]}
+        return [in_text]
+    has_label = {TAGS: one_or_any(tuple(labels))}
+    if not exact_keys:  # no stored text has the word
+        return [has_label]
+    text_or_label = {"$or": [in_text, has_label]}
     if not is_expanded or len(labels) > MAX_LABELS:
-        return [either]
+        return [text_or_label]
     # The words of labels are search keys too, so the first condition reads all candidates in order
     # from one index. That also finds photos whose texts merely contain a word of a label, and the
     # second condition drops these.
-    return [{KEYS: {"$in": [*words, *_keys_for(labels)]}}, either]
+    return [{KEYS: {"$in": [*exact_keys, *_keys_for(labels)]}}, text_or_label]
 
 
 def _as_keys(words: Sequence[str], *, picture_text: bool = True) -> list[str]:
@@ -184,11 +185,11 @@ def _keys_for(labels: Sequence[str]) -> list[str]:
 
 async def _outdated(versions: Mapping[str, str], photos: Collection) -> object:
     """Return the condition for outdated photos; *versions* has each preset's current version."""
-    others: list[str] = []
+    outdated_keys: list[str] = []
     for name, version in versions.items():
-        current = preset_key(name, version)
-        every = await distinct_keys(
+        current_key = preset_key(name, version)
+        stored_keys = await distinct_keys(
             photos, KEYS, f"{preset_key(name)}:", None, at_once=KEYS_PER_READ
         )
-        others += [key for key in every if key != current]
-    return _any_of(others)
+        outdated_keys += [key for key in stored_keys if key != current_key]
+    return _any_of(outdated_keys)

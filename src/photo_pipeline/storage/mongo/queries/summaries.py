@@ -66,16 +66,16 @@ class Summaries:
         self.database: Database = database.with_options(codec_options=raw)
         self._validate = validate
         self._cache: LRUCache[bytes, Listed] = LRUCache(MAX_KEPT)
-        self._made_for: tuple[PublicUrl, int] | None = None
+        self._cached_url_and_expiry: tuple[PublicUrl, int] | None = None
 
     async def of(self, public_url: PublicUrl, documents: Sequence[Any]) -> list[Listed]:
         """Return the summaries of the readable *documents*."""
         url_and_expiry = public_url, public_url.signer.expiry()
-        if self._made_for != url_and_expiry:  # the URLs in the cached summaries are outdated
-            self._cache.clear()
-            self._made_for = url_and_expiry
-        found = [await self._listed(each.raw, public_url) for each in documents]
-        return [each for each in found if each]
+        if self._cached_url_and_expiry != url_and_expiry:
+            self._cache.clear()  # the URLs in the cached summaries are outdated
+            self._cached_url_and_expiry = url_and_expiry
+        summaries = [await self._listed(each.raw, public_url) for each in documents]
+        return [each for each in summaries if each]
 
     async def _listed(self, encoded: bytes, public_url: PublicUrl) -> Listed | None:
         digest = sha256(encoded).digest()

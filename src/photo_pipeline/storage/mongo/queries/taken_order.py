@@ -39,9 +39,9 @@ async def page_by_taken(
     page: list[Document] = []
     with mongo_errors():
         if after:  # if the previous page ended within a burst, finish that burst first
-            page = await search.as_burst(after.taken_at, [], is_part=True)
-            if page:
-                page = _following(after.id, page)
+            burst = await search.as_burst(after.taken_at, [], may_have_more=True)
+            if burst:
+                page = _following(after.id, burst)
                 after = TakenKey(after.taken_at, "")
         rest = await search.read(after, until, limit - len(page))
         for taken_at, group in groupby(rest, lambda document: document.get(TAKEN_AT) or ""):
@@ -49,7 +49,7 @@ async def page_by_taken(
             # The first and the last second may have more photos outside of this page.
             is_first = after is not None and taken_at == after.taken_at
             is_last = tied[-1] is rest[-1]
-            burst = await search.as_burst(taken_at, tied, is_part=is_first or is_last)
+            burst = await search.as_burst(taken_at, tied, may_have_more=is_first or is_last)
             page += burst or tied
     return page[:limit]
 
@@ -67,28 +67,29 @@ class _TakenSearch:
     ) -> list[Document]:
         documents: list[Document] = []
         for query, order in taken_ranges(self.matching, start, end):
-            if (missing := count - len(documents)) > 0:
-                found = self.photos.find(query, self.fields, sort=order, limit=missing)
-                documents += await found.to_list(missing)
+            if (free_slots := count - len(documents)) > 0:
+                cursor = self.photos.find(query, self.fields, sort=order, limit=free_slots)
+                documents += await cursor.to_list(free_slots)
         return documents
 
     async def as_burst(
-        self, taken_at: str, tied: list[Document], *, is_part: bool
+        self, taken_at: str, tied: list[Document], *, may_have_more: bool
     ) -> list[Document]:
         """Return the photos of one second, the latest first; [] if their ids decide the order.
 
-        *tied* has the photos of that second that were already read. With *is_part*, the second may
-        have more photos, which are then read too.
+        *tied* has the photos of that second that were already read. With *may_have_more*, its other
+        photos are read too.
         """
         if not taken_at or taken_at.endswith("T00:00:00"):  # a day without a time
             return []
-        whole_second = tied
-        if is_part:
-            same = {"status": self.matching["status"], TAKEN_AT: taken_at}
-            whole_second = await self.photos.find(same, ["_id"], limit=MAX_BURST + 1).to_list()
-        if len(whole_second) > MAX_BURST:
+        photo_count = len(tied)
+        if may_have_more:
+            same_second = {"status": self.matching["status"], TAKEN_AT: taken_at}
+            ids = await self.photos.find(same_second, ["_id"], limit=MAX_BURST + 1).to_list()
+            photo_count = len(ids)
+        if photo_count > MAX_BURST:
             return []
-        if len(whole_second) > len(tied):
+        if photo_count > len(tied):
             tied = await self.read(TakenKey(taken_at), TakenKey(taken_at, ""), MAX_BURST)
         if not any(map(_subsecond, tied)):
             return []
@@ -125,7 +126,8 @@ def taken_ranges(
         return
     any_date = {"$gte": "", "$lt": AFTER_PERIOD}
     bounds = matching.get(TAKEN_AT, any_date)  # None if the query asks for undated photos
-    if bounds and (after is None or after.taken_at):  # the cursor is not yet among undated photos
+    is_past_dated_photos = after is not None and not after.taken_at
+    if bounds and not is_past_dated_photos:
         if after is not None:
             # First the remaining photos with the cursor's time, then those with earlier times.
             if bounds["$gte"] <= after.taken_at < bounds["$lt"]:
@@ -136,11 +138,11 @@ def taken_ranges(
             return
         yield {**matching, TAKEN_AT: bounds}, _BY_TIME
     if matching.get(TAKEN_AT) is None:  # no date range excludes the undated photos
-        start = after if after and not after.taken_at else TakenKey(taken_at="")
+        start = after if after and is_past_dated_photos else TakenKey(taken_at="")
         yield {**matching, TAKEN_AT: None, **_ids(start, until)}, _BY_ID
 
 
 def _ids(after: TakenKey, until: TakenKey | None) -> Document:
     """Return the condition for the ids that follow *after* among photos with the same time."""
-    last = {"$gte": until.id} if until and until.taken_at == after.taken_at else {}
-    return {"_id": {"$lt": after.id, **last}}
+    lower_bound = {"$gte": until.id} if until and until.taken_at == after.taken_at else {}
+    return {"_id": {"$lt": after.id, **lower_bound}}

@@ -3,6 +3,9 @@
 An id begins with its time, so sorting by id gives the upload order. Only a direct upload gets its
 id earlier, with its upload URL. Its sort key is the id in its field ``listed_as``, which was made
 when the photo was uploaded.
+
+*Search keys* are unrelated to sort keys: they are the indexed words and values of a photo. Their
+index is ordered by SHORT_SORT_KEY, a short form of the sort key.
 """
 
 from collections.abc import Mapping
@@ -18,6 +21,7 @@ from photo_pipeline.storage.mongo.queries.sharding import for_counting
 
 _ID: Final = "_id"
 _LISTED: Final = "listed_as"
+_IS_SET: Final[Document] = {"$gt": ""}  # matches any id, but no missing field
 
 
 def sort_key_of(document: Mapping[str, Any]) -> str:
@@ -28,13 +32,18 @@ def sort_key_of(document: Mapping[str, Any]) -> str:
 def has_keys(matching: Document) -> bool:
     """Return whether a query asks for exact search keys, whose index is then in upload order.
 
-    A query for a key prefix scans by id instead. That is fast, because many words match the prefix.
+    A query for a prefix scans by id instead. That is fast, because many words match the prefix.
     """
-    wanted = [condition[KEYS] for condition in matching.get("$and", ()) if KEYS in condition]
-    return any(not isinstance(each, dict) or "$in" in each for each in wanted)  # a key, or a list
+    terms = [condition[KEYS] for condition in matching.get("$and", ()) if KEYS in condition]
+    return any(map(_is_value_or_list, terms))
+
+
+def _is_value_or_list(term: object) -> bool:
+    return not isinstance(term, dict) or "$in" in term
 
 
 def shortened(bounds: Document) -> Document:
+    """Convert *bounds* on the sort key into bounds on SHORT_SORT_KEY."""
     return {condition: short_sort_key(sort_key) for condition, sort_key in bounds.items()}
 
 
@@ -61,16 +70,17 @@ class UploadOrder:
         if not await self._is_indexed():
             return await self._sorted(_ID, matching, bounds, limit, fields, direction)
         # Read the direct uploads and the other photos from separate indexes, and merge them.
-        direct_bounds = {"$gt": "", **bounds}  # only direct uploads have the field
-        direct = await self._sorted(_LISTED, matching, direct_bounds, limit, fields, direction)
-        if len(direct) == limit:  # the page cannot reach beyond the last direct upload
+        direct_bounds = {**_IS_SET, **bounds}  # only direct uploads have the field
+        direct_page = await self._sorted(_LISTED, matching, direct_bounds, limit, fields, direction)
+        if len(direct_page) == limit:  # the page cannot reach beyond the last direct upload
             comparison = "$gt" if direction == DESCENDING else "$lt"
-            bounds = {**bounds, comparison: direct[-1][_LISTED]}
-        by_id = {**matching, _LISTED: None}  # also matches a missing field
-        others = await self._sorted(_ID, by_id, bounds, limit, fields, direction)
-        if not direct:
-            return others  # already in order; reading the sort keys would decode raw documents
-        merged = sorted([*direct, *others], key=sort_key_of, reverse=direction == DESCENDING)
+            bounds = {**bounds, comparison: direct_page[-1][_LISTED]}
+        not_direct = {**matching, _LISTED: None}  # also matches a missing field
+        other_page = await self._sorted(_ID, not_direct, bounds, limit, fields, direction)
+        if not direct_page:
+            return other_page  # already in order; reading the sort keys would decode raw documents
+        newest_first = direction == DESCENDING
+        merged = sorted([*direct_page, *other_page], key=sort_key_of, reverse=newest_first)
         return merged[:limit]
 
     @staticmethod
@@ -80,18 +90,19 @@ class UploadOrder:
         Each query comes with the field by which its index sorts.
         """
         if has_keys(matching):
-            limits = {SHORT_SORT_KEY: shortened(bounds)} if bounds else {}
-            return [({**matching, **limits}, SHORT_SORT_KEY)]
+            within_bounds = {SHORT_SORT_KEY: shortened(bounds)} if bounds else {}
+            return [({**matching, **within_bounds}, SHORT_SORT_KEY)]
         if not bounds:
             return [(matching, _ID)]
         direct = {**matching, _LISTED: bounds}
-        return [(direct, _LISTED), ({**matching, _LISTED: None, _ID: bounds}, _ID)]
+        not_direct = {**matching, _LISTED: None, _ID: bounds}
+        return [(direct, _LISTED), (not_direct, _ID)]
 
     async def sort_key(self, cursor: str) -> str:
         """Return the sort key for *cursor*; they differ only if it is a direct upload's id."""
         if not await self._is_indexed():
             return cursor
-        direct = await find_one(self._collection, {_ID: cursor, _LISTED: {"$gt": ""}}, [_LISTED])
+        direct = await find_one(self._collection, {_ID: cursor, _LISTED: _IS_SET}, [_LISTED])
         return sort_key_of(direct) if direct else cursor
 
     async def count_between(self, matching: Document, begin: str, end: str) -> int:
@@ -100,7 +111,7 @@ class UploadOrder:
         count = await self._count({**matching, _ID: between})
         if await self._is_indexed():  # count direct uploads by sort key instead of by id
             count += await self._count({**matching, _LISTED: between})
-            count -= await self._count({**matching, _LISTED: {"$gt": ""}, _ID: between})
+            count -= await self._count({**matching, _LISTED: _IS_SET, _ID: between})
         return count
 
     async def _sorted(

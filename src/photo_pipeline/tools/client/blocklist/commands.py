@@ -52,10 +52,10 @@ async def add_known(
     pictures = await _read_hashes(files)
     has_fingerprints = any("fingerprint" in each for each in pictures)
     chunk_size = MAX_FINGERPRINTS_PER_REQUEST if has_fingerprints else MAX_PICTURES_PER_REQUEST
-    waiting = iter(pictures)
+    unsent_pictures = iter(pictures)
     counts = {"added": 0, "changed": 0}
     async with open_service(url, headers) as service:
-        while chunk := list(islice(waiting, chunk_size)):
+        while chunk := list(islice(unsent_pictures, chunk_size)):
             response = await _add(service, label, chunk)
             counts = {name: number + response[name] for name, number in counts.items()}
     if as_json:
@@ -119,23 +119,31 @@ async def _read_hashes(files: Sequence[Path]) -> list[Hashes]:
 async def remove_known(ids: Sequence[str], url: str, headers: Headers, *, label: str | None) -> int:
     if bool(ids) == bool(label):  # both or neither
         raise SettingsError("select pictures by id, or a whole list with --label")
-    out = standard_output()
-    status = 0
     async with open_service(url, headers) as service:
         if label:
-            removed = 0
-            more = True
-            while more:
-                response = await service.call("DELETE", "known", query={"label": label})
-                removed += response["removed"]
-                more = response["more"]
-            print_message(out, f"{removed:,} removed")
-            return 0 if removed else FAILED
-        for picture_id in ids:
-            try:
-                await service.call("DELETE", "known", picture_id)
-                print_message(out, f"{picture_id}: removed")
-            except RefusedError as error:
-                print_message(standard_error(), f"{picture_id}: {error.message}")
-                status = FAILED
+            return await _remove_by_label(service, label)
+        return await _remove_by_id(service, ids)
+
+
+async def _remove_by_label(service: Client, label: str) -> int:
+    removed_count = 0
+    has_more = True
+    while has_more:  # the service limits how many it removes per request
+        response = await service.call("DELETE", "known", query={"label": label})
+        removed_count += response["removed"]
+        has_more = response["more"]
+    print_message(standard_output(), f"{removed_count:,} removed")
+    return 0 if removed_count else FAILED
+
+
+async def _remove_by_id(service: Client, ids: Sequence[str]) -> int:
+    out = standard_output()
+    status = 0
+    for picture_id in ids:
+        try:
+            await service.call("DELETE", "known", picture_id)
+            print_message(out, f"{picture_id}: removed")
+        except RefusedError as error:
+            print_message(standard_error(), f"{picture_id}: {error.message}")
+            status = FAILED
     return status

@@ -36,7 +36,7 @@ def read_hash_list(path: Path) -> list[Hashes]:
     values. Blank lines, comments, a title and a header are ignored. The hash of a nearly blank
     picture is ignored too, because it would match too many pictures.
     """
-    found: list[Hashes] = []
+    pictures: list[Hashes] = []
     problems: list[str] = []
     # Lines above the first hash may be a title or header. Their problems are collected here, and
     # reported only if the file has no hash at all.
@@ -50,22 +50,28 @@ def read_hash_list(path: Path) -> list[Hashes]:
         position = f"{path.name}, line {number}"
         may_be_heading = not has_seen_hash and len(heading_problems) <= MAX_TITLE_LINES
         if hashes:
-            found += _pictures(hashes)
+            pictures += _pictures(hashes)
             has_seen_hash = True
-        elif problem := _problem(words, line, may_be_heading=may_be_heading):
-            problems.append(f"{position}: {problem}")
-        else:  # the line passes as a heading; record its problem in case no hash follows
-            problem_as_row = _problem(words, line, may_be_heading=False)
-            heading_problems.append(f"{position}: {problem_as_row}")
-        if len(found) > MAX_BLOCKED:
+        elif not may_be_heading or any(map(_HASH_LIKE.fullmatch, words)):
+            problems.append(f"{position}: {_row_problem(words, line)}")
+        elif column := _unsupported_column(words):
+            problems.append(f"{position}: {column} is not supported; use sha256 or dct_hash")
+        else:
+            heading_problems.append(f"{position}: {_row_problem(words, line)}")
+        if len(pictures) > MAX_BLOCKED:
             raise SettingsError(f"{path.name}: more than {MAX_BLOCKED:,} pictures")
     if not has_seen_hash and not problems:
         problems = heading_problems[1:]  # skip the header: a list without rows is valid
     if problems:
-        more = len(problems) - MAX_LISTED
-        also = [f"{path.name}: {more} more invalid lines"] if more > 0 else []
-        raise SettingsError("\n".join((*problems[:MAX_LISTED], *also, "nothing was added")))
-    return found
+        raise SettingsError(_error_message(path, problems))
+    return pictures
+
+
+def _error_message(path: Path, problems: list[str]) -> str:
+    lines = problems[:MAX_LISTED]
+    if len(problems) > MAX_LISTED:
+        lines.append(f"{path.name}: {len(problems) - MAX_LISTED} more invalid lines")
+    return "\n".join((*lines, "nothing was added"))
 
 
 def _lines(path: Path) -> Iterator[tuple[int, str]]:
@@ -94,16 +100,18 @@ def _pictures(hashes: list[str]) -> Iterator[Hashes]:
             yield {name: value for name, value in fields.items() if value}
 
 
-def _problem(words: list[str], line: str, *, may_be_heading: bool) -> str | None:
-    """Return the problem of a line that has no hash, or None for a title or header."""
-    if may_be_heading and not any(_HASH_LIKE.fullmatch(word) for word in words):
-        unusable = next((word for word in words if word in _BAD_COLUMNS), None)
-        if unusable is None or any(word in _GOOD_COLUMNS for word in words):
-            return None
-        return f"{unusable} is not supported; use sha256 or dct_hash"
+def _unsupported_column(header: list[str]) -> str | None:
+    """Return a column with an unsupported kind of hash, unless *header* also has a usable one."""
+    if any(word in _GOOD_COLUMNS for word in header):
+        return None
+    return next((word for word in header if word in _BAD_COLUMNS), None)
+
+
+def _row_problem(words: list[str], line: str) -> str:
+    """Return why a line without a hash is not a valid row."""
     for word in words:
         if len(word) in _UNSUPPORTED_BY_LENGTH and re.fullmatch("[0-9a-f]+", word):
             return f"{_UNSUPPORTED_BY_LENGTH[len(word)]} is not supported; use SHA-256 or dct_hash"
     text = line.strip()
-    shown = text if len(text) <= 80 else f"{text[:79]}…"  # noqa: PLR2004  # a line of a terminal
-    return f"{shown!r} has neither a SHA-256 (64 hexadecimal digits) nor a 64-bit hash (16)"
+    excerpt = text if len(text) <= 80 else f"{text[:79]}…"  # noqa: PLR2004  # a line of a terminal
+    return f"{excerpt!r} has neither a SHA-256 (64 hexadecimal digits) nor a 64-bit hash (16)"

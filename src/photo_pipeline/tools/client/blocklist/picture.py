@@ -46,6 +46,8 @@ async def _hashes_of(children: Sandbox, steps: list[Step], path: Path) -> Mappin
             async for output in outputs:
                 facts = output.facts  # keep those of the last stage, detect
     likeness = Likeness(checksum(path), DetectFacts(facts).dct_hash)
-    dct_hash = {"hash": likeness.hash} if likeness.hash and likeness.is_distinct else {}
     fingerprint = DetectFacts(facts).fingerprints[MAIN_VIEW]
-    return {"sha256": likeness.sha256 or "", "fingerprint": fingerprint, **dct_hash}
+    hashes = {"sha256": likeness.sha256 or "", "fingerprint": fingerprint}
+    if likeness.hash and likeness.is_distinct:
+        hashes["hash"] = likeness.hash
+    return hashes
