@@ -15,7 +15,7 @@ from photo_pipeline.erasing import erase_one_photo
 from photo_pipeline.errors import BlobUnavailableError, StorageDownError, WrongStorageError
 from photo_pipeline.file_removal import empty_trash, remove_former_originals
 from photo_pipeline.storage.blobs import Blobs
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.photos import Photos, find_readable
 from photo_pipeline.storage.stores import Stores
 
 log = structlog.get_logger()
@@ -31,7 +31,7 @@ async def empty_expired(stores: Stores, blobs: Blobs, stop: asyncio.Event) -> in
     async for photo_id in photos.retention.expired(now):
         if stop.is_set():
             break
-        photo = await _find_readable(photos, photo_id)
+        photo = await find_readable(photos, photo_id)
         if photo is None:
             continue
         if photo.trash is None or photo.trash.until > now:
@@ -47,12 +47,6 @@ async def empty_expired(stores: Stores, blobs: Blobs, stop: asyncio.Event) -> in
         else:
             emptied += 1
     return emptied
-
-
-async def _find_readable(photos: Photos, photo_id: str) -> Photo | None:
-    """Return the photo, or None if its status document is missing or invalid."""
-    matches = await photos.get_all([photo_id])
-    return matches[0] if matches else None
 
 
 async def _resume_erasure(tombstone: Photo, stores: Stores) -> None:
@@ -74,7 +68,7 @@ async def remove_archived(photos: Photos, blobs: Blobs, stop: asyncio.Event) -> 
     async for photo_id in photos.retention.with_former_originals(awaits_archive=False):
         if stop.is_set():
             break
-        if photo := await _find_readable(photos, photo_id):
+        if photo := await find_readable(photos, photo_id):
             await remove_former_originals(photo, photos, blobs)
             cleaned += 1
     return cleaned

@@ -23,7 +23,7 @@ from photo_pipeline.jobs.erasure import erase_from_archive
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
-from photo_pipeline.storage.photos import Photos, find_photo
+from photo_pipeline.storage.photos import Photos, find_photo, find_readable
 from photo_pipeline.subscribers.archive import Archive
 from photo_pipeline.urls.public_url import PublicUrl
 
@@ -81,20 +81,14 @@ async def follow_retention(archive: Archive, usable: Usable, _: asyncio.Event) -
     copied = 0
     async for photo_id in photos.retention.with_former_originals(awaits_archive=True):
         await usable()
-        if photo := await _find_readable(photos, photo_id):
+        if photo := await find_readable(photos, photo_id):
             copied += await _keep_former_originals(archive, photo)
     async for photo_id in photos.retention.emptied():
         await usable()
-        if photo := await _find_readable(photos, photo_id):
+        if photo := await find_readable(photos, photo_id):
             await archive.erase_if_due(photo)
         await photos.retention.forget_emptied(photo_id)
     return copied
-
-
-async def _find_readable(photos: Photos, photo_id: str) -> Photo | None:
-    """Return the photo, or None if its status document is missing or invalid."""
-    matches = await photos.get_all([photo_id])
-    return matches[0] if matches else None
 
 
 async def _keep_former_originals(archive: Archive, photo: Photo) -> int:

@@ -7,7 +7,7 @@ from typing import Final, Never
 from photo_pipeline.errors import RetryableError, StoreUnavailableError
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.running.health.checks import Health
-from photo_pipeline.storage.blobs import MAX_DISK_BYTES, Blobs
+from photo_pipeline.storage.blobs import UNLIMITED, Blobs
 from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
 
 INTERVAL_S: Final = 10.0  # a third of a report's lifetime
@@ -50,7 +50,7 @@ async def measure_space(storage: str, blobs: Blobs, reserve_bytes: int, metrics:
     while True:
         with suppress(RetryableError):  # a health check reports the outage
             free_bytes = await blobs.free_bytes()
-            if free_bytes > MAX_DISK_BYTES:
+            if free_bytes > UNLIMITED:
                 return
             metrics.storage_free.labels(storage).set(free_bytes)
             metrics.storage_reserve.labels(storage).set(reserve_bytes)

@@ -147,7 +147,7 @@ class Blobs(Protocol):
         """Return the free space in bytes."""
 
 
-MAX_DISK_BYTES: Final = 10**18  # more free bytes than this mean no limit, as on S3
+UNLIMITED: Final = 10**18  # more free bytes than this mean no limit, as on S3
 SHARDS: Final = tuple(f"{n:02x}" for n in range(256))
 
 

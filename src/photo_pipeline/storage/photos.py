@@ -380,6 +380,12 @@ async def update_photo(
     return result
 
 
+async def find_readable(photos: Photos, photo_id: str) -> Photo | None:
+    """Return the photo, or None if its status document is missing or invalid."""
+    matches = await photos.get_all([photo_id])
+    return matches[0] if matches else None
+
+
 async def mark_deleted(
     photos: ScopedPhotos, photo_id: str, trash: Trash | None = None, actor: Actor = NOBODY
 ) -> Applied:

@@ -21,10 +21,10 @@ class Attempt:
     """The progress of a photo, including changes that are not recorded yet.
 
     Each stage has its own work message. ``message`` names the stage that the status document shows.
-    ``latest_message`` runs ahead of it: it names the stage that the photo has reached in memory.
+    ``current`` runs ahead of it: it names the stage that the photo has reached in memory.
     Recording the ``changes`` makes them equal again.
 
-    The new ``pictures``, by key, are stored before recording. The old files in ``keys_to_delete``
+    The new ``pictures``, by key, are stored before recording. The old files in ``replaced``
     are deleted after recording.
     """
 
@@ -33,16 +33,16 @@ class Attempt:
     redelivered: bool  # an earlier consumer received the message and did not settle it
     worker: str
     detection: PendingDetection
-    is_replacement: bool = False  # the run processes a candidate: a file to replace the original
-    latest_message: WorkMessage = field(init=False)
+    replaces: bool = False  # the run processes a candidate: a file to replace the original
+    current: WorkMessage = field(init=False)
     began: float = field(init=False)  # monotonic start of the latest stage, for the metrics
     result: AttemptResult = AttemptResult.REPEATED
     pictures: dict[str, bytes] = field(default_factory=dict)
-    keys_to_delete: set[str] = field(default_factory=set)
+    replaced: set[str] = field(default_factory=set)
     _changes: list[Change] = field(default_factory=list)
 
     def __post_init__(self) -> None:
-        self.latest_message = self.message
+        self.current = self.message
 
     @property
     def changes(self) -> Sequence[Change]:
@@ -65,8 +65,8 @@ class Attempt:
 
     def start(self) -> None:
         started = changes.stage_started(
-            self.latest_message.stage,
-            attempt=self.latest_message.attempt,
+            self.current.stage,
+            attempt=self.current.attempt,
             redelivered=self.redelivered,
             worker=self.worker,
             at=utc_now(),
@@ -76,17 +76,17 @@ class Attempt:
 
     async def finish(self, results: Results, *, stays: bool) -> None:
         """End the current stage, and start the next one if the photo *stays* in this process."""
-        stage = self.latest_message.stage
+        stage = self.current.stage
         photo = results.photo
         # A candidate's moderation verdict and search vector take effect only when it becomes the
         # original. Until then, the vector waits in the status document.
         blocklist_label = None
-        if not self.is_replacement:
+        if not self.replaces:
             blocklist_label = await self.detection.store_and_match(stage, results)
         at = utc_now()
         self.pictures |= results.pictures
-        self.keys_to_delete |= results.replaced
-        next_message = self.latest_message.forward()
+        self.replaced |= results.replaced
+        next_message = self.current.forward()
 
         # ``detection`` calls this function again to build the same change with a verdict.
         make_done_change = partial(
@@ -98,12 +98,12 @@ class Attempt:
             next_stage=next_message.stage if next_message and not stays else None,
             moves=photo.moves,
             first_run=photo.run == 1,
-            attempt=self.latest_message.attempt,
+            attempt=self.current.attempt,
             worker=self.worker,
             at=at,
         )
         done_change = make_done_change()
-        if not self.is_replacement:
+        if not self.replaces:
             self.detection.add_stage(stage, results, make_done_change, blocklist_label)
         elif stage == DETECT:
             done_change = replace(done_change, sets={**done_change.sets, "vector": results.vector})
@@ -112,17 +112,17 @@ class Attempt:
         if next_message is None:
             # The last stage ends the run. But if old files must be deleted, or a candidate must be
             # swapped in, the consumer does that first and then ends the run.
-            if not self.keys_to_delete and not self.is_replacement:
+            if not self.replaced and not self.replaces:
                 self._changes.append(changes.photo_done(at=at, run=photo.run))
         elif stays:
-            self.latest_message = next_message
+            self.current = next_message
             self.start()
 
     def mark_saved(self) -> set[str]:
         """Forget the saved changes and pictures; return the keys of the files to delete."""
-        keys_to_delete = self.keys_to_delete
-        self.keys_to_delete = set()
-        self.message = self.latest_message
+        keys_to_delete = self.replaced
+        self.replaced = set()
+        self.message = self.current
         self._changes = []
         self.pictures = {}
         self.detection.clear()

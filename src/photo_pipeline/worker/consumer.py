@@ -110,11 +110,11 @@ class StageConsumer:
     async def _advance(self, attempt: Attempt) -> AttemptResult:
         """Take the photo through its stages, from wherever an earlier attempt has left it."""
         photo = await self._begin(attempt)
-        if attempt.is_replacement and not photo.pending_candidate:
+        if attempt.replaces and not photo.pending_candidate:
             # The candidate is already swapped in or given up, so at most the clean-up is left.
             await self._end_replacement(attempt)
             return attempt.result
-        if attempt.is_replacement and self.name in first_message(photo).remaining:
+        if attempt.replaces and self.name in first_message(photo).remaining:
             # The candidate has not passed an earlier stage: a worker of an older release, which
             # knows no candidates, has skipped it. The role ``reconcile`` resumes at that stage.
             return AttemptResult.OBSOLETE
@@ -162,7 +162,7 @@ class StageConsumer:
             if missing_model_error:
                 runnable_stages.discard(DETECT)
             stages += takewhile(lambda stage: stage in runnable_stages, message.remaining)
-        if not attempt.is_replacement:
+        if not attempt.replaces:
             photo = await attempt.detection.prepare(photo)
         async with aclosing(self.runner.run(photo, stages)) as run:
             for stage in stages:
@@ -229,7 +229,7 @@ class StageConsumer:
             if message is not None:
                 await self.recorder.publisher.work(message, trace=attempt.trace)
                 return
-            if attempt.is_replacement:
+            if attempt.replaces:
                 await self._end_replacement(attempt)
                 return
             if photo.status is PhotoStatus.PROCESSING:
@@ -260,7 +260,7 @@ class StageConsumer:
         return AttemptResult.OBSOLETE
 
     def _count(self, attempt: Attempt, result: AttemptResult) -> None:
-        stage = attempt.latest_message.stage
+        stage = attempt.current.stage
         self.metrics.stage_attempts.labels(stage, result).inc()
         self.metrics.stage_seconds.labels(stage).observe(time.monotonic() - attempt.began)
 

@@ -82,7 +82,7 @@ class Failures:
         An earlier worker may have done any of these steps before it died.
         """
         log.error("stage.failed", code=reason.code, error=reason.message)
-        if attempt.is_replacement:
+        if attempt.replaces:
             # Only the candidate has failed: the new file that was to replace the photo's original.
             # That file will be deleted, so a dead letter could not be replayed.
             change = candidate_failed(reason, attempt.message.stage)

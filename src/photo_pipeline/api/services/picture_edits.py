@@ -44,17 +44,17 @@ class PictureEdits(BaseModel, frozen=True, extra="forbid"):
     )
 
 
-async def picture_change(body: PictureEdits, photo: Photo, services: Services) -> Change | None:
-    """Return the change that starts a run with the edits in *body*, or None if nothing differs.
+async def picture_change(wanted: PictureEdits, photo: Photo, services: Services) -> Change | None:
+    """Return the change that starts a run with the edits in *wanted*, or None if nothing differs.
 
     Raises NotFinishedError or DetectionUnavailableError.
     """
-    sent_fields = body.model_fields_set
+    sent_fields = wanted.model_fields_set
     at = decision_time(photo)
     edit = photo.edit
     if "edit" in sent_fields:
-        edit = body.edit.or_none() if body.edit else None  # an empty edit counts as None
-    point = body.focal_point if "focal_point" in sent_fields else moved_focal_point(photo, edit)
+        edit = wanted.edit.or_none() if wanted.edit else None  # an empty edit counts as None
+    point = wanted.focal_point if "focal_point" in sent_fields else moved_focal_point(photo, edit)
     if (edit, point) == (photo.edit, photo.focal_point):
         return None
     edited_photo = with_edit(photo, edit, point, at=at)

@@ -15,7 +15,7 @@ from photo_pipeline.errors import (
 from photo_pipeline.roles.storages import storage_identity
 from photo_pipeline.settings import Settings, StoreSettings
 from photo_pipeline.storage.backends import open_blobs, open_picture_links
-from photo_pipeline.storage.blobs import MAX_DISK_BYTES, Blobs, archived_original_key
+from photo_pipeline.storage.blobs import UNLIMITED, Blobs, archived_original_key
 from photo_pipeline.storage.identity.comparison import Mismatch
 from photo_pipeline.storage.identity.confirmed_blobs import require_room
 from photo_pipeline.storage.identity.purpose import ARCHIVE, PHOTOS, Purpose
@@ -90,7 +90,7 @@ async def _examine(
         is_full = isinstance(error, StorageFullError)
         remedy = "free up space" if is_full else _remedy(variable, url)
         return failed(f"{url}: {error.message}", remedy), 0
-    space_text = "" if free_bytes > MAX_DISK_BYTES else f", {free_bytes / GB:,.0f} GB free"
+    space_text = "" if free_bytes > UNLIMITED else f", {free_bytes / GB:,.0f} GB free"
     text = f"{url}: writable{space_text}"
     if not was_compared:  # no role uses a storage before it is known to belong to the database
         return failed(f"{text}; not compared with the database", "fix MongoDB first"), free_bytes

@@ -40,16 +40,16 @@ Terms = Mapping[str, Any]
 
 
 def choose_photos(
-    terms: Terms, services: Services, *, deleting: bool = False
+    photos: Terms, services: Services, *, deleting: bool = False
 ) -> tuple[Terms, AsyncIterator[Sequence[str]]]:
     """Return the terms to show in a job, and the ids of the existing photos that they select."""
-    if _IDS not in terms:
-        selection = _selection(terms, services, deleting=deleting)
+    if _IDS not in photos:
+        selection = _selection(photos, services, deleting=deleting)
         # A deletion does not search the text that was read in the pictures. A street sign in the
         # background, or a misread word, must not get a photo deleted.
         selection = replace(selection, picture_text=not deleting)
-        return terms, _matching_ids(selection, services.stores.photos, deleting=deleting)
-    photo_ids = _chosen_ids(terms)
+        return photos, _matching_ids(selection, services.stores.photos, deleting=deleting)
+    photo_ids = _chosen_ids(photos)
     return {_IDS: photo_ids[:SHOWN_IDS]}, _existing_ids(photo_ids, services.stores.photos)
 
 
