@@ -477,6 +477,16 @@ async def test_file_that_was_replaced_unseen_is_not_called_blocked(
     assert (await desk.status(photo_id))["moderation"]["verdict"] == "rejected"
 
 
+async def test_review_says_that_a_reported_file_was_replaced(desk: Desk, page: Page) -> None:
+    photo_id = await desk.upload("reported.jpg", new_picture("reported and replaced"))
+    await desk.report(photo_id, reason=REASON)
+    await desk.client.replace(photo_id, new_picture("after the report", 600), name="reported.jpg")
+    await desk.client.wait(photo_id)
+    await desk.open(f"review/{photo_id}")
+    await expect(page.get_by_text("Earlier reports were about another picture.")).to_be_visible()
+    await desk.decide(photo_id, "approve")
+
+
 async def test_decisions_are_searched_revealed_and_preserved(
     desk: Desk, page: Page, seen: Seen
 ) -> None:

@@ -34,7 +34,7 @@ export function GalleryView({ query }) {
   useTitle(t("gallery.name"));
   useKeys(galleryKeys(state, controller, run));
   useMount(() => controller.start());
-  useMount(() => state.endedSelectionSize && toast(t("gallery.selectionEnded", { n: state.endedSelectionSize })));
+  useMount(() => state.endedSelectionSize !== 0 && toast(t("gallery.selectionEnded", { n: state.endedSelectionSize })));
   useMount(() => onCounts(redraw));
   useMount(() => onDeletion(deletionChanged));
   useMount(() => whenPrinted(() => state.printable));

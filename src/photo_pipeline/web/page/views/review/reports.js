@@ -40,14 +40,16 @@ export function similarPhotoNode(id, link = plainLink) {
 
 /**
  * The open reports of a photo, and how many more were only counted. *link* makes the link to another photo.
- * @param {Pick<Api.ReviewItem, "reports" | "report_count">} photo
+ * @param {Pick<Api.ReviewItem, "reports" | "report_count" | "replaced_at">} photo
  */
-export function reportList({ reports = [], report_count: total }, link = plainLink) {
+export function reportList({ reports = [], report_count: total, replaced_at: replaced }, link = plainLink) {
   if (!reports.length) return null;
   const more = total - reports.length;
+  const isOtherFile = reports.some(({ at }) => Date.parse(at) < Date.parse(replaced));
   return h(
     "ul",
     { class: "reports" },
+    isOtherFile && h("li", { class: "file-notice" }, t("review.reports.replaced", { time: dayAndTime(replaced) })),
     reports.map((report) => reportItem(report, link)),
     more > 0 && h("li", {}, t("review.reports.more", { n: more })),
   );
