@@ -126,7 +126,8 @@ async def _consume(
     queue = resources.names.search
     while True:
         async with AsyncExitStack() as stack:
-            # Become ready only as a consumer, because a rolling update then stops the old replica.
+            # This check fails until the block ends, so a rolling update keeps the old replica until
+            # this one consumes. Afterwards, `stack` keeps the consumer running.
             with resources.health.watching("search start-up", _still_loading, needs_broker=True):
                 await server.index.wait_until_loaded()
                 await text_model.settled.wait()

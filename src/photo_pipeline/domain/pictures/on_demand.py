@@ -178,6 +178,8 @@ class SizedPicture:
             return False
         across, down = size.ratio or (size.width, size.height)
         difference = abs(self.source.width * down - self.source.height * across)
+        # A crop would cut `difference / down` pixels of the width, or `difference / across` of the
+        # height. Up to one pixel is only rounding.
         return difference > max(across, down)
 
     @cached_property
@@ -454,8 +456,10 @@ def _is_better_unconverted(stored: SizedPicture) -> bool:
     source = stored.source
     if stored.is_graphic or sets_quality(stored.photo.preset.stages, source.name):
         return True
+    if source.format == "png":
+        return source.bytes <= MAX_PNG_BYTES
     if source.format != "jpeg":
-        return source.format != "png" or source.bytes <= MAX_PNG_BYTES
+        return True
     has_better_copy = any(r.width >= MIN_ENLARGEMENT * source.width for r in stored.larger_copies)
     return not (has_better_copy or stored.has_better_original)
 

@@ -24,7 +24,7 @@ def sniff(head: bytes, refused: Collection[str] = ()) -> str:
     name = recognise(head[:HEAD_BYTES])
     is_refused_tiff = name == "tiff" and name in refused
     if is_refused_tiff and _is_accepted("dng", refused):
-        return name  # it may be a DNG, which only ``read_header`` can find out
+        return "tiff"  # it may be a DNG, which only ``read_header`` can find out
     return check_format(name, refused)
 
 

@@ -99,7 +99,7 @@ class StageRunner:
             needs_drawn_watermark = name == DETECT and may_draw and checks_watermark
             if not groups or needs_attribution or needs_drawn_watermark:
                 groups.append({})
-            may_draw |= needs_attribution
+            may_draw |= needs_attribution  # a stage needs attribution to draw a watermark
             groups[-1][name] = preset
         return groups
 

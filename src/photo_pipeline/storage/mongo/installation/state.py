@@ -57,7 +57,8 @@ class MongoStorageRecords:
             "used_at": record.used_at,
         }
         if instead_of is None:
-            # Record first whether the installation is new: with this document, it would look old.
+            # `began_strict` also records whether the installation is new. Call it before the
+            # insert, which would make a new installation look like an existing one.
             with mongo_errors():
                 await began_strict(self._database)
             await insert(self._collection, document)
