@@ -81,9 +81,9 @@ export function UploadView({ id }) {
         {},
         h("h1", { tabindex: -1 }, name),
         h("section", {}, progressNodes(batch, state, by)),
-        batch.missing.length > 0 && h("section", {}, h(MissingFiles, { batch })),
-        ready.length > 0 && h("section", {}, h(Publish, { batch, ready })),
-        state.bad > 0 && h("section", {}, refusedFiles),
+        batch.missing.length > 0 && h("section", { class: "missing-files" }, h(MissingFiles, { batch })),
+        ready.length > 0 && h("section", { class: "publish" }, h(Publish, { batch, ready })),
+        state.bad > 0 && h("section", { class: "refused-files" }, refusedFiles),
         h(Squares, { photos: all }),
       ),
   );
