@@ -19,6 +19,7 @@ from photo_pipeline.jobs.runner import JobRunner
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.events.purges import MongoPurges
+from photo_pipeline.storage.mongo.installation.search_progress import MongoSearchProgress
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
@@ -40,6 +41,7 @@ def erase(database: Database) -> Erase:
         dead_letters=MongoDeadLetters(database),
         erasures=MongoErasures(database),
         purges=MongoPurges(database),
+        search_progress=MongoSearchProgress(database),
     )
     return Erase(
         stores=cast("Stores", stores),
