@@ -241,6 +241,7 @@ def test_every_query_is_covered() -> None:
 
 
 @pytest.mark.parametrize("question", QUESTIONS)
+@pytest.mark.usefixtures("no_recent_changes")
 async def test_no_query_costs_more_than_it_finds(question: str, crowd: Crowd) -> None:
     method, arguments = QUESTIONS[question]
     found = await _ask(crowd, method, arguments)  # the first run reads from disk

@@ -182,6 +182,7 @@ async def test_full_last_page_has_no_cursor(
 
 
 @pytest.mark.parametrize("more", ["", "&order=oldest", "&order=taken", "&q=jpg"])
+@pytest.mark.usefixtures("no_recent_changes")
 async def test_partial_search_without_a_hit_stops_with_a_cursor(
     more: str, stored: Library, large: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -227,6 +228,7 @@ async def test_selection_for_a_job_is_complete(
     assert await select() == expected != []
 
 
+@pytest.mark.usefixtures("no_recent_changes")
 async def test_counts_above_the_bound_are_estimated(
     stored: Library, large: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:

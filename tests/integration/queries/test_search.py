@@ -182,6 +182,7 @@ async def test_blank_pictures_are_not_duplicates(photos: Photos) -> None:
     assert await photos.near_duplicates(blank, 10) == []
 
 
+@pytest.mark.usefixtures("no_recent_changes")
 async def test_near_duplicates_are_found_by_an_index(database: Database) -> None:
     chance = random.Random(7)  # noqa: S311  # not for secrets
     store = MongoPhotos(database)

@@ -116,8 +116,10 @@ async def find_all(
     sort: Order = None,
     limit: int | None = None,
 ) -> list[Document]:
+    size = limit or 0  # 0 means no limit, and the server's batch size
+    cursor = collection.find(query, fields, sort=sort, limit=size, batch_size=size)
     with mongo_errors():
-        return await collection.find(query, fields, sort=sort, limit=limit or 0).to_list(limit)
+        return await cursor.to_list(limit)
 
 
 async def update_one(

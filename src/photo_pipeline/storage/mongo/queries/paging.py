@@ -3,7 +3,7 @@
 MongoDB's time limit adds up over all batches of a cursor, so one cursor cannot read a large result.
 """
 
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from functools import reduce
 from operator import getitem
 from typing import Any, Final
@@ -11,7 +11,7 @@ from typing import Any, Final
 import pymongo
 from pymongo import ASCENDING
 
-from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors
+from photo_pipeline.storage.mongo.client import Collection, Document, find_all
 
 PAGE_SIZE: Final = 200
 """Decoding a page blocks the event loop, and a whole status document has 10 kB."""
@@ -25,11 +25,12 @@ async def read_pages(
     *,
     size: int = PAGE_SIZE,
     timeout_s: float | None = None,
+    find: Callable[..., Awaitable[list[Document]]] = find_all,
 ) -> AsyncIterator[list[Document]]:
     """Yield the documents that match *query* in *order*, at most *size* at a time.
 
     Every document must have the first field of *order*; its values need not be unique.
-    *timeout_s* overrides the client's time limit for each page.
+    *timeout_s* overrides the client's time limit for each page, and *find* reads the page.
     """
     field, direction = order[0]
     projection = None if fields is None else [*fields, field]
@@ -37,9 +38,8 @@ async def read_pages(
     last_value: Any = None
     tied_ids: list[Any] = []  # the ids of the documents read so far whose value is *last_value*
     while True:
-        cursor = collection.find(remaining, projection, sort=order, limit=size, batch_size=size)
-        with mongo_errors(), pymongo.timeout(timeout_s):
-            page = await cursor.to_list(size)
+        with pymongo.timeout(timeout_s):
+            page = await find(collection, remaining, projection, sort=order, limit=size)
         for document in page:
             value = reduce(getitem, field.split("."), document)  # follow the dotted path
             if value != last_value:

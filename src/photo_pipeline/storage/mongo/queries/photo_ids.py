@@ -23,6 +23,7 @@ from photo_pipeline.domain.search.index_keys import (
 from photo_pipeline.domain.search.words import has_word
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage.mongo.client import Database, Document, find_all
+from photo_pipeline.storage.mongo.queries.changing_photos import find_photos
 from photo_pipeline.storage.mongo.queries.horizon import up_to, upload_horizon
 from photo_pipeline.storage.mongo.queries.library import Library
 from photo_pipeline.storage.mongo.queries.paging import PAGE_SIZE, read_pages
@@ -104,9 +105,16 @@ class MongoPhotoIds:
         async for bounds in self._ranges(matching, page_bounds(selection)):
             for query, field in UploadOrder.queries(matching, bounds):
                 order = [(field, DESCENDING)]
-                async for page in read_pages(
-                    self._collection, query, order, fields, size=size, timeout_s=PAGE_TIMEOUT_S
-                ):
+                pages = read_pages(
+                    self._collection,
+                    query,
+                    order,
+                    fields,
+                    size=size,
+                    timeout_s=PAGE_TIMEOUT_S,
+                    find=find_photos,
+                )
+                async for page in pages:
                     documents = [each for each in page if not folders or _is_in(each, folders)]
                     if documents:
                         yield documents

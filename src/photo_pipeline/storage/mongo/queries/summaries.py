@@ -14,14 +14,13 @@ from photo_pipeline.domain.presets.preset import VERSION
 from photo_pipeline.domain.views.summary import Listed, summary
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.long_values import LongValues
-from photo_pipeline.storage.mongo.queries.photo_indexes import SHORT_SORT_KEY
 from photo_pipeline.urls.public_url import PublicUrl
 
 MAX_KEPT: Final = 500  # summaries, of about 15 kB each
 
 _UNUSED_FIELDS: Final = (
     *("timeline", "found", "found_by", "embedded", "text_layers", "texts", "candidate"),
-    *("camera", "details", "uploaded_by", "tracestate", "trash.fields.stages", SHORT_SORT_KEY),
+    *("camera", "details", "uploaded_by", "tracestate", "trash.fields.stages"),
 )
 _UNUSED_STAGE_FIELDS: Final = (
     *("status", "attempts", "unended", "queued_at", "started_at", "finished_at", "worker", "error"),

@@ -17,6 +17,7 @@ from pymongo import DESCENDING
 from photo_pipeline.domain.search.taken_order import AFTER_PERIOD, TakenKey
 from photo_pipeline.domain.texts.fields import EMBEDDED, SUBSECOND, TAKEN_AT
 from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors
+from photo_pipeline.storage.mongo.queries.changing_photos import find_photos
 
 MAX_BURST: Final = 128  # More photos of one second, such as scans, stay in the order of their ids.
 
@@ -68,8 +69,9 @@ class _TakenSearch:
         documents: list[Document] = []
         for query, order in taken_ranges(self.matching, start, end):
             if (free_slots := count - len(documents)) > 0:
-                cursor = self.photos.find(query, self.fields, sort=order, limit=free_slots)
-                documents += await cursor.to_list(free_slots)
+                documents += await find_photos(
+                    self.photos, query, self.fields, sort=order, limit=free_slots
+                )
         return documents
 
     async def as_burst(

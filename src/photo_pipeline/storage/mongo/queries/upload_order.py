@@ -14,8 +14,9 @@ from typing import Any, Final
 from pymongo import DESCENDING
 from pymongo.errors import OperationFailure
 
-from photo_pipeline.storage.mongo.client import Database, Document, find_all, find_one, mongo_errors
+from photo_pipeline.storage.mongo.client import Database, Document, find_one, mongo_errors
 from photo_pipeline.storage.mongo.photo_changes import short_sort_key
+from photo_pipeline.storage.mongo.queries.changing_photos import find_photos
 from photo_pipeline.storage.mongo.queries.photo_indexes import KEYS, LATE_PHOTOS, SHORT_SORT_KEY
 from photo_pipeline.storage.mongo.queries.sharding import for_counting
 
@@ -126,7 +127,7 @@ class UploadOrder:
         if bounds:
             matching = {**matching, field: bounds}
         order = [(field, direction)]
-        return await find_all(self._collection, matching, fields, sort=order, limit=limit)
+        return await find_photos(self._collection, matching, fields, sort=order, limit=limit)
 
     async def _count(self, matching: Document) -> int:
         with mongo_errors():
