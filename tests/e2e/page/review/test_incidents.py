@@ -211,6 +211,8 @@ async def test_several_public_photos_are_cleared_at_once(desk: Desk, page: Page)
     await page.get_by_role("link", name="One at a time").click()
     await expect(page.get_by_role("heading", name="1 photo to review")).to_be_visible()
     await expect(page.locator(".why")).to_contain_text("A report holds it")
+    await page.get_by_role("link", name="Several at once").click()  # the filter stays
+    await expect(page.get_by_role("heading", name="No reported photos")).to_be_visible()
 
 
 async def test_appeal_is_decided_without_an_undo_that_publishes(desk: Desk, page: Page) -> None:

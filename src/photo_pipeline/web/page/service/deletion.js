@@ -7,7 +7,7 @@ import { fetchJson } from "./api.js";
 import { asTerms, readChosen } from "./chosen.js";
 import { now } from "./clock.js";
 import { beginJob, followJob, stopJob } from "./jobs.js";
-import { forget, forgetHidden, hide, refresh, reveal, stillHidden } from "./photos.js";
+import { forget, forgetHidden, hide, listen, refresh, reveal, stillHidden } from "./photos.js";
 import { may, trashMs } from "./session.js";
 import { onStream } from "./stream.js";
 
@@ -196,6 +196,16 @@ function loadStored() {
 
 addEventListener("storage", ({ key }) => key === STORED && loadStored());
 loadStored();
+
+/** Undo no longer covers photos that were restored in another way, for example in the trash. */
+listen((changed) => {
+  if (!trashed) return;
+  const restored = new Set([...changed].filter(({ status }) => status !== "deleted").map(({ id }) => id));
+  const ids = trashed.ids.filter((id) => !restored.has(id));
+  if (ids.length === trashed.n) return;
+  trashed = ids.length ? { ...trashed, ids, n: ids.length } : null;
+  emit("changed");
+});
 
 /** A photo that is hidden is unknown to the stream. */
 onStream("unknown", ({ type, photo_id: id, revision }) => {

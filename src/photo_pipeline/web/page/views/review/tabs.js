@@ -4,17 +4,19 @@ import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { latest } from "./verdicts.js";
 
-const VIEWS = { single: "#/review", several: "#/review/several", decisions: "#/review/decisions" };
-
-/** The tabs of the review views; *here* is the current one. */
-export const tabs = (here) =>
-  h(
+/** The tabs of the review views; *here* is the current one, and *cause* its filter. */
+export function tabs(here, cause = null) {
+  // Only this filter carries over: "Several at once" has no appeals, and shows detections by default.
+  const query = cause === "report" ? "?cause=report" : "";
+  const views = { single: `#/review${query}`, several: `#/review/several${query}`, decisions: "#/review/decisions" };
+  return h(
     "nav",
     { class: "ways", "aria-label": t("review.ways.title") },
-    Object.entries(VIEWS).map(([name, href]) =>
+    Object.entries(views).map(([name, href]) =>
       h("a", { href, "aria-current": name === here ? "page" : null }, t(`review.ways.${name}`)),
     ),
   );
+}
 
 /** "Undo photo.jpg", or how many photos it is about. */
 export function undoText() {

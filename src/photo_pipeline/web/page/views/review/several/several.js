@@ -86,7 +86,8 @@ export function SeveralView({ query }) {
   function content() {
     if (state.error) return problemNode("review", state.error, read);
     if (!state.isRead) return null;
-    const header = h("header", {}, tabs("several"), causeFilter("#/review/several", ["detection", "report"], cause));
+    const filter = causeFilter("#/review/several", ["detection", "report"], cause);
+    const header = h("header", {}, tabs("several", cause), filter);
     const n = state.entries.length;
     if (!n) return [header, nothingOffered(cause, undoDecision)];
     return [

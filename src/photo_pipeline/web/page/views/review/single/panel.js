@@ -67,7 +67,7 @@ export function Panel({ state, picture, actions, shortcuts }) {
   );
 }
 
-const navigation = (cause) => [tabs("single"), causeFilter("#/review", [null, ...CAUSES], cause)];
+const navigation = (cause) => [tabs("single", cause), causeFilter("#/review", [null, ...CAUSES], cause)];
 
 export function emptyQueue(cause, undoDecision) {
   const action = latest()
