@@ -495,7 +495,7 @@ class UnknownPhotoError(PermanentError, http_status=404):
 
 
 class UnknownOwnerError(PermanentError, http_status=404):
-    """The owner has never had a photo, a name, a logo or a quota.
+    """The owner has never had a photo, a name, a logo or a quota, or has been erased.
 
     Remedy: Check the id, which is compared exactly.
     """
