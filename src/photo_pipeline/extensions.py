@@ -31,6 +31,8 @@ _RESERVED: Final = (
     *("api", "reconcile", "workers", "subscribers", "all", "none"),  # on the command line
     *("description", "gate", "serve"),  # in presets
 )
+"""Reserving a further name would stop installations whose extension has it. So the newer role
+``search`` and the newer preset key ``on_demand`` are not listed."""
 
 T = TypeVar("T")
 
@@ -42,6 +44,12 @@ def stage_names() -> tuple[str, ...]:
 
 def subscriber_names() -> tuple[str, ...]:
     return (*pipeline.SUBSCRIBERS, *_entry_points()[SUBSCRIBERS])
+
+
+def search_role_name() -> str:
+    """Return ``search``, or ``built-in-search`` if an extension has taken that name."""
+    others = (*stage_names(), *subscriber_names())
+    return "built-in-search" if find_word("search", others) else "search"
 
 
 def load(group: str, name: str, read: Callable[[ModuleType], T]) -> T:

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { headline } from "#page/views/operations/headline.js";
+import { headline, rolesToStart } from "#page/views/operations/headline.js";
 
 const IDLE = { ready: 0, running: 0, retrying: 0, consumers: 0 };
 
@@ -29,3 +29,10 @@ for (const [checks, waiting, expected] of [
     assert.equal(headline(queues(checks, waiting), { photos: [], events: [] }), expected);
   });
 }
+
+test("missing roles are named beside a missing worker", () => {
+  const response = { ...queues([], ["resize"]), missing_roles: ["reconcile"] };
+  const expected = "No worker is running for Resize. No “reconcile” process is ready.";
+  assert.equal(headline(response, { photos: [], events: [] }), expected);
+  assert.deepEqual(rolesToStart(response), ["resize", "reconcile"]);
+});

@@ -5,6 +5,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Final
 
+from aio_pika.abc import AbstractConnection
 from aio_pika.exceptions import ChannelNotFoundEntity
 
 from photo_pipeline.broker.connection import Link, amqp_errors, connect
@@ -49,6 +50,13 @@ async def count_messages(link: Link, queues: Iterable[str]) -> dict[str, QueueCo
     return counts
 
 
+async def count_existing(url: str, queues: Iterable[str]) -> dict[str, QueueCount]:
+    """Connect to *url*, and count those *queues* that exist. Raises BrokerUnavailableError."""
+    with amqp_errors():
+        async with await connect(url) as connection, asyncio.timeout(TIMEOUT_S):
+            return await _count_existing(connection, queues)
+
+
 async def count_stranded(
     url: str, topology: Topology, prefixes: Iterable[str]
 ) -> dict[str, dict[str, int]]:
@@ -64,14 +72,26 @@ async def count_stranded(
                 names = Names(prefix)
                 subscriber_queues = [names.subscriber_queue(each) for each in topology.subscribers]
                 retry_queues = [names.retry(delay) for delay in topology.retry_delays_s]
-                for name in (*subscriber_queues, *retry_queues):
-                    channel = await connection.channel()
-                    try:
-                        queue = await channel.declare_queue(name, passive=True)
-                    except ChannelNotFoundEntity:
-                        continue  # RabbitMQ has closed the channel
-                    result = queue.declaration_result
-                    if result.message_count and not result.consumer_count:
-                        stranded_counts.setdefault(prefix, {})[name] = result.message_count
-                    await channel.close()
+                counts = await _count_existing(connection, (*subscriber_queues, *retry_queues))
+                for name, count in counts.items():
+                    if count.ready and not count.consumers:
+                        stranded_counts.setdefault(prefix, {})[name] = count.ready
     return stranded_counts
+
+
+async def _count_existing(
+    connection: AbstractConnection, queues: Iterable[str]
+) -> dict[str, QueueCount]:
+    counts = {}
+    for name in queues:
+        channel = await connection.channel()
+        try:
+            queue = await channel.declare_queue(name, passive=True)
+        except ChannelNotFoundEntity:
+            continue  # RabbitMQ has closed the channel
+        result = queue.declaration_result
+        counts[name] = QueueCount(
+            ready=result.message_count or 0, consumers=result.consumer_count or 0
+        )
+        await channel.close()
+    return counts

@@ -11,6 +11,7 @@ from photo_pipeline import __version__, extensions
 from photo_pipeline.domain.photo import DETECT
 from photo_pipeline.domain.pipeline import PIPELINE, SUBSCRIBERS
 from photo_pipeline.errors import SettingsError
+from photo_pipeline.extensions import search_role_name
 from photo_pipeline.http.addresses import check_port
 from photo_pipeline.migrations.legacy_defaults import report_legacy_defaults
 from photo_pipeline.roles.health_reports import report_health
@@ -27,12 +28,6 @@ ROLES: Final = ("api", *PIPELINE, *SUBSCRIBERS, "reconcile", "search")
 GROUPS: Final = ("workers", "subscribers", "all")
 
 ApiUrl = str | None
-
-
-def search_role_name() -> str:
-    """Return ``search``, or ``built-in-search`` if an extension has taken that name."""
-    others = (*extensions.stage_names(), *extensions.subscriber_names())
-    return "built-in-search" if find_word("search", others) else "search"
 
 
 def _open_part(roles: Sequence[str], resources: Resources) -> AbstractAsyncContextManager[ApiUrl]:

@@ -309,6 +309,12 @@ async def test_problems_of_other_processes_are_named(
     for check, role in failing.items():
         assert findings[f"running: {check}"]["verdict"] == "warning"
         await fleet.until_ready(role)
+    assert "running: search index" not in findings
+    with_postgres = space.environment | no_postgres | {"PHOTO_UNDERSTANDING": "tags"}
+    ended = await run_command("check", "--role", "search", environment=with_postgres)
+    assert ended.status == 0
+    assert "search      warning  the index is not ready" in ended.output
+    assert ended.output.count("which has the search index") == 1
     async with fleet.http.get(f"{full.url}/metrics") as response:
         metrics = await response.text()
     gauges = dict(re.findall(r'photo_storage_(\w+)_bytes{storage="photos"} (.+)', metrics))
@@ -318,3 +324,32 @@ async def test_problems_of_other_processes_are_named(
         fleet.start("notify"), full.terminate(), workers.terminate(), search.terminate()
     )
     await expect(headline).to_have_text("All is well.", timeout=WITHIN_MS)
+
+
+async def test_missing_reconcile_and_search_are_named(
+    fleet: Fleet, space: Space, page: Page
+) -> None:
+    by_description = {"PHOTO_UNDERSTANDING": "search"}
+    environment = space.environment | by_description
+    api = await fleet.start_api(environment=by_description)
+    await fleet.until_connected(api)
+    await page.goto(api.url)
+    await expect(page.get_by_placeholder("a dog on a beach")).to_be_attached()
+    await page.get_by_role("link", name="Operations").click()
+    headline = page.locator(".operations h1")
+    await expect(headline).to_have_text(
+        "No “reconcile” process is ready. No “search” process is ready.", timeout=WITHIN_MS
+    )
+    await expect(page.get_by_text("photo-pipeline --role reconcile,search")).to_be_visible()
+    before_start = await run_command("check", "--role", "monitor", environment=environment)
+    assert "no process with this role" not in before_start.output
+
+    await fleet.start("reconcile")
+    await expect(headline).to_have_text("No “search” process is ready.", timeout=WITHIN_MS)
+
+    async def check_names_search() -> bool:  # a report of the start-up may still hide it
+        ended = await run_command("check", "--role", "monitor", environment=environment)
+        assert ended.status == 0
+        return "running     warning  search: no process with this role is ready" in ended.output
+
+    await until(check_names_search)

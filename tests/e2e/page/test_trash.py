@@ -51,6 +51,7 @@ async def test_operator_restores_by_undo_row_selection_and_period(
     tiles, rows, toast = page.locator(TILES), page.locator(ROWS), page.locator("#toast")
     await page.goto(api.url)
     await expect(tiles).to_have_text(names[::-1])
+    await expect(page.get_by_placeholder("Name, caption, label")).to_be_visible()
 
     await _delete_six(page, client)
     await page.get_by_role("button", name="Undo").click()
@@ -119,6 +120,8 @@ async def test_owner_restores_only_own_deletions(
     await page.get_by_role("button", name="Restore").click()
     await expect(page.locator(".picture img")).to_be_visible()
     await expect(page.get_by_role("heading", name="own.jpg")).to_be_focused()
+    undo_toast = page.get_by_text("1 photo deleted.")
+    await expect(undo_toast).to_be_hidden(timeout=20_000)  # it expires by itself after 30 s
 
     await ada.delete(own)
     await expect(page.get_by_role("button", name="Restore")).to_be_visible()

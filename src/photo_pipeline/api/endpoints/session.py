@@ -51,6 +51,12 @@ class CallerDocument(BaseModel):
         description="For how many seconds a photo can be restored after its deletion. Missing if "
         "deletions are final, and for callers without scopes.",
     )
+    search_by_description: bool = Field(
+        default=False,
+        exclude_if=lambda is_on: not is_on,
+        description="True if the API has `PHOTO_UNDERSTANDING=search`. Otherwise missing, as it "
+        "is for callers without scopes.",
+    )
 
 
 @Endpoint("GET /session", PUBLIC, SESSION)
@@ -91,7 +97,9 @@ def _response(request: web.Request, caller: Caller) -> web.Response:
     notice = request.app[ACCESS].notice() if Scope.OPERATE in scopes else None
     document = CallerDocument(name=caller.name, scopes=scopes, owner=caller.owner, notice=notice)
     if scopes:
-        document.trash_s = request.app[SERVICES].settings.store.trash_s
+        settings = request.app[SERVICES].settings
+        document.trash_s = settings.store.trash_s
+        document.search_by_description = settings.work.understanding == "search"
     if user := caller.end_user:
         document.fixed = sorted(user.fixed.keys() - {"owner", "preset"})
         document = visible(document, user)

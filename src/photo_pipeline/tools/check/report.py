@@ -45,9 +45,12 @@ class CheckReport:
         self._document["checks"][subject] = asdict(finding)
         if self._as_json:
             return
-        line = Text(f"{subject:{_SUBJECT_WIDTH}} ")
+        # A subject such as "running: models" is too wide, so its second part precedes the text.
+        label, _, detail = subject.partition(": ")
+        text = f"{detail}: {finding.text}" if detail else finding.text
+        line = Text(f"{label:{_SUBJECT_WIDTH}} ")
         line.append(f"{finding.verdict:{_VERDICT_WIDTH}} ", _STYLES[finding.verdict])
-        line.append(console.printable(finding.text))
+        line.append(console.printable(text))
         if finding.remedy:
             indent = " " * (_SUBJECT_WIDTH + _VERDICT_WIDTH + 2)
             line.append(f"\n{indent}to fix: {console.printable(finding.remedy)}")

@@ -12,19 +12,19 @@ from typing import Final
 from photo_pipeline.detectors.inference.classifier_files import custom_classifier
 from photo_pipeline.domain.photo import DETECT
 from photo_pipeline.errors import SetupError
-from photo_pipeline.extensions import stage_names
+from photo_pipeline.extensions import search_role_name, stage_names
 from photo_pipeline.migrations.legacy_defaults import insecure_defaults
-from photo_pipeline.roles import search_role_name
 from photo_pipeline.roles.presets_file import any_preset_reads_text
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.settings import Settings, setting_sources
 from photo_pipeline.subscribers import load
 from photo_pipeline.tools.check import processing
 from photo_pipeline.tools.check.access import check_access, check_probes
-from photo_pipeline.tools.check.finding import Check, Finding, Severity, failed
+from photo_pipeline.tools.check.finding import Check, Finding, Severity, failed, warning
 from photo_pipeline.tools.check.report import CheckReport
+from photo_pipeline.tools.check.running import running_findings
 from photo_pipeline.tools.check.search_index import check_search_index
-from photo_pipeline.tools.check.servers import check_mongodb, check_rabbitmq, running_findings
+from photo_pipeline.tools.check.servers import check_mongodb, check_rabbitmq
 from photo_pipeline.tools.check.settings_list import list_settings
 from photo_pipeline.tools.check.storages import check_archive, check_redirects, check_storage
 from photo_pipeline.tools.check.subscribers import (
@@ -123,12 +123,23 @@ async def run_checks(
         subject: asyncio.create_task(_retry(check, stop_retrying, partial(report.waiting, subject)))
         for subject, check in checks(roles, settings)
     }
+    findings = {}
     for subject, task in tasks.items():
-        report.finding(subject, await task)
-    if tasks["MongoDB"].result().verdict is not Severity.FAILED:
-        for subject, finding in (await running_findings(settings.store)).items():
-            report.finding(subject, finding)
+        finding = await task
+        if subject == "search" and "PostgreSQL" in tasks and settings.work.understanding != "off":
+            finding = _limited_by_index(finding, await tasks["PostgreSQL"])
+        findings[subject] = finding
+        report.finding(subject, finding)
+    for subject, finding in (await running_findings(settings, findings)).items():
+        report.finding(subject, finding)
     return report.finish(roles)
+
+
+def _limited_by_index(search: Finding, index: Finding) -> Finding:
+    """Keep the report from saying that search works while its index has a problem."""
+    if search.verdict is Severity.OK and index.verdict is not Severity.OK:
+        return warning("the index is not ready; see PostgreSQL below", "")
+    return search
 
 
 async def _retry(check: Check, stop: asyncio.Event, on_wait: Callable[[Finding], None]) -> Finding:

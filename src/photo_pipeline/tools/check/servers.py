@@ -1,4 +1,4 @@
-"""Check RabbitMQ and MongoDB, and read what the running processes report."""
+"""Check RabbitMQ and MongoDB."""
 
 import re
 from typing import Final, NamedTuple
@@ -10,7 +10,6 @@ from photo_pipeline.errors import BrokerUnavailableError, StoreUnavailableError
 from photo_pipeline.roles.resources import installed_subscribers
 from photo_pipeline.settings import BrokerSettings, StoreSettings, each_host
 from photo_pipeline.storage.mongo.client import open_database
-from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
 from photo_pipeline.storage.mongo.installation.inspection import inspect_database
 from photo_pipeline.storage.mongo.server_time import measure_skew
 from photo_pipeline.text.connection_errors import ConnectionProblem, connection_problem
@@ -136,23 +135,6 @@ async def check_mongodb(settings: StoreSettings) -> Finding:
         advice = "synchronize the clocks of this machine and of MongoDB's machines with NTP"
         return warning(f"{text}: this machine is {direction}", advice)
     return _check_version(state.version, SUPPORTED_MONGODB, text)
-
-
-async def running_findings(settings: StoreSettings) -> dict[str, Finding]:
-    """Return a warning for each health check that fails in a running process, by subject.
-
-    None is a failure, because the problem of one process does not keep another from starting.
-    """
-    try:
-        async with open_database(settings.mongo_url) as database:
-            failures = await MongoHealthReports(database).failed_checks()
-    except StoreUnavailableError:
-        return {}  # the check of MongoDB reports an outage
-    findings = {}
-    for failure in failures:
-        text = f"{failure.reason} (reported by {', '.join(failure.processes)})"
-        findings[f"running: {failure.check}"] = warning(text, "")
-    return findings
 
 
 def _check_version(version: str, supported: tuple[int, int], text: str) -> Finding:

@@ -77,7 +77,7 @@ FIELDS: Final[Mapping[str, str]] = {
     "UploadTextsResult": "changed kept renditions_outdated ignored",
     "Deleted": "id status restorable_until job ignored",
     "DownloadDocument": "url photos expires_at",
-    "CallerDocument": "name scopes owner fixed trash_s",
+    "CallerDocument": "name scopes owner fixed trash_s search_by_description",
 }
 """The visible fields of each model. Models are named by strings to avoid import cycles."""
 

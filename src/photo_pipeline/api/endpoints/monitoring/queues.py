@@ -14,6 +14,7 @@ from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, OPERATION, in_path, json_body
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.broker.missing_roles import missing_roles
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import StageStatus
 from photo_pipeline.http.problems import json_response
@@ -73,6 +74,10 @@ class Queues(BaseModel):
     failed_checks: list[FailedCheck] = Field(
         description="The checks of `/readyz` that fail in any process, up to 30 seconds ago."
     )
+    missing_roles: list[str] = Field(
+        description="Lists `reconcile` if no process with that role is ready, and likewise "
+        "`search` if the API has `PHOTO_UNDERSTANDING=search`."
+    )
 
 
 @Endpoint("GET /queues", OPERATE, OPERATION)
@@ -90,6 +95,7 @@ async def get_queues(request: web.Request) -> web.Response:
     dead_queues = {name: names.dead_queue(name) for name in pipeline}
     dead_queues |= {name: names.dead_queue(names.subscriber_key(name)) for name in subscribers}
     all_queues = [*stage_queues.values(), *subscriber_queues.values(), *dead_queues.values()]
+    all_queues += [names.dead_files, names.search]
     queue_counts = await services.count_queues(all_queues)
 
     # Read the other numbers from MongoDB.
@@ -99,6 +105,7 @@ async def get_queues(request: web.Request) -> web.Response:
     queued_at = await asyncio.gather(*map(photos.oldest_waiting, stage_queues))
     oldest_by_stage = dict(zip(stage_queues, queued_at, strict=True))
     event_retries = Counter(await services.stores.retries.counts())
+    failed_checks = await services.stores.health_reports.failed_checks()
     purges = await services.stores.purges.backlog()
     if purges.error:  # while a CDN refuses purges, the pending purges count as retries
         event_retries[names.subscriber_key("notify")] += purges.owed
@@ -135,7 +142,8 @@ async def get_queues(request: web.Request) -> web.Response:
         purges=OwedPurges(
             owed=purges.owed, oldest_s=_seconds_since(purges.oldest), error=purges.error
         ),
-        failed_checks=await services.stores.health_reports.failed_checks(),
+        failed_checks=failed_checks,
+        missing_roles=missing_roles(names, queue_counts, failed_checks, services.settings.work),
     )
     return json_response(queues)
 
@@ -181,7 +189,7 @@ def _seconds_since(time: datetime | None) -> float | None:
 
 API_DOCS[get_queues] = EndpointDoc(
     "Return the queue of each stage, in the order of the pipeline, and of each subscriber, "
-    "the owed purges, and the failed health checks of all processes. "
+    "the owed purges, the failed health checks of all processes, and missing roles. "
     "`ready`, `dead` and `consumers` come from RabbitMQ, the other counts from "
     f"MongoDB. Counts of retrying events and of purges stop at {EXACT_UP_TO:,}. `rate` is based on "
     "the changes that this API process saw in the last minute.",

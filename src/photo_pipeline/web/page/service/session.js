@@ -19,6 +19,7 @@ export const cannotRead = () => session.scopes.length > 0 && !may("read");
 export const mayEdit = () => may("edit") || may("operate");
 /** For how long a photo can be restored after its deletion; 0 if deletions are final. */
 export const trashMs = () => (session.trash_s ?? 0) * 1000;
+export const hasDescriptionSearch = () => session.search_by_description ?? false;
 /** Whether the token fixes a field of its photos. The API ignores edits of such a field. */
 export const isFixed = (name) => session.fixed?.includes(name) ?? false;
 

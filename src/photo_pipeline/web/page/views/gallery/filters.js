@@ -5,6 +5,7 @@ import { h, useLayoutEffect, useMemo, useRef, useState } from "../../parts/preac
 import { t } from "../../parts/text.js";
 import { button, count, go, icon, keyHint } from "../../parts/ui.js";
 import { galleryUrl } from "../../service/lists.js";
+import { hasDescriptionSearch } from "../../service/session.js";
 import { partsOf } from "../../service/words.js";
 import { forgetSearches, rememberSearch } from "./last-searches.js";
 import { pastedPhoto, Search } from "./searching.js";
@@ -12,6 +13,7 @@ import { suggestionGroup, suggestionsFor } from "./suggestions.js";
 import { chipsOf, openDateRange, swatch } from "./terms.js";
 
 const open = (filters) => go(galleryUrl(filters));
+const hint = () => t(hasDescriptionSearch() ? "search.hint" : "search.hintWords");
 
 /** Show the photos that match *filters*, and remember this search. */
 export function show(filters) {
@@ -232,7 +234,7 @@ function SearchField({ filters }) {
       "aria-activedescendant": highlighted && idOf(highlighted),
       "aria-autocomplete": "list",
       "aria-label": t("search.field"),
-      placeholder: chips.length ? undefined : t("search.hint"),
+      placeholder: chips.length ? undefined : hint(),
       onFocus: () => setOpen(!closed),
       onClick: () => setOpen(true),
       onBlur: () => setOpen(false),

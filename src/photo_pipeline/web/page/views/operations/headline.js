@@ -57,8 +57,13 @@ function isWaiting(role, queues) {
 
 const withoutProcess = (rows, queues) => rows.filter((row) => isStopped(row) && !isWaiting(roleOf(row), queues));
 
+const missingRoles = (queues) => queues.missing_roles ?? []; // an older API may respond during an upgrade
+
 /** The roles that an operator should start. */
-export const rolesToStart = (queues) => withoutProcess([...queues.stages, ...queues.subscribers], queues).map(roleOf);
+export const rolesToStart = (queues) => [
+  ...withoutProcess([...queues.stages, ...queues.subscribers], queues).map(roleOf),
+  ...missingRoles(queues),
+];
 
 /** One line for each failed check, with its reason and the processes that report it. */
 export const reasons = (queues) =>
@@ -87,6 +92,7 @@ export function headline(queues, { photos, events }) {
     ...new Set(failures(queues).map(({ sentence }) => sentence)),
     delayed,
     missing.length > 0 && t("operations.noSubscriber", names(missing)),
+    ...missingRoles(queues).map((role) => t("operations.noRole", { role })),
   ].filter(Boolean);
   if (delayed) return urgent.join(" ");
   const failedPhotos = sum(photos, ({ count }) => count);

@@ -103,7 +103,7 @@ function waiting({ stages, purges }) {
   return t("operations.waits", { n, oldest: since });
 }
 
-/** What to do when a stage or a subscriber has no process. */
+/** What to do when a role has no process. */
 function remedy(queues) {
   const roles = rolesToStart(queues);
   const command = h("code", {}, `photo-pipeline --role ${roles.join(",")}`);

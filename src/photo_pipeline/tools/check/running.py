@@ -1,0 +1,64 @@
+"""Report the problems of the running installation.
+
+Each is only a warning, because the problem of one process does not keep another from starting.
+"""
+
+from collections.abc import Mapping, Sequence
+
+from photo_pipeline.broker.missing_roles import missing_roles
+from photo_pipeline.broker.queue_counts import count_existing
+from photo_pipeline.broker.topology import Names
+from photo_pipeline.errors import BrokerUnavailableError, StoreUnavailableError
+from photo_pipeline.extensions import stage_names
+from photo_pipeline.running.health.checks import FailedCheck
+from photo_pipeline.settings import Settings
+from photo_pipeline.storage.mongo.client import open_database
+from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
+from photo_pipeline.tools.check.finding import Finding, Severity, warning
+
+
+async def running_findings(settings: Settings, own: Mapping[str, Finding]) -> dict[str, Finding]:
+    """Return the failing health checks and the missing roles, by subject.
+
+    *own* has the findings of this command's own checks.
+    """
+    if own["MongoDB"].verdict is Severity.FAILED:
+        return {}
+    try:
+        async with open_database(settings.store.mongo_url) as database:
+            failures = await MongoHealthReports(database).failed_checks()
+    except StoreUnavailableError:
+        return {}  # the check of MongoDB reports an outage
+    findings = {}
+    for failure in failures:
+        if not _repeats_postgres_outage(failure, failures, own):
+            text = f"{failure.reason} (reported by {', '.join(failure.processes)})"
+            findings[f"running: {failure.check}"] = warning(text, "")
+    if own["RabbitMQ"].verdict is not Severity.FAILED:
+        for role in await _find_missing_roles(settings, failures):
+            findings[f"running: {role}"] = warning(
+                "no process with this role is ready", f"run photo-pipeline --role {role}"
+            )
+    return findings
+
+
+def _repeats_postgres_outage(
+    failure: FailedCheck, failures: Sequence[FailedCheck], own: Mapping[str, Finding]
+) -> bool:
+    if failure.check == "search index":
+        return any(other.check == "postgresql" for other in failures)
+    if failure.check == "postgresql" and "PostgreSQL" in own:
+        return failure.reason in own["PostgreSQL"].text
+    return False
+
+
+async def _find_missing_roles(settings: Settings, failures: Sequence[FailedCheck]) -> list[str]:
+    names = Names(settings.broker.topology_prefix)
+    queues = [names.dead_files, names.search, *map(names.stage_queue, stage_names())]
+    try:
+        counts = await count_existing(settings.broker.amqp_url, queues)
+    except BrokerUnavailableError:
+        return []  # the check of RabbitMQ reports an outage
+    if not any(count.consumers for count in counts.values()):
+        return []  # the installation is stopped, which is normal before a start
+    return missing_roles(names, counts, failures, settings.work)
