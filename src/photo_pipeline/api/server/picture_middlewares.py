@@ -35,8 +35,16 @@ async def bypass_lookups(request: web.Request, handler: Handler) -> web.StreamRe
     if rule is None:
         return await handler(request)
     needs_lookup = sent_token(request) or (rule.scopes and hdrs.COOKIE in request.headers)
-    if not needs_lookup or await request.app[SERVICES].served.has_primary():
+    if not needs_lookup:
         return await handler(request)
+    served = request.app[SERVICES].served
+    if await served.has_primary():
+        try:
+            return await handler(request)
+        except StoreUnavailableError:
+            # The primary can fail between the check and the lookup.
+            if await served.has_primary():
+                raise
     if rule.scopes:  # the endpoint is not public
         raise StoreUnavailableError(NEEDS_PRIMARY)
     return await endpoint(request)  # skips the remaining middlewares

@@ -7,7 +7,7 @@ import pytest
 from aiohttp import web
 
 from photo_pipeline.api.access.browser_sessions import COOKIE
-from photo_pipeline.api.access.end_users.owner_tokens import TOKEN_PREFIX
+from photo_pipeline.api.access.end_users.owner_tokens import TOKEN_PREFIX, TOKENS
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.pictures import served_photos
 from photo_pipeline.api.services.pictures.served_photos import MAX_KEPT_AGE_S, ServedPhotos
@@ -115,6 +115,20 @@ async def test_tokens_and_sessions_are_not_looked_up(
     assert await _get(client, f"{base}/one", headers=token) == STALE
     for headers in (token, {"Cookie": f"{COOKIE}=unknown"}):
         assert await _get(client, f"{base}/original", headers=headers) == UNAVAILABLE
+
+
+@pytest.mark.parametrize(("primary_fails", "expected"), [(True, STALE), (False, UNAVAILABLE)])
+async def test_a_failed_token_lookup_is_bypassed_only_without_a_primary(
+    client, app, records, photo, monkeypatch, primary_fails, expected
+):
+    async def failing_lookup(digest):
+        if primary_fails:
+            await _fail_over(records, photo)
+        raise StoreUnavailableError("MongoDB: timed out")
+
+    monkeypatch.setattr(app[TOKENS], "find", failing_lookup)
+    token = {"Authorization": f"Bearer {TOKEN_PREFIX}any"}
+    assert await _get(client, f"/photos/{photo.id}/one", headers=token) == expected
 
 
 @pytest.mark.parametrize("lagging", [True, False], ids=["secondary", "kept record"])
