@@ -1,8 +1,6 @@
 """Pictures are requested while a MongoDB replica set of three loses its primary."""
 
 import asyncio
-import os
-import signal
 import time
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable
@@ -16,6 +14,7 @@ from photo_pipeline.storage.mongo.client import TIMEOUT_MS
 from photo_pipeline.tools.embedded.process import Server
 from support.paths import SAMPLES
 from support.servers.cluster import EmbeddedCluster, embedded_cluster
+from support.servers.freezing import frozen
 from support.servers.processes import Fleet, RoleProcess, Space
 from support.waiting import until
 
@@ -31,13 +30,8 @@ async def _killed(primary: Server) -> AsyncIterator[None]:
     await primary.start()
 
 
-@asynccontextmanager
-async def _frozen(primary: Server) -> AsyncIterator[None]:
-    os.kill(primary.pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        os.kill(primary.pid, signal.SIGCONT)
+def _frozen(primary: Server) -> AbstractAsyncContextManager[None]:
+    return frozen(primary.pid)
 
 
 @asynccontextmanager

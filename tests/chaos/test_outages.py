@@ -3,9 +3,7 @@
 import asyncio
 import os
 import shutil
-import signal
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from pathlib import Path
 
 import psutil
@@ -15,6 +13,7 @@ from support.outcome_watcher import watching_outcomes
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import ROOT, SAMPLES
 from support.servers.compose_stack import show
+from support.servers.freezing import frozen
 from support.servers.held_stage import held_at_work
 from support.servers.kubernetes_service import service
 from support.servers.processes import Fleet, RoleProcess, Space
@@ -229,15 +228,6 @@ async def test_roles_recover_after_the_database_is_killed(
     assert [d["status"] for d in documents] == ["done"] * 20
 
 
-@contextmanager
-def _frozen(pid: int) -> Iterator[None]:
-    os.kill(pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        os.kill(pid, signal.SIGCONT)
-
-
 async def test_pictures_follow_changes_at_another_api_and_outlast_frozen_servers(
     fleet: Fleet, servers: EmbeddedServers, tmp_path: Path
 ) -> None:
@@ -266,14 +256,14 @@ async def test_pictures_follow_changes_at_another_api_and_outlast_frozen_servers
                 cached = {"If-None-Match": response.headers["ETag"]}  # a 304 needs no file
         unchanged = f"/photos/{ids.pop()}"
 
-        with _frozen(servers.rabbitmq.pid):
+        async with frozen(servers.rabbitmq.pid):
             for photo_id, (method, path, body, status) in zip(ids, changes, strict=True):
                 picture = f"/photos/{photo_id}/320"
                 assert await owner.status(picture, headers=cached) == 304
                 assert await operator.status(path.format(photo_id), method, json=body) in (200, 202)
                 assert await owner.status(picture, headers=cached) == status, (path, body)
 
-        with _frozen(servers.mongod.pid):
+        async with frozen(servers.mongod.pid):
             for caller in (owner, viewer):
                 async with caller.request("GET", f"{unchanged}/320") as response:
                     assert response.status == 200

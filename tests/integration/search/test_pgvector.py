@@ -2,7 +2,6 @@
 
 import asyncio
 import random
-import signal
 from contextlib import closing, suppress
 from datetime import timedelta
 
@@ -228,11 +227,10 @@ async def test_wrong_url_is_explained(database, url, correct, wrong, problem):
 async def test_frozen_server_is_reported_and_used_again(database, url, postgres, store):
     async with index_in_postgres(database, url) as index:
         await until_finds(index, [])
-        postgres.send_signal(signal.SIGSTOP)
+        postgres.suspend()
         try:
             await until_reports(index, "does not respond in time")
             await store.put("a", 1, vector(), recipe=None)
         finally:
-            for process in postgres.processes():
-                process.resume()
+            postgres.resume()
         await until_finds(index, ["a"])

@@ -81,17 +81,22 @@ class Postgres:
         first = psutil.Process(self.process.pid)
         return [first, *first.children()]
 
-    def send_signal(self, number):
+    def suspend(self):
         psutil.Process(self.process.pid).suspend()  # so that it starts no further process
         for process in self.processes():
             with suppress(psutil.NoSuchProcess):
-                process.send_signal(number)
+                process.suspend()
+
+    def resume(self):
+        for process in self.processes():
+            with suppress(psutil.NoSuchProcess):  # the resumed server reaps children that exited
+                process.resume()
 
     async def kill(self):
         """End the server at once, without a checkpoint or a word to its clients."""
         if self.process is None or self.process.returncode is not None:
             return
-        self.send_signal(signal.SIGSTOP)
+        self.suspend()
         _, *children = self.processes()
         for child in children:
             with suppress(psutil.NoSuchProcess):
