@@ -78,6 +78,8 @@ class MovedModules(MetaPathFinder, Loader):
         self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
         del path, target
+        if not fullname.startswith(PREFIX):  # Python asks for the missing modules of every package
+            return None
         name = fullname.removeprefix(PREFIX)
         if name not in MOVED:
             return None

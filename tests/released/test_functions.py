@@ -6,6 +6,7 @@
 import inspect
 import io
 import re
+from importlib.util import find_spec
 
 import pytest
 from PIL import Image
@@ -84,6 +85,11 @@ def test_importing_a_removed_name_names_the_replacement(path: str) -> None:
     module, _, name = path.rpartition(".")
     with pytest.raises(ImportError, match=rf"{name} was removed: .* use photo_pipeline\."):
         _import(module, name)
+
+
+def test_moved_module_does_not_capture_a_top_level_import() -> None:
+    assert find_spec(f"{PREFIX}embedded") is not None
+    assert find_spec("embedded") is None
 
 
 def test_quality_100_is_exact_as_before() -> None:
