@@ -107,7 +107,8 @@ class Change:
     fills_outbox: bool = False  # the update records a pending message or deletion of files
     expects: Mapping[str, Any] = field(default_factory=dict)
     usage: Mapping[str, Usage] = field(default_factory=dict)  # by owner; the store checks quotas
-    of_file: Mapping[str, Any] | None = None  # facts of `resize`, including the file's own texts
+    # The facts of `resize`, if that stage has just read the file. They include its embedded texts.
+    of_file: Mapping[str, Any] | None = None
     purge: PurgeCause | None = None  # the same update records a pending purge
 
     def all_sets(self, photo: Photo | None) -> dict[str, Any]:
@@ -210,21 +211,12 @@ def stage_done(
     if stage == DETECT:
         sets["found"] = SearchTerms.of(facts).model_dump(mode="python")
         if moderation is not None or blocklist_label is not None:
-            baseline = moderation
-            if first_run and baseline is not None:
-                # The blocklist may have changed since the upload.
-                baseline = awaiting(baseline.gate, baseline, known=blocklist_label, at=at)
-            new_moderation = after_detection(
-                baseline, facts, at, moves=moves, known=blocklist_label
+            new_moderation = _moderation_after_detection(
+                moderation, facts, blocklist_label, moves=moves, first_run=first_run, at=at
             )
-            sets["moderation"] = (
-                new_moderation.model_dump(mode="python") if new_moderation else None
-            )
+            sets["moderation"] = _dump(new_moderation)
             expects = same_verdict(moderation)
-            # An earlier run may have served the photo. Record a takedown, so that the photo stays
-            # held even if the database is restored from an older backup.
-            is_flagged_now = not first_run and _waits(new_moderation) and not _waits(moderation)
-            if is_flagged_now or _begins_to_hold(moderation, new_moderation):
+            if _detection_takes_down(moderation, new_moderation, first_run=first_run):
                 purge = PurgeCause.TAKEDOWN
     if next_stage is None:  # keep a position, because the worker may crash before ``photo_done``
         sets |= _position(stage, StageStatus.DONE, at)
@@ -244,6 +236,36 @@ def stage_done(
     )
 
 
+def _moderation_after_detection(
+    before: Moderation | None,
+    facts: Mapping[str, Any],
+    blocklist_label: str | None,
+    *,
+    moves: bool,
+    first_run: bool,
+    at: datetime,
+) -> Moderation | None:
+    """Return the verdict that follows from the *facts* of ``detect`` and from the blocklist."""
+    if first_run and before is not None:
+        # The blocklist may have changed since the upload.
+        before = awaiting(before.gate, before, known=blocklist_label, at=at)
+    return after_detection(before, facts, at, moves=moves, known=blocklist_label)
+
+
+def _detection_takes_down(
+    before: Moderation | None, after: Moderation | None, *, first_run: bool
+) -> bool:
+    """Return whether the new verdict holds a photo that may have been served.
+
+    Such a change is recorded as a takedown, so that the photo stays held even if the database is
+    restored from an older backup.
+    """
+    if _begins_to_hold(before, after):
+        return True
+    # The verdict may be `pending` during this run, although an earlier run has served the photo.
+    return not first_run and _awaits_moderator(after) and not _awaits_moderator(before)
+
+
 def with_new_watermark(done: Change, photo: Photo, earlier_facts: Mapping[str, Any]) -> Change:
     """Extend *done*, the result of ``watermark``, with the verdict on a user's new text or logo.
 
@@ -256,7 +278,7 @@ def with_new_watermark(done: Change, photo: Photo, earlier_facts: Mapping[str, A
     if not shows_more(WatermarkFacts(earlier_facts), photo.watermarking, trusts_logo=trusts_logo):
         return done
     after = after_new_watermark(before, done.entry.at)
-    sets = {**done.sets, "moderation": after.model_dump(mode="python") if after else None}
+    sets = {**done.sets, "moderation": _dump(after)}
     if photo.run > 1:
         sets |= swapped(photo)
     return replace(
@@ -268,7 +290,10 @@ def with_new_watermark(done: Change, photo: Photo, earlier_facts: Mapping[str, A
 
 
 def swapped(photo: Photo) -> dict[str, int]:
-    """Record when a picture under review changed, so that nobody approves the new one unseen."""
+    """Return the fields to set when *photo* gets a new picture.
+
+    For a photo under review, ``swapped_after`` keeps moderators from approving that picture unseen.
+    """
     verdict = photo.moderation and photo.moderation.verdict
     is_under_review = verdict in (*WAITING, Verdict.REJECTED) or bool(photo.report_count)
     return {"swapped_after": photo.revision} if is_under_review else {}
@@ -279,8 +304,12 @@ def _begins_to_hold(before: Moderation | None, after: Moderation | None) -> bool
     return was_served and after is not None and not after.released
 
 
-def _waits(moderation: Moderation | None) -> bool:
+def _awaits_moderator(moderation: Moderation | None) -> bool:
     return moderation is not None and moderation.verdict in WAITING
+
+
+def _dump(moderation: Moderation | None) -> dict[str, Any] | None:
+    return moderation.model_dump(mode="python") if moderation else None
 
 
 def _attempt_failed(
@@ -374,17 +403,10 @@ def photo_requeued(
         if photo.found:  # None if an edit has already removed the search terms
             search_terms["found"] = photo.found.model_dump(exclude={"text"})
     repeated_slots[from_stage] = repeated_slots[from_stage].model_copy(update={"queued_at": at})
-    moderation = awaiting(preset.gate, photo.moderation, known=blocklist_label, at=at)
-    if moderation is not None:
-        if DETECT in reused_slots:  # detection will not run again, so judge its earlier results now
-            facts = reused_slots[DETECT].facts
-            moderation = after_detection(
-                moderation, facts, at, moves=photo.moves, known=blocklist_label
-            )
-        elif photo.moderation and blocklist_label is None and _stays_passed(photo, preset):
-            moderation = photo.moderation.model_copy(update={"gate": preset.gate})
-    keeps_renditions = rendition_names(photo.preset.stages) <= rendition_names(preset.stages)
-    changes_access = not keeps_renditions or _access(preset) != _access(photo.preset)
+    moderation = _moderation_for_new_run(
+        photo, preset, blocklist_label, reuses_detection=DETECT in reused_slots, at=at
+    )
+    changes_access = _changes_access(photo.preset, preset)
     is_takedown = changes_access or _begins_to_hold(photo.moderation, moderation)
     slots = reused_slots | repeated_slots
     return Change(
@@ -395,7 +417,7 @@ def photo_requeued(
             "stages": {name: slot.model_dump(mode="python") for name, slot in slots.items()},
             "finished_at": None,
             "error": None,
-            "moderation": moderation.model_dump(mode="python") if moderation else None,
+            "moderation": _dump(moderation),
             **search_terms,
             **_alt_text_fields(photo, alt_text),
             **_position(from_stage, StageStatus.PENDING, at),
@@ -406,6 +428,26 @@ def photo_requeued(
         purge=PurgeCause.TAKEDOWN if is_takedown else None,
         entry=TimelineEntry(at=at, type=EventType.PHOTO_QUEUED),
     )
+
+
+def _moderation_for_new_run(
+    photo: Photo,
+    preset: Preset,
+    blocklist_label: str | None,
+    *,
+    reuses_detection: bool,
+    at: datetime,
+) -> Moderation | None:
+    """Return the verdict with which *photo* starts a run with *preset*."""
+    initial = awaiting(preset.gate, photo.moderation, known=blocklist_label, at=at)
+    if initial is None:
+        return None
+    if reuses_detection:  # detection will not run again, so judge its earlier results now
+        facts = photo.facts(DETECT)
+        return after_detection(initial, facts, at, moves=photo.moves, known=blocklist_label)
+    if photo.moderation and blocklist_label is None and _stays_passed(photo, preset):
+        return photo.moderation.model_copy(update={"gate": preset.gate})
+    return initial
 
 
 def _alt_text_fields(photo: Photo, alt_text: str | None) -> dict[str, str]:
@@ -422,7 +464,13 @@ def _without_text(slot: StageSlot) -> StageSlot:
     return StageSlot(renditions=slot.renditions, facts=facts)  # no recipe, so it is not reused
 
 
-def _access(preset: Preset) -> tuple[object, ...]:
+def _changes_access(old: Preset, new: Preset) -> bool:
+    """Return whether the *new* preset drops a rendition, or has other rules for who gets one."""
+    keeps_renditions = rendition_names(old.stages) <= rendition_names(new.stages)
+    return not keeps_renditions or _access_rules(new) != _access_rules(old)
+
+
+def _access_rules(preset: Preset) -> tuple[object, ...]:
     return preset.serve, preset.withheld, preset.reserved, preset.on_demand
 
 
@@ -546,24 +594,7 @@ def decision_withdrawn(
     If the photo has open reports, the change closes them. Otherwise it reopens the reports that the
     withdrawn decision had closed.
     """
-    before = photo.moderation or Moderation(gate=Gate.OFF)
-    undecided = Moderation(gate=before.gate)
-    facts = photo.facts(DETECT)
-    moderation = judged(undecided, facts, at, moves=photo.moves, known=blocklist_label)
-    has_no_findings = (
-        blocklist_label is None and moderation.band in (None, "ok") and not moderation.flags
-    )
-    had_other_findings = bool(before.flags) or before.band not in (None, moderation.band)
-    if before.gate is Gate.OFF and blocklist_label is None and _was_never_flagged(before):
-        # Nothing but the withdrawn decision could hold this photo, so serve it again.
-        pass_fields = {"verdict": Verdict.PASSED, "reason": None, "flags": ()}
-        moderation = moderation.model_copy(update=pass_fields)
-    elif moderation.released and had_other_findings:
-        # An earlier run flagged the photo. Passing a later run does not release it.
-        review_fields = {"verdict": Verdict.REVIEW, "by": None, "reason": FLAGGED, "at": at}
-        moderation = before.model_copy(update=review_fields | {"version": None, "statement": None})
-    elif _awaits_detection(photo) and has_no_findings:
-        moderation = Moderation(gate=before.gate)  # this run's detection must pass it first
+    moderation = _moderation_after_withdrawal(photo, blocklist_label, at)
     reopened_reports = Reports() if photo.report_count else closed_reports(photo.timeline)
     if reopened_reports.ask_to_hold:
         moderation = after_hold(moderation, at)
@@ -571,9 +602,32 @@ def decision_withdrawn(
     return _verdict_changed(photo, moderation, entry, reopened_reports)
 
 
-def _was_never_flagged(moderation: Moderation) -> bool:
-    # An earlier release may have moved a flagged photo out of the gate that held it.
-    return moderation.band in (None, "ok") and not moderation.flags
+def _moderation_after_withdrawal(
+    photo: Photo, blocklist_label: str | None, at: datetime
+) -> Moderation:
+    """Return the verdict that *photo* has without the moderators' decision."""
+    before = photo.moderation or Moderation(gate=Gate.OFF)
+    pending = Moderation(gate=before.gate)
+    detected = judged(pending, photo.facts(DETECT), at, moves=photo.moves, known=blocklist_label)
+
+    # Check for findings too: an earlier release may have moved a flagged photo out of its gate.
+    if before.gate is Gate.OFF and blocklist_label is None and not _has_findings(before):
+        # Nothing but the withdrawn decision could hold this photo, so serve it again.
+        return detected.model_copy(update={"verdict": Verdict.PASSED, "reason": None, "flags": ()})
+
+    had_other_findings = bool(before.flags) or before.band not in (None, detected.band)
+    if detected.released and had_other_findings:
+        # An earlier run flagged the photo. Passing a later run does not release it.
+        review_fields = {"verdict": Verdict.REVIEW, "by": None, "reason": FLAGGED, "at": at}
+        return before.model_copy(update=review_fields | {"version": None, "statement": None})
+
+    if _awaits_detection(photo) and blocklist_label is None and not _has_findings(detected):
+        return pending  # this run's detection must pass the photo first
+    return detected
+
+
+def _has_findings(moderation: Moderation) -> bool:
+    return moderation.band not in (None, "ok") or bool(moderation.flags)
 
 
 def _awaits_detection(photo: Photo) -> bool:
@@ -638,8 +692,8 @@ def texts_replaced(photo: Photo, layers: TextLayers, *, by: str | None, at: date
 
 def metadata_read(photo: Photo, embedded: Texts, *, at: datetime) -> Change:
     """Record the *embedded* texts of the original, without another run."""
-    of_file = embedded_layer(photo.facts(RESIZE), embedded)
-    layers = photo.layers.model_copy(update={EMBEDDED: of_file})
+    file_texts = embedded_layer(photo.facts(RESIZE), embedded)
+    layers = photo.layers.model_copy(update={EMBEDDED: file_texts})
     return _edited(photo, {**layers.stored, **layers.shown, EMBEDDED: embedded}, by=None, at=at)
 
 

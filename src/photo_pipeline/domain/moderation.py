@@ -174,12 +174,12 @@ def awaiting(
             has_left_blocklist = False
         if before.verdict in WAITING and not has_left_blocklist:
             still_waiting = before if loses_gate else before.model_copy(update={"gate": gate})
-            return still_waiting if known is None else _held(still_waiting, known, at)
+            return still_waiting if known is None else _held_by_blocklist(still_waiting, known, at)
         if loses_gate and not before.released:
             return Moderation(gate=before.gate, verdict=Verdict.REVIEW, reason=_LOST_GATE, at=at)
     if gate is not Gate.OFF:
         return Moderation(gate=gate)
-    return None if known is None else _held(Moderation(gate=gate), known, at)
+    return None if known is None else _held_by_blocklist(Moderation(gate=gate), known, at)
 
 
 def after_edit(before: Moderation | None, at: datetime) -> Moderation | None:
@@ -241,7 +241,7 @@ def after_detection(
         return judged(Moderation(gate=Gate.OFF), facts, at, known=known)
     if isinstance(known, DoubtfulLabel) and _waits_for_another_reason(before):
         without_blocklist = after_detection(before, facts, at, moves=moves)
-        return _held(without_blocklist or before, known, at)
+        return _held_by_blocklist(without_blocklist or before, known, at)
     after = judged(before, facts, at, moves=moves, known=known)
     passed_or_unscored = after.released or after.band is None
     if before.verdict in WAITING and known is None and passed_or_unscored:
@@ -269,39 +269,49 @@ def judged(
     """
     detection = DetectFacts(facts)
     unsafe = detection.unsafe
-    band = unsafe["band"] if unsafe else None
-    update: dict[str, Any] = {"score": unsafe["score"] if unsafe else None, "band": band}
+    update: dict[str, Any] = {
+        "score": unsafe["score"] if unsafe else None,
+        "band": unsafe["band"] if unsafe else None,
+    }
     if before.verdict in BY_A_PERSON:
         return before.model_copy(update=update)
     if isinstance(known, DoubtfulLabel) and before.gate is not Gate.OFF:
         without_blocklist = judged(before, facts, at, moves=moves)  # the gate may block it
-        return _held(without_blocklist, known, at)
+        return _held_by_blocklist(without_blocklist, known, at)
     if known is not None:
-        return _held(before.model_copy(update=update), known, at)
-    verdict = Verdict.REVIEW
-    reason = None
-    view_note = f" (view: {unsafe['view']})" if unsafe and "view" in unsafe else ""
-    match band:
-        case "ok" if moves:
-            reason = "detection checked only the first frame of the animation"
-        case "ok" if detection.unchecked:
-            reason = f"detection did not check: {', '.join(detection.unchecked)}"
-        case "ok":
-            verdict = Verdict.PASSED
-        case "review":
-            holds_all = detection.report(UNSAFE).thresholds.get("review") == 0
-            reason = _EVERY_PHOTO if holds_all else FLAGGED + view_note
-        case "block":
-            reason = f"flagged as unsafe by detection{view_note}"
-            verdict = Verdict.BLOCKED if before.gate is Gate.BLOCK else Verdict.REVIEW
-        case _:
-            cause = detection.report(UNSAFE).reason or "no unsafe detector"
-            reason = f"detection did not run: {cause}"
+        return _held_by_blocklist(before.model_copy(update=update), known, at)
+    verdict, reason = _verdict_from_score(detection, before.gate, moves=moves)
     if flags := tuple(map(Flag.model_validate, detection.flags)):
         reason = "; ".join(filter(None, (reason, *_flag_reasons(flags, detection))))
         verdict = Verdict.REVIEW if verdict is Verdict.PASSED else verdict
     update |= {"verdict": verdict, "reason": reason, "at": at, "flags": flags}
     return before.model_copy(update=update | {"blocklist_label": None, "held_by_report": False})
+
+
+def _verdict_from_score(
+    detection: DetectFacts, gate: Gate, *, moves: bool
+) -> tuple[Verdict, str | None]:
+    """Return the verdict that follows from the band of the unsafe score, and the reason for it."""
+    unsafe = detection.unsafe
+    report = detection.report(UNSAFE)
+    band = unsafe["band"] if unsafe else None
+    view_note = f" (view: {unsafe['view']})" if unsafe and "view" in unsafe else ""
+    match band:
+        case "ok" if moves:
+            return Verdict.REVIEW, "detection checked only the first frame of the animation"
+        case "ok" if detection.unchecked:
+            return Verdict.REVIEW, f"detection did not check: {', '.join(detection.unchecked)}"
+        case "ok":
+            return Verdict.PASSED, None
+        case "review":
+            holds_all = report.thresholds.get("review") == 0
+            reason = _EVERY_PHOTO if holds_all else FLAGGED + view_note
+            return Verdict.REVIEW, reason
+        case "block":
+            verdict = Verdict.BLOCKED if gate is Gate.BLOCK else Verdict.REVIEW
+            return verdict, f"flagged as unsafe by detection{view_note}"
+        case _:
+            return Verdict.REVIEW, f"detection did not run: {report.reason or 'no unsafe detector'}"
 
 
 def _flag_reasons(flags: Sequence[Flag], detection: DetectFacts) -> Iterator[str]:
@@ -316,7 +326,7 @@ def _flag_reasons(flags: Sequence[Flag], detection: DetectFacts) -> Iterator[str
             yield f"{kind} not checked: {names} ({cause})"
 
 
-def _held(before: Moderation, label: str, at: datetime | None) -> Moderation:
+def _held_by_blocklist(before: Moderation, label: str, at: datetime | None) -> Moderation:
     """Return the verdict on a photo that matches a blocklist entry with this *label*."""
     verdict = Verdict.BLOCKED
     reason = f"{_KNOWN}{label}"

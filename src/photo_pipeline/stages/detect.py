@@ -15,7 +15,7 @@ from photo_pipeline.domain.presets.detect import (
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, PLACEHOLDER, Output, Stage, Subject
 
-BLUR: Final = "5"
+BLUR_VERSION: Final = "5"
 """The version of the blurring. Bump it instead of the stage's if only blurred copies change."""
 
 
@@ -107,7 +107,7 @@ def _writes(parameters: DetectParameters) -> tuple[str, ...]:
     return tuple(map(blurred_name, parameters.blur_faces))
 
 
-def _withholds(parameters: DetectParameters, earlier: tuple[str, ...]) -> tuple[str, ...]:
+def _withheld_pictures(parameters: DetectParameters, earlier: tuple[str, ...]) -> tuple[str, ...]:
     """Return the pictures that nobody gets; *earlier* names the pictures of earlier stages."""
     if not parameters.blur_faces:
         return ()
@@ -117,15 +117,20 @@ def _withholds(parameters: DetectParameters, earlier: tuple[str, ...]) -> tuple[
     return (*earlier, PLACEHOLDER)
 
 
-def _reserves(parameters: DetectParameters, earlier: tuple[str, ...]) -> tuple[str, ...]:
+def _reserved_pictures(parameters: DetectParameters, earlier: tuple[str, ...]) -> tuple[str, ...]:
     """Return the pictures that need a signed URL or an API key."""
     return earlier if parameters.blur_faces and parameters.unblurred == "signed" else ()
+
+
+def _moderating_detector(parameters: DetectParameters) -> str | None:
+    """Return the detector whose score a gate needs, or None if the preset does not run it."""
+    return UNSAFE if UNSAFE in parameters.detectors else None
 
 
 def _ingredients(parameters: DetectParameters) -> Mapping[str, str]:
     """Return the models and versions that affect the results, for the recipe hash."""
     model_hashes = chosen(parameters.wanted)
-    return {**model_hashes, "blur": BLUR} if parameters.blur_faces else model_hashes
+    return {**model_hashes, "blur": BLUR_VERSION} if parameters.blur_faces else model_hashes
 
 
 STAGE: Final = Stage(
@@ -136,13 +141,13 @@ STAGE: Final = Stage(
     for_photo=_for_photo,
     defaults=_defaults,
     writes=_writes,
-    withholds=_withholds,
-    reserves=_reserves,
+    withholds=_withheld_pictures,
+    reserves=_reserved_pictures,
     check=check,
     warm=_warm,
     confined=True,
     complete=_facts_are_current,
     ingredients=_ingredients,
     missing=_missing,
-    judge=lambda parameters: UNSAFE if UNSAFE in parameters.detectors else None,
+    judge=_moderating_detector,
 )

@@ -11,9 +11,9 @@ from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, Output, Stage, Subject
 from photo_pipeline.domain.texts.fields import with_texts
 
-CROPS: Final = "6"
+CROP_VERSION: Final = "6"
 """The version of the cropping. Bump it instead of the stage's if only crops change."""
-METADATA: Final = "2"
+METADATA_VERSION: Final = "2"
 """The version of the metadata in METADATA_GROUPS. It affects only presets that keep a group."""
 METADATA_GROUPS: Final = frozenset({"caption", "keywords", "camera", "capture_time"})
 
@@ -78,12 +78,12 @@ def _for_photo(parameters: ResizeParameters, subject: Subject) -> ResizeParamete
 def _ingredients(parameters: ResizeParameters) -> Mapping[str, str]:
     """Return the versions and models that affect this preset's results, for the recipe hash."""
     kept_groups = METADATA_GROUPS.intersection(parameters.metadata.keep)
-    metadata = {"metadata": METADATA} if kept_groups else {}
+    metadata = {"metadata": METADATA_VERSION} if kept_groups else {}
     if not parameters.crops or parameters.focal_point is not None:
         return metadata
     model_hashes = models.chosen(("faces",) if parameters.shows_faces else ())
     face_model = {name: f"{models.FACES_VERSION} {sha256}" for name, sha256 in model_hashes.items()}
-    return {"crops": CROPS, **face_model, **metadata}
+    return {"crops": CROP_VERSION, **face_model, **metadata}
 
 
 STAGE: Final = Stage(

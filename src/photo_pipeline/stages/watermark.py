@@ -192,20 +192,23 @@ def _warm() -> None:
 
 def looks(parameters: WatermarkParameters) -> dict[str, WatermarkStyle]:
     """Return the style of each rendition's watermark, by rendition name."""
-    fields = WatermarkStyle.model_fields
-    common = {field: getattr(parameters, field) for field in fields}
+    common = {field: getattr(parameters, field) for field in WatermarkStyle.model_fields}
     styles = {}
     for rendition in parameters.renditions:
-        overrides: dict[str, Any] = {}
-        if isinstance(rendition, OwnLook):
-            overrides = {field: getattr(rendition, field, None) for field in fields}
-            overrides = {field: value for field, value in overrides.items() if value is not None}
-        if "text" in overrides or "image" in overrides:
-            overrides.setdefault("owner_logo", False)  # either one replaces the owner's logo
-        if "text" in overrides:
-            overrides["image"] = None  # a text replaces the common logo
-        styles[_name(rendition)] = WatermarkStyle.model_construct(**{**common, **overrides})
+        overrides = _style_overrides(rendition) if isinstance(rendition, OwnLook) else {}
+        styles[_name(rendition)] = WatermarkStyle.model_construct(**(common | overrides))
     return styles
+
+
+def _style_overrides(look: OwnLook) -> dict[str, Any]:
+    """Return the fields in which one rendition's watermark differs from the common style."""
+    values = {field: getattr(look, field, None) for field in WatermarkStyle.model_fields}
+    overrides = {field: value for field, value in values.items() if value is not None}
+    if "text" in overrides or "image" in overrides:
+        overrides.setdefault("owner_logo", False)  # either one replaces the owner's logo
+    if "text" in overrides:
+        overrides["image"] = None  # a text replaces the common logo
+    return overrides
 
 
 def _name(rendition: str | OwnLook) -> str:
@@ -229,6 +232,10 @@ def _placeholders(parameters: WatermarkParameters) -> list[str]:
 
 def _uses_owner_logo(parameters: WatermarkParameters) -> bool:
     return any(style.owner_logo for style in looks(parameters).values())
+
+
+def _needs_attribution(parameters: WatermarkParameters) -> bool:
+    return bool(_placeholders(parameters)) or _uses_owner_logo(parameters)
 
 
 def _for_photo(parameters: WatermarkParameters, subject: Subject) -> WatermarkParameters:
@@ -294,7 +301,7 @@ STAGE: Final = Stage(
     reserves=lambda parameters, earlier: earlier if parameters.unmarked == "signed" else (),
     check=check,
     warm=_warm,
-    needs_attribution=lambda p: bool(_placeholders(p)) or _uses_owner_logo(p),
+    needs_attribution=_needs_attribution,
     for_photo=_for_photo,
     ingredients=_ingredients,
     confined=True,

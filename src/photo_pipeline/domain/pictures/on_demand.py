@@ -333,13 +333,7 @@ def negotiated_picture(photo: Photo, size: Size, accepted: Sequence[str]) -> Siz
     sources = whole_pictures(photo)
     if not sources:
         return None
-    if size.width and size.step:
-        padded = size.pads(photo)
-        largest = max(size.max_width(source, padded=padded) for source in sources)
-        size = size.with_width(min(size.width, largest))
-    elif size.height and not size.width:
-        largest = max(source.height for source in sources)
-        size = replace(size, height=min(size.height, largest))
+    size = _clamped(size, photo, sources)
     closest_sources = _closest(sources, size)
     if size.format:
         return _in_format(photo, size, closest_sources, size.format)
@@ -349,22 +343,36 @@ def negotiated_picture(photo: Photo, size: Size, accepted: Sequence[str]) -> Siz
         return plain
     if plain.is_graphic and "webp" in accepted:
         accepted = _formats_for_graphic(plain, sources, accepted)
-    longest_side = max(plain.dimensions)
-    # The options are the modern formats that the client prefers, and then the plain format.
-    preferred_formats = takewhile(lambda format_: format_ != plain.format, accepted)
-    modern_formats = (
-        f
-        for f in preferred_formats
-        if f in ("avif", "webp") and longest_side <= FORMATS[f].max_side
-    )
-    options = [
-        *(_in_format(photo, size, closest_sources, format_) for format_ in modern_formats),
-        plain,
-    ]
+    modern_formats = _modern_formats(plain, accepted)
+    options = [_in_format(photo, size, closest_sources, format_) for format_ in modern_formats]
+    options.append(plain)
     stored_option = next((p for p in options if p.source_suffices and p.format in accepted), None)
     if stored_option and _is_better_unconverted(stored_option):
         return stored_option
     return options[0]
+
+
+def _clamped(size: Size, photo: Photo, sources: Sequence[Rendition]) -> Size:
+    """Reduce *size* to the largest of *sources*. A box without a named ratio stays as it is."""
+    if size.width and size.step:
+        padded = size.pads(photo)
+        max_width = max(size.max_width(source, padded=padded) for source in sources)
+        return size.with_width(min(size.width, max_width))
+    if size.height and not size.width:
+        max_height = max(source.height for source in sources)
+        return replace(size, height=min(size.height, max_height))
+    return size
+
+
+def _modern_formats(plain: SizedPicture, accepted: Sequence[str]) -> list[str]:
+    """Return AVIF and WebP, as far as the client prefers them to *plain* and they fit its size."""
+    longest_side = max(plain.dimensions)
+    preferred = takewhile(lambda format_: format_ != plain.format, accepted)
+    return [
+        format_
+        for format_ in preferred
+        if format_ in ("avif", "webp") and longest_side <= FORMATS[format_].max_side
+    ]
 
 
 def _formats_for_graphic(

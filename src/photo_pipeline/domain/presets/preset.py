@@ -245,6 +245,24 @@ class _Chain:
     lineage: visibility.Lineage = field(default_factory=visibility.Lineage)
     moderated: bool = False  # whether a stage runs the detector that a gate needs
 
+    def add(self, name: str, stage: Stage[Any], parameters: Parameters) -> None:
+        """Append a stage, with its renditions and its restrictions of earlier pictures."""
+        earlier = tuple(self.pictures)
+        renditions = stage.writes(parameters)
+        self.lineage.derive(name, stage.reads(parameters), renditions)
+        self._restrict(stage.withholds(parameters, earlier), visibility.Restriction.WITHHELD)
+        self._restrict(stage.reserves(parameters, earlier), visibility.Restriction.RESERVED)
+        self.pictures += renditions
+        self.parameters[name] = parameters.model_dump(mode="json")
+        self.moderated |= stage.judge(parameters) is not None
+
+    def _restrict(self, pictures: Sequence[str], restriction: visibility.Restriction) -> None:
+        # A restriction of all earlier pictures is also recorded for their stages, so that it
+        # covers renditions that earlier runs made under other names.
+        restricts_all_earlier = set(pictures) >= set(self.pictures)
+        earlier_stages = tuple(self.parameters) if restricts_all_earlier else ()
+        self.lineage.restrict(restriction, pictures=pictures, stages=earlier_stages)
+
 
 def _chain_stages(
     name: str, table: Mapping[str, Any], stages: Mapping[str, Stage[Any]], errors: list[str]
@@ -274,32 +292,24 @@ def _chain_stages(
             )
         if not all_parameters_valid:
             continue
-        errors += [
-            f"{location}: reads rendition {picture!r}, which no earlier stage makes "
-            f"(available: {', '.join(available)})"
-            for picture in stage.reads(parameters)
-            if picture not in available
-        ]
-        renditions = stage.writes(parameters)
-        chain.lineage.derive(stage_name, stage.reads(parameters), renditions)
-        for restriction, pictures in (
-            (visibility.Restriction.WITHHELD, stage.withholds(parameters, available)),
-            (visibility.Restriction.RESERVED, stage.reserves(parameters, available)),
-        ):
-            # A restriction of all earlier pictures is also recorded for their stages, so that it
-            # covers renditions that earlier runs made under other names.
-            restricts_all_earlier = set(pictures) >= set(available)
-            earlier_stages = tuple(chain.parameters) if restricts_all_earlier else ()
-            chain.lineage.restrict(restriction, pictures=pictures, stages=earlier_stages)
-        errors += [
-            f"{location}: makes rendition {rendition!r}, which an earlier stage makes already"
-            for rendition in renditions
-            if rendition in available
-        ]
-        chain.pictures += renditions
-        chain.parameters[stage_name] = parameters.model_dump(mode="json")
-        chain.moderated |= stage.judge(parameters) is not None
+        errors += _picture_errors(stage, parameters, available, location)
+        chain.add(stage_name, stage, parameters)
     return chain if all_parameters_valid else None
+
+
+def _picture_errors(
+    stage: Stage[Any], parameters: Parameters, available: tuple[str, ...], location: str
+) -> Iterator[str]:
+    """Yield an error for each input of *stage* that is missing, and each output that exists."""
+    for picture in stage.reads(parameters):
+        if picture not in available:
+            yield (
+                f"{location}: reads rendition {picture!r}, which no earlier stage makes "
+                f"(available: {', '.join(available)})"
+            )
+    for rendition in stage.writes(parameters):
+        if rendition in available:
+            yield f"{location}: makes rendition {rendition!r}, which an earlier stage makes already"
 
 
 def _parse_enum(

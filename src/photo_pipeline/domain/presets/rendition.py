@@ -30,13 +30,13 @@ PictureName = Annotated[str, Field(min_length=1, max_length=64)]
 """The name of the original, or of a rendition that an earlier stage makes."""
 
 
-def _is_name(name: str) -> str:
+def _validate_name(name: str) -> str:
     if not NAME.fullmatch(name):
         raise ValueError(NAME_RULE)
     return name
 
 
-Name = Annotated[str, AfterValidator(_is_name)]
+Name = Annotated[str, AfterValidator(_validate_name)]
 
 
 class _Scale(NamedTuple):

@@ -18,8 +18,8 @@ from photo_pipeline.domain.actor import Actor
 from photo_pipeline.errors import JobEndedError
 
 FAILED_IN_A_ROW: Final = 20
-SAMPLE: Final = 200
-FAILED_OF_SAMPLE: Final = 10
+SAMPLE_SIZE: Final = 200
+FAILED_IN_A_SAMPLE: Final = 10
 """A job stops after 20 consecutive failures, or 10 in a sample of 200, because its preset is
 probably wrong. Otherwise each of a million photos would become a dead letter."""
 
@@ -116,7 +116,7 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     reason: str | None = None
     last_error: str | None = None
     failed_in_a_row: int = 0
-    sampled: int = 0  # photos in the current SAMPLE
+    sampled: int = 0  # photos in the current sample, up to SAMPLE_SIZE
     sample_failed: int = 0
     speed: float | None = None  # photos per second, to estimate the end
     measured_at: datetime
@@ -186,11 +186,11 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
         if is_finished and job.state in (JobState.RUNNING, JobState.PAUSED):
             return job.changed(state=JobState.DONE, waiting=False, rejection=None, finished_at=at)
         for each in results:
-            job = job.judge(each, at)
+            job = job.track_failures(each, at)
         return job
 
-    def judge(self, ended: PhotoResult, at: datetime) -> Self:
-        """Stop the job if *ended* is one failure too many."""
+    def track_failures(self, ended: PhotoResult, at: datetime) -> Self:
+        """Update the failure counters with *ended*, and stop the job if one reaches its limit."""
         if ended.result is Result.SKIPPED or self.state is not JobState.RUNNING:
             return self
         # These actions never stop the job, because one failure says nothing about other photos.
@@ -204,9 +204,9 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
         stop_reason = None
         if streak >= FAILED_IN_A_ROW:
             stop_reason = f"{streak} photos failed in a row, the last with: {ended.error}"
-        elif sample_size == SAMPLE:
-            if failures_in_sample >= FAILED_OF_SAMPLE:
-                stop_reason = f"{failures_in_sample} of {SAMPLE} photos failed"
+        elif sample_size == SAMPLE_SIZE:
+            if failures_in_sample >= FAILED_IN_A_SAMPLE:
+                stop_reason = f"{failures_in_sample} of {SAMPLE_SIZE} photos failed"
             sample_size = failures_in_sample = 0
         job = self.changed(
             failed_in_a_row=streak, sampled=sample_size, sample_failed=failures_in_sample

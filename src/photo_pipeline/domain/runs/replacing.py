@@ -157,7 +157,7 @@ def candidate_swapped(
 
     sets = file_fields(new, at)
     sets |= new.model_dump(include=_RESULT_FIELDS)
-    replaced_file: OriginalFile = photo
+    replaced_file: OriginalFile = photo  # a Photo has the fields of its original
     sets |= with_former_originals(photo, replaced_file, awaits_archive=awaits_archive)
     sets["preset"] = new.preset.document()
     sets["replacement.status"] = ReplacementStatus.DONE
