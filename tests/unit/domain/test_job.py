@@ -80,6 +80,18 @@ def test_end_is_estimated_from_the_speed() -> None:
     assert job.change_state(JobState.PAUSED, now).ends_at(now) is None
 
 
+def test_stalled_job_has_no_estimate_beyond_the_last_date() -> None:
+    now = START + timedelta(seconds=10)
+    job = _after(_job(), [DONE] * 20, now).measure(now)
+    estimates = []
+    for _ in range(360):  # no photo ends for an hour, so the speed decays
+        now += timedelta(seconds=10)
+        job = job.measure(now)
+        estimates.append(job.ends_at(now))
+    assert estimates[0] is not None
+    assert estimates[-1] is None
+
+
 def test_a_stopped_job_stays_stopped_unless_it_stopped_by_itself() -> None:
     stopped = _job().change_state(JobState.STOPPED, START)
     with pytest.raises(JobEndedError):

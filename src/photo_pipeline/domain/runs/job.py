@@ -152,10 +152,10 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     def ends_at(self, now: datetime) -> datetime | None:
         if self.state is not JobState.RUNNING or not self.speed or self.waits_for_copies:
             return None
-        seconds = self.left / self.speed
-        if seconds >= timedelta.max.total_seconds():
+        try:
+            return now + timedelta(seconds=self.left / self.speed)
+        except OverflowError:  # the speed of a stalled job decays until the end is beyond year 9999
             return None
-        return now + timedelta(seconds=seconds)
 
     def changed(self, **changes: Any) -> Self:
         return self.model_copy(update=changes)
