@@ -52,6 +52,7 @@ def test_the_case_id_depends_only_on_stage_and_message() -> None:
         ({"x-death": [DEATH]}, "delivery_limit", NOON),
         ({"x-death": [DEATH, RETRY]}, "delivery_limit", NOON),
         ({"x-death": [RETRY]}, "no_reason", NOON),
+        ({"x-death": [DEATH], "x-died-at": "0001-01-01T00:00:00+01:00"}, "delivery_limit", NOON),
         ({"x-death": "none"}, "no_reason", None),
         ({"x-death": [7, {"reason": None}]}, "None", None),
         ({}, "no_reason", None),

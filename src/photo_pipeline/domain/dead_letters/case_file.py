@@ -215,7 +215,8 @@ def _died_at(headers: Mapping[str, Any]) -> datetime | None:
         times.insert(0, datetime.fromisoformat(_text(headers, "died_at") or ""))
     for time in times:
         if isinstance(time, datetime):
-            return time.astimezone(UTC) if time.tzinfo else time.replace(tzinfo=UTC)
+            with suppress(OverflowError):  # in UTC, the year may be 0 or 10000
+                return time.astimezone(UTC) if time.tzinfo else time.replace(tzinfo=UTC)
     return None
 
 
