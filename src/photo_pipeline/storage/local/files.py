@@ -210,7 +210,7 @@ def _reading(key: str) -> Iterator[None]:
 def _remove_tree(folder: Path) -> None:
     """Remove *folder* durably, even while other processes remove it or write to it."""
     attempts_left = _REMOVE_ATTEMPTS
-    while folder.exists():
+    while _exists(folder):
         try:
             shutil.rmtree(folder)
         except FileNotFoundError:
@@ -222,6 +222,15 @@ def _remove_tree(folder: Path) -> None:
                 raise
     if folder.parent.exists():
         durable.sync_folder(folder.parent)
+
+
+def _exists(path: Path) -> bool:
+    """Return whether *path* exists, or raise OSError. In Python 3.14, ``exists`` hides errors."""
+    try:
+        path.stat()
+    except (FileNotFoundError, NotADirectoryError):
+        return False
+    return True
 
 
 def _next_names(folders: Sequence[Path], after: str) -> list[str]:
