@@ -45,3 +45,15 @@ async def test_deletion_is_idempotent(blobs: FileBlobs) -> None:
     await blobs.delete_under(FOLDER)
     await blobs.delete_under(FOLDER)
     assert await blobs.size(KEY) is None
+
+
+async def test_listing_of_unreadable_folder_raises(blobs: FileBlobs, tmp_path: Path) -> None:
+    with pytest.MonkeyPatch.context() as monkeypatch:
+        fail_below(tmp_path / FOLDER, "scandir", monkeypatch)
+        with pytest.raises(BlobUnavailableError, match="input/output error"):
+            await blobs.keys_under(FOLDER)
+
+
+@pytest.mark.parametrize("prefix", ["originals/cd/photo-cd", KEY])
+async def test_listing_without_folder_is_empty(blobs: FileBlobs, prefix: str) -> None:
+    assert await blobs.keys_under(prefix) == []

@@ -5,7 +5,7 @@ import errno
 import heapq
 import os
 import shutil
-from collections.abc import AsyncGenerator, Iterator, Mapping, Sequence
+from collections.abc import AsyncGenerator, Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, suppress
 from datetime import datetime
 from functools import partial
@@ -129,8 +129,9 @@ class FileBlobs:
 
     async def bytes_under(self, prefix: str) -> dict[str, int]:
         with os_errors(prefix):
-            # ``_written`` is lazy, so the thread both lists the files and sorts them, oldest first.
-            files = await asyncio.to_thread(sorted, _written(self._root, self._path(prefix)))
+            # The listing is lazy, so the thread both lists the files and sorts them, oldest first.
+            listing = _written(self._root, self._path(prefix), on_error=_raise_unless_missing)
+            files = await asyncio.to_thread(sorted, listing)
         return {key: size for _, key, size in files}
 
     async def aged(
@@ -258,9 +259,19 @@ def _aged(
     return list(keys_by_photo.items())
 
 
-def _written(root: Path, top: Path) -> Iterator[tuple[float, str, int]]:
-    """Yield the modification time, the key and the size of each file below *top*."""
-    for folder, _, names in os.walk(top):
+def _raise_unless_missing(error: OSError) -> None:
+    if not isinstance(error, FileNotFoundError | NotADirectoryError):
+        raise error
+
+
+def _written(
+    root: Path, top: Path, on_error: Callable[[OSError], None] | None = None
+) -> Iterator[tuple[float, str, int]]:
+    """Yield the modification time, the key and the size of each file below *top*.
+
+    An unreadable folder is skipped, unless *on_error* raises its error.
+    """
+    for folder, _, names in os.walk(top, onerror=on_error):
         for path in (Path(folder, name) for name in names):
             with suppress(FileNotFoundError):  # deleted since it was listed
                 stat = path.stat()
