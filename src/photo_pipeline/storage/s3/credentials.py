@@ -97,7 +97,7 @@ async def _assume_role(
     async with http.post(url, data=form, raise_for_status=True) as response:
         document = ET.fromstring(await response.text())  # noqa: S314  # from Amazon
     fields = {}
-    for element in document.find(".//{*}Credentials") or ():
+    for element in document.iterfind(".//{*}Credentials/*"):
         _, _, name = element.tag.rpartition("}")  # drop "{namespace}"
         fields[name] = element.text
     return S3Credentials.read(fields)
