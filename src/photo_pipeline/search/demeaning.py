@@ -20,7 +20,9 @@ PERSON_FILE: Final = "person_photo.f16"
 def is_demeaning(text: str, vector: Vector) -> bool:
     """Return whether *text*, which has this *vector*, would insult a person whom it finds."""
     weights, threshold = classifier(DEMEANING_FILE)
-    return float(weights @ vector) > threshold or _words().search(fold(text)) is not None
+    if float(weights @ vector) > threshold:
+        return True
+    return _words().search(fold(text)) is not None
 
 
 @cache
@@ -33,6 +35,7 @@ def classifier(file: str) -> Classifier:
 def _words() -> re.Pattern[str]:
     """Return a pattern for the listed words and their plurals; ``*`` stands for any letters."""
     lines = (files(__package__) / "demeaning_words.txt").read_text("utf-8").splitlines()
-    entries = "|".join(line.replace("; ", "|") for line in lines if line and line[0] != "#")
-    words = fold(entries).replace("*", r"\w*")
-    return re.compile(rf"(?<!\w)(?:{words})s?(?!\w)")
+    word_lines = [line for line in lines if line and not line.startswith("#")]
+    words = [word for line in word_lines for word in line.split("; ")]
+    any_word = fold("|".join(words)).replace("*", r"\w*")
+    return re.compile(rf"(?<!\w)(?:{any_word})s?(?!\w)")

@@ -24,7 +24,7 @@ MAX_LAG: Final = timedelta(seconds=30)  # an index that is further behind is inc
 
 
 class PgvectorIndex:
-    """The index that *reader* reads, and *follower* or that of another process writes."""
+    """Search the index with *reader*. Each replica has a *follower*, and these write it in turn."""
 
     def __init__(
         self,
@@ -53,7 +53,7 @@ class PgvectorIndex:
             raise SearchUnavailableError(self._outage)
         if self._follower.problem is None and utc_now() - self.indexed_until <= MAX_LAG:
             await self._follower.poller.catch_up()
-        state = await self._read_state()
+        state = await self._refresh_state()
         if state is None:
             raise SearchUnavailableError(self._why_no_tables())
         scan = _choose_scan(query, state)
@@ -73,7 +73,7 @@ class PgvectorIndex:
     async def check(self) -> None:
         """Raise SearchUnavailableError with the reason, unless the index is complete."""
         await self.check_server()
-        state = await self._read_state()
+        state = await self._refresh_state()
         if state is None:
             raise SearchUnavailableError(self._why_no_tables())
         if self._follower.problem is not None:
@@ -85,10 +85,11 @@ class PgvectorIndex:
         """Notice when PostgreSQL fails and returns, and keep the metrics up to date."""
         while True:
             with suppress(RetryableError):
-                await self._read_state()
+                await self._refresh_state()
             await asyncio.sleep(POLL_INTERVAL_S)
 
-    async def _read_state(self) -> IndexState | None:
+    async def _refresh_state(self) -> IndexState | None:
+        """Read the index's state, and update ``size``, ``indexed_until`` and the known outage."""
         installation = await self._installation()
         try:
             state = await self._reader.state()

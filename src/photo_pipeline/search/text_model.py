@@ -50,6 +50,7 @@ class TextModelProcess:
         self._lock = asyncio.Lock()
 
     def _settle(self, problem: str | None) -> None:
+        """End the loading. *problem* completes the sentence "the text model …"; None if ready."""
         self._problem = problem
         self.loading.clear()
         self.settled.set()
@@ -112,10 +113,12 @@ class TextModelProcess:
 
     async def _run_child(self) -> str | None:
         """Run a child until it ends; return the reason if it could not load the model."""
+        command = [sys.executable, "-P", "-m", "photo_pipeline.search.text_model_child"]
+        if self._models_dir:
+            command.append(str(self._models_dir))
         try:
             process = self._process = await asyncio.create_subprocess_exec(
-                *(sys.executable, "-P", "-m", "photo_pipeline.search.text_model_child"),
-                *([str(self._models_dir)] if self._models_dir else []),
+                *command,
                 stdin=PIPE,
                 stdout=PIPE,
                 start_new_session=True,  # Ctrl-C is for the parent

@@ -35,7 +35,7 @@ _INSIDE_S3_ERROR_CODE: Final = re.compile(r"(?<=Slow)(?=Down)|(?<=Internal)(?=Er
 for an error. So ``_stored_name`` inserts an underscore in the middle of these words."""
 
 _SIZES: Final = "size-"  # the prefix of the folders with on-demand sizes
-_RECIPE: Final = 3  # the index of that folder among the parts of a key
+_RECIPE_INDEX: Final = 3  # the index of that folder among the parts of a key
 
 T = TypeVar("T")
 Fetched = AsyncGenerator[tuple[bytes, int], None]  # each chunk, with the size of the whole blob
@@ -207,8 +207,8 @@ def size_key(picture: SizedPicture) -> str:
 def is_size(key: str) -> bool:
     """Return whether *key* is an on-demand size. Only its folder counts, never the file's name."""
     parts = key.split("/")  # <kind>/<shard>/<photo id>/<recipe>/<name>
-    is_in_recipe_folder = parts[0] == RENDITIONS and len(parts) > _RECIPE + 1
-    return is_in_recipe_folder and parts[_RECIPE].startswith(_SIZES)
+    is_in_recipe_folder = parts[0] == RENDITIONS and len(parts) > _RECIPE_INDEX + 1
+    return is_in_recipe_folder and parts[_RECIPE_INDEX].startswith(_SIZES)
 
 
 def archived_folder(photo: Photo) -> str:

@@ -49,6 +49,7 @@ class MissingTakedowns:
         return sorted(missing, key=lambda record: record.at)
 
     async def of_photos(self) -> list[Takedown]:
+        """Return the missing takedowns of all photos."""
         missing = []
         for shard in SHARDS:
             missing += await self.among(await list_takedowns(shard, self.blobs))
@@ -101,7 +102,9 @@ class MissingTakedowns:
             if photo and takedowns.lacks_preservation(photo, preservation):
                 missing.append(preservation)  # first, so that a removal keeps preserved files
                 is_preserved = is_active
-        return missing + await self._lacking_rest(records, photo, is_preserved=is_preserved)
+        return missing + await self._lacking_changes_and_removal(
+            records, photo, is_preserved=is_preserved
+        )
 
     async def _lacking_blocklist_change(
         self, records: Sequence[Takedown], entry: BlocklistEntry | None
@@ -116,7 +119,7 @@ class MissingTakedowns:
         change = await with_details(change, self.blobs)
         return [change.model_copy(update={"kind": kind})]
 
-    async def _lacking_rest(
+    async def _lacking_changes_and_removal(
         self, records: Sequence[Takedown], photo: Photo | None, *, is_preserved: bool
     ) -> list[Takedown]:
         """Return the missing restore from the trash, changes and removal, in this order."""

@@ -1,7 +1,10 @@
-"""The interface for the files that outlast their use: trash, former originals, evidence.
+"""The interface for keeping the files of deleted and replaced photos.
 
 A tombstone is the status document of a deleted photo. A former original is a file that another file
 has replaced. A preservation keeps the files of a photo as evidence, even after its deletion.
+
+A photo is *emptied* from the trash in two steps: ``begin_emptying`` makes a restore impossible, the
+caller deletes the files, and ``end_emptying`` records that. The archive erases its copies later.
 """
 
 from collections.abc import AsyncIterator
@@ -18,41 +21,44 @@ class Retention(Protocol):
     """
 
     def expired(self, now: datetime) -> AsyncIterator[str]:
-        """Yield the ids of the photos whose time in the trash and preservation have ended."""
+        """Yield the ids of the photos whose trash period has expired and that are not preserved."""
 
     async def begin_emptying(self, tombstone: Photo) -> bool:
-        """End the time in the trash, and remove the texts there.
+        """Make a restore impossible, and delete the texts that were kept for a restore.
 
-        Return False if the photo was restored meanwhile. Also return False, and keep the texts, if
-        it is preserved.
+        Return whether the caller may delete the files. That is not so if the photo was restored
+        meanwhile, or if it is preserved. A preserved photo also keeps its texts.
         """
 
     async def preserve(self, photo_id: str, preservation: Preservation) -> bool:
         """Begin, change or end a preservation; return False if the files are being removed."""
 
     async def defer_erasure(self, tombstone: Photo, scope: ErasureScope) -> bool:
-        """Postpone an erasure until the preservation ends; return False if it has already ended."""
+        """Postpone an erasure while the photo is preserved; return False if it is not preserved."""
 
     async def end_emptying(self, tombstone: Photo) -> None:
-        """Record that the files are removed, and that an archive may erase its copies."""
+        """Record that the files are deleted. If there is an archive, add the id to ``emptied``."""
 
     async def limit_trash(self, owner: str, max_photos: int | None, max_bytes: int | None) -> None:
-        """Expire the oldest photos that *owner* has put in the trash, until the rest fits."""
+        """Expire the oldest photos that *owner* has put in the trash, until it meets the limits."""
 
     async def withdraw_from_owner(self, tombstone: Photo) -> None:
-        """Let the owner's token no longer restore a photo that it has deleted."""
+        """Revoke the owner's right to restore a photo that the owner has deleted."""
 
     def emptied(self) -> AsyncIterator[str]:
-        """Yield the ids from ``end_emptying`` that the archive has not seen."""
+        """Yield the ids of the emptied photos whose archived copies may have to be erased."""
 
     async def forget_emptied(self, photo_id: str) -> None:
-        """Record that the archive has seen the end of a photo's time in the trash."""
+        """Remove a photo from ``emptied``, after the archive has erased its copies if required."""
 
     def with_former_originals(self, *, awaits_archive: bool) -> AsyncIterator[str]:
-        """Yield the ids of the photos with a former original whose flag equals *awaits_archive*."""
+        """Yield the ids of the photos that have a former original.
+
+        *awaits_archive* selects the files that the archive has yet to copy, or else the others.
+        """
 
     async def note_archived(self, photo_id: str, key: str) -> None:
-        """Record that the former original *key* no longer waits for the archive."""
+        """Record that the archive has copied the former original *key*, or found it lost."""
 
     async def forget_former_original(self, photo_id: str, key: str) -> None:
         """Record that the former original *key* was removed."""

@@ -31,11 +31,7 @@ async def make_room(
     """
     bytes_by_key = await stored_sizes(photo.id, blobs)
     bytes_by_key.pop(new_key, None)
-    keys_to_remove = []
-    if _is_custom(new_key, photo):
-        custom_keys = [key for key in bytes_by_key if _is_custom(key, photo)]
-        excess_count = max(0, len(custom_keys) + 1 - MAX_CUSTOM_SIZES)
-        keys_to_remove = custom_keys[:excess_count]
+    keys_to_remove = _excess_custom_keys(photo, new_key, list(bytes_by_key))
     remaining_keys = [key for key in bytes_by_key if key not in keys_to_remove]
     remaining_bytes = sum(bytes_by_key[key] for key in remaining_keys)
     excess_bytes = new_bytes + remaining_bytes - budget_bytes(photo)
@@ -49,6 +45,15 @@ async def make_room(
             if excess_bytes <= 0:
                 break
     await _remove(keys_to_remove, blobs, uses)
+
+
+def _excess_custom_keys(photo: Photo, new_key: str, oldest_first: Sequence[str]) -> list[str]:
+    """Return the oldest custom sizes that would exceed MAX_CUSTOM_SIZES once *new_key* is added."""
+    if not _is_custom(new_key, photo):
+        return []
+    custom_keys = [key for key in oldest_first if _is_custom(key, photo)]
+    excess_count = max(0, len(custom_keys) + 1 - MAX_CUSTOM_SIZES)
+    return custom_keys[:excess_count]
 
 
 async def remove_sizes(photo_id: str, blobs: Blobs, uses: MongoSizeUses | None) -> None:

@@ -23,7 +23,7 @@ from photo_pipeline.errors import (
     WrongStorageError,
 )
 from photo_pipeline.storage.blobs import Blobs
-from photo_pipeline.storage.identity.notes import is_nameless, key_of, note_for
+from photo_pipeline.storage.identity.notes import key_of, lacks_database_name, note_for
 from photo_pipeline.storage.identity.purpose import Purpose
 from photo_pipeline.storage.identity.takedown_count import TakedownCount
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords, StorageRecord
@@ -138,19 +138,23 @@ class StorageIdentity:
         async with self._lock:
             if self._compared_at < asked_at:  # skip if another caller has just compared
                 started_at = clock()
-                try:
-                    problem = await self.find_problem() or await self.find_restore()
-                except RetryableError as error:
-                    self._last_error = error
-                else:
-                    self._log_change(problem)
-                    self._problem = problem
-                    self._has_result = True
-                    self._last_error = None
+                await self._compare()
                 self._compared_at = started_at
         if self._last_error is not None:
             raise self._last_error
         await self.raise_if_wrong()
+
+    async def _compare(self) -> None:
+        """Compare once, and store the result or the error."""
+        try:
+            problem = await self.find_problem() or await self.find_restore()
+        except RetryableError as error:
+            self._last_error = error
+            return
+        self._log_change(problem)
+        self._problem = problem
+        self._has_result = True
+        self._last_error = None
 
     async def watch(self) -> Never:
         """Compare periodically, to notice when the right volume appears or disappears."""
@@ -177,25 +181,33 @@ class StorageIdentity:
                 if may_claim:
                     await self._renew_if_due(record, marker_size)
                 return None
-            # Without a marker, judge by whether the storage has the latest photos.
             photos = await self.photos.page(Selection(statuses=NOT_DELETED), PHOTOS_TO_CHECK)
-            # An archive gets its own record for each URL, and is empty at a URL without a record.
-            starts_empty = record is None and self.purpose.one_per_url
-            if photos:
-                if not starts_empty and not await self._holds_any(photos):
-                    return self._describe_lost(record)
-            elif record is not None and utc_now() - record.used_at < UNUSED:
-                # Without photos to judge by, the recorded storage wins while a role still uses it.
-                return self._describe_other(record)
+            if mismatch := await self._judge_without_marker(record, photos):
+                return mismatch
             if not may_claim or await self._claim(record, has_photos=bool(photos)):
                 return None
+
+    async def _judge_without_marker(
+        self, record: StorageRecord | None, latest_photos: Sequence[Photo]
+    ) -> Mismatch | None:
+        """Return why this storage, which has no marker, must not be claimed, or None if it may."""
+        if not latest_photos:
+            # Without photos to judge by, the recorded storage wins while a role still uses it.
+            if record is not None and utc_now() - record.used_at < UNUSED:
+                return self._describe_other(record)
+            return None
+        # An archive gets its own record for each URL, and is empty at a URL without a record.
+        starts_empty = record is None and self.purpose.one_per_url
+        if starts_empty or await self._holds_any(latest_photos):
+            return None
+        return self._describe_lost(record)
 
     async def _renew_if_due(self, record: StorageRecord, marker_size: int) -> None:
         """Record that this storage is still in use, and update a marker of an earlier release."""
         if utc_now() - record.used_at <= RENEW:
             return
         await self.records.put(self._record(record.id), instead_of=record)
-        if is_nameless(marker_size):  # an old marker lacks the database's name
+        if lacks_database_name(marker_size):
             with suppress(BlobUnavailableError):  # the old marker works too
                 await self._write_note(record.id)
 

@@ -23,7 +23,7 @@ def note_for(database: str, host: str) -> bytes:
     return _TEXT + f"{_DATABASE_LABEL}{database}, recorded by {host} on {utc_now():%F}\n".encode()
 
 
-def is_nameless(size: int) -> bool:
+def lacks_database_name(size: int) -> bool:
     """Return whether a marker of *size* bytes is from a release that did not name the database."""
     return size == len(_TEXT)
 

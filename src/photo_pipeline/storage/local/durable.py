@@ -8,7 +8,7 @@ from functools import cache
 from io import FileIO
 from itertools import takewhile
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 from uuid import uuid4
 
 from photo_pipeline.storage.blobs import checked_key
@@ -17,6 +17,12 @@ TEMPORARY: Final = "tmp"  # on the same file system as the blobs, so that a rena
 
 _SYNC_FILE_RANGE: Final = getattr(ctypes.CDLL(None), "sync_file_range", None)  # only Linux has it
 _SYNC_FILE_RANGE_WRITE: Final = 2
+
+
+class _PlannedFile(NamedTuple):
+    target: Path
+    temporary: Path
+    data: bytes
 
 
 def write(descriptor: int, chunks: Sequence[bytes]) -> None:
@@ -38,22 +44,27 @@ def write_durably(root: Path, blobs: Mapping[str, bytes]) -> None:
     """
     temporary_folder = root / TEMPORARY
     temporary_folder.mkdir(parents=True, exist_ok=True)
-    # Map the final path of each file to its temporary path.
-    temporary_paths = {root / checked_key(key): temporary_folder / uuid4().hex for key in blobs}
-    folders_to_sync = _make_folders(target.parent for target in temporary_paths)
+    writes = [
+        _PlannedFile(root / checked_key(key), temporary_folder / uuid4().hex, data)
+        for key, data in blobs.items()
+    ]
+    folders_to_sync = _make_folders(planned.target.parent for planned in writes)
     try:
         with ExitStack() as stack:
-            files = [stack.enter_context(_create(*paths)) for paths in temporary_paths.items()]
-            for file, data in zip(files, blobs.values(), strict=True):
-                write(file.fileno(), [data])
+            files = {
+                stack.enter_context(_create(planned.target, planned.temporary)): planned
+                for planned in writes
+            }
+            for file, planned in files.items():
+                write(file.fileno(), [planned.data])
                 _start_writeback(file)
             for file in files:
                 os.fsync(file.fileno())
-            for file, (target, temporary) in zip(files, temporary_paths.items(), strict=True):
-                _name(file, target, temporary)
+            for file, planned in files.items():
+                _name(file, planned.target, planned.temporary)
     except BaseException:
-        for temporary in temporary_paths.values():
-            temporary.unlink(missing_ok=True)
+        for planned in writes:
+            planned.temporary.unlink(missing_ok=True)
         raise
     finally:  # also after an error, because a retry would assume that these folders are synced
         for folder in folders_to_sync:

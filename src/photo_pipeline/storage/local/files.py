@@ -130,7 +130,7 @@ class FileBlobs:
     async def bytes_under(self, prefix: str) -> dict[str, int]:
         with os_errors(prefix):
             # The listing is lazy, so the thread both lists the files and sorts them, oldest first.
-            listing = _written(self._root, self._path(prefix), on_error=_raise_unless_missing)
+            listing = _list_files(self._root, self._path(prefix), on_error=_raise_unless_missing)
             files = await asyncio.to_thread(sorted, listing)
         return {key: size for _, key, size in files}
 
@@ -143,7 +143,9 @@ class FileBlobs:
             while photo_ids := await asyncio.to_thread(_next_names, folders, after):
                 for start in range(0, len(photo_ids), _PHOTOS_PER_CALL):
                     batch = photo_ids[start : start + _PHOTOS_PER_CALL]
-                    old_files = await asyncio.to_thread(_aged, self._root, folders, batch, before)
+                    old_files = await asyncio.to_thread(
+                        _old_keys_by_photo, self._root, folders, batch, before
+                    )
                     for photo_id, keys in old_files:
                         yield photo_id, keys
                 after = photo_ids[-1]
@@ -248,12 +250,13 @@ def _names(folder: Path) -> Iterator[str]:
         yield from (entry.name for entry in entries)
 
 
-def _aged(
+def _old_keys_by_photo(
     root: Path, folders: Sequence[Path], photo_ids: Sequence[str], before: datetime
 ) -> list[tuple[str, list[str]]]:
+    """Return the id of each photo that has files older than *before*, with their keys."""
     keys_by_photo: dict[str, list[str]] = {}
     for photo_id, shard_folder in product(photo_ids, folders):
-        for written_at, key, _ in _written(root, shard_folder / photo_id):
+        for written_at, key, _ in _list_files(root, shard_folder / photo_id):
             if written_at < before.timestamp():
                 keys_by_photo.setdefault(photo_id, []).append(key)
     return list(keys_by_photo.items())
@@ -264,7 +267,7 @@ def _raise_unless_missing(error: OSError) -> None:
         raise error
 
 
-def _written(
+def _list_files(
     root: Path, top: Path, on_error: Callable[[OSError], None] | None = None
 ) -> Iterator[tuple[float, str, int]]:
     """Yield the modification time, the key and the size of each file below *top*.

@@ -84,24 +84,27 @@ class MongoPictureRecords:
         """
         servers = self._database.client.topology_description.server_descriptions().values()
         has_secondary = any(server.server_type in _REACH_SECONDARIES for server in servers)
-        if secondary and not has_secondary:
-            raise StoreUnavailableError("MongoDB: no secondary", in_doubt=False)
-        if not secondary and _lacks_primary(servers):
-            # Ping in the background: otherwise the driver looks for a primary only every 10 s.
-            if self._primary_ping is None or self._primary_ping.done():
-                self._primary_ping = self._threads.submit(_ping, self._primary)
-            reasons = ",".join(str(server.error) for server in servers if server.error)
-            with mongo_errors():  # fail at once, with the error that the driver would raise later
-                raise ServerSelectionTimeoutError(reasons or "no primary")
         read: Callable[[list[str]], dict[str, bytes]]
         if secondary:
+            if not has_secondary:
+                raise StoreUnavailableError("MongoDB: no secondary", in_doubt=False)
             read = self._read_secondary
-        elif has_secondary:
-            read = partial(_read_unless_silent, self._primary)
         else:
-            read = partial(_read, self._primary)
+            self._require_primary(servers)
+            read = partial(_read_unless_silent if has_secondary else _read, self._primary)
         loop = asyncio.get_running_loop()
         return await loop.run_in_executor(self._threads, read, list(photo_ids))
+
+    def _require_primary(self, servers: Collection[ServerDescription]) -> None:
+        """Without a primary, start to look for one, and raise StoreUnavailableError at once."""
+        if not _lacks_primary(servers):
+            return
+        # Ping in the background: otherwise the driver looks for a primary only every 10 s.
+        if self._primary_ping is None or self._primary_ping.done():
+            self._primary_ping = self._threads.submit(_ping, self._primary)
+        reasons = ",".join(str(server.error) for server in servers if server.error)
+        with mongo_errors():  # translate the error that the driver would raise later
+            raise ServerSelectionTimeoutError(reasons or "no primary")
 
     def _read_secondary(self, photo_ids: list[str]) -> dict[str, bytes]:
         with self._database.client.start_session(causal_consistency=False) as session:

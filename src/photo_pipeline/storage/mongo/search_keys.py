@@ -122,7 +122,7 @@ class MongoSearchKeys:
         await self._long_values.attach(documents)
         updates = []
         for document in documents:
-            new_fields = _keys_and_version(document)
+            new_fields = _current_search_fields(document)
             has_other_keys = document.get("found_by") != new_fields["found_by"]
             if has_other_keys or _has_other_tags(document, new_fields):
                 # If the photo changes meanwhile, the next call corrects its keys.
@@ -155,7 +155,7 @@ def _computed_keys(document: Document, *, unlimited: bool) -> set[str]:
         return set()
 
 
-def _keys_and_version(document: Document) -> dict[str, Any]:
+def _current_search_fields(document: Document) -> dict[str, Any]:
     """Return the ``$set`` fields with a photo's current search keys, tags and preset version."""
     try:
         preset = Preset.model_validate(document["preset"]).document()

@@ -23,10 +23,10 @@ Ids = tuple[str, ...]
 
 
 def narrowed(selection: Selection, owners: Ids) -> Selection:
-    return replace(selection, owners=_both(selection.owners, owners))
+    return replace(selection, owners=_restrict(selection.owners, owners))
 
 
-def _both(wanted: Ids | None, allowed: Ids) -> Ids:
+def _restrict(wanted: Ids | None, allowed: Ids) -> Ids:
     """Return the *wanted* owners that are *allowed*; None asks for all allowed owners."""
     return allowed if wanted is None else tuple(owner for owner in wanted if owner in allowed)
 
@@ -42,7 +42,7 @@ class OwnerCounts:
         return await self._counts.selected(narrowed(selection, self._owners))
 
     async def by_status(self, *, owners: Ids | None = None) -> Mapping[PhotoStatus, int]:
-        return await self._counts.by_status(owners=_both(owners, self._owners))
+        return await self._counts.by_status(owners=_restrict(owners, self._owners))
 
     async def between(self, begin: str, end: str) -> int | None:
         return await self.selected(Selection(statuses=NOT_DELETED, begin=begin, end=end))
@@ -50,15 +50,15 @@ class OwnerCounts:
     async def of_batches(
         self, batches: Sequence[str], *, owners: Ids | None = None
     ) -> Mapping[str, Mapping[PhotoStatus, int]]:
-        return await self._counts.of_batches(batches, owners=_both(owners, self._owners))
+        return await self._counts.of_batches(batches, owners=_restrict(owners, self._owners))
 
     async def first_of_batches(self, owners: Ids) -> Mapping[str, str]:
-        return await self._counts.first_of_batches(_both(owners, self._owners))
+        return await self._counts.first_of_batches(_restrict(owners, self._owners))
 
     async def by_tag(
         self, prefix: str, others: Sequence[str] = (), *, owners: Ids | None = None
     ) -> Mapping[str, int]:
-        return await self._counts.by_tag(prefix, others, owners=_both(owners, self._owners))
+        return await self._counts.by_tag(prefix, others, owners=_restrict(owners, self._owners))
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,14 +78,17 @@ class OwnerPhotos:
         return self._photos.vectors
 
     async def insert(self, photo: Photo) -> bool:
-        return await self._photos.insert(self._own(photo))
+        self._require_own(photo)
+        return await self._photos.insert(photo)
 
     async def remove(self, photo_id: str) -> bool:
         is_own = bool(await self.get_all([photo_id]))
         return is_own and await self._photos.remove(photo_id)
 
     async def get(self, photo_id: str) -> Photo:
-        return self._own(await self._photos.get(photo_id))
+        photo = await self._photos.get(photo_id)
+        self._require_own(photo)
+        return photo
 
     async def get_all(self, photo_ids: Sequence[str]) -> list[Photo]:
         photos = await self._photos.get_all(photo_ids)
@@ -97,7 +100,7 @@ class OwnerPhotos:
         # The update requires this owner, because an operator may transfer the photo meanwhile.
         first = replace(first, expects={**first.expects, "owner": photo.owner})
         result = await self._photos.apply(photo_id, run, first, *others)
-        self._own(result.photo)  # raises if the photo has another owner now
+        self._require_own(result.photo)  # the photo may have another owner now
         return result
 
     async def page(self, selection: Selection, limit: int) -> list[Photo]:
@@ -128,10 +131,12 @@ class OwnerPhotos:
     async def near_duplicates(
         self, photo: Photo, limit: int, *, owners: Ids | None = None
     ) -> list[Photo]:
-        return await self._photos.near_duplicates(photo, limit, owners=_both(owners, self._owners))
+        return await self._photos.near_duplicates(
+            photo, limit, owners=_restrict(owners, self._owners)
+        )
 
     def changed_since(self, since: datetime, *, owners: Ids | None = None) -> AsyncIterator[Photo]:
-        return self._photos.changed_since(since, owners=_both(owners, self._owners))
+        return self._photos.changed_since(since, owners=_restrict(owners, self._owners))
 
     async def batches(self, before: str | None, limit: int, only: Sequence[str]) -> list[Batch]:
         """Return a page as ``Batches.page`` does, but without senders.
@@ -146,7 +151,6 @@ class OwnerPhotos:
         ]
         return sorted(batches, key=attrgetter("sort_key"), reverse=True)[:limit]
 
-    def _own(self, photo: Photo) -> Photo:
+    def _require_own(self, photo: Photo) -> None:
         if photo.owner not in self._owners:
             raise UnknownPhotoError(f"no photo {photo.id}")  # as if it did not exist
-        return photo

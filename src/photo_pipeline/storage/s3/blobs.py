@@ -51,7 +51,7 @@ CHECKED: Final = "tmp/writable"  # the key for testing writes
 DELETED: Final = "tmp/deleted"  # the key for testing deletions
 UNLIMITED: Final = 2**62  # bytes
 
-_MISREAD: Final = re.compile(r"SlowDown|InternalError")
+_LOOKS_LIKE_ERROR: Final = re.compile(r"SlowDown|InternalError")
 """Keys with these words are uploaded in one part. S3 repeats the key in its response to a multipart
 upload, and obstore would mistake the words for errors. Only earlier releases made such keys."""
 _PAST_THE_END: Final = re.compile(r"status code: 416|<Code>InvalidRange<")
@@ -115,7 +115,7 @@ class S3Blobs:
                 await self._send(key, data, is_probe=is_probe)
 
     async def _send(self, key: str, data: bytes | Path, *, is_probe: bool) -> None:
-        may_split = isinstance(data, Path) and not _MISREAD.search(key)
+        may_split = isinstance(data, Path) and not _LOOKS_LIKE_ERROR.search(key)
         result = await obstore.put_async(
             self._check_store if is_probe else self._store,
             checked_key(key),
@@ -150,18 +150,8 @@ class S3Blobs:
         return without_sizes(self.fetch(key, start, stop))
 
     async def fetch(self, key: str, start: int = 0, stop: int | None = None) -> Fetched:
-        response = None
-        if stop is None or start < stop:
-            options = _range_options(start, stop)
-            with s3_errors(key):
-                try:
-                    response = await obstore.get_async(
-                        self._store, checked_key(key), options=options
-                    )
-                except BaseError as error:
-                    if not _PAST_THE_END.search(str(error)):
-                        raise
-        if response is None:  # S3 refuses a range without any bytes
+        response = await self._get_range(key, start, stop)
+        if response is None:
             if (size := await self.size(key)) is None:
                 raise MissingBlobError(f"{key} is missing")
             yield b"", size
@@ -174,6 +164,21 @@ class S3Blobs:
                 # obstore treats the size as a minimum, so split larger chunks.
                 for offset in range(0, len(chunk), CHUNK_BYTES):
                     yield chunk[offset : offset + CHUNK_BYTES], size
+
+    async def _get_range(
+        self, key: str, start: int, stop: int | None
+    ) -> "obstore.GetResult | None":
+        """Request a range of a blob; return None for a range without bytes, which S3 refuses."""
+        if stop is not None and start >= stop:
+            return None
+        options = _range_options(start, stop)
+        with s3_errors(key):
+            try:
+                return await obstore.get_async(self._store, checked_key(key), options=options)
+            except BaseError as error:
+                if not _PAST_THE_END.search(str(error)):
+                    raise
+        return None
 
     async def write(self, key: str, data: bytes) -> None:
         await self._put(key, data)

@@ -52,8 +52,7 @@ class S3Folder:
         Raises SettingsError without credentials. Otherwise the client would ask the instance
         metadata service, which differs between platforms, and would hang where there is none.
         """
-        has_credentials = any(all(map(environment.get, names)) for names in credentials.SETS)
-        if not has_credentials:
+        if not credentials.are_configured(environment):
             raise SettingsError(
                 "photos in S3 need credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
             )
@@ -68,16 +67,16 @@ class S3Folder:
             or environment.get("AWS_ENDPOINT_URL_S3")
             or environment.get("AWS_ENDPOINT_URL")
         )
-        # Amazon's wildcard certificates do not match bucket names with dots.
         path_style = url.path_style
         if path_style is None:
+            # Amazon's wildcard certificates do not match bucket names with dots.
             path_style = endpoint is not None or "." in url.bucket
         # Normalized, because clients sign and send the host without capitals and default port.
-        bucket_url = str(URL(endpoint or f"https://s3.{region}.amazonaws.com")).rstrip("/")
+        server_url = str(URL(endpoint or f"https://s3.{region}.amazonaws.com")).rstrip("/")
         if path_style:
-            bucket_url = f"{bucket_url}/{url.bucket}"
+            bucket_url = f"{server_url}/{url.bucket}"
         else:
-            bucket_url = bucket_url.replace("://", f"://{url.bucket}.", 1)
+            bucket_url = server_url.replace("://", f"://{url.bucket}.", 1)
         return cls(
             bucket=url.bucket,
             folder=url.folder,

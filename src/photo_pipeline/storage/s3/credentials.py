@@ -15,7 +15,7 @@ from xml.etree import ElementTree as ET
 from aiohttp import ClientSession, hdrs
 
 _WEB_IDENTITY: Final = ("AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_ROLE_ARN")
-SETS: Final = (
+_VARIABLE_SETS: Final = (
     ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"),
     _WEB_IDENTITY,
     ("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",),
@@ -49,6 +49,11 @@ class S3Credentials:
             token=fields.get("SessionToken") or fields["Token"],
             expires_at=datetime.fromisoformat(fields["Expiration"]),
         )
+
+
+def are_configured(environment: Mapping[str, str]) -> bool:
+    """Return whether *environment* has all variables for one kind of credentials."""
+    return any(all(map(environment.get, names)) for names in _VARIABLE_SETS)
 
 
 def fixed_credentials(environment: Mapping[str, str]) -> S3Credentials | None:

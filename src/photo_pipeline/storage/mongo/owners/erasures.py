@@ -110,7 +110,7 @@ class MongoErasures:
         pending_work = {  # these fields survive the erasure
             "owed_since": "$owed_since",
             "purge": {"$ifNull": ["$purge", fallback_purge]},
-            "trash_emptied": "$trash_emptied",  # the archive has yet to see it
+            "trash_emptied": "$trash_emptied",  # the archive may still have to erase its copies
         }
         new_document = {"$literal": document | search_fields(document)}
         replacement = {"$replaceWith": {"$mergeObjects": [new_document, pending_work]}}

@@ -104,13 +104,13 @@ class OwnerUsage:
 
         With a *photo_id*, the pending uploads of other photos count too. Raises QuotaExceededError.
         """
-        document = await self.verify(document)
-        if not _refusal(document, change, photo_id):
+        verified = await self.verify(document)
+        if not _refusal(verified, change, photo_id):
             return []
         # The change does not fit. Recount old usage, then leave out idle uploads until it fits.
-        document = await self.verify(document, recount_old=True)
-        owner = StoredOwner.model_validate(document)
-        pending_bytes = _pending_bytes(document, photo_id)
+        recounted = await self.verify(verified, recount_old=True)
+        owner = StoredOwner.model_validate(recounted)
+        pending_bytes = _pending_bytes(recounted, photo_id)
         upload_ids = pending_bytes.keys() & owner.reserved.keys()
         idle_ids = await self._uploads.find_idle(upload_ids) if upload_ids else []
         ids_to_end = []
@@ -158,6 +158,7 @@ class OwnerUsage:
     async def _pending(
         self, owner: str, photo_id: str, change: Usage, reservation: Reservation
     ) -> AsyncIterator[None]:
+        """Keep an entry in the owner's ``pending`` during the block, and settle it afterwards."""
         entry = {"id": ObjectId(), "photo": photo_id, "bytes": change.bytes}
         if change.photos <= 0 and change.bytes <= 0:  # freeing space needs no quota check
             await self._add({"_id": owner}, entry)
@@ -196,6 +197,7 @@ class OwnerUsage:
                 await self._owners.update_one({"_id": owner}, _FORCE_RECOUNT)
 
     async def _count(self, owner: str) -> Document:
+        """Count the owner's photos and bytes; return the new fields of the owner's document."""
         pipeline: list[Document] = [
             {"$match": {"owner": owner, "status": {"$in": list(NOT_DELETED)}}},
             {"$group": {"_id": None, "photos": {"$sum": 1}, "bytes": {"$sum": "$bytes"}}},

@@ -27,7 +27,7 @@ async def distinct_keys(
             page = await _keys(photos, field, after, at_once)
             is_last_page = len(page) < at_once
             if page and is_sharded(photos):
-                lowest_value = await _first_of_all(photos, field, after, min(page))
+                lowest_value = await _lowest_of_all_shards(photos, field, after, min(page))
                 page = [lowest_value]
                 is_last_page = False  # other shards may have more values
             distinct_values |= dict.fromkeys(value for value in page if value.startswith(prefix))
@@ -43,12 +43,14 @@ async def _keys(photos: Collection, field: str, condition: Document, limit: int)
     return [key.get(field, "") for key in await cursor.to_list(limit)]
 
 
-async def _first_of_all(photos: Collection, field: str, after: Document, first: str) -> str:
-    """Return the lowest value of all shards; *first* is the lowest value of one shard."""
+async def _lowest_of_all_shards(
+    photos: Collection, field: str, after: Document, lowest: str
+) -> str:
+    """Return the lowest value of all shards; *lowest* is the lowest value of one shard."""
     # mongos returns the keys of whichever shard responds. Each query rules out one more shard.
-    while first:
-        lower = await _keys(photos, field, {"$elemMatch": after | {"$lt": first}}, limit=1)
+    while lowest:
+        lower = await _keys(photos, field, {"$elemMatch": after | {"$lt": lowest}}, limit=1)
         if not lower:
             break
-        first = lower[0]
-    return first
+        lowest = lower[0]
+    return lowest

@@ -28,22 +28,25 @@ async def near_ids(
     """
     candidates = {"found.bands": {"$in": list(bands)}}
     with mongo_errors():
-        has_too_many = False
-        if bounded:
-            count = await photos.count_documents(candidates, limit=MAX_COMPARED)
-            has_too_many = count >= MAX_COMPARED
-        if not has_too_many:
-            return _ranked(await _distances(photos, hash_, candidates))
-        limit = MAX_COMPARED // (2 * BANDS)  # for each band, above and below the hash
-        searches = []
-        for band in bands:
-            for comparison, order in (("$gte", ASCENDING), ("$lt", DESCENDING)):
-                neighbours = {"found.bands": band, _HASH: {comparison: hash_}}
-                searches.append(_distances(photos, hash_, neighbours, order, limit))
-        distances: dict[str, int] = {}
-        for band_distances in await asyncio.gather(*searches):
-            distances |= band_distances
-    return Incomplete(_ranked(distances))
+        if bounded and await photos.count_documents(candidates, limit=MAX_COMPARED) >= MAX_COMPARED:
+            return Incomplete(_ranked(await _neighbour_distances(photos, hash_, bands)))
+        return _ranked(await _distances(photos, hash_, candidates))
+
+
+async def _neighbour_distances(
+    photos: Collection, hash_: str, bands: Sequence[str]
+) -> dict[str, int]:
+    """Return ``_distances`` for the photos just above and below *hash_* in each band's index."""
+    limit = MAX_COMPARED // (2 * BANDS)
+    searches = []
+    for band in bands:
+        for comparison, order in (("$gte", ASCENDING), ("$lt", DESCENDING)):
+            neighbours = {"found.bands": band, _HASH: {comparison: hash_}}
+            searches.append(_distances(photos, hash_, neighbours, order, limit))
+    distances: dict[str, int] = {}
+    for band_distances in await asyncio.gather(*searches):
+        distances |= band_distances
+    return distances
 
 
 async def _distances(

@@ -72,21 +72,27 @@ class MongoPhotoCounts:
         queries = {status: {"status": status, **owned_by(owners)} for status in statuses}
         counts = await self._count_each(queries, limit)
         if capped := [status for status in statuses if counts[status] == limit]:
-            # Divide the uncounted photos among these statuses, by their shares in a sample.
-            # Usually only "done" reaches the limit, and then no sample is needed.
             exact_total = sum(count for count in counts.values() if count < limit)
             capped_total = await self._library.size(owners) - exact_total
-            sample = await self._library.sample(owners) if len(capped) > 1 else ()
-            shares = Counter(capped)  # start at 1, so that no share is zero
-            shares.update(photo["status"] for photo in sample if photo["status"] in capped)
-            for status in capped:
+            shares = await self._shares_in_sample(capped, owners)
+            for status in capped:  # divide the uncounted photos among these statuses
                 estimate = capped_total * shares[status] // shares.total()
                 counts[status] = Estimate(max(limit, estimate))
         return {status: counts[status] for status in NOT_DELETED}
 
+    async def _shares_in_sample(
+        self, statuses: Sequence[PhotoStatus], owners: tuple[str, ...] | None
+    ) -> Counter[PhotoStatus]:
+        """Return how frequent each of *statuses* is in a sample of the library."""
+        shares = Counter(statuses)  # start at 1, so that no share is zero
+        if len(statuses) > 1:  # usually only "done" reaches the limit, which needs no sample
+            sample = await self._library.sample(owners)
+            shares.update(photo["status"] for photo in sample if photo["status"] in statuses)
+        return shares
+
     async def between(self, begin: str, end: str) -> int | None:
         not_deleted = {"status": {"$in": list(NOT_DELETED)}}
-        return await _in_time(self._order.count_between(not_deleted, begin, end))
+        return await _unless_too_slow(self._order.count_between(not_deleted, begin, end))
 
     async def selected(self, selection: Selection) -> int | None:
         matching = await query_for(selection, self._collection)
@@ -99,7 +105,7 @@ class MongoPhotoCounts:
             if not selection.tags:  # a deleted photo has no tags
                 deleted_matches = {**matching, "status": PhotoStatus.DELETED}
             del matching["status"]
-        return await _in_time(self._difference(matching, deleted_matches, bounds))
+        return await _unless_too_slow(self._difference(matching, deleted_matches, bounds))
 
     async def _difference(
         self, matching: Document, without: Document | None, bounds: Document
@@ -183,17 +189,17 @@ class MongoPhotoCounts:
         return Estimate(total) if is_estimated else total
 
     async def of_uploader(self, name: str) -> Mapping[Verdict, int]:
-        return await self._held({"uploaded_by": name})
+        return await self._count_by_verdict({"uploaded_by": name})
 
     async def of_owner(self, owner: str) -> Mapping[Verdict, int]:
-        counts = await self._held({"owner": owner})
+        counts = await self._count_by_verdict({"owner": owner})
         tombstones = {"owner": owner, **WAS_REJECTED}  # rejected photos still count after deletion
         with mongo_errors():
             deleted = await self._collection.count_documents(tombstones, limit=MAX_COUNTED)
         rejected = min(counts[Verdict.REJECTED] + deleted, MAX_COUNTED)
         return {**counts, Verdict.REJECTED: rejected}
 
-    async def _held(self, matching: Document) -> Mapping[Verdict, int]:
+    async def _count_by_verdict(self, matching: Document) -> Mapping[Verdict, int]:
         """Count the *matching* photos that wait for a moderator or were rejected, by verdict."""
         counts = {}
         with mongo_errors():
@@ -206,7 +212,7 @@ class MongoPhotoCounts:
         self, prefix: str, others: Sequence[str] = (), *, owners: tuple[str, ...] | None = None
     ) -> Mapping[str, int]:
         if owners is not None and await self._library.size(owners) <= estimates.EXACT_UP_TO:
-            return await self._by_tag_of(owners, prefix, others)
+            return await self._group_by_tag(owners, prefix, others)
         tags = dict.fromkeys(await distinct_keys(self._collection, TAGS, prefix, MAX_TAGS))
         tags |= dict.fromkeys(others)
         queries = {name: {TAGS: name, **owned_by(owners)} for name in list(tags)[:MAX_TAGS]}
@@ -216,7 +222,7 @@ class MongoPhotoCounts:
         )
         return {name: photos for name, photos in counts.items() if photos}
 
-    async def _by_tag_of(
+    async def _group_by_tag(
         self, owners: tuple[str, ...], prefix: str, others: Sequence[str]
     ) -> Mapping[str, int]:
         """Group the matching photos of *owners*, which is faster than listing all tags."""
@@ -262,7 +268,7 @@ class MongoPhotoCounts:
         if not queries:
             return {}
         first_pipeline, *other_pipelines = (
-            _counted(query, number, limit) for number, query in enumerate(queries.values())
+            _count_pipeline(query, number, limit) for number, query in enumerate(queries.values())
         )
         unions = [{"$unionWith": {"coll": "photos", "pipeline": each}} for each in other_pipelines]
         with mongo_errors():
@@ -272,12 +278,12 @@ class MongoPhotoCounts:
         return {key: count_by_number.get(number, 0) for number, key in enumerate(queries)}
 
 
-def _counted(query: Document, number: int, limit: int | None) -> list[Document]:
+def _count_pipeline(query: Document, number: int, limit: int | None) -> list[Document]:
     """Return a pipeline that counts *query*, and labels the result with the query's *number*."""
     return [*count_stages(query, limit), {"$set": {"query": number}}]
 
 
-async def _in_time(counting: Awaitable[int]) -> int | None:
+async def _unless_too_slow(counting: Awaitable[int]) -> int | None:
     """Return the result of *counting*, or None if it takes longer than COUNT_TIMEOUT_S."""
     try:
         with pymongo.timeout(COUNT_TIMEOUT_S):

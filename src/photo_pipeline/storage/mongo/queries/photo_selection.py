@@ -57,7 +57,7 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
     if selection.folders:
         conditions.append(_in_folders(selection.folders))
     for word in selection.words:
-        conditions += await _having(word, selection, photos)
+        conditions += await _word_conditions(word, selection, photos)
     if selection.outdated is not None:
         conditions.append({KEYS: await _outdated(selection.outdated, photos)})
     if selection.ids is not None:  # in $and, because paging also filters by _id
@@ -115,10 +115,11 @@ def _in_folders(folders: Sequence[str]) -> Document:
 
 
 def _any_of(keys: Sequence[object]) -> object:
+    """Return the condition for any of *keys*; a single key needs no ``$in``."""
     return one_or_any(keys[0] if len(keys) == 1 else tuple(keys))
 
 
-async def _having(word: str, selection: Selection, photos: Collection) -> list[Document]:
+async def _word_conditions(word: str, selection: Selection, photos: Collection) -> list[Document]:
     """Return the conditions for photos with a text that has *word*, or a label that it names."""
     labels = selection.labels.get(word, ())
     prefixes = _as_keys([word], picture_text=selection.picture_text)
@@ -130,7 +131,7 @@ async def _having(word: str, selection: Selection, photos: Collection) -> list[D
     if is_expanded:
         in_text = {KEYS: _any_of(exact_keys)}
     else:
-        in_text = {KEYS: _any_of([*map(_starting, prefixes), *singular_or_plural])}
+        in_text = {KEYS: _any_of([*map(_prefix_pattern, prefixes), *singular_or_plural])}
     if not labels:
         return [in_text]
     has_label = {TAGS: one_or_any(tuple(labels))}
@@ -142,7 +143,7 @@ async def _having(word: str, selection: Selection, photos: Collection) -> list[D
     # The words of labels are search keys too, so the first condition reads all candidates in order
     # from one index. That also finds photos whose texts merely contain a word of a label, and the
     # second condition drops these.
-    return [{KEYS: {"$in": [*exact_keys, *_keys_for(labels)]}}, text_or_label]
+    return [{KEYS: {"$in": [*exact_keys, *_keys_covering(labels)]}}, text_or_label]
 
 
 def _as_keys(words: Sequence[str], *, picture_text: bool = True) -> list[str]:
@@ -154,7 +155,7 @@ async def _completions(prefix: str, photos: Collection) -> list[str]:
     return await distinct_keys(photos, KEYS, prefix, MAX_COMPLETIONS + 1, at_once=KEYS_PER_READ)
 
 
-def _starting(prefix: str) -> Regex[str]:
+def _prefix_pattern(prefix: str) -> Regex[str]:
     return Regex(f"^{prefix}")
 
 
@@ -165,14 +166,14 @@ def _excluded(words: Sequence[str], selection: Selection) -> Document:
     """
     conditions = []
     for word in words:
-        prefixes = map(_starting, _as_keys([word]))
+        prefixes = map(_prefix_pattern, _as_keys([word]))
         keys = [*prefixes, *_as_keys(other_numbers(word)), None]  # None: the photo has no keys yet
         labels = selection.labels.get(word, ())
         conditions.append({"$or": [{KEYS: {"$in": keys}}, {TAGS: {"$in": labels}}]})
     return {"$and": conditions}
 
 
-def _keys_for(labels: Sequence[str]) -> list[str]:
+def _keys_covering(labels: Sequence[str]) -> list[str]:
     """Return a few search keys that include at least one word of each of the *labels*."""
     # Start with the labels that have the fewest words. Unless a chosen word already covers a label,
     # choose its longest word.

@@ -40,7 +40,7 @@ async def page_by_taken(
     page: list[Document] = []
     with mongo_errors():
         if after:  # if the previous page ended within a burst, finish that burst first
-            burst = await search.as_burst(after.taken_at, [], may_have_more=True)
+            burst = await search.sorted_burst(after.taken_at, [], may_have_more=True)
             if burst:
                 page = _following(after.id, burst)
                 after = TakenKey(after.taken_at, "")
@@ -50,7 +50,7 @@ async def page_by_taken(
             # The first and the last second may have more photos outside of this page.
             is_first = after is not None and taken_at == after.taken_at
             is_last = tied[-1] is rest[-1]
-            burst = await search.as_burst(taken_at, tied, may_have_more=is_first or is_last)
+            burst = await search.sorted_burst(taken_at, tied, may_have_more=is_first or is_last)
             page += burst or tied
     return page[:limit]
 
@@ -74,7 +74,7 @@ class _TakenSearch:
                 )
         return documents
 
-    async def as_burst(
+    async def sorted_burst(
         self, taken_at: str, tied: list[Document], *, may_have_more: bool
     ) -> list[Document]:
         """Return the photos of one second, the latest first; [] if their ids decide the order.
@@ -130,18 +130,26 @@ def taken_ranges(
     bounds = matching.get(TAKEN_AT, any_date)  # None if the query asks for undated photos
     is_past_dated_photos = after is not None and not after.taken_at
     if bounds and not is_past_dated_photos:
-        if after is not None:
-            # First the remaining photos with the cursor's time, then those with earlier times.
-            if bounds["$gte"] <= after.taken_at < bounds["$lt"]:
-                yield {**matching, TAKEN_AT: after.taken_at, **_ids(after, until)}, _BY_ID
-            bounds = {**bounds, "$lt": min(after.taken_at, bounds["$lt"])}
+        yield from _dated_ranges(matching, bounds, after, until)
         if until and until.taken_at:  # the page ends before the undated photos
-            yield {**matching, TAKEN_AT: {**bounds, "$gt": until.taken_at}}, _BY_TIME
             return
-        yield {**matching, TAKEN_AT: bounds}, _BY_TIME
     if matching.get(TAKEN_AT) is None:  # no date range excludes the undated photos
         start = after if after and is_past_dated_photos else TakenKey(taken_at="")
         yield {**matching, TAKEN_AT: None, **_ids(start, until)}, _BY_ID
+
+
+def _dated_ranges(
+    matching: Document, bounds: Document, after: TakenKey | None, until: TakenKey | None
+) -> Iterator[tuple[Document, list[tuple[str, int]]]]:
+    """Yield a query for the remaining photos with the time of *after*, then for earlier photos."""
+    earlier = dict(bounds)
+    if after is not None:
+        if bounds["$gte"] <= after.taken_at < bounds["$lt"]:
+            yield {**matching, TAKEN_AT: after.taken_at, **_ids(after, until)}, _BY_ID
+        earlier["$lt"] = min(after.taken_at, bounds["$lt"])
+    if until and until.taken_at:
+        earlier["$gt"] = until.taken_at
+    yield {**matching, TAKEN_AT: earlier}, _BY_TIME
 
 
 def _ids(after: TakenKey, until: TakenKey | None) -> Document:
