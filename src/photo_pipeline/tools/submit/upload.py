@@ -131,12 +131,16 @@ async def upload(
     if source.problem:
         failure = _Failure(Ending.UNREADABLE, "invalid_entry", source.problem)
         return _failed(source.display_location, failure, report)
-    try:
-        wants_new_photo = options.key_salt or deleted_id
-        if options.journal and not wants_new_photo:
+    wants_new_photo = options.key_salt or deleted_id
+    if options.journal and not wants_new_photo:
+        try:
             photo_id = await asyncio.to_thread(options.journal.photo_id, source)
-            if photo_id is not None:
-                return Uploaded(photo_id, "", repeated=True)
+        except OSError as error:
+            # Do not record this failure: its line would replace the line with the file's photo.
+            return _failed(source.display_location, _explain(error), report)
+        if photo_id is not None:
+            return Uploaded(photo_id, "", repeated=True)
+    try:
         async with fetcher.fetched(source, report) as file:
             return await _upload_file(service, source, file, options, report, deleted_id)
     except JournalError:

@@ -268,3 +268,19 @@ async def test_truncated_line_is_removed(tmp_path: Path, whole_lines: int, rest:
             file.write(rest)
         assert await submit(files, url=fake.url, journal=journal) == 0
     assert sorted(str(line["id"]) for line in lines_of(journal)) == [*fake.names]
+
+
+async def test_temporarily_missing_file_keeps_its_photo(tmp_path: Path) -> None:
+    (file,), journal = files_in(tmp_path, "a.jpg"), tmp_path / "import.jsonl"
+    async with serving(Fake()) as fake:
+        assert await submit([file], url=fake.url, journal=journal) == 0
+        (photo_id,) = fake.names
+        moved = file.rename(tmp_path / "moved")
+        await submit([file, *files_in(tmp_path, "b.jpg")], url=fake.url, journal=journal)
+        latest = {line["source"]: line["id"] for line in lines_of(journal)}
+        assert latest[str(file)] == photo_id
+        moved.rename(file)
+        fake.lives["a.jpg"] = DELETED
+        fake.photos.clear()
+        assert await submit([file], url=fake.url, journal=journal) == 0
+        assert [*fake.names.values()].count("a.jpg") == 1
