@@ -1,5 +1,6 @@
 """``photo-pipeline known``: what it sends, prints and returns."""
 
+import os
 import shutil
 from collections.abc import AsyncIterator
 from pathlib import Path
@@ -112,3 +113,12 @@ async def test_picture_is_added_to_a_service_that_refuses_its_fingerprint(
     assert entry.hash
     assert entry.fingerprint is None
     assert "too old" in capsys.readouterr().err
+
+
+async def test_pipe_is_refused_instead_of_losing_its_first_hashes(url: str, world: World) -> None:
+    read_end, write_end = os.pipe()
+    with os.fdopen(write_end, "w") as pipe:
+        pipe.writelines(f"{number:064x}".ljust(127) + "\n" for number in range(1, 301))
+    with os.fdopen(read_end), pytest.raises(SettingsError, match="not a regular file"):
+        await add_known([Path(f"/dev/fd/{read_end}")], url, None, label="a", as_json=False)
+    assert not world.blocklist.pictures

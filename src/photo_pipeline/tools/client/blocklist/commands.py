@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Final
 
 from photo_pipeline.client import Client, RefusedError
+from photo_pipeline.client.files import open_file
 from photo_pipeline.domain.pictures.formats import recognise
 from photo_pipeline.errors import PhotoPipelineError, SettingsError
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
@@ -89,7 +90,7 @@ async def _read_hashes(files: Sequence[Path]) -> list[Hashes]:
     image_files: list[Path] = []
     for path in files:
         try:
-            with path.open("rb") as file:
+            with open_file(path) as file:  # refuses a pipe, which would lose these bytes
                 head = file.read(HEAD_BYTES)
         except OSError as error:
             raise SettingsError(f"cannot read {path}: {error.strerror}") from error
