@@ -144,3 +144,10 @@ async def test_files_are_imported_with_whatever_names_they_have(tmp_path: Path) 
         assert len(fake.names) == len(names)
     sources = {json.loads(line)["source"] for line in journal.read_text().splitlines()}
     assert sources == {str(library / name) for name in names}
+
+
+def test_unusable_link_does_not_hide_its_folder(tmp_path: Path) -> None:
+    (photo,) = files_in(tmp_path, "a.jpg")
+    link = tmp_path / "link.jpg"
+    link.symlink_to("x" * 300)  # fails even for root, unlike a link into a protected folder
+    assert found_paths(tmp_path) == [photo, link]

@@ -1,6 +1,7 @@
 """Folders on disk and in S3, with one interface for looking up and reading their files."""
 
 import asyncio
+import errno
 import os
 import unicodedata
 from collections.abc import Callable, Iterable, Iterator
@@ -94,9 +95,18 @@ def list_folder(path: Path) -> tuple[Folder, set[str]]:
         for entry in entries:
             if entry.is_dir(follow_symlinks=False):
                 folders.add(entry.name)
-            elif entry.is_file(follow_symlinks=False) or Path(entry).is_file():
+            elif _may_be_file(entry):
                 files.append(entry.name)
     return Folder(path, files), folders
+
+
+def _may_be_file(entry: os.DirEntry[str]) -> bool:
+    """Return whether *entry* is a file, or a link to a file or to an inaccessible target."""
+    try:
+        return entry.is_file()
+    except OSError as error:
+        # Skip a broken link. For an inaccessible target, let the upload report the reason.
+        return error.errno not in (errno.ELOOP, errno.ENOTDIR)
 
 
 def open_source_bucket(url: S3Url) -> "Bucket":
