@@ -38,5 +38,8 @@ async def download_models(settings: Settings, *, ocr: bool) -> int:
         print(f"{detector}: {reason}", file=sys.stderr)  # noqa: T201
     if missing:
         return 1
-    print("all detection models are ready")  # noqa: T201
+    if using_fallback:
+        print("all detectors can run, but NSFW detection uses the fallback model")  # noqa: T201
+    else:
+        print("all detection models are ready")  # noqa: T201
     return 0

@@ -4,6 +4,7 @@ import hashlib
 from dataclasses import replace
 from functools import partial
 from types import SimpleNamespace
+from unittest.mock import AsyncMock
 
 import numpy as np
 import pytest
@@ -18,7 +19,9 @@ from photo_pipeline.detectors.inference.conversion import vit
 from photo_pipeline.detectors.models import PROBLEMS, chosen
 from photo_pipeline.detectors.registry import run_detectors
 from photo_pipeline.model_download.download import nsfw_models
+from photo_pipeline.settings import read_settings
 from photo_pipeline.stages.detect import STAGE, DetectParameters
+from photo_pipeline.tools import download_models
 from photo_pipeline.tools.check.processing import check_nsfw_model
 from support.classifiers import colour_classifier, write_files
 from support.models import change_model_settings
@@ -182,3 +185,19 @@ def test_folder_overrides_the_built_in_model_of_its_name(tmp_path, monkeypatch):
     write_files(tmp_path / OPEN_NSFW, colour_classifier())
     change_model_settings(unsafe_model=OPEN_NSFW, unsafe_labels=("red", "green", "blue"))
     assert detect()["score"] == 1
+
+
+async def test_download_does_not_call_a_fallback_ready(monkeypatch, capsys):
+    nothing_downloaded = SimpleNamespace(
+        all_models=list,
+        all_missing=dict,
+        download_missing_models=AsyncMock(),
+        download_classifier=AsyncMock(),
+        copy_packaged_models=lambda: None,
+    )
+    monkeypatch.setattr(download_models, "download", nothing_downloaded)
+    monkeypatch.setattr(download_models, "open_nsfw_problem", lambda: None)
+    assert await download_models.download_models(read_settings({}), ocr=False) == 0
+    output = capsys.readouterr()
+    assert "the NSFW model is unavailable" in output.err
+    assert output.out == "all detectors can run, but NSFW detection uses the fallback model\n"
