@@ -64,31 +64,42 @@ async def run_demo(
     await _download_first(settings)
     print("starting RabbitMQ, MongoDB and the pipeline", file=sys.stderr)  # noqa: T201
     with stop_on_signals() as stop:
-        async with _with_embedded_servers(settings, data, stop) as embedded:
-            ready_url: asyncio.Future[str | None] = asyncio.get_running_loop().create_future()
-            roles_task = asyncio.create_task(
-                run_roles(roles, embedded, stop, on_ready=ready_url.set_result)
-            )
-            try:
-                # Stop waiting if the roles fail to start.
-                roles_task.add_done_callback(lambda _: ready_url.cancel())
-                await asyncio.wait([ready_url])
-                status = 1
-                if not ready_url.cancelled():
-                    url = ready_url.result() or ""
-                    headers = settings.access.key_headers
-                    status = await submit(paths, url=url, again=has_run_before, headers=headers)
-                    if keep_serving and not stop.is_set():
-                        _write_env_file(embedded, data, url)
-                        _print(
-                            f"serving on {url}, API documentation on {url}/docs; stop with Ctrl+C"
-                        )
-                        _print(f"see the photos in a browser: {url}")
-                        await stop.wait()
-            finally:
-                stop.set()
-                await roles_task
+        async with (
+            _with_embedded_servers(settings, data, stop) as embedded,
+            _running_roles(roles, embedded, stop) as url,
+        ):
+            if url is None:
+                return 1
+            headers = settings.access.key_headers
+            status = await submit(paths, url=url, again=has_run_before, headers=headers)
+            if keep_serving and not stop.is_set():
+                _write_env_file(embedded, data, url)
+                _print(f"serving on {url}, API documentation on {url}/docs; stop with Ctrl+C")
+                _print(f"see the photos in a browser: {url}")
+                await stop.wait()
     return status
+
+
+@asynccontextmanager
+async def _running_roles(
+    roles: Sequence[str], settings: Settings, stop: asyncio.Event
+) -> AsyncIterator[str | None]:
+    """Run *roles* during the block; yield the API's URL, or None if they end before it is ready.
+
+    Leaving the block stops the roles, and raises their error, if any.
+    """
+    ready_url: asyncio.Future[str | None] = asyncio.get_running_loop().create_future()
+    task = asyncio.create_task(run_roles(roles, settings, stop, on_ready=ready_url.set_result))
+    task.add_done_callback(lambda _: ready_url.cancel())  # ends the wait if the start fails
+    try:
+        await asyncio.wait([ready_url])
+        if ready_url.cancelled():
+            yield None
+        else:
+            yield ready_url.result() or ""
+    finally:
+        stop.set()
+        await task
 
 
 async def _download_first(settings: Settings) -> None:

@@ -52,40 +52,49 @@ def run_job(
 
     With *ask*, the user confirms the number of photos first. Ctrl+C ends only the display.
     """
-    body = {"action": action, "photos": parse_terms(terms)}
+    selection = parse_terms(terms)
+    body: Json = {"action": action, "photos": selection}
     body |= {name: value for name, value in fields.items() if value is not None}
     if ask and not sys.stdin.isatty():
         raise SettingsError("--yes is required: cannot ask for confirmation without a terminal")
-    out = standard_output()
     err = standard_error()
-    if presets := parse_terms(terms).get("preset"):
+    if presets := selection.get("preset"):
         asyncio.run(_warn_of_unknown_presets(url, headers, presets, err))
     if ask:  # a paused job counts its photos, but changes none
         body["state"] = "paused"
     trash_s = asyncio.run(_read_trash_s(url, headers)) if action == _DELETE else 0
     job = asyncio.run(_start(url, headers, body))
     if ask and job["total"]:
-        state = "running" if _confirms(err, _question(job, trash_s)) else "stopped"
-        job = asyncio.run(_change(url, headers, job["id"], state))
-        if state == "stopped":
+        if not _confirms(err, _question(job, trash_s)):
+            asyncio.run(_change(url, headers, job["id"], "stopped"))
             print_message(err, "nothing was changed")
             return FAILED
+        job = asyncio.run(_change(url, headers, job["id"], "running"))
+    return _show_until_finished(url, headers, job, trash_s, as_json=as_json)
+
+
+def _show_until_finished(
+    url: str, headers: Headers, job: Json, trash_s: float, *, as_json: bool
+) -> int:
+    """Show the progress of *job*, then print its result; return the exit status."""
+    out = standard_output()
+    err = standard_error()
     if not as_json:
         print_message(err, _start_message(job, trash_s))
     try:
-        job = asyncio.run(_follow(url, headers, job, err))
+        finished_job = asyncio.run(_follow(url, headers, job, err))
     except KeyboardInterrupt:
         print_message(
             err, f"job {job['id']} continues; to stop it: photo-pipeline jobs stop {job['id']}"
         )
         return INTERRUPTED
     if as_json:
-        print_json(out, job)
+        print_json(out, finished_job)
     else:
-        print_message(out, _result(job))
-        if trash_s and job["done"]:
-            print_message(err, _restore_hint(job, trash_s))
-    return FAILED if job["failed"] or job["state"] == "stopped" else 0
+        print_message(out, _result(finished_job))
+        if trash_s and finished_job["done"]:
+            print_message(err, _restore_hint(finished_job, trash_s))
+    return FAILED if finished_job["failed"] or finished_job["state"] == "stopped" else 0
 
 
 def _question(job: Json, trash_s: float) -> str:

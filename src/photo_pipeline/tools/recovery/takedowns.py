@@ -82,7 +82,7 @@ class TakedownRecovery:
             by_shard[shard_of(photo_id)].append(photo_id)
         for shard, photo_ids in by_shard.items():
             history_by_photo = await list_takedowns(shard, self.blobs)
-            records_to_check = {}
+            records_by_photo = {}
             for photo_id in photo_ids:
                 history = history_by_photo.get(photo_id, ())
                 # Skip a photo that got a new owner during this erasure: it has a SPARED record.
@@ -90,13 +90,14 @@ class TakedownRecovery:
                 if spared is not None and spared.at >= erasure.at:
                     continue
                 photo_erasure = Takedown(subject=photo_id, kind=TakedownKind.ERASED, at=erasure.at)
-                records_to_check[photo_id] = [photo_erasure]
                 if takedowns.latest(history, TakedownKind.PRESERVED):
                     # A preservation may postpone the erasure, and the photo may not have a status
                     # document yet. Store the erasure's record, so that later steps find it.
-                    await record_takedowns(records_to_check[photo_id], self.blobs)
-                    records_to_check[photo_id] += history
-            await self.repeat(await self.missing.among(records_to_check))
+                    await record_takedowns([photo_erasure], self.blobs)
+                    records_by_photo[photo_id] = [photo_erasure, *history]
+                else:
+                    records_by_photo[photo_id] = [photo_erasure]
+            await self.repeat(await self.missing.among(records_by_photo))
 
     async def _disown(self, owner: str) -> None:
         """Remove an erased *owner* from the photos that were transferred before the erasure."""

@@ -63,7 +63,7 @@ class UploadedPhotos:
         # A folder from a list must match exactly. A folder derived from the path depends on the
         # command's argument, so only its end must match. Without a folder, any folder matches.
         is_explicit_folder = folder and not source.derived_folder
-        folders_match = is_same_name if is_explicit_folder else _overlap
+        folders_match = is_same_name if is_explicit_folder else _may_be_same_folder
         matches = []
         for photo in photos:
             is_candidate = (
@@ -72,9 +72,9 @@ class UploadedPhotos:
                 and folders_match(photo.get("folder"), folder)
                 and self._is_available(photo["id"], source.name)
             )
-            if not is_candidate:  # checked first, because _match may send a request
+            if not is_candidate:  # checked first, because _compare may send a request
                 continue
-            if match := await _match(service, photo, source, identity):
+            if match := await _compare(service, photo, source, identity):
                 matches.append(match)
                 if match.is_from_folder and match.is_complete:
                     break  # no other photo can rank higher
@@ -158,18 +158,18 @@ def own_metadata(source: Source) -> dict[str, Any]:
     return dict(json.loads(source.fields.get("metadata") or "{}"))
 
 
-def _overlap(one: str | None, other: str | None) -> bool:
+def _may_be_same_folder(one: str | None, other: str | None) -> bool:
     """Return whether two relative paths with different roots can name the same folder."""
     short, long = sorted((f"/{_comparable(one)}", f"/{_comparable(other)}"), key=len)
     return short == "/" or long.endswith(short)  # an empty path matches any folder
 
 
-async def _match(
+async def _compare(
     service: Client, summary: Mapping[str, Any], source: Source, identity: Mapping[str, str]
 ) -> _Match | None:
     """Compare a search result with *source*; return None if it lacks an *identity* value."""
     parent = plain_folder(printable(str(PurePosixPath(source.name).parent)))
-    is_from_folder = bool(summary.get("folder")) and _overlap(summary["folder"], parent)
+    is_from_folder = bool(summary.get("folder")) and _may_be_same_folder(summary["folder"], parent)
     source_metadata = own_metadata(source)
     shared_names: set[str] = set()  # the metadata names that both the source and the photo have
     equal_count = 0

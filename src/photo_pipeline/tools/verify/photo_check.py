@@ -4,7 +4,7 @@ import hashlib
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
 from itertools import product
-from typing import Any
+from typing import Any, NamedTuple
 
 from photo_pipeline.content_credentials.manifest import is_unchanged
 from photo_pipeline.domain.photo import Photo, Rendition
@@ -24,6 +24,13 @@ from photo_pipeline.worker.execution.recipe import edit_of_input, recipe_hash
 from photo_pipeline.worker.sandbox.executor import Sandbox, Step
 
 
+class _CheckedFile(NamedTuple):
+    """A file's content, or None if it is missing, and how it differs from the status document."""
+
+    data: bytes | None
+    violations: list[Violation]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PhotoCheck:
     """Checks finished photos. The checks of *stages* run in the *sandbox*."""
@@ -35,44 +42,55 @@ class PhotoCheck:
 
     async def __call__(self, photo: Photo) -> PhotoFindings:
         """Return all violations of *photo*; raise BlobUnavailableError if the storage is down."""
-        files: dict[str, bytes] = {}
-        recorded = photo.bytes, photo.sha256
-        violations = await self._read(photo, ORIGINAL, photo.original, recorded, files)
+        files: dict[str, bytes] = {}  # the pictures that exist, by name
+        original = await self._read(photo, ORIGINAL, photo.original, photo.bytes, photo.sha256)
+        violations = list(original.violations)
+        if original.data is not None:
+            files[ORIGINAL] = original.data
         older_count = 0  # made by another version of their stage, or with other parameters
         rendition_count = 0
         for name in photo.pipeline:
             renditions = photo.stages[name].renditions
             for rendition in renditions:
-                recorded = rendition.bytes, rendition.sha256
-                violations += await self._read(
-                    photo, rendition.name, rendition.key, recorded, files
-                )
-                credentials = rendition.credentials
-                data = files.get(rendition.name)
-                if credentials and data is not None:
-                    violations += await self._check_manifest(photo, rendition, credentials, data)
+                file = await self._read_rendition(photo, rendition)
+                violations += file.violations
+                if file.data is not None:
+                    files[rendition.name] = file.data
             rendition_count += len(renditions)
             if name in self.stages and renditions:
-                same_version = await self._check(photo, name, files, violations)
+                found, same_version = await self._check_stage(photo, name, files, violations)
+                violations += found
                 if not same_version:
                     older_count += len(renditions)
         return PhotoFindings(rendition_count, older_count, violations)
 
     async def _read(
-        self, photo: Photo, name: str, key: str, recorded: tuple[int, str], files: dict[str, bytes]
-    ) -> list[Violation]:
-        """Read a picture into *files*, and compare its size and SHA-256."""
+        self, photo: Photo, name: str, key: str, size: int, sha256: str
+    ) -> _CheckedFile:
+        """Read the file at *key*, and compare it with its recorded *size* and *sha256*."""
         try:
             data = await self.blobs.read(key)
         except MissingBlobError as error:
-            return [Violation(photo.id, name, error.code, error.message)]
-        files[name] = data
-        actual = len(data), hashlib.sha256(data).hexdigest()
-        return [
+            return _CheckedFile(None, [Violation(photo.id, name, error.code, error.message)])
+        comparisons = (
+            ("bytes", len(data), size),
+            ("sha256", hashlib.sha256(data).hexdigest(), sha256),
+        )
+        violations = [
             Violation(photo.id, name, what, f"found {found}, expected {expected}")
-            for what, found, expected in zip(("bytes", "sha256"), actual, recorded, strict=True)
+            for what, found, expected in comparisons
             if found != expected
         ]
+        return _CheckedFile(data, violations)
+
+    async def _read_rendition(self, photo: Photo, rendition: Rendition) -> _CheckedFile:
+        """Read *rendition*; if it is signed, also compare it with its manifest."""
+        data, violations = await self._read(
+            photo, rendition.name, rendition.key, rendition.bytes, rendition.sha256
+        )
+        if rendition.credentials and data is not None:
+            violations += await self._check_manifest(photo, rendition, rendition.credentials, data)
+        return _CheckedFile(data, violations)
 
     async def _check_manifest(
         self, photo: Photo, rendition: Rendition, signed: Credentials, data: bytes
@@ -81,12 +99,11 @@ class PhotoCheck:
         if signed.key is None:
             manifest = find_manifests(data).store
         else:
-            files: dict[str, bytes] = {}
             name = f"{rendition.name}.{EXTENSION}"
-            recorded = (signed.bytes, signed.sha256)
-            if violations := await self._read(photo, name, signed.key, recorded, files):
-                return violations
-            manifest = files[name]
+            file = await self._read(photo, name, signed.key, signed.bytes, signed.sha256)
+            if file.data is None or file.violations:
+                return file.violations
+            manifest = file.data
         try:
             if is_unchanged(data, manifest):
                 return []
@@ -95,12 +112,13 @@ class PhotoCheck:
             problem = f"the manifest is damaged: {error}"
         return [Violation(photo.id, rendition.name, "credentials", problem)]
 
-    async def _check(
-        self, photo: Photo, name: str, files: Mapping[str, bytes], violations: list[Violation]
-    ) -> bool:
-        """Check the renditions of the stage *name*, and append the findings to *violations*.
+    async def _check_stage(
+        self, photo: Photo, name: str, files: Mapping[str, bytes], earlier: Collection[Violation]
+    ) -> tuple[list[Violation], bool]:
+        """Check the renditions of the stage *name*; *earlier* has the violations found so far.
 
-        Return False if another version of the stage, or other parameters, made the renditions.
+        Return the new violations, and whether the current version and parameters of the stage have
+        made the renditions.
         """
         stage = self.stages[name]
         renditions = photo.stages[name].renditions
@@ -109,22 +127,21 @@ class PhotoCheck:
             parameters, same_version = await self._parameters(photo, name)
             input_names = stage.reads(stage.typed(parameters))
             # A missing or damaged input cannot be compared. An input that only leaks metadata can.
-            unusable_names = {each.rendition for each in violations if each.what != "privacy"}
-
+            unusable_names = {each.rendition for each in earlier if each.what != "privacy"}
             ignored_groups = _ignored_groups(
-                input_names, violations, parameters, same_version=same_version
+                input_names, earlier, parameters, same_version=same_version
             )
             inputs = {each: files[each] for each in input_names if each not in unusable_names}
             if not outputs or not inputs:
-                return same_version
+                return [], same_version
             edit = edit_of_input(photo, name, stage, stage.typed(parameters))
             receipts = await self.sandbox.check(Step(name, parameters, edit), inputs, outputs)
         except BlobUnavailableError:
             raise
         except (PhotoPipelineError, ValueError) as error:
             code = getattr(error, "code", "invalid_preset")
-            violations += [Violation(photo.id, output, code, str(error)) for output in outputs]
-            return True
+            return [Violation(photo.id, output, code, str(error)) for output in outputs], True
+        violations: list[Violation] = []
         for output in outputs:
             # A missing receipt is a violation only if the stage had all of its inputs.
             if output in receipts or len(inputs) == len(input_names):
@@ -132,7 +149,7 @@ class PhotoCheck:
                     receipts.get(output), ignored_groups, same_version=same_version
                 )
                 violations += [Violation(photo.id, output, what, value) for what, value in problems]
-        return same_version
+        return violations, same_version
 
     async def _parameters(self, photo: Photo, name: str) -> tuple[Mapping[str, Any], bool]:
         """Return the stage's parameters, and whether they match the hash stored by its last run.

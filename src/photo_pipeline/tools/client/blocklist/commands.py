@@ -89,31 +89,44 @@ async def _read_hashes(files: Sequence[Path]) -> list[Hashes]:
     pictures: list[Hashes] = []
     image_files: list[Path] = []
     for path in files:
-        try:
-            with open_file(path) as file:  # refuses a pipe, which would lose these bytes
-                head = file.read(HEAD_BYTES)
-        except OSError as error:
-            raise SettingsError(f"cannot read {path}: {error.strerror}") from error
-        if recognise(head) is None:
+        if _is_picture(path):
+            image_files.append(path)
+        else:
             pictures += read_hash_list(path)
-            continue
-        try:
-            sniff(head)  # raises if the format is known but not supported
-        except PhotoPipelineError as error:
-            raise SettingsError(f"{path}: {error.message}") from error
-        image_files.append(path)
     if image_files:
-        # Imported late, because that module loads the image decoders.
-        from photo_pipeline.tools.client.blocklist.picture import hashing  # noqa: PLC0415
-
-        async with hashing() as hashes_of:
-            for path in image_files:
-                try:
-                    pictures.append(await hashes_of(path))
-                except PhotoPipelineError as error:
-                    raise SettingsError(f"{path}: {error.message}") from error
+        pictures += await _hash_pictures(image_files)
     if not pictures:
         raise SettingsError(f"no hashes in {', '.join(map(str, files))}")
+    return pictures
+
+
+def _is_picture(path: Path) -> bool:
+    """Return whether *path* is a picture; raise SettingsError if unreadable or unsupported."""
+    try:
+        with open_file(path) as file:  # refuses a pipe, which would lose these bytes
+            head = file.read(HEAD_BYTES)
+    except OSError as error:
+        raise SettingsError(f"cannot read {path}: {error.strerror}") from error
+    if recognise(head) is None:
+        return False
+    try:
+        sniff(head)  # raises if the format is known but not supported
+    except PhotoPipelineError as error:
+        raise SettingsError(f"{path}: {error.message}") from error
+    return True
+
+
+async def _hash_pictures(files: Sequence[Path]) -> list[Hashes]:
+    # Imported late, because that module loads the image decoders.
+    from photo_pipeline.tools.client.blocklist.picture import hashing  # noqa: PLC0415
+
+    pictures: list[Hashes] = []
+    async with hashing() as hashes_of:
+        for path in files:
+            try:
+                pictures.append(await hashes_of(path))
+            except PhotoPipelineError as error:
+                raise SettingsError(f"{path}: {error.message}") from error
     return pictures
 
 

@@ -162,20 +162,19 @@ class _Search:
 
     def _below(self, top: _Subfolder) -> Iterator[Source]:
         """Yield the photos in *top* and below, without recursion: there may be many levels."""
-        levels = [self._entries(*top)]  # a stack with one iterator for each open folder
+        levels = [self._entries(top)]  # a stack with one iterator for each open folder
         while levels:
             match next(levels[-1], None):
                 case Source() as source:
                     yield source
                 case _Subfolder() as folder:
-                    levels.append(self._entries(*folder))
+                    levels.append(self._entries(folder))
                 case None:
                     levels.pop()
 
-    def _entries(
-        self, path: Path, name: str, saved: AbstractSet[Path]
-    ) -> Iterator[Source | _Subfolder]:
-        """Yield the photos and subfolders directly in *path*; the arguments form a _Subfolder."""
+    def _entries(self, directory: _Subfolder) -> Iterator[Source | _Subfolder]:
+        """Yield the photos and subfolders directly in *directory*."""
+        path = directory.path
         try:
             folder, subfolders = list_folder(path)
         except OSError:
@@ -185,15 +184,14 @@ class _Search:
         if skipping.is_store(absolute_path, subfolders):  # the pipeline's data, storage or archive
             self.skipped.add(STORES, absolute_path)
             return
-        saved = saved | saved_files(absolute_path)
-        folder_name = plain_folder(printable(name))
-        is_short_enough = len(folder_name or "") <= MAX_FOLDER_LENGTH
-        fields = {"folder": folder_name} if folder_name and is_short_enough else {}
+        saved = directory.saved | saved_files(absolute_path)
+        fields = _folder_field(directory.name)
         sidecars = Sidecars(folder, lambda: self._flickr_folders)
         for entry_name in sorted((*folder.files, *subfolders)):
             if entry_name in subfolders:
                 if not self._skips_folder(folder, entry_name):
-                    yield _Subfolder(path / entry_name, f"{name}/{entry_name}".strip("/"), saved)
+                    subfolder_name = f"{directory.name}/{entry_name}".strip("/")
+                    yield _Subfolder(path / entry_name, subfolder_name, saved)
             elif saved and absolute_path / entry_name in saved and file_kind(entry_name) is None:
                 self.skipped.add(skipping.SAVED, absolute_path / entry_name)
             elif photo := self._as_source(folder, entry_name, sidecars, fields):
@@ -282,6 +280,14 @@ class _Search:
             else:
                 folders += _flickr_folders_in_bucket(location)
         return folders
+
+
+def _folder_field(name: str) -> dict[str, str]:
+    """Return the form field ``folder``, or no field if *name* is empty or too long."""
+    folder = plain_folder(printable(name))
+    if not folder or len(folder) > MAX_FOLDER_LENGTH:
+        return {}
+    return {"folder": folder}
 
 
 def _flickr_folders_on_disk(top: Path) -> Iterator[Folder]:
