@@ -81,3 +81,12 @@ async def test_an_unknown_zone_is_refused(client: Client, zone: str) -> None:
         problem = await response.json()
     assert (response.status, problem["code"]) == (400, "invalid_request")
     assert problem["detail"] == "invalid query: zone: must be a time zone, such as Europe/Berlin"
+
+
+@pytest.mark.parametrize("day", ["0001-01-01", "9999-12-31"])
+@pytest.mark.parametrize("zone", ["Pacific/Kiritimati", "Pacific/Pago_Pago"])
+async def test_first_and_last_day_of_the_calendar_are_empty(
+    client: Client, day: str, zone: str
+) -> None:
+    page = await _get(client, "/days", day=day, zone=zone)
+    assert page["items"] == []

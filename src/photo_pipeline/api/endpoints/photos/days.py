@@ -168,7 +168,8 @@ async def _requested_upload_days(
     photos: ScopedPhotos, selection: Selection | None, query: DayQuery
 ) -> DayPage:
     """Count the uploads of the days that the query lists in ``day``; omit empty days."""
-    days = sorted(set(query.day), reverse=True)
+    # Omit 9999-12-31, which has no uploads. Its end cannot be computed, because no date follows.
+    days = sorted(set(query.day) - {date.max}, reverse=True)
     zone = ZoneInfo(query.zone)
     counted = await asyncio.gather(
         *(_count_upload_day(photos, selection, day, zone) for day in days)
