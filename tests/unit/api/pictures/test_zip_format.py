@@ -82,6 +82,10 @@ def test_names_are_unique_and_valid_on_every_system() -> None:
     ]
 
 
+def test_name_that_is_shortened_to_a_device_name_is_escaped() -> None:
+    assert FileNames().add(f"con{' ' * 200}x.jpg") == "_con.jpg"
+
+
 def test_names_differ_from_folders_and_in_every_unicode_form() -> None:
     names = FileNames()
     given = [

@@ -78,8 +78,14 @@ def _utf16_length(text: str) -> int:
 def _sanitize(name: str, max_bytes: int = _MAX_NAME_LENGTH) -> str:
     """Make *name* valid on Windows, macOS and Linux, and shorten it to about *max_bytes*."""
     name = _FORBIDDEN.sub("_", normalize("NFC", name)).strip(" ").rstrip(". ")
-    if _DEVICE.match(name):
-        name = f"_{name}"
+    short_name = _shorten(name, max_bytes)
+    if _DEVICE.match(short_name):  # check afterwards, because shortening can leave a device name
+        return _shorten(f"_{name}", max_bytes)
+    return short_name
+
+
+def _shorten(name: str, max_bytes: int) -> str:
+    """Cut *name* to about *max_bytes*, but keep its extension."""
     stem, dot, extension = name.rpartition(".")
     extension_bytes = len(extension.encode())
     if not stem or extension_bytes > max_bytes // 2:  # there is no extension worth keeping
