@@ -76,14 +76,14 @@ def make_app(
     app[METRICS] = services.metrics
     endpoints = all_endpoints()
     app[RULES] = rules(endpoints)
-    table = routes(endpoints)
+    route_table = routes(endpoints)
     if public_url.path:
-        app.router.register_resource(PrefixedRoutes(public_url.path, table))
-    app.add_routes(table)
+        app.router.register_resource(PrefixedRoutes(public_url.path, route_table))
+    app.add_routes(route_table)
     app.on_response_prepare.extend([set_common_headers, origins.set_headers])
     app.on_response_prepare.extend([set_tag_headers, set_tus_headers])
     app.on_shutdown.append(_end_streams)
-    app.on_cleanup.append(_stop_reading)
+    app.on_cleanup.append(_cancel_picture_tasks)
     return app
 
 
@@ -91,7 +91,7 @@ async def _end_streams(app: web.Application) -> None:
     app[SERVICES].stopping.set()
 
 
-async def _stop_reading(app: web.Application) -> None:
+async def _cancel_picture_tasks(app: web.Application) -> None:
     for task in app[SERVICES].pending_sizes.values():
         task.cancel()
     await app[SERVICES].served.close()

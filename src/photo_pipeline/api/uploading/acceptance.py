@@ -130,12 +130,13 @@ async def accept_assembled(request: web.Request, photo_id: str, form: Form, uplo
     if daily_run.started:
         _announce(request, photo)
     else:
-        earlier = await _created_before(services, photo, repeatable=True)
+        earlier = await _resolve_duplicate_id(services, photo, repeatable=True)
         _announce(request, earlier)
 
 
 @contextmanager
 def counting_refusals(request: web.Request) -> Iterator[None]:
+    """Count any error of the block in the upload metrics, by its code."""
     try:
         yield
     except BaseException as error:
@@ -185,9 +186,7 @@ async def receive(
             written = await upload.written()
             fingerprint = fingerprint_of(form, written.sha256)
             earlier_photo = await _find_accepted(services, key, fingerprint, sender)
-            # The photo must have this file, unless its original was replaced after the upload.
-            has_same_file = earlier_photo is not None and earlier_photo.sha256 == written.sha256
-            if earlier_photo and (has_same_file or earlier_photo.replaced_at):
+            if earlier_photo and _came_from(earlier_photo, written):
                 return AlreadyAccepted(earlier_photo)
         file = await accept_file(services, sender, form, upload)
         photo_id = new_photo_id() if url is None else url.photo_id
@@ -199,19 +198,24 @@ async def receive(
             if url:
                 photo = _as_direct_upload(photo)
             await daily_run.count()
-            is_inserted = await _store(request, photo, upload, sender, repeatable=bool(key or url))
-            if is_inserted:
-                daily_run.started = True
+            repeatable = bool(key or url)
+            daily_run.started = await _store(request, photo, upload, sender, repeatable=repeatable)
+            if daily_run.started:
                 return photo
         except (errors.QuotaExceededError, errors.DailyLimitError):
+            if not key:
+                raise
             # A concurrent attempt of this same upload may have filled the quota.
-            if key:
-                earlier_photo = await _find_accepted(services, key, fingerprint, sender)
-                if earlier_photo:
-                    return AlreadyAccepted(earlier_photo)
+            if earlier_photo := await _find_accepted(services, key, fingerprint, sender):
+                return AlreadyAccepted(earlier_photo)
             raise
     # _store has inserted nothing, because a photo with this id already exists.
-    return await _created_before(services, photo, repeatable=bool(key))
+    return await _resolve_duplicate_id(services, photo, repeatable=bool(key))
+
+
+def _came_from(photo: Photo, file: Written) -> bool:
+    """Return whether *photo* has *file* as its original, or may have had it until a replacement."""
+    return photo.sha256 == file.sha256 or photo.replaced_at is not None
 
 
 async def _read_upload(
@@ -371,8 +375,10 @@ async def _undo(services: Services, photo: Photo, *, in_doubt: bool) -> None:
     log.warning("upload.result_unknown", photo_id=photo.id, key=photo.original)
 
 
-async def _created_before(services: Services, photo: Photo, *, repeatable: bool) -> AlreadyAccepted:
-    """Return the photo that another attempt of the same upload has created.
+async def _resolve_duplicate_id(
+    services: Services, photo: Photo, *, repeatable: bool
+) -> AlreadyAccepted:
+    """Return the stored photo that has the id of *photo*, and delete this attempt's surplus file.
 
     Raises UploadAddressUsedError if that photo has a different file, or *repeatable* is false.
     """

@@ -58,13 +58,7 @@ class MultipartReader:
             await self._receive()
         if self._buffer.startswith(b"--"):  # these two characters follow the last boundary
             return None
-        folded_head = await self._read_until(2 * _CRLF)
-        head = _FOLD.sub(b" ", folded_head)
-        padding, *lines = head.split(_CRLF)  # padding is the rest of the boundary's line
-        if padding.strip():
-            raise InvalidRequestError("malformed multipart body: wrong boundary")
-        fields = (line.decode(errors="surrogateescape").partition(":") for line in lines)
-        headers = {name.lower(): value.strip() for name, _, value in fields}
+        headers = await self._read_headers()
         if headers.get("content-type", "").lower().startswith("multipart/"):
             raise InvalidRequestError("nested multipart is not supported")
         disposition = _parameters(headers.get("content-disposition", ""))
@@ -72,6 +66,19 @@ class MultipartReader:
             disposition.get("filename", ""), disposition.get("filename*", "")
         )
         return Part(name=disposition.get("name", ""), filename=filename, chunks=self._chunks())
+
+    async def _read_headers(self) -> dict[str, str]:
+        """Read the headers that follow a boundary, and return them by lower-case name."""
+        folded_head = await self._read_until(2 * _CRLF)
+        head = _FOLD.sub(b" ", folded_head)
+        padding, *lines = head.split(_CRLF)  # padding is the rest of the boundary's line
+        if padding.strip():
+            raise InvalidRequestError("malformed multipart body: wrong boundary")
+        headers = {}
+        for line in lines:
+            name, _, value = line.decode(errors="surrogateescape").partition(":")
+            headers[name.lower()] = value.strip()
+        return headers
 
     async def _read_until(self, terminator: bytes) -> bytes:
         """Return the text before *terminator*, and skip *terminator*."""

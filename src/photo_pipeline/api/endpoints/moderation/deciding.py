@@ -109,6 +109,7 @@ class ReviewBody(BaseModel, frozen=True, extra="forbid"):
         return "preserve_until" in self.model_fields_set
 
     def given(self, *names: str) -> list[str]:
+        """Return the fields among *names* that have a value."""
         return [name for name in names if getattr(self, name)]
 
     def check(self) -> None:
@@ -166,12 +167,12 @@ async def _give_verdict(request: web.Request, body: ReviewBody, by: str) -> Phot
     actor = replace(caller_of(request).actor, name=by)
 
     async def decide(photo: Photo) -> list[Change]:
-        _require_seen(request, photo.existing(), body)
+        _require_current_revision(request, photo.existing(), body)
         adds_to_blocklist = body.known and _has_seen_file(request, photo)
         removes_from_blocklist = body.verdict != "reject"
         if photo.replaced_at and (adds_to_blocklist or removes_from_blocklist):
             await _detach_old_entry(photo, services)
-        change = await _change(photo, body, by, services.stores.blocklist)
+        change = await _verdict_change(photo, body, by, services.stores.blocklist)
         # Preserve before the verdict is stored, because the owner may then erase the photo at once.
         if body.preserves:
             await preserve(photo, body.preserve_until, by, services)
@@ -235,7 +236,7 @@ async def _detach_old_entry(photo: Photo, services: Services) -> None:
         await blocklist.remove(photo.id)
 
 
-async def _change(
+async def _verdict_change(
     photo: Photo, body: ReviewBody, by: str, blocklist: MongoBlocklist
 ) -> Change | None:
     """Return the change that applies the verdict in *body*, or None if nothing would change."""
@@ -259,7 +260,7 @@ async def _change(
     return photo_judged(photo, decision, at=at)
 
 
-def _require_seen(request: web.Request, photo: Photo, body: ReviewBody) -> None:
+def _require_current_revision(request: web.Request, photo: Photo, body: ReviewBody) -> None:
     """Raise PreconditionFailedError if the moderator may have missed a change that matters."""
     if body.verdict == "reject":  # only a newer verdict blocks a rejection, never an owner's edit
         require_match(request, photo, since=_latest_revision(photo, VERDICT_EVENTS))

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections import Counter
+from collections.abc import Mapping
 from datetime import datetime
 
 import structlog
@@ -13,14 +14,16 @@ from photo_pipeline.api.access.rules import OPERATE
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, OPERATION, in_path, json_body
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
-from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.broker.missing_roles import missing_roles
+from photo_pipeline.broker.queue_counts import QueueCount
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import StageStatus
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.running.health.checks import FailedCheck
 from photo_pipeline.storage.estimates import EXACT_UP_TO
+from photo_pipeline.storage.mongo.events.purges import PurgeBacklog
 from photo_pipeline.text.user_input import parse_word
 
 log = structlog.get_logger()
@@ -84,68 +87,92 @@ class Queues(BaseModel):
 async def get_queues(request: web.Request) -> web.Response:
     """Show the queues."""
     services = request.app[SERVICES]
-    names = services.names
-    photos = services.all_stores.photos
-    pipeline = services.plans.pipeline
-    subscribers = services.topology.subscribers
-
-    # Count the messages of all queues in RabbitMQ.
-    stage_queues = {name: names.stage_queue(name) for name in pipeline}
-    subscriber_queues = {name: names.subscriber_queue(name) for name in subscribers}
-    dead_queues = {name: names.dead_queue(name) for name in pipeline}
-    dead_queues |= {name: names.dead_queue(names.subscriber_key(name)) for name in subscribers}
-    all_queues = [*stage_queues.values(), *subscriber_queues.values(), *dead_queues.values()]
-    all_queues += [names.dead_files, names.search]
-    queue_counts = await services.count_queues(all_queues)
-
-    # Read the other numbers from MongoDB.
-    photo_counts, paused_stages = await asyncio.gather(
-        photos.standings(), services.stage_pauses.paused()
-    )
-    queued_at = await asyncio.gather(*map(photos.oldest_waiting, stage_queues))
-    oldest_by_stage = dict(zip(stage_queues, queued_at, strict=True))
-    event_retries = Counter(await services.stores.retries.counts())
-    failed_checks = await services.stores.health_reports.failed_checks()
+    queue_counts = await services.count_queues(_queue_names(services))
+    stages = await _stage_queues(services, queue_counts)
     purges = await services.stores.purges.backlog()
-    if purges.error:  # while a CDN refuses purges, the pending purges count as retries
-        event_retries[names.subscriber_key("notify")] += purges.owed
-
-    stage_items = [
-        StageQueue(
-            stage=name,
-            paused=name in paused_stages,
-            queue=queue,
-            ready=queue_counts[queue].ready,
-            running=photo_counts.get((name, StageStatus.RUNNING), 0),
-            retrying=photo_counts.get((name, StageStatus.RETRYING), 0),
-            dead=queue_counts[dead_queues[name]].ready,
-            consumers=queue_counts[queue].consumers,
-            rate=services.throughput.per_second(name),
-            oldest_s=_seconds_since(oldest_by_stage[name]),
-        )
-        for name, queue in stage_queues.items()
-    ]
-    subscriber_items = [
-        SubscriberQueue(
-            subscriber=name,
-            queue=queue,
-            ready=queue_counts[queue].ready,
-            retrying=event_retries[names.subscriber_key(name)],
-            dead=queue_counts[dead_queues[name]].ready,
-            consumers=queue_counts[queue].consumers,
-        )
-        for name, queue in subscriber_queues.items()
-    ]
+    subscribers = await _subscriber_queues(services, queue_counts, purges)
+    failed_checks = await services.stores.health_reports.failed_checks()
     queues = Queues(
-        stages=stage_items,
-        subscribers=subscriber_items,
+        stages=stages,
+        subscribers=subscribers,
         purges=OwedPurges(
             owed=purges.owed, oldest_s=_seconds_since(purges.oldest), error=purges.error
         ),
         failed_checks=failed_checks,
-        missing_roles=missing_roles(names, queue_counts, failed_checks, services.settings.work),
+        missing_roles=missing_roles(
+            services.names, queue_counts, failed_checks, services.settings.work
+        ),
     )
     return json_response(queues)
+
+
+def _queue_names(services: Services) -> list[str]:
+    """Return the RabbitMQ queues whose counts the response needs."""
+    names = services.names
+    stages = services.plans.pipeline
+    subscribers = services.topology.subscribers
+    routing_keys = [*stages, *map(names.subscriber_key, subscribers)]
+    return [
+        *map(names.stage_queue, stages),
+        *map(names.subscriber_queue, subscribers),
+        *map(names.dead_queue, routing_keys),
+        names.dead_files,
+        names.search,
+    ]
+
+
+async def _stage_queues(
+    services: Services, queue_counts: Mapping[str, QueueCount]
+) -> list[StageQueue]:
+    """Combine RabbitMQ's *queue_counts* with the numbers in MongoDB, for each stage."""
+    names = services.names
+    photos = services.all_stores.photos
+    stages = services.plans.pipeline
+    photo_counts, paused_stages = await asyncio.gather(
+        photos.standings(), services.stage_pauses.paused()
+    )
+    oldest_times = await asyncio.gather(*map(photos.oldest_waiting, stages))
+    items = []
+    for stage, oldest_queued_at in zip(stages, oldest_times, strict=True):
+        queue = names.stage_queue(stage)
+        item = StageQueue(
+            stage=stage,
+            paused=stage in paused_stages,
+            queue=queue,
+            ready=queue_counts[queue].ready,
+            running=photo_counts.get((stage, StageStatus.RUNNING), 0),
+            retrying=photo_counts.get((stage, StageStatus.RETRYING), 0),
+            dead=queue_counts[names.dead_queue(stage)].ready,
+            consumers=queue_counts[queue].consumers,
+            rate=services.throughput.per_second(stage),
+            oldest_s=_seconds_since(oldest_queued_at),
+        )
+        items.append(item)
+    return items
+
+
+async def _subscriber_queues(
+    services: Services, queue_counts: Mapping[str, QueueCount], purges: PurgeBacklog
+) -> list[SubscriberQueue]:
+    """Combine RabbitMQ's *queue_counts* with the retries in MongoDB, for each subscriber."""
+    names = services.names
+    retry_counts = Counter(await services.stores.retries.counts())
+    if purges.error:  # while a CDN refuses purges, the pending purges count as retries
+        retry_counts[names.subscriber_key("notify")] += purges.owed
+    items = []
+    for subscriber in services.topology.subscribers:
+        queue = names.subscriber_queue(subscriber)
+        routing_key = names.subscriber_key(subscriber)
+        item = SubscriberQueue(
+            subscriber=subscriber,
+            queue=queue,
+            ready=queue_counts[queue].ready,
+            retrying=retry_counts[routing_key],
+            dead=queue_counts[names.dead_queue(routing_key)].ready,
+            consumers=queue_counts[queue].consumers,
+        )
+        items.append(item)
+    return items
 
 
 class Pause(BaseModel, frozen=True, extra="forbid"):

@@ -79,11 +79,11 @@ async def _page(services: Services, query: BatchQuery) -> BatchPage:
     batches, cursor = await read_page(read, query.limit, lambda batch: batch.sort_key)
     ids = [batch.id for batch in batches]
     counts = await photos.counts.of_batches(ids)
-    batches_with_senders = batches
+    senders = {batch.id: batch.by for batch in batches}
     if query.owner and ids:
         # ``OwnerPhotos.batches`` omits the senders (``by``), so read them from the stored batches.
-        batches_with_senders = await stores.batches.page(None, len(ids), only=ids)
-    senders = {batch.id: batch.by for batch in batches_with_senders}
+        stored_batches = await stores.batches.page(None, len(ids), only=ids)
+        senders = {batch.id: batch.by for batch in stored_batches}
     items = [
         BatchDocument(
             id=batch.id,

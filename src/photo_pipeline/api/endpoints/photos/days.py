@@ -24,7 +24,7 @@ from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import PHOTOS, documented_page, optional_flag
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.paging import page_response
-from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.search.ordered_pages import INCOMPLETE, TAKEN, OrderedPageQuery
 from photo_pipeline.api.services.search.photo_query import PhotoTerms, selection_of
 from photo_pipeline.domain.photo import created_at, first_id
@@ -99,27 +99,39 @@ class DayPage(BaseModel):
     )
 
 
+_Step = Callable[[DayQuery], Awaitable[DayPage]]
+
+
 @Endpoint("GET /days", for_owners(READ), PHOTOS)
 async def list_days(request: web.Request) -> web.Response:
     """Count the photos of each day."""
     query = read_query(request, DayQuery)
     services = request.app[SERVICES]
-    photos = services.stores.photos
-    query.position(by_taken=query.by == TAKEN)  # refuses a cursor of the other order
-    if query.by == TAKEN:
-        taken_selection = replace(selection_of(query, services), by_taken=True)
-        count_taken = _requested_taken_days if query.day else _scan_taken_days
-        step = partial(count_taken, photos, taken_selection)
-    else:
-        selection = selection_of(query, services) if query.has_terms else None
-        count_uploaded = _requested_upload_days if query.day else _scan_upload_days
-        step = partial(count_uploaded, photos, selection)
+    _check_cursor(query)
+    step = _choose_step(query, services)
     cache_key = ("days", request.query_string)
-    page = await services.recent.get(cache_key, partial(_fill_page, query, step))
+    page = await services.recent.get(cache_key, lambda: _fill_page(query, step))
     return page_response(request, "/days", page, page.next_cursor)
 
 
-async def _fill_page(query: DayQuery, step: Callable[[DayQuery], Awaitable[DayPage]]) -> DayPage:
+def _check_cursor(query: DayQuery) -> None:
+    """Raise InvalidQueryError if the cursor is malformed, or belongs to the other order."""
+    query.position(by_taken=query.by == TAKEN)
+
+
+def _choose_step(query: DayQuery, services: Services) -> _Step:
+    """Return the function that counts the next days for *query*."""
+    photos = services.stores.photos
+    if query.by == TAKEN:
+        taken_selection = replace(selection_of(query, services), by_taken=True)
+        count_taken = _requested_taken_days if query.day else _scan_taken_days
+        return partial(count_taken, photos, taken_selection)
+    selection = selection_of(query, services) if query.has_terms else None
+    count_uploaded = _requested_upload_days if query.day else _scan_upload_days
+    return partial(count_uploaded, photos, selection)
+
+
+async def _fill_page(query: DayQuery, step: _Step) -> DayPage:
     """Call *step* repeatedly and join its results, until the page is complete or time is up."""
     deadline = query.deadline()
     page = await step(query)

@@ -1,7 +1,7 @@
 """Change the texts, the folder and the metadata of a photo, or edit its picture."""
 
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Annotated, Any, Final, Self
 
 import structlog
@@ -97,26 +97,37 @@ class Edits(picture_edits.PictureEdits, frozen=True, extra="forbid"):
 
         Raises FieldTooLargeError or InvalidRequestError.
         """
-        raw = ";".join(self.keywords or ()).split(";")  # splits any keyword that contains ";"
-        words = unique_keywords(raw)
-        if len(words) > MAX_KEYWORDS or len("; ".join(words)) > MAX_KEYWORDS_LENGTH:
-            limits = f"{MAX_KEYWORDS} keywords and {MAX_KEYWORDS_LENGTH} characters"
-            raise errors.FieldTooLargeError(f"keywords exceed the limits of {limits}")
+        keywords = _checked_keywords(self.keywords or ())
         metadata = self.metadata or {}
-        fields.check_metadata(metadata)
-        metadata_json = json.dumps(metadata, ensure_ascii=False)
-        if len(metadata_json.encode()) > fields.FIELD_BYTES:
-            raise errors.FieldTooLargeError(f"metadata is longer than {fields.FIELD_BYTES} bytes")
+        _check_metadata(metadata)
         texts = {name: fields.parse_text(name, getattr(self, name) or "") for name in _TEXTS}
         values = {
             **{name: text or None for name, text in texts.items()},
             "alt_text": fields.parse_alt_text(self.alt_text or ""),
-            "keywords": words or None,
+            "keywords": keywords or None,
             "folder": fields.parse_folder(self.folder or ""),
             "metadata": metadata,
             "owner": self.owner,
         }
         return {name: value for name, value in values.items() if name in self.model_fields_set}
+
+
+def _checked_keywords(sent: Sequence[str]) -> Sequence[str]:
+    """Return the keywords without repeats, or raise FieldTooLargeError."""
+    split_keywords = ";".join(sent).split(";")  # splits any keyword that contains ";"
+    keywords = unique_keywords(split_keywords)
+    if len(keywords) > MAX_KEYWORDS or len("; ".join(keywords)) > MAX_KEYWORDS_LENGTH:
+        limits = f"{MAX_KEYWORDS} keywords and {MAX_KEYWORDS_LENGTH} characters"
+        raise errors.FieldTooLargeError(f"keywords exceed the limits of {limits}")
+    return keywords
+
+
+def _check_metadata(metadata: dict[str, Any]) -> None:
+    """Refuse *metadata* that an upload could not have, because of its content or its size."""
+    fields.check_metadata(metadata)
+    metadata_json = json.dumps(metadata, ensure_ascii=False)
+    if len(metadata_json.encode()) > fields.FIELD_BYTES:
+        raise errors.FieldTooLargeError(f"metadata is longer than {fields.FIELD_BYTES} bytes")
 
 
 def _merge(target: Any, patch: Any) -> Any:

@@ -4,7 +4,7 @@ A photo's texts come in *layers*: the file's own metadata, a sidecar, the upload
 edits. Each layer overrides those before it. This endpoint changes only the sidecar and the form.
 """
 
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import structlog
 from aiohttp import web
@@ -13,7 +13,7 @@ from pydantic import BaseModel, Field
 from photo_pipeline import errors
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.end_users.owner_scope import current_end_user
-from photo_pipeline.api.access.end_users.permissions import writable_part
+from photo_pipeline.api.access.end_users.permissions import EndUser, writable_part
 from photo_pipeline.api.access.rules import EDIT, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, NO_CACHE, PHOTOS, json_body
@@ -40,6 +40,12 @@ BODY_BYTES: Final = 2 * SIDECAR_BYTES
 _WATERMARK_FIELDS: Final = ("creator", "copyright", "taken_at")
 
 
+class _ParsedTexts(NamedTuple):
+    form_fields: Texts
+    sidecar: Texts | None  # None if it was not sent
+    ignored: dict[str, str]  # reasons by field name
+
+
 class UploadTexts(BaseModel, frozen=True, extra="forbid"):
     """The fields of the upload form. Null removes a value, and an omitted field stays unchanged."""
 
@@ -55,8 +61,8 @@ class UploadTexts(BaseModel, frozen=True, extra="forbid"):
     taken_at: str | None = Field(None, description="Local time, such as `2019-07-14`.")
     sidecar: dict[str, Any] | None = Field(None, description="Replaces the whole earlier sidecar.")
 
-    def parse(self) -> tuple[Texts, Texts | None, dict[str, str]]:
-        """Return the form fields, the sidecar (None if not sent), and why values were ignored."""
+    def parse(self) -> _ParsedTexts:
+        """Normalize the values that were sent. An unusable value is ignored, not refused."""
         sidecar, ignored = parse_sidecar(self.sidecar or {})
         texts = {}
         for name in sorted(self.model_fields_set - {SIDECAR}):
@@ -71,7 +77,7 @@ class UploadTexts(BaseModel, frozen=True, extra="forbid"):
             except (errors.InvalidRequestError, errors.FieldTooLargeError) as error:
                 ignored[name] = error.message
         sent_sidecar = sidecar if SIDECAR in self.model_fields_set else None
-        return texts, sent_sidecar, ignored
+        return _ParsedTexts(texts, sent_sidecar, ignored)
 
 
 class UploadTextsQuery(BaseModel, extra="forbid"):
@@ -101,12 +107,8 @@ async def correct_upload(request: web.Request) -> web.Response:
     user = current_end_user()
     sent_body = await read_body(request, UploadTexts, limit=BODY_BYTES)
     writable_body, unwritable_fields = writable_part(sent_body, user)
-    texts, sidecar, ignored_fields = writable_body.parse()
-    ignored_fields |= unwritable_fields
-    if user and sidecar:
-        ignored_fields |= {
-            f"{SIDECAR}.{name}": user.why_ignored(name) for name in sidecar if name in user.fixed
-        }
+    texts, sidecar, unusable_fields = writable_body.parse()
+    ignored_fields = unusable_fields | unwritable_fields | _fixed_sidecar_fields(sidecar, user)
     services = request.app[SERVICES]
     by = caller_of(request).name
     # decide() sets these to the photo's text layers before and after the correction.
@@ -127,18 +129,27 @@ async def correct_upload(request: web.Request) -> web.Response:
         log.info("photo.edited", photo_id=photo.id, fields=changed_names)
         publishing = services.publisher.status(latest_event(photo), trace=photo.trace)
         services.background.spawn(f"edit {photo.id}", publishing)
-    # Find the fields in which an edit hides the uploaded value.
-    without_edits = after.model_copy(update={"edits": {}})
-    overridden_names = _differences(without_edits, after)
-    return json_response(
-        UploadTextsResult(
-            changed=changed_names,
-            kept=[name for name in overridden_names if name in texts or name in (sidecar or ())],
-            renditions_outdated=_are_in_renditions(changed_names, photo, services.plans),
-            ignored=[IgnoredField(field=name, reason=why) for name, why in ignored_fields.items()],
-        ),
-        headers={"Cache-Control": "no-cache"},
+    sent_names = {*texts, *(sidecar or ())}
+    document = UploadTextsResult(
+        changed=changed_names,
+        kept=[name for name in _overridden_by_edits(after) if name in sent_names],
+        renditions_outdated=_are_in_renditions(changed_names, photo, services.plans),
+        ignored=[IgnoredField(field=name, reason=why) for name, why in ignored_fields.items()],
     )
+    return json_response(document, headers={"Cache-Control": "no-cache"})
+
+
+def _fixed_sidecar_fields(sidecar: Texts | None, user: EndUser | None) -> dict[str, str]:
+    """Return the fields of *sidecar* that the token of *user* overrides, each with the reason."""
+    if not user or not sidecar:
+        return {}
+    return {f"{SIDECAR}.{name}": user.why_ignored(name) for name in sidecar if name in user.fixed}
+
+
+def _overridden_by_edits(layers: TextLayers) -> list[str]:
+    """Return the names of the fields in which an edit hides the uploaded value."""
+    without_edits = layers.model_copy(update={"edits": {}})
+    return _differences(without_edits, layers)
 
 
 def _differences(first: TextLayers, second: TextLayers) -> list[str]:

@@ -5,7 +5,7 @@ If the worker takes too long, the client gets a *stand-in*: the same picture in 
 
 import asyncio
 from collections.abc import Collection, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from enum import Enum, auto
 from fractions import Fraction
 from functools import partial
@@ -50,6 +50,13 @@ class Lookup(Enum):
     ASSUME = auto()  #: assume that it exists, which saves a request to the storage
     WAIT = auto()  #: look for it, and wait for a worker if it is missing
     SUBSTITUTE = auto()  #: serve a stand-in, because no worker can make the size now
+
+
+@dataclass(frozen=True, slots=True)
+class _StandIn:
+    file: StoredFile
+    is_rendition: bool
+    is_large_enough: bool  # a browser need not enlarge it
 
 
 def next_step(name: str) -> str:
@@ -129,6 +136,7 @@ async def _file_or_stand_in(
     """Return the file of *picture* if a worker makes it in time, and otherwise a stand-in.
 
     The wait is short if a good stand-in exists: a rendition, or a stored size that is large enough.
+    Without a rendition, the client waits only if a worker is running.
     """
     services = app[SERVICES]
     request_task = None
@@ -137,27 +145,30 @@ async def _file_or_stand_in(
             return stored_file.sized_file(picture, byte_count, cache)
         request_task = _shared_request(picture, app)
 
-    stand_in = None
-    timeout_s = SIZE_TIMEOUT_S
-    stand_in_cache = substitute_cache(cache)
-    if rendition := stand_ins.find_rendition(picture, formats):
-        stand_in = stored_file.rendition_file(picture.photo, rendition, stand_in_cache)
-    else:
-        other_size = await stand_ins.find_stored_size(picture, formats, services.blobs)
-        if other_size:
-            stand_in = stored_file.sized_file(other_size.picture, other_size.bytes, stand_in_cache)
-        if request_task and not await _has_workers(services):
-            request_task = None  # do not wait, because no worker can make the size
-        elif not (other_size and other_size.covers(picture)):
-            timeout_s *= _LONG_WAIT_FACTOR
-
-    if request_task:
+    stand_in = await _find_stand_in(picture, formats, substitute_cache(cache), services)
+    is_rendition = stand_in is not None and stand_in.is_rendition
+    if request_task and (is_rendition or await _has_workers(services)):
+        is_good = stand_in is not None and stand_in.is_large_enough
+        timeout_s = SIZE_TIMEOUT_S if is_good else SIZE_TIMEOUT_S * _LONG_WAIT_FACTOR
         byte_count = await _wait_for(request_task, picture, services, timeout_s)
         if byte_count:
             return stored_file.sized_file(picture, byte_count, cache)
     if stand_in is None:
         raise errors.OverloadedError(f"no worker was free to make the size {picture.size.name}")
-    return replace(stand_in, is_stand_in=True)
+    return replace(stand_in.file, is_stand_in=True)
+
+
+async def _find_stand_in(
+    picture: SizedPicture, formats: Collection[str], cache: CachePolicy, services: Services
+) -> _StandIn | None:
+    """Return a rendition that can stand in for *picture*, else another stored size, else None."""
+    if rendition := stand_ins.find_rendition(picture, formats):
+        file = stored_file.rendition_file(picture.photo, rendition, cache)
+        return _StandIn(file, is_rendition=True, is_large_enough=True)
+    if other_size := await stand_ins.find_stored_size(picture, formats, services.blobs):
+        file = stored_file.sized_file(other_size.picture, other_size.bytes, cache)
+        return _StandIn(file, is_rendition=False, is_large_enough=other_size.covers(picture))
+    return None
 
 
 async def _has_workers(services: Services) -> bool:

@@ -67,12 +67,15 @@ async def stream_all(request: web.Request) -> web.WebSocketResponse:
     # The shared summaries cover all owners' photos, so an owner's stream gets its own instance.
     if with_photos and current_owner():
         summaries = RecentSummaries(services.stores.photos, public_url)
-    with services.change_feed.subscribe() as inbox:
+
+    async def shared_snapshot() -> all_photos.FirstFrame:
         # A hundred tabs that reconnect after a restart need one snapshot, not a hundred.
         read = partial(all_photos.read_snapshot, services.stores.photos, public_url)
-        snapshot = partial(services.recent.share, "newest photos", read)
+        return await services.recent.share("newest photos", read)
+
+    with services.change_feed.subscribe() as inbox:
         frames = all_photos.stream_all_photos(
-            services.stores.photos, inbox, since, public_url, summaries, snapshot
+            services.stores.photos, inbox, since, public_url, summaries, shared_snapshot
         )
         return await _serve(request, frames)
 

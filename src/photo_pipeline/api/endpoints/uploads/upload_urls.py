@@ -171,13 +171,15 @@ async def upload_to_address(request: web.Request) -> web.StreamResponse:
             raise errors.UploadAddressUsedError
     elif url.expires_at <= utc_now():
         raise errors.UploadAddressExpiredError(f"the upload URL expired at {url.expires_at:%FT%TZ}")
-    respond = partial(_accepted, request)
-    sender = Sender.of_upload_url(url)
-    handler = partial(accept, respond=respond, sender=sender, url=url)
-    return await call_for(EndUser.of_upload_url(url), request, handler)
+
+    async def accept_upload(request: web.Request) -> web.Response:
+        respond = partial(_accepted_response, request)
+        return await accept(request, respond, Sender.of_upload_url(url), url)
+
+    return await call_for(EndUser.of_upload_url(url), request, accept_upload)
 
 
-def _accepted(request: web.Request, photo: Photo, ignored: Ignored) -> web.Response:
+def _accepted_response(request: web.Request, photo: Photo, ignored: Ignored) -> web.Response:
     links = _links(photo.id, request.query[TOKEN], request.app[PUBLIC_URL])
     document = AcceptedFromPage(
         id=photo.id,
