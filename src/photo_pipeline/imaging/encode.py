@@ -191,22 +191,26 @@ def no_larger_than(
     may_change = encoding.quality is None and encoding.format in (AUTO, "jpeg")
     if len(picture.data) <= len(source) or not may_change or sniff(source[:HEAD_BYTES]) != "jpeg":
         return picture
-    quality = _quality_of_jpeg(source)
     settings = encoding.model_dump(include={"progressive", "chroma"})
     if encoding.format == AUTO and _jpeg_settings(source)["chroma"] == "4:4:4":
         settings["chroma"] = "4:4:4"
-    # Try ever stronger compression, and stop at the first result that is small enough.
-    trials = [{"quality": quality, "effort": OPTIMIZED_JPEG}]  # the same pixels in fewer bytes
-    if quality > QUALITY["jpeg"]:  # the pixels change anyway, so keep the fast encoding
-        quality = QUALITY["jpeg"]
-        trials = [{"quality": quality - 2}]
-    trials += [{"quality": max(1, quality - less), "progressive": True} for less in (0, 2, 6)]
-    for trial in trials:
+    for trial in _stronger_compressions(_quality_of_jpeg(source)):
         trial_encoding = Encoding(format="jpeg", **settings | trial)
         trial_picture = encode(picture.name, image, trial_encoding, fields)
         if len(trial_picture.data) <= len(source):
             return trial_picture
     return picture
+
+
+def _stronger_compressions(source_quality: int) -> list[dict[str, int]]:
+    """Return the JPEG settings to try for a smaller file, from the mildest to the strongest."""
+    quality = min(source_quality, QUALITY["jpeg"])
+    if quality == source_quality:  # the same pixels in fewer bytes
+        baseline = {"quality": quality, "effort": OPTIMIZED_JPEG}
+    else:  # the pixels change anyway, so keep the fast encoding
+        baseline = {"quality": quality - 2}
+    progressive = [{"quality": max(1, quality - less), "progressive": True} for less in (0, 2, 6)]
+    return [baseline, *progressive]
 
 
 def encode_animation(

@@ -96,12 +96,10 @@ def resize(
     expected: dict[str, Expected] = {}
     for plan in sorted(source.plans, key=lambda plan: plan.longest_side, reverse=True):
         name = plan.rendition.name
-        if max(plan.size) < max(plan.rendition.size(source.displayed)):  # smaller than requested
-            width, height = plan.size
-            limit = f"{width} x {height} pixels, the most that its format can hold"
-            notes.append(Note("size_limited", f"{name} has {limit}"))
+        is_animated = _keeps_all_frames(source.data, plan)
+        notes.extend(_limit_notes(source, plan, is_animated=is_animated))
         first_frame = None
-        if _is_animation(source.data, plan, notes):
+        if is_animated:
             frames = source.frames(plan)
             first_frame = frames.images[0]
             if plan.is_on_ground:  # the rendition has padding
@@ -139,7 +137,7 @@ def check(
         if data is None:
             continue
         first_frame = None
-        if _is_animation(source.data, plan, notes=[]):
+        if _keeps_all_frames(source.data, plan):
             first_frame = source.frames(plan).images[0]
         expected[plan.rendition.name] = source.expected(data, plan, first_frame)
     return receipts(expected)
@@ -360,16 +358,28 @@ def _open(original: bytes, displayed: tuple[int, int], parameters: ResizeParamet
     return decode(ceil(largest.longest_side))
 
 
-def _is_animation(original: bytes, plan: Framed, notes: list[Note]) -> bool:
-    """Return whether to keep all frames; add a note if the animation is too large."""
-    if plan.rendition.animation != "all" or animation.frame_count(original) == 1:
-        return False
-    fits_in_memory = animation.holdable(original, plan.size)
-    if fits_in_memory:
-        return True
-    message = f"{plan.rendition.name} shows only the first frame: the animation is too large"
-    notes.append(Note("animation_reduced", message))
-    return False
+def _wants_all_frames(original: bytes, plan: Framed) -> bool:
+    """Return whether *original* is an animation, and the preset asks for all its frames."""
+    return plan.rendition.animation == "all" and animation.frame_count(original) != 1
+
+
+def _keeps_all_frames(original: bytes, plan: Framed) -> bool:
+    """Return whether the rendition is animated, for which its frames must fit into memory."""
+    return _wants_all_frames(original, plan) and animation.holdable(original, plan.size)
+
+
+def _limit_notes(source: _Source, plan: Framed, *, is_animated: bool) -> list[Note]:
+    """Return a note for each limit that makes a rendition less than its preset asks for."""
+    name = plan.rendition.name
+    notes = []
+    if max(plan.size) < max(plan.rendition.size(source.displayed)):
+        width, height = plan.size
+        limit = f"{width} x {height} pixels, the most that its format can hold"
+        notes.append(Note("size_limited", f"{name} has {limit}"))
+    if not is_animated and _wants_all_frames(source.data, plan):
+        message = f"{name} shows only the first frame: the animation is too large"
+        notes.append(Note("animation_reduced", message))
+    return notes
 
 
 def _facts(source: _Source, smallest: Image.Image, notes: Sequence[Note]) -> dict[str, Any]:

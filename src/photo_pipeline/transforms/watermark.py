@@ -2,13 +2,13 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from photo_pipeline.domain.facts.watermark import OWNER_LOGO, USER_TEXTS
 from photo_pipeline.domain.pictures.personal_watermark import logo_digest
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.receipt import Receipt
-from photo_pipeline.domain.stage import ORIGINAL, Note, Output
+from photo_pipeline.domain.stage import ORIGINAL, Note, Output, Picture
 from photo_pipeline.imaging.checks.fidelity import Made
 from photo_pipeline.imaging.checks.receipts import Expected, certified, receipts
 from photo_pipeline.imaging.decode.opening import displayed_size
@@ -34,6 +34,19 @@ Styles = Mapping[str, WatermarkStyle]
 _NO_INPUTS: Final = PhotoInputs()
 
 
+class _WatermarkedCopy(NamedTuple):
+    """The encoded copy of a rendition, and what its receipt and its facts are made from.
+
+    ``mark`` is None if the watermark was omitted.
+    """
+
+    picture: Picture
+    expected: Expected
+    choice: Choice
+    mark: Mark | None
+    size: tuple[int, int]
+
+
 def watermark(
     inputs: Mapping[str, bytes], styles: Styles, *, must_mark: bool, photo: PhotoInputs = _NO_INPUTS
 ) -> Output:
@@ -51,62 +64,85 @@ def watermark(
 
     Raises UnreadableImageError, TooManyPixelsError, and the errors of ``certified``.
     """
-    pictures = []
-    expected = {}
-    notes = []
-    mark_facts: dict[str, dict[str, Any]] = {}
-    facts: dict[str, Any] = {}
-    drawn_choices: list[Choice] = []
-    for name, preset_style in styles.items():
-        data = without_gain_map(inputs[name])
-        copy_name = marked_name(name)
-        size = displayed_size(data)
-        choice = choose(preset_style, size, photo.placeholder_values, photo.owner_logo_data)
-        style = choice.style
-        is_omitted = not must_mark and not is_legible(size, style)
-
-        # First try to encode only the rows that the watermark covers, and to copy the other rows.
-        # That works for a JPEG made by ``resize``, unless ``encoding`` differs.
-        canvas: MarkedRows | MarkedFrames | None = None if is_omitted else mark_rows(data, style)
-        metadata = _metadata(name, data, photo)
-        encoding = like(data, style.encoding)
-        picture = canvas.encoded(copy_name, encoding, metadata.fields) if canvas else None
-        if canvas is None or picture is None:  # encode the whole picture instead
-            canvas = unmarked(data, style) if is_omitted else mark_all(data, style)
-            picture = canvas.encoded(copy_name, encoding, metadata.fields)
-        if canvas.mark is not None:
-            picture = replace(picture, edits=("c2pa.edited" if style.image else "c2pa.addedText",))
-        if gain_map := gain_map_for(picture, inputs[name]):
-            if canvas.mark is not None:
-                gain_map.cover(covering(canvas.mark, canvas.size))
-            picture = gain_map.joined_to(picture)
-        pictures.append(picture)
-        expected[copy_name] = _expected(picture.data, canvas, encoding, metadata)
-
-        # Describe the watermark in the facts.
-        if canvas.mark is None:
-            message = f"{copy_name} has no watermark: the picture is too small for a legible one"
-            notes.append(asdict(Note("watermark_omitted", message)))
-            continue
-        mark_facts[name] = {
-            "tone": canvas.mark.tone,
-            "opacity": canvas.mark.opacity,
-            "contrast": canvas.mark.contrast,
-            "box": _box(canvas.size, canvas.mark),
-        }
-        drawn_choices.append(choice)
-        first_text = facts.setdefault("text", choice.text)
-        if choice.text != first_text:
-            mark_facts[name]["text"] = choice.text
-        if choice.reasons:
-            reasons = "; ".join(dict.fromkeys(choice.reasons))
-            message = f"{copy_name} has a fallback watermark: {reasons}"
-            notes.append(asdict(Note("watermark_fallback", message)))
-    facts["marks"] = mark_facts
-    facts |= _personal_facts(drawn_choices)
-    if notes:
-        facts["notes"] = notes
+    copies = {
+        name: _make_copy(name, inputs[name], style, photo, must_mark=must_mark)
+        for name, style in styles.items()
+    }
+    facts = _facts(copies)
+    pictures = [copy.picture for copy in copies.values()]
+    expected = {copy.picture.name: copy.expected for copy in copies.values()}
     return Output(pictures=certified(pictures, expected), facts=facts)
+
+
+def _make_copy(
+    name: str,
+    rendition: bytes,
+    preset_style: WatermarkStyle,
+    photo: PhotoInputs,
+    *,
+    must_mark: bool,
+) -> _WatermarkedCopy:
+    """Choose the watermark for the rendition *name*, draw it, and encode the copy."""
+    data = without_gain_map(rendition)
+    copy_name = marked_name(name)
+    size = displayed_size(data)
+    choice = choose(preset_style, size, photo.placeholder_values, photo.owner_logo_data)
+    style = choice.style
+    is_omitted = not must_mark and not is_legible(size, style)
+
+    # First try to encode only the rows that the watermark covers, and to copy the other rows.
+    # That works for a JPEG made by ``resize``, unless ``encoding`` differs.
+    canvas: MarkedRows | MarkedFrames | None = None if is_omitted else mark_rows(data, style)
+    metadata = _metadata(name, data, photo)
+    encoding = like(data, style.encoding)
+    picture = canvas.encoded(copy_name, encoding, metadata.fields) if canvas else None
+    if canvas is None or picture is None:  # encode the whole picture instead
+        canvas = unmarked(data, style) if is_omitted else mark_all(data, style)
+        picture = canvas.encoded(copy_name, encoding, metadata.fields)
+
+    if canvas.mark is not None:
+        picture = replace(picture, edits=("c2pa.edited" if style.image else "c2pa.addedText",))
+    if gain_map := gain_map_for(picture, rendition):
+        if canvas.mark is not None:
+            gain_map.cover(covering(canvas.mark, canvas.size))
+        picture = gain_map.joined_to(picture)
+    expected = _expected(picture.data, canvas, encoding, metadata)
+    return _WatermarkedCopy(picture, expected, choice, canvas.mark, canvas.size)
+
+
+def _facts(copies: Mapping[str, _WatermarkedCopy]) -> dict[str, Any]:
+    """Return the facts that ``watermark`` describes; *copies* are keyed by rendition name."""
+    drawn_choices = [copy.choice for copy in copies.values() if copy.mark is not None]
+    facts: dict[str, Any] = {"text": drawn_choices[0].text} if drawn_choices else {}
+    marks: dict[str, dict[str, Any]] = {}
+    for name, copy in copies.items():
+        if copy.mark is None:
+            continue
+        marks[name] = {
+            "tone": copy.mark.tone,
+            "opacity": copy.mark.opacity,
+            "contrast": copy.mark.contrast,
+            "box": _box(copy.size, copy.mark),
+        }
+        if copy.choice.text != facts["text"]:
+            marks[name]["text"] = copy.choice.text
+    facts["marks"] = marks
+    facts |= _personal_facts(drawn_choices)
+    if notes := [asdict(note) for note in map(_note, copies.values()) if note]:
+        facts["notes"] = notes
+    return facts
+
+
+def _note(copy: _WatermarkedCopy) -> Note | None:
+    """Return a note if *copy* has no watermark, or a fallback watermark."""
+    name = copy.picture.name
+    if copy.mark is None:
+        message = f"{name} has no watermark: the picture is too small for a legible one"
+        return Note("watermark_omitted", message)
+    if copy.choice.reasons:
+        reasons = "; ".join(dict.fromkeys(copy.choice.reasons))
+        return Note("watermark_fallback", f"{name} has a fallback watermark: {reasons}")
+    return None
 
 
 def _personal_facts(drawn: Sequence[Choice]) -> dict[str, Any]:

@@ -69,13 +69,23 @@ def detail(luma: Image.Image) -> tuple[int, ...]:
     """
     side = TILES * TILE_SIDE
     pixels = _resized(luma, side, side)
-    edges = (_blurred(pixels, FINE_BLUR) - _blurred(pixels, COARSE_BLUR)) / (pixels.std() + 1)
+    blur_difference = _blurred(pixels, FINE_BLUR) - _blurred(pixels, COARSE_BLUR)
+    edges = blur_difference / (pixels.std() + 1)  # independent of the picture's contrast
+    signed_edges = edges[..., None] * _signs(side)
+    # The axes are tile row, pixel row in the tile, tile column, pixel column in the tile, and sum.
+    tiles = signed_edges.reshape(TILES, TILE_SIDE, TILES, TILE_SIDE, SUMS_PER_TILE)
+    sums = tiles.sum(axis=(1, 3)) * DETAIL_GAIN
+    signed_bytes = np.rint(sums).clip(-127, 127).astype(int)
+    return tuple(signed_bytes.ravel().tolist())
+
+
+def _signs(side: int) -> NDArray[np.int64]:
+    """Return a fixed pseudo-random 1 or -1 for each row, column and sum of a square picture."""
     # Take the signs from a hash, because NumPy's random numbers may change between its releases.
     noise = hashlib.shake_128(b"detail").digest(SUMS_PER_TILE * side * side)
-    signs = np.where(np.frombuffer(noise, np.uint8) % 2, 1, -1).reshape(side, side, -1)
-    tiles = (edges[..., None] * signs).reshape(TILES, TILE_SIDE, TILES, TILE_SIDE, -1)
-    sums = tiles.sum(axis=(1, 3)) * DETAIL_GAIN  # over the rows and columns within each tile
-    return tuple(np.rint(sums).clip(-127, 127).astype(int).ravel().tolist())
+    is_odd = np.frombuffer(noise, np.uint8) % 2
+    signs = np.where(is_odd, 1, -1)
+    return signs.reshape(side, side, SUMS_PER_TILE)
 
 
 def _without_borders(luma: Image.Image) -> Image.Image:
@@ -111,10 +121,7 @@ def _find_spots(pixels: _Pixels) -> list[_Spot]:
     height, width = pixels.shape
     blurred = [_blurred(pixels, MIN_BLUR * BLUR_STEP**level) for level in range(BLUR_LEVELS)]
     contrast = np.abs(np.diff(blurred, axis=0))
-    # The highest of the 3 x 3 x 3 values around each one: along levels, rows, and columns.
-    highest = np.maximum.reduce([contrast[:-2], contrast[1:-1], contrast[2:]])
-    highest = np.maximum.reduce([highest[:, :-2], highest[:, 1:-1], highest[:, 2:]])
-    highest = np.maximum.reduce([highest[..., :-2], highest[..., 1:-1], highest[..., 2:]])
+    highest = _neighbourhood_maxima(contrast)
     is_peak = (contrast[1:-1, 1:-1, 1:-1] == highest) & (highest > MIN_SPOT_CONTRAST)
     spots = []
     # `is_peak` lacks the outermost values of `contrast`, so add 1 to its indices.
@@ -132,6 +139,15 @@ def _find_spots(pixels: _Pixels) -> list[_Spot]:
             strength = float(contrast[level, row, column]) * radius
             spots.append(_Spot(strength, x, y, radius))
     return spots
+
+
+def _neighbourhood_maxima(values: _Pixels) -> _Pixels:
+    """Return the highest of the 3 x 3 x 3 values around each value, except the outermost ones."""
+    # Take the maximum of three neighbours along one axis after the other.
+    levels = np.maximum.reduce([values[:-2], values[1:-1], values[2:]])
+    rows = np.maximum.reduce([levels[:, :-2], levels[:, 1:-1], levels[:, 2:]])
+    columns: _Pixels = np.maximum.reduce([rows[..., :-2], rows[..., 1:-1], rows[..., 2:]])
+    return columns
 
 
 def _is_edge(around: _Pixels) -> bool:
@@ -166,9 +182,11 @@ def _hash_crop(pixels: _Pixels, spot: _Spot) -> HashedCrop:
 def _cosines(centre: float, radius: float) -> tuple[NDArray[np.intp], NDArray[np.float64]]:
     """Return the pixels of a crop along one axis, and their weights for each frequency."""
     pixels = np.arange(math.floor(centre - radius), math.ceil(centre + radius) + 1)
-    coverage = (radius + 0.5 - np.abs(pixels - centre)).clip(0, 1)
-    angles = (pixels - centre + radius) * np.pi / (2 * radius)
-    return pixels, np.cos(np.outer(np.arange(LOW), angles)) * coverage
+    offsets = pixels - centre
+    coverage = (radius + 0.5 - np.abs(offsets)).clip(0, 1)  # below 1 for pixels on the crop's edge
+    angles = (offsets + radius) * np.pi / (2 * radius)  # from 0 to pi across the crop
+    cosines = np.cos(np.outer(np.arange(LOW), angles))  # one row for each frequency
+    return pixels, cosines * coverage
 
 
 def _resized(luma: Image.Image, width: int, height: int) -> _Pixels:
@@ -178,13 +196,15 @@ def _resized(luma: Image.Image, width: int, height: int) -> _Pixels:
 def _blurred(pixels: _Pixels, sigma: float) -> _Pixels:
     """Apply a Gaussian blur. Pillow's blur rounds to bytes, which is too coarse to find peaks."""
     height, width = pixels.shape
-    return np.asarray(_gaussian(height, sigma) @ pixels @ _gaussian(width, sigma).T, np.float32)
+    blurred_vertically = _gaussian(height, sigma) @ pixels
+    return np.asarray(blurred_vertically @ _gaussian(width, sigma).T, np.float32)
 
 
 def _gaussian(length: int, sigma: float) -> _Pixels:
     """Return the matrix that blurs a line of *length* pixels; row n has the weights for pixel n."""
     positions = np.arange(length, dtype=np.float32) / sigma
-    exponents = (positions[:, None] - positions) ** 2 / 2
+    distances = positions[:, None] - positions  # between all pairs of pixels, in sigmas
+    exponents = distances**2 / 2
     weights: _Pixels = np.exp(-exponents.clip(max=20))  # subnormal numbers would be very slow
     weights /= weights.sum(axis=1, keepdims=True)
     return weights

@@ -37,21 +37,24 @@ def dominant_colours(image: Image.Image, visible: Image.Image | None, count: int
     Counts only pixels in the mask *visible* (0 or 255, same size), if given. Shares add up to 1.
     """
     pixels = to_lab(_pixels(image, visible))
-    # Merge each cluster into the first larger cluster that has nearly the same colour.
-    clusters: list[Lab] = []
-    for cluster in sorted(_clusters(pixels, count), key=len, reverse=True):
-        for index, larger in enumerate(clusters):
+    clusters = _merge_similar(_clusters(pixels, count))
+    means = np.array([cluster.mean(0) for cluster in clusters])
+    codes = [f"#{bytes(levels).hex()}" for levels in from_lab(means)]
+    shares = [len(cluster) / len(pixels) for cluster in clusters]
+    return list(map(Colour, codes, shares, colour_names(means)))
+
+
+def _merge_similar(clusters: list[Lab]) -> list[Lab]:
+    """Merge each cluster into the first larger one of nearly the same colour; sort by size."""
+    merged: list[Lab] = []
+    for cluster in sorted(clusters, key=len, reverse=True):
+        for index, larger in enumerate(merged):
             if dist(cluster.mean(0), larger.mean(0)) < SAME_COLOUR:
-                clusters[index] = np.concatenate([larger, cluster])
+                merged[index] = np.concatenate([larger, cluster])
                 break
         else:
-            clusters.append(cluster)
-    clusters.sort(key=len, reverse=True)
-
-    colours = np.array([cluster.mean(0) for cluster in clusters])
-    codes = [f"#{bytes(levels).hex()}" for levels in from_lab(colours)]
-    shares = [len(cluster) / len(pixels) for cluster in clusters]
-    return list(map(Colour, codes, shares, colour_names(colours)))
+            merged.append(cluster)
+    return sorted(merged, key=len, reverse=True)
 
 
 def colour_names(lab: NDArray[np.float64]) -> list[str]:

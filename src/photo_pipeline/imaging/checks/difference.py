@@ -43,19 +43,26 @@ def differences(pairs: Sequence[Rows]) -> list[tuple[float | None, float]]:
 
     The similarity is None for rows of one pixel. Many pairs cost little more than one.
     """
+    indices_by_shape: dict[tuple[int, int], list[int]] = {}
+    for index, pair in enumerate(pairs):
+        shape = pair.width, len(pair.one)
+        indices_by_shape.setdefault(shape, []).append(index)
     result_by_index: dict[int, tuple[float | None, float]] = {}
-    for width, byte_count in {(pair.width, len(pair.one)) for pair in pairs}:  # one batch per shape
-        indices = [
-            n for n, pair in enumerate(pairs) if (pair.width, len(pair.one)) == (width, byte_count)
-        ]
-        rows = b"".join([pairs[n].one for n in indices] + [pairs[n].other for n in indices])
-        pixels = np.frombuffer(rows, np.uint8).reshape(2, len(indices), -1, width, 3)
-        one, other = pixels.astype(np.float32)
-        structures = ssim(one, other) if width > 1 else [None] * len(indices)
-        colours = colour_difference(one, other)
-        for n, structure, colour in zip(indices, structures, colours, strict=True):
-            result_by_index[n] = structure, colour
-    return [result_by_index[n] for n in range(len(pairs))]
+    for indices in indices_by_shape.values():
+        results = _batch_differences([pairs[index] for index in indices])
+        result_by_index.update(zip(indices, results, strict=True))
+    return [result_by_index[index] for index in range(len(pairs))]
+
+
+def _batch_differences(pairs: Sequence[Rows]) -> list[tuple[float | None, float]]:
+    """Return the ``differences`` of *pairs* that have the same width and number of bands."""
+    width = pairs[0].width
+    data = b"".join([pair.one for pair in pairs] + [pair.other for pair in pairs])
+    # The axes are picture of the pair, pair, band, column and channel.
+    pixels = np.frombuffer(data, np.uint8).reshape(2, len(pairs), -1, width, 3)
+    one, other = pixels.astype(np.float32)
+    structures: Sequence[float | None] = ssim(one, other) if width > 1 else [None] * len(pairs)
+    return list(zip(structures, colour_difference(one, other), strict=True))
 
 
 def ssim(one: Pixels, other: Pixels) -> list[float]:
@@ -89,8 +96,10 @@ def colour_difference(one: Pixels, other: Pixels) -> list[float]:
     first, second = means
     # ``metric`` has a matrix for each cell of the RGB cube. Use the cell of each pair's mean.
     cells_per_level = CELLS / 256
-    cells = ((first + second) * (cells_per_level / 2)).astype(np.intp) @ _CELL_STRIDES
-    vectors = (first - second)[..., None, :] @ metric()[cells]
+    cell_rgb = ((first + second) * (cells_per_level / 2)).astype(np.intp)
+    matrices = metric()[cell_rgb @ _CELL_STRIDES]
+    steps = (first - second)[..., None, :]  # a row vector for each window
+    vectors = steps @ matrices
     lengths = np.sqrt(vectors @ vectors.swapaxes(-1, -2))
     approximate = _means(lengths)
     if max(approximate) <= MAX_APPROXIMATED:

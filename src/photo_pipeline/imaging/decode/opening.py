@@ -165,9 +165,10 @@ def displayed_size(data: bytes) -> tuple[int, int]:
 def _decoded(
     source: ImageFile, data: bytes, box: int | None, tolerance: float, *, strict: bool
 ) -> tuple[ImageFile, tuple[int, int], Region | None]:
-    """Decode *source*, or *data* again if that fails; return the image, size and region.
+    """Call ``_decode``, and with *strict* refuse a JPEG that lacks pixels.
 
-    Size and region come from ``_decode``. With *strict*, a JPEG that lacks pixels is refused.
+    Returns the decoded image, and the size and region from ``_decode``. The image is *source*, or
+    a new one from the file *data* if the check for truncation needed a second attempt.
     """
     if isinstance(source, JpegImageFile) and is_arithmetic(data):
         source.decodermaxblock = len(data)  # the arithmetic decoder needs all bytes at once

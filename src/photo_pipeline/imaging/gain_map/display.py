@@ -49,10 +49,13 @@ def _shown(
     ):
         # Compute each formula for the 256 levels only, and then look up the pixels.
         stops = gain.min_stops + (gain.max_stops - gain.min_stops) * _LEVELS ** (1 / gain.gamma)
-        linear = (_LEVELS**GAMMA + gain.offset_sdr)[np.asarray(base_channel)]
-        factors = 2 ** (weight * stops)
-        channels.append(linear * factors[np.asarray(map_channel)] - gain.offset_hdr)
-    pixels = np.dstack(channels).clip(0, 2**headroom)
-    white = float(np.percentile(pixels[::4, ::4], WHITE_PERCENTILE)) or 1.0
-    pixels = (pixels / white).clip(0, 1) ** (1 / GAMMA)
-    return Image.fromarray((255 * pixels + 0.5).astype(np.uint8))
+        gain_table = 2 ** (weight * stops)
+        linear_table = _LEVELS**GAMMA + gain.offset_sdr
+        sdr_light = linear_table[np.asarray(base_channel)]
+        factors = gain_table[np.asarray(map_channel)]
+        channels.append(sdr_light * factors - gain.offset_hdr)
+    hdr_light = np.dstack(channels).clip(0, 2**headroom)
+    white = float(np.percentile(hdr_light[::4, ::4], WHITE_PERCENTILE)) or 1.0
+    exposed = (hdr_light / white).clip(0, 1)
+    levels = 255 * exposed ** (1 / GAMMA)
+    return Image.fromarray((levels + 0.5).astype(np.uint8))

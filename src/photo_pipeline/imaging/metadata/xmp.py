@@ -141,6 +141,9 @@ PATTERNS: Final = (
 )
 """The group of a property, by the names in its path."""
 
+_EXTRA_CONTENT: Final = Item(Group.XMP)
+"""Reports that a property holds more than its field keeps, so that the privacy check finds it."""
+
 EMPTY: Final = "\0"  # The value of an element without content. XML has no such character.
 
 
@@ -251,32 +254,47 @@ def xmp_items(data: bytes) -> Iterator[Item]:
     if packet.is_damaged:
         yield Item(Group.UNKNOWN)
     yield from _read_only_items(packet)
-    fields: dict[str, list[str]] = {}
-    for path, language, value in packet.values:
-        describes_photo = len(path) == 1 or path[:-1] == (LICENSOR,)
-        field = FIELDS.get(path[-1]) if describes_photo else None
+    values_by_field: dict[str, list[str]] = {}
+    for path, language, text in packet.values:
+        field = _field_at(path)
         if field is None:
             yield Item(_group(path))
             continue
-        if read := READERS.get(field):
-            value = read(value)  # noqa: PLW2901
-        if path[-1] in CHINESE_LABELS:
-            yield Item(Group.XMP)  # the label holds more than the field: the producer's name
-        if not value:
+        if path[-1] in CHINESE_LABELS:  # the label also names the producer
+            yield _EXTRA_CONTENT
+        value = READERS[field](text) if field in READERS else text
+        if value:
+            _add_value(values_by_field.setdefault(field, []), value, language)
+        else:  # an invalid value fills no field, but still counts for its group
             yield Item(FIELD_GROUPS[field])
-        elif language == "x-default":
-            fields.setdefault(field, []).insert(0, value)
-        else:
-            fields.setdefault(field, []).append(value)
-    for field, values in fields.items():
-        # Several values of a field that is not a list are translations of the first value.
-        is_list = field in LISTS
-        value = "; ".join(values) if is_list else values[0]
-        has_translations = not is_list and len(values) > 1
-        text = as_field(field, value)
-        yield Item(FIELD_GROUPS[field], field, text)
-        if has_translations or text.split() != value.split():
-            yield Item(Group.XMP)  # the packet holds more than the field's text
+    for field, values in values_by_field.items():
+        yield from _field_items(field, values)
+
+
+def _field_at(path: _Path) -> str | None:
+    """Return the field that the value at *path* fills, or None if it fills no field."""
+    describes_photo = len(path) == 1 or path[:-1] == (LICENSOR,)
+    return FIELDS.get(path[-1]) if describes_photo else None
+
+
+def _add_value(values: list[str], value: str, language: str) -> None:
+    """Add *value* to the *values* of a property. The default language goes first."""
+    if language == "x-default":
+        values.insert(0, value)
+    else:
+        values.append(value)
+
+
+def _field_items(field: str, values: Sequence[str]) -> Iterator[Item]:
+    """Yield the item that merges the *values* of *field*, and report what the merge drops."""
+    # Several values of a field that is not a list are translations of the first value.
+    is_list = field in LISTS
+    has_translations = not is_list and len(values) > 1
+    raw_text = "; ".join(values) if is_list else values[0]
+    clean_text = as_field(field, raw_text)
+    yield Item(FIELD_GROUPS[field], field, clean_text)
+    if has_translations or clean_text.split() != raw_text.split():
+        yield _EXTRA_CONTENT
 
 
 def _read_only_items(packet: Packet) -> Iterator[Item]:
@@ -284,23 +302,25 @@ def _read_only_items(packet: Packet) -> Iterator[Item]:
     values_by_path: dict[tuple[str, ...], list[str]] = {}
     for path, language, value in packet.values:
         flat_path = tuple(chain.from_iterable(path))  # like the keys of READ_AS and KEYWORD_TREES
-        values = values_by_path.setdefault(flat_path, [])
         if value != EMPTY:
-            position = 0 if language == "x-default" else len(values)
-            values.insert(position, value)
+            _add_value(values_by_path.setdefault(flat_path, []), value, language)
     for name, field in READ_AS.items():
-        if values := values_by_path.get(name, []):
+        if values := values_by_path.get(name):
             text = one_line("; ".join(values) if field == "people" else values[0])
             yield Item(Group.TECHNICAL, value=text, read_as=field)
-    # Each level of a keyword path, such as "Animals|Birds", becomes a keyword.
+    if levels := _keyword_levels(values_by_path):
+        yield Item(Group.TECHNICAL, value="; ".join(levels), read_as=KEYWORD_PATHS)
+
+
+def _keyword_levels(values_by_path: Mapping[tuple[str, ...], Sequence[str]]) -> list[str]:
+    """Split each keyword path, such as "Animals|Birds", and return the levels of all paths."""
     levels: list[str] = []
     for name, separator in KEYWORD_TREES.items():
         for keyword_path in values_by_path.get(name, ()):
             root, *descendants = keyword_path.split(separator)
             if root not in INTERNAL_TREES:
                 levels += [root, *descendants]
-    if levels:
-        yield Item(Group.TECHNICAL, value="; ".join(levels), read_as=KEYWORD_PATHS)
+    return levels
 
 
 def _as_utf8(data: bytes) -> bytes:

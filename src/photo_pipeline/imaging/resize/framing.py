@@ -96,10 +96,7 @@ def framed(
             centre = subject.focal_point or _centre(framing, ratio or shape, is_smart=is_smart)
             if centre is None:  # pad the photo instead of cropping it
                 region = surrounding_region(displayed, shape)
-                left, top, right, bottom = region
-                padded_width = round(displayed[0] * (right - left))
-                padded_height = round(displayed[1] * (bottom - top))
-                canvas_size = padded_width, padded_height
+                canvas_size = _padded_size(displayed, region)
             else:
                 region = crop_region(displayed, shape, focal_point=centre)
         size = rendition.size(canvas_size)
@@ -109,6 +106,13 @@ def framed(
         with_background = rendition.model_copy(update={"background": background})
         plans.append(Framed(rendition=with_background, size=size, region=region))
     return plans
+
+
+def _padded_size(size: tuple[int, int], region: Region) -> tuple[int, int]:
+    """Return the size in pixels of a *region* that surrounds a photo of *size*."""
+    width, height = size
+    left, top, right, bottom = region
+    return round(width * (right - left)), round(height * (bottom - top))
 
 
 def _centre(framing: Framing, ratio: tuple[int, int], *, is_smart: bool) -> Point | None:

@@ -102,18 +102,30 @@ def system_fonts() -> tuple[Font, ...]:
 
 
 def _ranges(data: bytes) -> Iterator[tuple[int, int]]:
-    """Yield the first and last code point of each range, in order (OpenType 1.9, ``cmap``)."""
-    maps = _character_maps(data)
-    for table in (maps[kind] for kind in _UNICODE_MAPS if kind in maps):
-        (format_,) = struct.unpack_from(">H", data, table)
+    """Return the font's ranges of code points, in order, each as its first and last code point.
+
+    The ranges come from the best Unicode character map in a known format (OpenType 1.9, ``cmap``).
+    """
+    map_offsets = _character_maps(data)
+    for platform_and_encoding in _UNICODE_MAPS:
+        map_at = map_offsets.get(platform_and_encoding)
+        if map_at is None:
+            continue
+        (format_,) = struct.unpack_from(">H", data, map_at)
         if format_ == _GROUPS:
-            (group_count,) = _GROUPS_HEADER.unpack_from(data, table)
-            groups_at = table + _GROUPS_HEADER.size
-            offsets = (groups_at + index * _GROUP_BYTES for index in range(group_count))
-            return (_GROUP.unpack_from(data, offset) for offset in offsets)
-        if format_ == _SEGMENTS:
-            return ((code, code) for code in _segment_codes(data, table))
+            return _group_ranges(data, map_at)
+        if format_ == _SEGMENTS:  # a segment may have gaps, so each code point is its own range
+            return ((code, code) for code in _segment_codes(data, map_at))
     raise LookupError("no Unicode character map")
+
+
+def _group_ranges(data: bytes, map_at: int) -> Iterator[tuple[int, int]]:
+    """Yield the ranges in the character map of format 12 at the offset *map_at*."""
+    (group_count,) = _GROUPS_HEADER.unpack_from(data, map_at)
+    groups_at = map_at + _GROUPS_HEADER.size
+    for index in range(group_count):
+        first, last = _GROUP.unpack_from(data, groups_at + index * _GROUP_BYTES)
+        yield first, last
 
 
 def _table_offsets(data: bytes) -> dict[bytes, int]:
@@ -139,10 +151,10 @@ def _character_maps(data: bytes) -> dict[tuple[int, int], int]:
     return maps
 
 
-def _segment_codes(data: bytes, table: int) -> Iterator[int]:
-    """Yield the code points that have a glyph in the character map of format 4 at *table*."""
-    (array_size,) = _SEGMENTS_HEADER.unpack_from(data, table)
-    arrays_at = table + _SEGMENTS_HEADER_BYTES
+def _segment_codes(data: bytes, map_at: int) -> Iterator[int]:
+    """Yield the code points that have a glyph in the character map of format 4 at *map_at*."""
+    (array_size,) = _SEGMENTS_HEADER.unpack_from(data, map_at)
+    arrays_at = map_at + _SEGMENTS_HEADER_BYTES
     # A segment is a range of code points. It has a 2-byte entry in each of four arrays: endCode
     # (followed by 2 reserved bytes), startCode, idDelta and idRangeOffset.
     for last_at in range(arrays_at, arrays_at + array_size, 2):

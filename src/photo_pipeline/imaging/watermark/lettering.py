@@ -7,7 +7,7 @@ import io
 import re
 import unicodedata
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
 from itertools import groupby
 from typing import Final, NamedTuple
@@ -158,14 +158,7 @@ def _lines(text: str, size: float, fonts: Sequence[str]) -> Iterator[list[_Run]]
     stack = font_stack(fonts)
     by_script = _script_fonts(text, stack)
     for line in text.split("\n"):
-        # Choose a font for each character.
-        char_fonts: list[Font] = []
-        for char in line:
-            # Take accents, spaces and joiners from the font of the character before.
-            joins = unicodedata.category(char)[0] in "MZ" or char in JOINERS  # mark or separator
-            previous_font = char_fonts[-1:] if joins else []
-            fonts_to_try = (*previous_font, *by_script.get(_script(char), ()), *stack)
-            char_fonts.append(next((font for font in fonts_to_try if char in font), stack[0]))
+        char_fonts = _choose_fonts(line, stack, by_script)
         levels = [0] * len(line)
         if is_shaped:
             levels = bidi.embedding_levels(line, right_to_left=right_to_left)
@@ -181,6 +174,20 @@ def _lines(text: str, size: float, fonts: Sequence[str]) -> Iterator[list[_Run]]
             runs.append(_Run(piece, sized_font(font, size, engine), direction))
             run_levels.append(level)
         yield [runs[index] for index in bidi.visual_order(run_levels)]
+
+
+def _choose_fonts(
+    line: str, stack: Sequence[Font], by_script: Mapping[str, Sequence[Font]]
+) -> list[Font]:
+    """Return the font for each character of *line*; the first of *stack* if no font has it."""
+    char_fonts: list[Font] = []
+    for char in line:
+        # Take accents, spaces and joiners from the font of the character before.
+        joins = unicodedata.category(char)[0] in "MZ" or char in JOINERS  # mark or separator
+        previous_font = char_fonts[-1:] if joins else []
+        fonts_to_try = (*previous_font, *by_script.get(_script(char), ()), *stack)
+        char_fonts.append(next((font for font in fonts_to_try if char in font), stack[0]))
+    return char_fonts
 
 
 def _script_fonts(text: str, stack: Sequence[Font]) -> dict[str, list[Font]]:

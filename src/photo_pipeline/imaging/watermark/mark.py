@@ -139,22 +139,18 @@ def lay(
     background it always gets a halo. A *contrast* of 1 turns off the halo and the raised opacity.
     """
     crops = _samples(picture, shape, places)
+    chosen_tone = _choose_tone(shape, crops, tone)
 
     def draw(halo: Tone | None, opacity: float) -> _Trial:
-        layer = _layer(shape, tone, halo, opacity)
+        layer = _layer(shape, chosen_tone, halo, opacity)
         ratios = np.concatenate([_measured(crop, layer, shape) for crop in crops])
         return _Trial(layer, legibility.effective_contrast(ratios))
 
-    if shape.colours is not None:
-        tone = "own"
-    elif tone is None:
-        brightness = sum(legibility.mean_luminance(crop) for crop in crops) / len(crops)
-        tone = "dark" if brightness > legibility.MIDDLE else "light"
     layer, measured_contrast = draw(None, opacity)
     # The web page behind a transparent picture may be dark or light.
     is_see_through = contrast > 1 and any(map(is_transparent, crops))
     if measured_contrast < contrast or is_see_through:
-        halos = [halo for halo in COLOURS if halo != tone]  # both for a coloured logo
+        halos = [halo for halo in COLOURS if halo != chosen_tone]  # both for a coloured logo
         halo = halos[0]
         if len(halos) > 1:  # take the halo that gives more contrast
             halo = max(halos, key=lambda candidate: draw(candidate, opacity=1).contrast)
@@ -163,7 +159,19 @@ def lay(
             opacity = min(1.0, round(opacity + OPACITY_STEP, 3))
             layer, measured_contrast = draw(halo, opacity)
     rounded_down = int(100 * measured_contrast) / 100
-    return Mark(layer=layer, places=places, tone=tone, opacity=opacity, contrast=rounded_down)
+    return Mark(
+        layer=layer, places=places, tone=chosen_tone, opacity=opacity, contrast=rounded_down
+    )
+
+
+def _choose_tone(shape: Shape, crops: list[Image.Image], wanted: Tone | None) -> Tone:
+    """Return the tone of a watermark; *crops* are the parts of the picture under it."""
+    if shape.colours is not None:
+        return "own"
+    if wanted is not None:
+        return wanted
+    brightness = sum(legibility.mean_luminance(crop) for crop in crops) / len(crops)
+    return "dark" if brightness > legibility.MIDDLE else "light"
 
 
 def stamp(picture: Image.Image, mark: Mark) -> None:

@@ -2,7 +2,7 @@
 
 import struct
 from dataclasses import dataclass
-from typing import Final
+from typing import Any, Final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -63,13 +63,18 @@ class DeepColours:
             high = np.asarray(image.crop(band)).astype(np.uint16)
             low = np.asarray(low_bytes.crop(band)).astype(np.uint16)
             values = (high[..., :3] << 8) | low[..., :3]
-            linear = np.stack([curve[values[..., n]] for n, curve in enumerate(self.curves)], -1)
-            linear = np.clip(linear @ self.matrix, 0, 1)
-            indices = (linear * (len(VALUES) - 1) + 0.5).astype(np.uint16)
-            converted = Image.fromarray(LINEAR_TO_SRGB[indices])
+            converted = Image.fromarray(self._to_srgb(values))
             if image.mode == "RGBA":
                 converted.putalpha(image.crop(band).getchannel("A"))
             image.paste(converted, band)
+
+    def _to_srgb(self, values: NDArray[Any]) -> NDArray[np.uint8]:
+        """Convert 16-bit RGB *values* in the file's colour space to 8-bit sRGB."""
+        channels = [curve[values[..., channel]] for channel, curve in enumerate(self.curves)]
+        linear_rgb = np.stack(channels, axis=-1)
+        linear_srgb = np.clip(linear_rgb @ self.matrix, 0, 1)
+        table_indices = (linear_srgb * (len(VALUES) - 1) + 0.5).astype(np.uint16)
+        return np.asarray(LINEAR_TO_SRGB[table_indices])
 
 
 def deep_colours(source: ImageFile) -> DeepColours | None:

@@ -58,11 +58,9 @@ class Strips(NamedTuple):
             return None
         segments = jpeg_segments.segments_of_changed(data, self.data, self.rows, self.drawn)
         new_strips = _cut(data, segments) if segments else None
-        return (
-            new_strips
-            if new_strips and (new_strips.size, new_strips.coding) == (self.size, self.coding)
-            else None
-        )
+        if new_strips is None or new_strips.size != self.size or new_strips.coding != self.coding:
+            return None
+        return new_strips
 
     def around(
         self, spans: Iterable[tuple[float, float]], scale: int

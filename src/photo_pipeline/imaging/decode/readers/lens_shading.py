@@ -27,14 +27,17 @@ def correct_shading(raw: Any, opcodes: bytes) -> None:
         if has_several_planes or not area.size:
             continue
         points = np.frombuffer(data, ">f4", rows * columns * planes, MAP.size)
-        gains = points.reshape(rows, columns, planes)[..., 0].astype(np.float32)
+        grid_gains = points.reshape(rows, columns, planes)[..., 0].astype(np.float32)
         height, width = mosaic.shape
-        # Interpolate the grid of gains at each pixel's centre: first along x, then along y.
+        # Find each pixel's centre in fractions of the picture, and then in steps of the grid.
         area_height, area_width = area.shape
         ys = (top + y_step * np.arange(area_height) + 0.5) / height
         xs = (left + x_step * np.arange(area_width) + 0.5) / width
-        gains = _interpolated(gains.T, (xs - x_origin) / (x_spacing or 1))
-        gains = _interpolated(gains.T, (ys - y_origin) / (y_spacing or 1))
+        grid_ys = (ys - y_origin) / (y_spacing or 1)
+        grid_xs = (xs - x_origin) / (x_spacing or 1)
+        # Interpolate the gains at these positions: first along x, then along y.
+        gains_along_x = _interpolated(grid_gains.T, grid_xs).T
+        gains = _interpolated(gains_along_x, grid_ys)
         colour = raw.raw_color(raw.sizes.top_margin + top, raw.sizes.left_margin + left)
         black = np.float32(raw.black_level_per_channel[colour])
         area[:] = np.clip((area - black) * gains + black + 0.5, 0, raw.white_level)
