@@ -243,7 +243,8 @@ def read_packet(data: bytes) -> Packet:
     packet_bytes = data.strip(b"\0 \t\r\n")[:MAX_XMP_BYTES]
     try:
         parser.Parse(_as_utf8(packet_bytes), True)  # noqa: FBT003  # C function
-    except (expat.ExpatError, _Refused, ValueError, UnicodeError):
+    except (expat.ExpatError, _Refused, LookupError, ValueError):
+        # expat raises LookupError for an unknown encoding, and ValueError for a multi-byte one.
         is_damaged = True
     return Packet(collector.values, is_damaged)
 

@@ -443,6 +443,14 @@ def test_entities_are_refused() -> None:
     assert [item.group for item in xmp_items(BOMB)] == ["unknown"]
 
 
+@pytest.mark.parametrize("encoding", ["ANSI", "hex", "Shift_JIS"])
+def test_xmp_in_an_unsupported_encoding_counts_as_damaged(encoding: str) -> None:
+    xmp = f'<?xml version="1.0" encoding="{encoding}"?><a>text</a>'.encode()
+    photo = save(Image.new("RGB", (9, 9)), "JPEG", xmp=xmp)
+    assert read_upload(photo).metadata.fields == {}
+    assert [item.group for item in xmp_items(xmp)] == ["unknown"]
+
+
 def test_deep_nesting_is_refused() -> None:
     assert [item.group for item in xmp_items(b"<a>" * 5000)] == ["unknown"]
 
