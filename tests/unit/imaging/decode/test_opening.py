@@ -18,6 +18,7 @@ from photo_pipeline.imaging.decode.jpeg.truncation import hold_back_end
 from photo_pipeline.imaging.decode.opening import Opened, open_noted, open_upright
 from photo_pipeline.imaging.decode.probe import probe
 from photo_pipeline.stages.resize import ResizeParameters, resize
+from support.hdr_photos import with_segment
 from support.paths import ROOT, SAMPLES
 from support.pictures import save
 
@@ -368,6 +369,16 @@ def test_a_jpeg_must_have_all_its_pixels(progressive: bool, missing: int) -> Non
     data = save(CAT, "JPEG", progressive=progressive)
     with pytest.raises(UnreadableImageError):
         open_noted(data[:-missing])
+
+
+@pytest.mark.parametrize("progressive", [False, True])
+def test_a_jpeg_with_a_thumbnail_may_lack_only_its_end_marker(progressive: bool) -> None:
+    thumbnail = b"JFXX\0\x10" + save(CAT.resize((40, 30)), "JPEG")
+    segment = b"\xff\xe0" + struct.pack(">H", 2 + len(thumbnail)) + thumbnail
+    data = with_segment(save(CAT, "JPEG", progressive=progressive), segment)
+    assert codes(open_noted(data[:-2])) == ["truncated_accepted"]
+    with pytest.raises(UnreadableImageError):
+        open_noted(data[:-100])
 
 
 @pytest.mark.parametrize("share", [0.1, 0.5, 0.9])

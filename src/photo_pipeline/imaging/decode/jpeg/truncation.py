@@ -59,7 +59,8 @@ def is_whole(data: bytes, scale: int = 1) -> bool:
 
     Decoding at 1/*scale* (1, 2, 4 or 8) takes half the time, but may miss the last details.
     """
-    end = data.rfind(EOI)
+    first_scan_at = head(data).end or 0  # a thumbnail before the scan has its own end marker
+    end = data.rfind(EOI, first_scan_at)
     body = data.rstrip(b"\xff") if end < 0 else data[:end]
     results = set()
     for filler in FILLERS:
