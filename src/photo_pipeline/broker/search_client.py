@@ -81,23 +81,29 @@ class SearchClient:
             with amqp_errors():
                 exchange = await channel.get_exchange(self._names.work, ensure=False)
                 await exchange.publish(message, SEARCH, timeout=CONFIRM_TIMEOUT_S)
-            # Wait in short steps, to fail early if no consumer is there to respond.
-            while loop.time() - started_at < SEARCH_TIMEOUT_S:
-                await asyncio.wait([future], timeout=CHECK_INTERVAL_S)
-                if future.done():
-                    return future.result()
-                if channel.is_closed:
-                    raise BrokerUnavailableError("the connection was dropped")
-                waited_s = loop.time() - started_at
-                may_be_reconnecting = not self._had_no_consumer and waited_s <= RECONNECT_S
-                may_be_loading = self.has_local_replica and waited_s <= LOADING_S
-                if may_be_reconnecting or may_be_loading:
-                    continue
-                if not await self._has_consumer() and not future.done():
-                    self._had_no_consumer = True
-                    raise SearchUnavailableError(NOT_RUNNING)
+            return await self._wait_for_response(future, channel, started_at)
         finally:
             del self._pending[request.request_id]
+
+    async def _wait_for_response(
+        self, future: asyncio.Future[SearchResponse], channel: AbstractChannel, started_at: float
+    ) -> SearchResponse:
+        loop = asyncio.get_running_loop()
+        # Wait in short steps, to fail early if no consumer is there to respond.
+        while loop.time() - started_at < SEARCH_TIMEOUT_S:
+            await asyncio.wait([future], timeout=CHECK_INTERVAL_S)
+            if future.done():
+                return future.result()
+            if channel.is_closed:
+                raise BrokerUnavailableError("the connection was dropped")
+            waited_s = loop.time() - started_at
+            may_be_reconnecting = not self._had_no_consumer and waited_s <= RECONNECT_S
+            may_be_loading = self.has_local_replica and waited_s <= LOADING_S
+            if may_be_reconnecting or may_be_loading:
+                continue
+            if not await self._has_consumer() and not future.done():
+                self._had_no_consumer = True
+                raise SearchUnavailableError(NOT_RUNNING)
         raise SearchUnavailableError(
             f"the role search did not respond within {SEARCH_TIMEOUT_S:g} s; if it is overloaded, "
             "add a replica"

@@ -13,6 +13,7 @@ from math import ceil
 from typing import Final, NamedTuple
 
 import numpy as np
+from numpy.typing import NDArray
 from PIL import Image
 
 from photo_pipeline.detectors.detector import SCORE_DIGITS, Detector, Facts, Loaded, Thresholds
@@ -190,26 +191,42 @@ def _scan_levels(network: Session, image: Image.Image, min_score: float) -> list
 
 def _select(levels: list[_Level], min_score: float, effort: Effort) -> Candidates:
     """Return the proposals of *levels* that count as faces."""
-    supporters = [  # for each level, the boxes that can confirm a large face: see MIN_SUPPORT
-        boxes[(outputs >= MIN_SUPPORT) & (sides >= SAME * LARGEST)]
-        for (boxes, outputs, _), sides in levels
-    ]
     by_level = []
-    for level, (proposals, sides) in enumerate(levels):
-        boxes, outputs, points = proposals
-        floor = 0 if effort.in_doubt else np.interp(sides, (SMALLEST, LARGEST), (0, MAX_FLOOR))
+    for index, level in enumerate(levels):
+        boxes, outputs, points = level.proposals
+        floor = (
+            0 if effort.in_doubt else np.interp(level.sides, (SMALLEST, LARGEST), (0, MAX_FLOOR))
+        )
         scores = _scores(((outputs - floor) / (1 - floor)).astype(np.float32))
-        rows = np.flatnonzero(scores >= min_score)
-        rows = rows[non_max_suppression(boxes[rows], scores[rows], OVERLAP, most=effort.candidates)]
-        if level > 0:  # in a downscaled copy, a large face needs support from another level
-            other_boxes = np.concatenate([*supporters[:level], *supporters[level + 1 :]])
-            large_rows = rows[sides[rows] >= LARGEST]
-            has_support = (overlaps(boxes[large_rows], other_boxes) > SAME).any(1)
-            is_face = sides < LARGEST
-            is_face[large_rows] = has_support
-            rows = rows[is_face[rows]]
+        likely_rows = np.flatnonzero(scores >= min_score)
+        kept = non_max_suppression(
+            boxes[likely_rows], scores[likely_rows], OVERLAP, most=effort.candidates
+        )
+        rows = likely_rows[kept]
+        if index > 0:  # a downscaled copy
+            other_levels = [*levels[:index], *levels[index + 1 :]]
+            rows = _drop_unsupported(rows, level, other_levels)
         by_level.append(Candidates(boxes[rows], scores[rows], points[rows]))
     return _concatenate(by_level)
+
+
+def _drop_unsupported(
+    rows: NDArray[np.intp], level: _Level, other_levels: list[_Level]
+) -> NDArray[np.intp]:
+    """Return *rows* of *level* without the large boxes that no other level supports."""
+    supporting_boxes = np.concatenate([_supporting_boxes(other) for other in other_levels])
+    large_rows = rows[level.sides[rows] >= LARGEST]
+    large_boxes = level.proposals.boxes[large_rows]
+    is_face = level.sides < LARGEST
+    is_face[large_rows] = (overlaps(large_boxes, supporting_boxes) > SAME).any(1)
+    return rows[is_face[rows]]
+
+
+def _supporting_boxes(level: _Level) -> Boxes:
+    """Return the boxes of *level* that can confirm a large face: see MIN_SUPPORT."""
+    is_likely = level.proposals.scores >= MIN_SUPPORT
+    is_large_enough = level.sides >= SAME * LARGEST
+    return level.proposals.boxes[is_likely & is_large_enough]
 
 
 def _concatenate(groups: list[Candidates]) -> Candidates:

@@ -56,12 +56,14 @@ def detect(session: Session, picture: Image.Image, thresholds: Thresholds) -> Fa
     """Return ``labels`` and ``groups``, highest score first, with name and score (0 to 1)."""
     scores = _classify(session, picture, CENTRE_CROP)
     best_score = scores.max()
-    if best_score >= thresholds["label"] and max(best_score, *_groups(scores).values()) < CONFIDENT:
+    has_label = best_score >= thresholds["label"]
+    if has_label and max(best_score, *_groups(scores).values()) < CONFIDENT:
         mirrored_scores = _classify(session, ImageOps.mirror(picture), share=1)
         scores = np.minimum(scores, mirrored_scores)
     rounding_margin = 10**-SCORE_DIGITS  # a slightly lower score may round up to the threshold
     likely_classes = np.flatnonzero(scores >= thresholds["label"] - rounding_margin)
-    labels = _above(((NAMES[i], scores[i]) for i in likely_classes), thresholds["label"])
+    named_scores = ((NAMES[i], scores[i]) for i in likely_classes)
+    labels = _above(named_scores, thresholds["label"])
     groups = _above(_groups(scores).items(), thresholds["group"])
     return {"labels": labels[:MAX_LABELS], "groups": groups}
 

@@ -1,5 +1,11 @@
 """List the sources of the detectors' models, and check which models can run.
 
+Three similar names report why a detector cannot run, each for another reader:
+
+- ``problems()`` gives code a ``ModelProblem`` to compare.
+- ``missing()`` gives the operator a message with a remedy.
+- ``PROBLEMS`` gives the reason that is stored in a photo's facts.
+
 Running or converting a model needs NumPy and onnxruntime, which only the sandbox loads.
 
 The class names in ``imagenet.txt`` match those of the package timm (Apache-2.0), and ``coco.txt``
@@ -223,7 +229,8 @@ class FaceModel:
 
 
 FACE_MODEL: Final = FaceModel()
-_CHECKS: Final[Mapping[str, Callable[[], ModelProblem | None]]] = {
+
+_CHECK_BY_DETECTOR: Final[Mapping[str, Callable[[], ModelProblem | None]]] = {
     "labels": LABEL_MODEL.problem,
     "faces": face_model_problem,
     "unsafe": unsafe_model_problem,
@@ -231,12 +238,15 @@ _CHECKS: Final[Mapping[str, Callable[[], ModelProblem | None]]] = {
     "tags": image_model_problem,
     "codes": code_reader_problem,
 }
+"""For each built-in detector, the function that returns its ModelProblem, or None."""
+
 PROBLEMS: Final[Mapping[str, Callable[[], str | None]]] = {
-    **_CHECKS,
+    **_CHECK_BY_DETECTOR,
     "faces": FACE_MODEL.problem,
     "unsafe": unsafe_model_reason,
 }
-"""Like _CHECKS, but with the texts for stored facts, which may name the model or a remedy."""
+"""For each built-in detector, the function that returns the reason to store in a photo's facts.
+That is the text of the ModelProblem, to which ``faces`` adds a remedy and ``unsafe`` the model."""
 
 
 @cache
@@ -253,9 +263,9 @@ def can_find_faces() -> bool:
     return face_model_sha256() is not None
 
 
-def problems(detectors: Collection[str | None] = _CHECKS) -> dict[str, ModelProblem]:
+def problems(detectors: Collection[str | None] = _CHECK_BY_DETECTOR) -> dict[str, ModelProblem]:
     """Return why the built-in detectors among *detectors* cannot run, by name."""
-    results = {name: check() for name, check in _CHECKS.items() if name in detectors}
+    results = {name: check() for name, check in _CHECK_BY_DETECTOR.items() if name in detectors}
     return {name: problem for name, problem in results.items() if problem}
 
 
@@ -265,23 +275,26 @@ def missing() -> dict[str, str]:
     It omits detectors that are turned off or have no model configured: the operator chose that.
     """
     intended = {ModelProblem.NO_MODEL, ModelProblem.TURNED_OFF}
-    return {name: each.with_remedy for name, each in problems().items() if each not in intended}
+    return {
+        name: problem.with_remedy for name, problem in problems().items() if problem not in intended
+    }
 
 
 def chosen(wanted: Collection[str]) -> dict[str, str]:
-    """Return the SHA-256 of the models that vary between installations, by *wanted* detector.
+    """Return the SHA-256 of the model that this installation uses for each *wanted* detector.
 
-    The other models change only with their detector's version, or as ``is_superseded`` describes.
+    Only models that vary between installations are included. The other models change only with
+    their detector's version, or as ``nsfw_files.is_superseded`` describes.
     """
     object_model = model_settings().object_model
-    sources: dict[str, Callable[[], str | None]] = {
+    hash_functions: dict[str, Callable[[], str | None]] = {
         OBJECTS: lambda: sha256_of(object_model) if object_model else None,
         "faces": face_model_sha256,
         "unsafe": classifier_fingerprint,
         "text": lambda: ocr_files().sha256 if model_settings().ocr_model else None,
     }
     hashes = {}
-    for name, get_sha256 in sources.items():
+    for name, get_sha256 in hash_functions.items():
         if name not in wanted:
             continue
         with suppress(OSError, ModelFileError):  # this machine may lack the operator's files

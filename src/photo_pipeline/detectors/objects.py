@@ -80,22 +80,7 @@ def open_objects(path: Path, labels: Path | None) -> Loaded[YoloModel]:
     """
     data, sha256 = read_file(path)
     session = open_session(data)
-    inputs = session.get_inputs()
-    if len(inputs) != 1 or len(inputs[0].shape) != 4 or inputs[0].type != FLOAT32_TENSOR:  # noqa: PLR2004  # batch, rows, columns, RGB
-        signature = ", ".join(f"{each.type} {each.shape}" for each in inputs)
-        raise ModelUnavailableError(
-            f"the object model takes {signature}, not one picture in float32"
-        )
-    declared_shape = inputs[0].shape
-    channels_last = declared_shape[-1] == CHANNELS
-    rows, columns = declared_shape[1:3] if channels_last else declared_shape[2:]
-    # A side is a number only if the model fixes it. A variable side has a name, or is None.
-    fixed_sides = {each for each in (rows, columns) if isinstance(each, int)}
-    side = max(fixed_sides, default=DEFAULT_SIDE)
-    if len(fixed_sides) > 1:
-        raise ModelUnavailableError(
-            f"the object model takes {columns} x {rows} pixels, not a square"
-        )
+    side, channels_last = _input_format(session)
     input_shape = (1, side, side, CHANNELS) if channels_last else (1, CHANNELS, side, side)
     blank = np.zeros(input_shape, np.float32)
     output_shapes = [tuple(output.shape) for output in run(session, blank)]
@@ -112,6 +97,26 @@ def open_objects(path: Path, labels: Path | None) -> Loaded[YoloModel]:
         session=session, layout=layout, names=names, side=side, channels_last=channels_last
     )
     return Loaded(model, sha256)
+
+
+def _input_format(session: Session) -> tuple[int, bool]:
+    """Return the side of the model's square input, and whether the channels are its last axis."""
+    inputs = session.get_inputs()
+    if len(inputs) != 1 or len(inputs[0].shape) != 4 or inputs[0].type != FLOAT32_TENSOR:  # noqa: PLR2004  # batch, rows, columns, RGB
+        signature = ", ".join(f"{each.type} {each.shape}" for each in inputs)
+        raise ModelUnavailableError(
+            f"the object model takes {signature}, not one picture in float32"
+        )
+    declared_shape = inputs[0].shape
+    channels_last = declared_shape[-1] == CHANNELS
+    rows, columns = declared_shape[1:3] if channels_last else declared_shape[2:]
+    # A side is a number only if the model fixes it. A variable side has a name, or is None.
+    fixed_sides = {each for each in (rows, columns) if isinstance(each, int)}
+    if len(fixed_sides) > 1:
+        raise ModelUnavailableError(
+            f"the object model takes {columns} x {rows} pixels, not a square"
+        )
+    return max(fixed_sides, default=DEFAULT_SIDE), channels_last
 
 
 def _names(session: Session, labels: Path | None) -> tuple[str, ...]:

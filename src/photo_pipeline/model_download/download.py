@@ -117,7 +117,7 @@ async def download_missing_models(
     wanted = detector_models() if models is None else models
     with progress_bars() if show_bars else nullcontext() as bars:
         async with asyncio.TaskGroup() as group:
-            tasks = {each: group.create_task(_download_patiently(each, bars)) for each in wanted}
+            tasks = {each: group.create_task(_download_with_retry(each, bars)) for each in wanted}
     results = {model: task.result() for model, task in tasks.items()}
     failures = {model: failure for model, failure in results.items() if failure}
     if log_failures:  # log last, because a line would garble the bars
@@ -141,11 +141,11 @@ async def keep_downloading(models: Collection[HubModel], on_change: OnChange) ->
     async def retry(model: HubModel, failure: DownloadError | None) -> None:
         tries = count(1)
         while failure:
-            log.debug("model.retrying", **_names(model), error=str(failure))
+            log.debug("model.retrying", **_log_fields(model), error=str(failure))
             delay_s = backoff_s(next(tries), first_s=FIRST_RETRY_S, longest_s=MAX_RETRY_S)
             await _wait_for_file(model, max(delay_s, with_jitter_s(failure.reset_s)))
             failure = await _download_if_missing(model, None)
-        log.info("model.arrived", **_names(model))
+        log.info("model.arrived", **_log_fields(model))
         del failures[model]
         on_change(failures.keys())
 
@@ -172,7 +172,7 @@ def copy_packaged_models() -> None:
             model.copy_to_folder()
 
 
-def _names(model: HubModel) -> dict[str, str]:
+def _log_fields(model: HubModel) -> dict[str, str]:
     return {"repository": model.repository, "model": model.name}
 
 
@@ -196,10 +196,10 @@ def _report(model: HubModel, failure: DownloadError) -> None:
         fields = {"needed_for": model.needed_for, "error": str(failure), "remedy": REMEDY}
         if model in NSFW_MODELS and not open_nsfw_problem():
             fields["fallback"] = "Open-NSFW"
-        log.warning("model.download_failed", **_names(model), **fields)
+        log.warning("model.download_failed", **_log_fields(model), **fields)
 
 
-async def _download_patiently(model: HubModel, bars: "Progress | None") -> DownloadError | None:
+async def _download_with_retry(model: HubModel, bars: "Progress | None") -> DownloadError | None:
     """Download *model*; if the hub's rate limit ends soon, wait for that and try once more.
 
     Giving up at once would leave photos without their results, and make builds fail.
@@ -211,7 +211,7 @@ async def _download_patiently(model: HubModel, bars: "Progress | None") -> Downl
     if not limit_ends_soon or _has_fallback(model):
         return failure
     if bars is None:
-        log.warning("model.download_delayed", **_names(model), error=str(failure))
+        log.warning("model.download_delayed", **_log_fields(model), error=str(failure))
     else:
         bars.console.print(f"{model.name} must wait: {failure}", highlight=False)
     await _wait_for_file(model, with_jitter_s(failure.reset_s))
@@ -234,7 +234,7 @@ async def _download_if_missing(model: HubModel, bars: "Progress | None") -> Down
     if problem is None or lacks_runtime:
         return None
     if bars is None:
-        log.info("model.downloading", **_names(model), size=model.size)
+        log.info("model.downloading", **_log_fields(model), size=model.size)
     async with run_in_background(report_progress(model, bars)):
         return await _download(model.name)
 

@@ -196,24 +196,41 @@ def _download(model: HubModel, partial: BinaryIO, interval_s: float) -> None:
                     _raise_for_status(response, utils)
                     responded = True
                     is_range = response.status_code == HTTPStatus.PARTIAL_CONTENT
-                    # A mirror without ranges sends the whole file: keep only ``first`` to ``end``.
-                    offset = first if is_range else 0
-                    for chunk in response.iter_bytes():
-                        count_bytes(len(chunk))
-                        skip = max(first - offset, 0)
-                        partial.write(chunk[skip : end - offset])
-                        partial.flush()
-                        offset += len(chunk)
-                        if offset >= end:
-                            break
+                    body_start = first if is_range else 0  # some mirrors send the whole file
+                    wanted = range(first, end)
+                    body_end = _append(
+                        response.iter_bytes(), body_start, wanted, partial, count_bytes
+                    )
                     # A 206 may have only a part of the range, so the loop asks for the rest. That
                     # cannot help after a whole file, or after a response without any bytes.
-                    if not is_range or offset == first:
+                    if not is_range or body_end == first:
                         return
             except utils.httpx.TransportError:
                 if not responded:
                     raise
                 time.sleep(RECONNECT_DELAY_S)
+
+
+def _append(
+    chunks: Iterator[bytes],
+    offset: int,
+    wanted: range,
+    partial: BinaryIO,
+    count_bytes: Callable[[int], None],
+) -> int:
+    """Append the *wanted* bytes of a remote file to *partial*; return the offset that was reached.
+
+    The *chunks* begin at *offset* in the remote file.
+    """
+    for chunk in chunks:
+        count_bytes(len(chunk))
+        skip = max(wanted.start - offset, 0)
+        partial.write(chunk[skip : wanted.stop - offset])
+        partial.flush()
+        offset += len(chunk)
+        if offset >= wanted.stop:
+            break
+    return offset
 
 
 def _raise_for_status(response: Any, utils: Any) -> None:

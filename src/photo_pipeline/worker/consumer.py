@@ -151,17 +151,10 @@ class StageConsumer:
         return photo
 
     async def _transform(self, attempt: Attempt, photo: Photo) -> None:
-        message = attempt.message
-        stages = [self.name]
         missing_model_error = self.pauses.request_models(photo.preset.stages)
         if missing_model_error and self.name == DETECT:
             raise missing_model_error
-        # Only a first attempt runs several stages, so that a retry shows which stage is at fault.
-        if message.attempt == 1 and not attempt.redelivered:
-            runnable_stages = self.runner.stages.keys() - self.pauses.stages
-            if missing_model_error:
-                runnable_stages.discard(DETECT)
-            stages += takewhile(lambda stage: stage in runnable_stages, message.remaining)
+        stages = self._stages_to_run(attempt, can_detect=missing_model_error is None)
         if not attempt.replaces:
             photo = await attempt.detection.prepare(photo)
         async with aclosing(self.runner.run(photo, stages)) as run:
@@ -173,6 +166,17 @@ class StageConsumer:
                 if not is_last:  # __call__ counts the last stage
                     self._count(attempt, attempt.result)
                 await attempt.finish(results, stays=not is_last)
+
+    def _stages_to_run(self, attempt: Attempt, *, can_detect: bool) -> list[str]:
+        """Return this stage, and the stages after it that this process can run now."""
+        # Only a first attempt runs several stages, so that a retry shows which stage is at fault.
+        if attempt.message.attempt != 1 or attempt.redelivered:
+            return [self.name]
+        runnable_stages = self.runner.stages.keys() - self.pauses.stages
+        if not can_detect:
+            runnable_stages.discard(DETECT)
+        later_stages = takewhile(lambda stage: stage in runnable_stages, attempt.message.remaining)
+        return [self.name, *later_stages]
 
     async def _next(
         self, run: AsyncGenerator[Results, None], attempt: Attempt, *, last: bool

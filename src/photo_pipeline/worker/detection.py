@@ -7,6 +7,7 @@ the verdict again from the moderator's decision.
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
+from typing import NamedTuple
 
 from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain.changes import Change, with_new_watermark
@@ -21,14 +22,19 @@ from photo_pipeline.storage.vectors import Vectors, lacking_vectors
 from photo_pipeline.worker.execution.stage_runner import Results, with_slot
 
 
+class _FinishedStage(NamedTuple):
+    name: str
+    results: Results
+    make_change: Callable[..., Change]  # builds the change that ends the stage
+
+
 @dataclass(slots=True)
 class PendingDetection:
     """The verdicts that one attempt has computed, but not yet recorded."""
 
     vectors: Vectors
     blocklist: MongoBlocklist
-    # Each finished stage that can change the verdict, with the arguments of ``add_stage``.
-    _finished_stages: list[tuple[str, Results, Callable[..., Change]]] = field(default_factory=list)
+    _finished_stages: list[_FinishedStage] = field(default_factory=list)  # that affect the verdict
     _expected_verdict: Moderation | None = None  # the verdict that the update expects to find
     _final_changes: dict[str | None, Change] = field(default_factory=dict)  # by stage
 
@@ -52,18 +58,22 @@ class PendingDetection:
         return await label_to_hold(results.photo, self.blocklist)
 
     def add_stage(
-        self, stage: str, results: Results, done: Callable[..., Change], blocklist_label: str | None
+        self,
+        stage: str,
+        results: Results,
+        make_change: Callable[..., Change],
+        blocklist_label: str | None,
     ) -> None:
-        """Compute the verdict after *stage*; *done* builds the change that ends the stage."""
+        """Compute the verdict after *stage*; *make_change* builds the change that ends it."""
         if stage == DETECT or (stage == WATERMARK and not results.reused):
-            self._finished_stages.append((stage, results, done))
+            self._finished_stages.append(_FinishedStage(stage, results, make_change))
             self._judge(results.photo.moderation, blocklist_label)
 
     async def adopt_decision(self, stored: Photo) -> bool:
         """If the verdict of *stored* has changed during the run, judge again and return True."""
         if not self._finished_stages or self._expected_verdict == stored.moderation:
             return False
-        _, results, _ = self._finished_stages[-1]
+        results = self._finished_stages[-1].results
         decision = {"moderation": stored.moderation, "timeline": stored.timeline}
         photo = results.photo.model_copy(update=decision)
         self._judge(stored.moderation, await label_to_hold(photo, self.blocklist))

@@ -83,19 +83,7 @@ class Failures:
         """
         log.error("stage.failed", code=reason.code, error=reason.message)
         if attempt.replaces:
-            # Only the candidate has failed: the new file that was to replace the photo's original.
-            # That file will be deleted, so a dead letter could not be replayed.
-            change = candidate_failed(reason, attempt.message.stage)
-            recorded = await self.recorder.apply(attempt, *attempt.pending_start, change)
-            if recorded.applied:
-                # Publish the message again. Its consumer sees the failure, and ends the run.
-                await self.publisher.work(attempt.message, trace=attempt.trace)
-                return AttemptResult.FAILED
-            if recorded.photo.finished_at or recorded.photo.run != attempt.message.run:
-                return AttemptResult.OBSOLETE  # the run has ended, and its file is gone
-            await self._dead_letter(attempt, error)  # the failure could not be recorded
-            return AttemptResult.UNHANDLED
-
+            return await self._fail_candidate(attempt, reason, error)
         with suppress(errors.UnknownPhotoError):  # then there is no status to record
             if early_result := await self._record(attempt, changes.stage_failed, reason, error):
                 return early_result
@@ -108,6 +96,24 @@ class Failures:
             await self.recorder.publish_outcome(attempt, recorded.photo)
         await self._dead_letter(attempt, error)
         return AttemptResult.FAILED
+
+    async def _fail_candidate(
+        self, attempt: Attempt, reason: StageError, error: Exception
+    ) -> AttemptResult:
+        """Give up the new file that was to replace the photo's original.
+
+        That file will be deleted, so a dead letter could not be replayed.
+        """
+        change = candidate_failed(reason, attempt.message.stage)
+        recorded = await self.recorder.apply(attempt, *attempt.pending_start, change)
+        if recorded.applied:
+            # Publish the message again. Its consumer sees the failure, and ends the run.
+            await self.publisher.work(attempt.message, trace=attempt.trace)
+            return AttemptResult.FAILED
+        if recorded.photo.finished_at or recorded.photo.run != attempt.message.run:
+            return AttemptResult.OBSOLETE  # the run has ended, and its file is gone
+        await self._dead_letter(attempt, error)  # the failure could not be recorded
+        return AttemptResult.UNHANDLED
 
     async def _record(
         self,

@@ -7,8 +7,8 @@ between sizes. The cost of a size is its number of pixels, in units of MIN_PIXEL
 import asyncio
 import json
 import time
-from collections.abc import Mapping
-from contextlib import aclosing, suppress
+from collections.abc import Iterator, Mapping
+from contextlib import aclosing, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from typing import Any, Final, NamedTuple, Never
 
@@ -30,21 +30,52 @@ from photo_pipeline.storage.photos import Photos
 from photo_pipeline.storage.sizes import make_room
 from photo_pipeline.worker.crop_watermark import watermarked_crop
 from photo_pipeline.worker.sandbox.executor import Sandbox, Step
+from photo_pipeline.worker.sandbox.pool import ChildPool
 
 log = structlog.get_logger()
 
 MAX_WAITING: Final = 1000  # beyond this, the largest size is dropped
 MAX_FRAMINGS: Final = 500  # the size of the cache in ``_with_framing``
 MIN_PIXELS: Final = 150_000  # the unit of cost: smaller pictures are hardly quicker to make
-SHARE: Final = 0.25
+MAX_TIME_SHARE: Final = 0.25
 """During uploads, the worker pauses so that sizes get only this share of a child's time."""
-CREDIT_S: Final = 3.0
-"""A size may start CREDIT_S / cost seconds before a pause ends, so that small sizes wait less."""
-QUIET_S: Final = 2.0  # the pauses end after this time without uploads
-FLOOD_S: Final = 10.0
-FLOOD_SIZES: Final = 50
-"""It is a flood if the queue has not been empty for FLOOD_S, or has more than FLOOD_SIZES requests.
-In a flood, the pauses end only after FLOOD_S without uploads."""
+HEAD_START_S: Final = 3.0
+"""A size may start HEAD_START_S / cost seconds before a pause ends, so small sizes wait less."""
+THROTTLE_POLL_INTERVAL_S: Final = 0.1
+
+# It is a flood if requests have been waiting without a break for too long, or if too many wait.
+FLOOD_AFTER_S: Final = 10.0
+FLOOD_ABOVE_SIZES: Final = 50
+UPLOADS_IDLE_S: Final = 2.0  # the pauses end after this time without uploads
+UPLOADS_IDLE_IN_FLOOD_S: Final = 10.0
+
+
+class _Throttle:
+    """Follow each size with a pause, so that uploads keep most of the time of *pool*."""
+
+    def __init__(self, pool: ChildPool) -> None:
+        self._pool = pool
+        self._pause_ends_at = 0.0
+
+    def expire_pause(self, now: float, *, is_flood: bool) -> None:
+        """End the pause if it has elapsed, or if uploads have stopped."""
+        min_idle_s = UPLOADS_IDLE_IN_FLOOD_S if is_flood else UPLOADS_IDLE_S
+        uploads_have_stopped = now - self._pool.last_upload_at > min_idle_s
+        if uploads_have_stopped or self._pause_ends_at < now:
+            self._pause_ends_at = now
+
+    def allows(self, cost: float, now: float) -> bool:
+        """Return whether a size of this *cost* may start."""
+        pause_left_s = self._pause_ends_at - now
+        return pause_left_s <= HEAD_START_S / cost
+
+    @contextmanager
+    def measuring(self) -> Iterator[None]:
+        """Extend the pause in proportion to the time that the block takes in the pool."""
+        work_before_s = self._pool.non_upload_work_s
+        yield
+        work_s = self._pool.non_upload_work_s - work_before_s
+        self._pause_ends_at += work_s / MAX_TIME_SHARE
 
 
 class _WaitingSize(NamedTuple):
@@ -96,32 +127,27 @@ class Sizes:
 
     async def run(self) -> Never:
         """Make the waiting sizes, the most urgent first, with pauses for uploads."""
-        pool = self.executor.pools[RESIZE]
-        pause_ends_at = 0.0
+        throttle = _Throttle(self.executor.pools[RESIZE])
         while True:
             await self._arrival.wait()
-            busy_since = time.monotonic()
-            while self.waiting:
-                now = time.monotonic()
-                work_before_s = pool.other_work_s
-                request = self._most_urgent(now)
-                is_flood = len(self.waiting) > FLOOD_SIZES or now - busy_since > FLOOD_S
-                quiet_s = FLOOD_S if is_flood else QUIET_S
-                uploads_have_stopped = now - pool.last_upload_at > quiet_s
-                if uploads_have_stopped or pause_ends_at < now:
-                    pause_ends_at = now
-                credit_s = CREDIT_S / self._cost(request)
-                pause_left_s = pause_ends_at - now
-                if pause_left_s > credit_s:
-                    await asyncio.sleep(0.1)  # then choose again
-                else:
-                    await self._try(request)
-                    work_s = pool.other_work_s - work_before_s
-                    pause_ends_at += work_s / SHARE
+            await self._make_waiting(throttle)
             self._arrival.clear()
 
-    async def _try(self, request: SizeMessage) -> None:
-        del self.waiting[request]
+    async def _make_waiting(self, throttle: _Throttle) -> None:
+        busy_since = time.monotonic()
+        while self.waiting:
+            now = time.monotonic()
+            is_flood = len(self.waiting) > FLOOD_ABOVE_SIZES or now - busy_since > FLOOD_AFTER_S
+            throttle.expire_pause(now, is_flood=is_flood)
+            request = self._most_urgent(now)
+            if throttle.allows(self._cost(request), now):
+                del self.waiting[request]
+                with throttle.measuring():
+                    await self._make_or_log(request)
+            else:
+                await asyncio.sleep(THROTTLE_POLL_INTERVAL_S)  # then choose again
+
+    async def _make_or_log(self, request: SizeMessage) -> None:
         try:
             await self.make(request)
         except Exception as error:  # noqa: BLE001  # the other sizes must still be made

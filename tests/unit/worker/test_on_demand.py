@@ -40,7 +40,7 @@ class QuickSandbox:
     meanwhile: Callable[[], Awaitable[object]] | None = None
     made: list[str] = field(default_factory=list)
     last_upload_at: float = float("-inf")
-    other_work_s: float = 0
+    non_upload_work_s: float = 0
     data: bytes = b"x"
 
     @property
@@ -49,7 +49,7 @@ class QuickSandbox:
 
     async def run_all(self, _: Any, steps: list[Step], **__: Any) -> AsyncIterator[Output]:
         self.made.append(steps[0].parameters["renditions"][0]["name"])
-        self.other_work_s += 0.5
+        self.non_upload_work_s += 0.5
         if self.meanwhile:
             await self.meanwhile()
         picture = Picture(name="w1", data=self.data, width=1, height=1, format="png")

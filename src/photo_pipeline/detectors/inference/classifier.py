@@ -54,18 +54,24 @@ class ImageClassifier:
         pixels = preprocess(picture, self._preprocessor).astype("f2" if takes_float16 else "f4")
         values = run(self._session, pixels)[0].astype(np.float64).ravel()
         _check_output(values, self._class_count)
-        # Some exports return probabilities, and others logits. The probabilities add up to 1,
-        # unless the model scores each class independently.
+        probabilities = self._as_probabilities(values)
+        return min(float(probabilities[self._indexes].sum()), 1.0)
+
+    def _as_probabilities(self, values: NDArray[np.float64]) -> NDArray[np.float64]:
+        """Convert the model's output if it consists of logits; some exports do that themselves."""
+        # Probabilities add up to 1, unless the model scores each class independently.
         independent = self._multi_label or len(values) == 1
         are_probabilities = (
             self._session.get_outputs()[0].name != "logits"
             and 0 <= values.min() <= values.max() <= 1
             and (independent or np.isclose(values.sum(), 1, atol=0.01))
         )
-        if not are_probabilities:  # apply the sigmoid or the softmax, without overflow
-            total = np.logaddexp(0, values) if independent else np.logaddexp.reduce(values)
-            values = np.exp(values - total)
-        return min(float(values[self._indexes].sum()), 1.0)
+        if are_probabilities:
+            return values
+        # Apply the sigmoid or the softmax, without overflow.
+        log_total = np.logaddexp(0, values) if independent else np.logaddexp.reduce(values)
+        probabilities: NDArray[np.float64] = np.exp(values - log_total)
+        return probabilities
 
 
 class TimmClassifier:
@@ -146,21 +152,10 @@ def _resize(picture: Image.Image, config: Mapping[str, Any], processor: str) -> 
         raise ValueError(f"{PREPROCESSOR} has no size")
     crop_size = config.get("crop_size") if config.get("do_center_crop") else None
     crop_width, crop_height = _sides(crop_size or size)
-    # Find the width and height to which transformers would resize the picture before it crops.
-    default_share = 0.875 if processor.startswith(("ConvNext", "Levit")) else 1
-    crop_share = config.get("crop_pct") or default_share
-    resized_width, resized_height = (int(side / crop_share) for side in _sides(size))
-    if isinstance(size, int):
-        is_shortest_edge = bool(KEEPS_ASPECT_RATIO.match(processor))
-    else:
-        is_shortest_edge = "width" not in size
     if processor.startswith("ConvNext") and crop_width >= MIN_UNCROPPED_SIDE:
         resized_width, resized_height = crop_width, crop_height
-    elif is_shortest_edge:
-        shortest_edge = resized_width
-        resized_width, resized_height = (
-            shortest_edge * side // min(picture.size) for side in picture.size
-        )
+    else:
+        resized_width, resized_height = _size_before_crop(picture, config, processor)
     # Centre the crop in that size, and map its corners back to the pixels of *picture*.
     left = (resized_width - crop_width) // 2
     top = (resized_height - crop_height) // 2
@@ -168,6 +163,25 @@ def _resize(picture: Image.Image, config: Mapping[str, Any], processor: str) -> 
     (x0, y0), (x1, y1) = corners * picture.size / (resized_width, resized_height)
     kernel = config.get("resample", Image.Resampling.BILINEAR)
     return picture.resize((crop_width, crop_height), kernel, (x0, y0, x1, y1))
+
+
+def _size_before_crop(
+    picture: Image.Image, config: Mapping[str, Any], processor: str
+) -> tuple[int, int]:
+    """Return the width and height to which transformers would resize *picture* before it crops."""
+    size = config["size"]
+    default_share = 0.875 if processor.startswith(("ConvNext", "Levit")) else 1
+    crop_share = config.get("crop_pct") or default_share
+    width, height = (int(side / crop_share) for side in _sides(size))
+    if isinstance(size, int):
+        is_shortest_edge = bool(KEEPS_ASPECT_RATIO.match(processor))
+    else:
+        is_shortest_edge = "width" not in size
+    if not is_shortest_edge:
+        return width, height
+    new_edge = width
+    old_edge = min(picture.size)
+    return picture.width * new_edge // old_edge, picture.height * new_edge // old_edge
 
 
 def _sides(size: int | Mapping[str, int]) -> tuple[int, int]:

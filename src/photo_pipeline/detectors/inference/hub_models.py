@@ -49,23 +49,26 @@ class HubModel:
         return f"{self.sha256[:16]}-{self.name}.incomplete"
 
     def path(self) -> Path:
-        """Return the path of the verified, converted file, or raise ModelUnavailableError.
-
-        If ``problem`` finds nothing wrong with a file that cannot be used, its hash must differ.
-        """
-        if path := self._converted():
+        """Return the path of the verified, converted file, or raise ModelUnavailableError."""
+        _require_runtime()
+        if path := self._find_converted():
             return path
-        raise ModelFileError(self.problem() or ModelProblem.OTHER_HASH)
+        raise self._unusable_error()
 
     def read(self) -> bytes:
         """Return the converted model, or raise ModelUnavailableError."""
-        path = self._converted()
-        return path.read_bytes() if path else self.convert(memoryview(self._original()))
+        _require_runtime()
+        if path := self._find_converted():
+            return path.read_bytes()
+        if original := self._read_original():
+            return self.convert(memoryview(original))
+        raise self._unusable_error()
 
     def verify(self) -> None:
         """Raise what ``read`` would raise, without converting anything."""
-        if not self._converted():
-            self._original()
+        _require_runtime()
+        if not self._find_converted() and not self._read_original():
+            raise self._unusable_error()
 
     def problem(self) -> ModelProblem | None:
         """Return why the model cannot be used, without reading its file, or None."""
@@ -81,13 +84,17 @@ class HubModel:
             raise ModelFileError(ModelProblem.OTHER_HASH)
         model_folder.store(self.stored_name, self.convert(memoryview(data)))
 
-    def _converted(self) -> Path | None:
-        if problem := missing_runtime():
-            raise ModelFileError(problem)
+    def _find_converted(self) -> Path | None:
         return model_folder.find_stored(self.stored_name, self.stored_sha256)
 
-    def _original(self) -> bytes:
-        data = model_folder.read_stored(self.file, self.sha256) if self.accepts_original else None
-        if data:
-            return data
-        raise ModelFileError(self.problem() or ModelProblem.OTHER_HASH)
+    def _read_original(self) -> bytes | None:
+        return model_folder.read_stored(self.file, self.sha256) if self.accepts_original else None
+
+    def _unusable_error(self) -> ModelFileError:
+        """Return why no intact file was found: either it is missing, or its hash is wrong."""
+        return ModelFileError(self.problem() or ModelProblem.OTHER_HASH)
+
+
+def _require_runtime() -> None:
+    if problem := missing_runtime():
+        raise ModelFileError(problem)

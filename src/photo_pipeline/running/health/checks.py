@@ -11,7 +11,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterator, Mapping
 from contextlib import contextmanager
 from datetime import datetime
-from typing import Final
+from typing import Final, NamedTuple
 
 from pydantic import BaseModel, Field
 
@@ -30,6 +30,11 @@ class FailedCheck(BaseModel):
     processes: list[str] = Field(description="The host name and process id of each process.")
 
 
+class _Fallback(NamedTuple):
+    name: str
+    check: Check
+
+
 class Health:
     """The readiness checks of this process."""
 
@@ -37,7 +42,7 @@ class Health:
         self._checks: dict[str, Check] = {"start-up": _still_starting}
         self._need_broker: set[str] = set()
         self._optional: set[str] = set()
-        self._fallbacks: dict[str, tuple[str, Check]] = {}
+        self._fallbacks: dict[str, _Fallback] = {}  # by the name of the check that may fail
         self.serves_api = False  # a process that serves the API is ready without RabbitMQ
         self.expiries: dict[str, str] = {}
 
@@ -71,7 +76,7 @@ class Health:
 
         The report lists *check* under the name *fallback*, and only in that situation.
         """
-        self._fallbacks[name] = fallback, check
+        self._fallbacks[name] = _Fallback(fallback, check)
 
     def expires(self, certificate: str, at: datetime) -> None:
         self.expiries[certificate] = at.isoformat()
@@ -82,35 +87,47 @@ class Health:
         If several checks fail for the same reason, the later ones say ``see <first check>``.
         """
         # Copy both, because a role that starts meanwhile adds checks and fallbacks.
-        names = list(self._checks)
+        checks = dict(self._checks)
         fallbacks = dict(self._fallbacks)
+        fallback_checks = {name: fallback.check for name, fallback in fallbacks.items()}
         results, fallback_results = await asyncio.gather(
-            asyncio.gather(*(_result(self._checks[name]) for name in names)),
-            asyncio.gather(*(_result(check) for _, check in fallbacks.values())),
+            _run_all(checks), _run_all(fallback_checks)
         )
-        report = dict(zip(names, results, strict=True))
-        for name, result in zip(fallbacks, fallback_results, strict=True):
-            if result == "ok" and report[name] != "ok":
-                fallback_name, _ = fallbacks[name]
-                report[fallback_name] = result
-        for index, (name, reason) in enumerate(zip(names, results, strict=True)):
-            if reason != "ok":
-                for later_name in names[index + 1 :]:
-                    report[later_name] = report[later_name].replace(reason, f"see {name}")
+        report = _without_repeated_reasons(results)
+        for name, fallback in fallbacks.items():
+            if fallback_results[name] == "ok" and results[name] != "ok":
+                report[fallback.name] = "ok"
         return report
 
     async def failures(self) -> dict[str, str]:
         """Run all checks at once; return the full reason of each that fails."""
-        checks = dict(self._checks)
-        results = await asyncio.gather(*map(_result, checks.values()))
-        by_name = zip(checks, results, strict=True)
-        return {name: result for name, result in by_name if result != "ok"}
+        results = await _run_all(dict(self._checks))
+        return {name: result for name, result in results.items() if result != "ok"}
 
     def is_ready(self, results: Mapping[str, str]) -> bool:
         may_fail = self._optional | (self._need_broker if self.serves_api else set())
         # A check may fail if its fallback passes. *results* lists only fallbacks that pass.
-        may_fail |= {name for name, (fallback, _) in self._fallbacks.items() if fallback in results}
+        may_fail |= {name for name, fallback in self._fallbacks.items() if fallback.name in results}
         return all(result == "ok" for name, result in results.items() if name not in may_fail)
+
+
+def _without_repeated_reasons(results: Mapping[str, str]) -> dict[str, str]:
+    """Return *results*, with ``see <name>`` in place of the reason of an earlier check."""
+    report = {}
+    earlier_failures: dict[str, str] = {}
+    for name, result in results.items():
+        report[name] = result
+        for earlier_name, reason in earlier_failures.items():
+            report[name] = report[name].replace(reason, f"see {earlier_name}")
+        if result != "ok":
+            earlier_failures[name] = result
+    return report
+
+
+async def _run_all(checks: Mapping[str, Check]) -> dict[str, str]:
+    """Run *checks* concurrently; return ``"ok"`` or the reason of the failure, by name."""
+    results = await asyncio.gather(*map(_result, checks.values()))
+    return dict(zip(checks, results, strict=True))
 
 
 async def _still_starting() -> None:

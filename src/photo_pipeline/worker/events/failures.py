@@ -50,47 +50,50 @@ class EventFailures:
     async def handle(self, delivery: Delivery, receiver: str, error: Exception) -> AttemptResult:
         attempt = attempt_of(delivery)
         match decide(error, attempt=attempt, crashes=0, delays_s=self.retry_delays_s):
-            case Retry(delay_s, next_attempt, _, reason, result):
-                event = "event.retrying" if result is AttemptResult.RETRYING else "event.postponed"
-                retry_after_s = _retry_after_s(error)
-                wait_s = round(max(delay_s, retry_after_s), 3)
-                log.warning(event, code=reason.code, error=reason.message, delay_s=wait_s)
-                not_before = None
-                if retry_after_s > delay_s:
-                    not_before = math.ceil(clock.unix_time() + retry_after_s)
-                if not isinstance(error, StoreUnavailableError):  # counting needs the database
-                    # The event counts as retrying until ``ended`` removes it or *counted_s* pass.
-                    # ``ended`` does not remove a postponed first attempt. So such an attempt gets
-                    # no margin, or it would still be counted after it has been handled.
-                    margin_s = ATTEMPT_MARGIN_S if next_attempt > 1 else 0
-                    counted_s = wait_s + margin_s
-                    await self._count(_message_id(delivery, receiver), counted_s)
-                await self._repeat(delivery, receiver, next_attempt, delay_s, not_before)
-                return result
+            case Retry() as retry:
+                await self._retry(delivery, receiver, retry, error)
+                return retry.result
             case GiveUp(reason):
                 log.error("event.failed", code=reason.code, error=reason.message)
                 await self._dead_letter(delivery, receiver, error, attempt)
                 return AttemptResult.FAILED
 
-    async def _count(self, message_id: str | None, seconds: float) -> None:
-        if self.retries and message_id:
-            with suppress(StoreUnavailableError):  # the retry matters more than its count
-                await self.retries.add(self.key, message_id, utc_now() + timedelta(seconds=seconds))
+    async def _retry(
+        self, delivery: Delivery, receiver: str, retry: Retry, error: Exception
+    ) -> None:
+        """Redeliver the event after the retry's delay, or after a longer Retry-After."""
+        retry_after_s = _retry_after_s(error)
+        wait_s = round(max(retry.delay_s, retry_after_s), 3)
+        event = "event.retrying" if retry.result is AttemptResult.RETRYING else "event.postponed"
+        log.warning(event, code=retry.error.code, error=retry.error.message, delay_s=wait_s)
+        not_before = None
+        if retry_after_s > retry.delay_s:
+            not_before = math.ceil(clock.unix_time() + retry_after_s)
+        if not isinstance(error, StoreUnavailableError):  # counting needs the database
+            await self._start_counting(_message_id(delivery, receiver), retry.attempt, wait_s)
+        await self._repeat(delivery, receiver, retry.attempt, retry.delay_s, not_before)
 
-    async def ended(self, delivery: Delivery) -> None:
+    async def _start_counting(self, message_id: str | None, attempt: int, wait_s: float) -> None:
+        """Count an event as retrying, until ``stop_counting`` is called or the entry expires."""
+        if not self.retries or not message_id:
+            return
+        # ``stop_counting`` skips first attempts. So a postponed first attempt gets no margin, or it
+        # would still be counted after it has been handled.
+        margin_s = ATTEMPT_MARGIN_S if attempt > 1 else 0
+        expires_at = utc_now() + timedelta(seconds=wait_s + margin_s)
+        with suppress(StoreUnavailableError):  # the retry matters more than its count
+            await self.retries.add(self.key, message_id, expires_at)
+
+    async def stop_counting(self, delivery: Delivery) -> None:
         """Stop counting *delivery* as retrying, because no further attempt follows."""
         if self.retries and delivery.message_id and attempt_of(delivery) > 1:
             with suppress(StoreUnavailableError):  # the count expires by itself
                 await self.retries.remove(self.key, delivery.message_id)
 
-    async def is_early(self, delivery: Delivery) -> bool:
-        """If the Retry-After of *delivery* has not passed, delay it again and return True."""
-        not_before = delivery.headers.get(NOT_BEFORE)
-        if not isinstance(not_before, int) or not_before <= clock.unix_time():
-            return False
+    async def delay_until(self, delivery: Delivery, not_before: int) -> None:
+        """Redeliver the event at the Unix time *not_before*, without using up an attempt."""
         receiver = str(delivery.headers.get(RECEIVER, EVERY_RECEIVER))
         await self._repeat(delivery, receiver, attempt_of(delivery), not_before=not_before)
-        return True
 
     async def _repeat(
         self,
@@ -142,6 +145,12 @@ def attempt_of(delivery: Delivery) -> int:
     # Only our own retries carry a valid header; anything else is a first attempt.
     value = delivery.headers.get(ATTEMPT)
     return value if isinstance(value, int) and value >= 1 else 1
+
+
+def not_before_of(delivery: Delivery) -> int | None:
+    """Return the Unix time at which the receiver's Retry-After ends, if it has sent one."""
+    value = delivery.headers.get(NOT_BEFORE)
+    return value if isinstance(value, int) else None
 
 
 def repeat_properties(

@@ -13,9 +13,10 @@ from weakref import WeakValueDictionary
 import structlog
 from cachetools import FIFOCache
 
+from photo_pipeline import clock
 from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.broker.publisher import Publisher
-from photo_pipeline.domain.amqp_headers import NOT_BEFORE, RECEIVER
+from photo_pipeline.domain.amqp_headers import RECEIVER
 from photo_pipeline.domain.messages import OutcomeEvent
 from photo_pipeline.domain.status import EventType
 from photo_pipeline.domain.trace_context import tracing
@@ -26,6 +27,7 @@ from photo_pipeline.worker.events.failures import (
     EVERY_RECEIVER,
     EventFailures,
     attempt_of,
+    not_before_of,
     repeat_properties,
 )
 from photo_pipeline.worker.result import AttemptResult
@@ -58,12 +60,13 @@ class SubscriberConsumer:
             tracing(delivery.trace),
         ):
             try:
-                was_delayed_again = await self.failures.is_early(delivery)
-                if was_delayed_again:
+                not_before = not_before_of(delivery)
+                if not_before is not None and not_before > clock.unix_time():
+                    await self.failures.delay_until(delivery, not_before)
                     return Settlement.ACK
                 result = await self._handle(delivery)
                 if result not in (AttemptResult.RETRYING, AttemptResult.POSTPONED):
-                    await self.failures.ended(delivery)
+                    await self.failures.stop_counting(delivery)
                 self.metrics.subscriber_events.labels(self.name, result).inc()
             except Exception as failure:  # noqa: BLE001  # never lose the event
                 log.warning("event.returned", error=str(failure))
@@ -113,7 +116,6 @@ class EventDistributor:
 
     async def _pass_on(self, delivery: Delivery, receiver: str) -> None:
         attempt = attempt_of(delivery)
-        header = delivery.headers.get(NOT_BEFORE)
-        not_before = header if isinstance(header, int) else None
+        not_before = not_before_of(delivery)
         properties = repeat_properties(delivery, receiver, attempt=attempt, not_before=not_before)
         await self.publisher.resend(delivery.body, key=self.keys[receiver], **properties)

@@ -68,11 +68,8 @@ class Sandbox:
         by_pool = groupby(steps, key=lambda step: self.pools[step.stage])
         groups = [(pool, list(consecutive)) for pool, consecutive in by_pool]
         for pool, group in groups:
-            blobs = {name: data for name, data in inputs.items() if isinstance(data, bytes)}
-            files = {name: file for name, file in inputs.items() if not isinstance(file, bytes)}
-            header = {"inputs": [*blobs, *files], "steps": [step._asdict() for step in group]}
-            request = SandboxPacket(header, [*blobs.values()])
-            exchange = pool.responses(request, len(group), list(files.values()), upload=upload)
+            request, files = _build_request(inputs, group)
+            exchange = pool.responses(request, len(group), files, upload=upload)
             async with aclosing(exchange) as responses:
                 async for response in responses:
                     output = decode_output(response)
@@ -97,6 +94,16 @@ class Sandbox:
         request = SandboxPacket(header, [*inputs.values(), *outputs.values()])
         async with aclosing(self.pools[step.stage].responses(request, 1)) as responses:
             return decode_receipts(await anext(responses))
+
+
+def _build_request(
+    inputs: Mapping[str, Input], steps: Sequence[Step]
+) -> tuple[SandboxPacket, list[BinaryIO]]:
+    """Return the packet that asks for *steps*, and the open files to send with it."""
+    blobs = {name: data for name, data in inputs.items() if isinstance(data, bytes)}
+    files = {name: file for name, file in inputs.items() if not isinstance(file, bytes)}
+    header = {"inputs": [*blobs, *files], "steps": [step._asdict() for step in steps]}
+    return SandboxPacket(header, list(blobs.values())), list(files.values())
 
 
 @asynccontextmanager

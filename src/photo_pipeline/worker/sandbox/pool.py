@@ -30,7 +30,7 @@ class ChildPool:
         self._stopping: set[asyncio.Task[None]] = set()
         self.last_upload_at = float("-inf")
         self._renewed_at = float("-inf")
-        self.other_work_s = 0.0  # how long the child processes have worked on anything but uploads
+        self.non_upload_work_s = 0.0  # the children's total time for on-demand sizes and metadata
         for _ in range(settings.concurrency):
             self._free_slots.put_nowait(self._start())
 
@@ -81,11 +81,7 @@ class ChildPool:
                 yield response
         except GeneratorExit:
             if responses_left:  # the caller needs no more responses, but the child is still working
-                self._slots.remove(slot)
-                slot = asyncio.create_task(self._finish(child, responses_left))
-                self._slots.add(slot)
-                # The slot is free only when the child is done.
-                slot.add_done_callback(self._free_slots.put_nowait)
+                self._free_when_finished(slot, child, responses_left)
             raise
         except BaseException as error:
             is_pipeline_error = isinstance(error, errors.PhotoPipelineError)
@@ -94,7 +90,7 @@ class ChildPool:
             raise
         finally:
             if not upload:
-                self.other_work_s += time.monotonic() - started
+                self.non_upload_work_s += time.monotonic() - started
 
     @asynccontextmanager
     async def _in_time(self) -> AsyncIterator[None]:
@@ -104,6 +100,15 @@ class ChildPool:
                 yield
         except TimeoutError:
             raise errors.StageTimeoutError(f"not finished within {limit_s:g} s") from None
+
+    def _free_when_finished(
+        self, slot: asyncio.Task[ChildProcess], child: ChildProcess, pending: int
+    ) -> None:
+        """Exchange *slot* for a slot that is free once *child* has sent its *pending* responses."""
+        self._slots.remove(slot)
+        finishing = asyncio.create_task(self._finish(child, pending))
+        self._slots.add(finishing)
+        finishing.add_done_callback(self._free_slots.put_nowait)
 
     async def _finish(self, child: ChildProcess, pending: int) -> ChildProcess:
         """Discard the *pending* responses, and return *child*.
