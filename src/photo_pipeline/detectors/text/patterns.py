@@ -119,9 +119,12 @@ def find_words(text: str, phrases: Sequence[str]) -> Iterator[TextMatch]:
     """Yield the *phrases* that a ``normalized`` *text* has as whole words, even across lines."""
     for phrase in filter(None, map(normalized, phrases)):
         words = map(re.escape, phrase.split())
-        for match in re.finditer(r"[\W_]{0,3}".join(words), text):  # OCR may drop a space
-            if not any(_is_inside_word(text, index) for index in match.span()):
-                yield TextMatch(WORD, *match.span())
+        pattern = r"[\W_]{0,3}".join(words)  # OCR may drop a space
+        # A lookahead consumes nothing, so a match inside a word cannot hide an overlapping match.
+        for match in re.finditer(f"(?=({pattern}))", text):
+            span = match.span(1)
+            if not any(_is_inside_word(text, index) for index in span):
+                yield TextMatch(WORD, *span)
 
 
 def _is_inside_word(text: str, index: int) -> bool:

@@ -148,3 +148,9 @@ def test_text_is_off_by_default_and_a_misspelt_kind_is_refused() -> None:
     assert "text" not in DetectParameters().wanted
     with pytest.raises(ValidationError, match="phone"):
         DetectParameters(review_text=["fone"])
+
+
+def test_phrase_is_found_where_it_overlaps_a_match_inside_a_word() -> None:
+    parameters = DetectParameters(review_words=["win win"])
+    (checked,) = check_lines(_lines("Darwin win win"), parameters)
+    assert checked.flags == ["word"]
