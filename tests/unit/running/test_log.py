@@ -12,12 +12,13 @@ import threading
 import warnings
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 import structlog
 
 from photo_pipeline.running.log import set_up_logging
-from photo_pipeline.running.log.output import LogOutput
+from photo_pipeline.running.log.output import MAX_WAITING_BYTES, LogOutput
 from photo_pipeline.settings import ProcessSettings
 
 
@@ -118,6 +119,16 @@ def test_stalled_reader_only_drops_lines(kind: str, monkeypatch: pytest.MonkeyPa
         assert len(received) > 900
         structlog.get_logger().info("it.has_room")
         assert json.loads(next(lines))["event"] == "it.has_room"
+
+
+def test_line_larger_than_the_buffer_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
+    reported = threading.Event()
+    logger = SimpleNamespace(warning=lambda *_, **__: reported.set())
+    monkeypatch.setattr("photo_pipeline.running.log.output.log", logger)
+    reader, writer = os.pipe()
+    with os.fdopen(writer, "w") as stream, os.fdopen(reader):
+        LogOutput(stream).write("x" * 3 * MAX_WAITING_BYTES + "\n")
+        assert reported.wait(10)
 
 
 CRASHING = """

@@ -82,9 +82,9 @@ class LogOutput:
         """
         if self._dropped or len(self._waiting) + len(line) > MAX_WAITING_BYTES:
             self._dropped += 1
-            return
-        self._waiting += line
-        if self._thread is None:
+        else:
+            self._waiting += line
+        if self._thread is None:  # also after a drop, which only the thread reports and ends
             thread = threading.Thread(target=self._catch_up, name="log", daemon=True)
             with suppress(RuntimeError):  # too many threads: the next line tries again
                 thread.start()
