@@ -342,6 +342,16 @@ async def test_a_killed_child_is_reported_and_replaced(pool: Sandbox) -> None:
     assert (await _run(pool, "hello"))["pid"] != before["pid"]
 
 
+async def test_death_by_an_unnamed_signal_is_a_crash(pool: Sandbox) -> None:
+    before = await _run(pool, "hello")
+    running = asyncio.create_task(_run(pool, "hang"))
+    await asyncio.sleep(0)
+    number = signal.SIGRTMIN + 1
+    os.kill(int(str(before["pid"])), number)
+    with pytest.raises(DecoderCrashedError, match=f"signal {number}"):
+        await running
+
+
 async def test_a_cancelled_run_ends_its_child(pool: Sandbox) -> None:
     before = await _run(pool, "hello")
     running = asyncio.create_task(_run(pool, "hang"))
