@@ -83,7 +83,7 @@ def read(file: BinaryIO, max_header_bytes: int = MAX_HEADER_BYTES) -> SandboxPac
         header = json.loads(file.read(min(header_size, max_header_bytes)))
         blob_sizes = [int(size) for size in header["sizes"]]
         file_size = os.fstat(file.fileno()).st_size
-    except (OSError, struct.error, KeyError, TypeError) as error:
+    except (OSError, struct.error, KeyError, TypeError, OverflowError, RecursionError) as error:
         raise ValueError(f"invalid packet: {error}") from error
     announced_size = _LENGTH.size + header_size + sum(blob_sizes)
     if announced_size != file_size or min(blob_sizes, default=0) < 0:

@@ -94,6 +94,16 @@ def test_an_invalid_packet_is_refused(descriptor: Callable[[], int]) -> None:
         protocol.read(file)
 
 
+@pytest.mark.parametrize("header", [b'{"sizes": [1e999]}', b"[" * 500_000], ids=["inf", "nested"])
+def test_a_header_beyond_the_limits_of_python_is_refused(header: bytes) -> None:
+    content = len(header).to_bytes(4) + header
+    with (
+        os.fdopen(_frame(content), "rb", buffering=0) as file,
+        pytest.raises(ValueError, match="invalid packet"),
+    ):
+        protocol.read(file)
+
+
 def test_a_packet_may_have_more_seals() -> None:
     """The kernel adds one of its own if the sysctl vm.memfd_noexec is set."""
     content = b"\0\0\0\x0e" + HEADER + b"ab"
