@@ -48,7 +48,7 @@ from photo_pipeline.domain.photo import (
 from photo_pipeline.domain.pictures.personal_watermark import shows_more
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.stored import rendition_names, stores_text
-from photo_pipeline.domain.reports import Reports, closed_reports
+from photo_pipeline.domain.reports import Reports, closed_reports, open_reports
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.stage import ALT_TEXT, KEYWORDS
 from photo_pipeline.domain.status import (
@@ -439,7 +439,11 @@ def _moderation_for_new_run(
     at: datetime,
 ) -> Moderation | None:
     """Return the verdict with which *photo* starts a run with *preset*."""
-    initial = awaiting(preset.gate, photo.moderation, known=blocklist_label, at=at)
+    before = photo.moderation
+    if open_reports(photo).ask_to_hold:
+        # A verdict does not record a hold that was sent while the photo already waited for review.
+        before = after_hold(before, at)
+    initial = awaiting(preset.gate, before, known=blocklist_label, at=at)
     if initial is None:
         return None
     if reuses_detection:  # detection will not run again, so judge its earlier results now

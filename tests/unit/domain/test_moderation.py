@@ -12,7 +12,7 @@ from photo_pipeline.api.services.runs import start_processing
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.document import status_document
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict, awaiting, decided, judged
-from photo_pipeline.domain.photo import DETECT, Photo, StageSlot, utc_now
+from photo_pipeline.domain.photo import DETECT, Photo, Report, StageSlot, utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.runs.reprocessing import rerun
@@ -332,6 +332,26 @@ async def test_reprocessing_does_not_undo_a_concurrent_rejection() -> None:
     again = await made.photos.get(made.photo_id)
     assert again.moderation is not None
     assert again.moderation.verdict is Verdict.REJECTED
+
+
+@pytest.mark.parametrize(("hold", "verdict"), [(True, Verdict.REVIEW), (False, Verdict.PENDING)])
+async def test_hold_on_a_flagged_photo_outlasts_a_blocklist_entry(hold, verdict):
+    photos = FakePhotos()
+    photo = held(Verdict.REVIEW)
+    await photos.insert(photo)
+    report = changes.photo_reported(photo, Report(hold=hold), reason=None, at=utc_now())
+    photo = (await photos.apply(photo.id, photo.run, report)).photo
+    for blocklist_label in ("spam", None):  # the entry is added, and removed again
+        change = changes.photo_requeued(
+            photo,
+            preset=photo.preset.model_copy(update={"gate": Gate.HOLD}),
+            pipeline=photo.pipeline,
+            from_stage=photo.pipeline[0],
+            blocklist_label=blocklist_label,
+            at=utc_now(),
+        )
+        photo = photo.model_copy(update={"moderation": Moderation(**change.sets["moderation"])})
+    assert photo.moderation.verdict is verdict
 
 
 @pytest.mark.parametrize("gate_before", [None, Moderation(gate=Gate.HOLD, verdict=Verdict.PASSED)])
