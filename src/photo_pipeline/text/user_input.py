@@ -43,7 +43,9 @@ _MILLIONS: Final = re.compile(r"(?<![\d.,])\d{1,3}(?:(?:,\d{3}){2,}|(?:\.\d{3}){
 _AMBIGUOUS: Final = re.compile(r"(?<![\d.,])[1-9]\d{0,2}[.,]\d{3}(?![\d.,])")
 """1.234 and 1,234 are a thousand in one country and a fraction in another."""
 _PART: Final = rf"(\d[\d_]*\.?\d*|\.\d+)(e[+-]?\d+)?\s*({_LETTER}*)\s*"  # number, exponent, unit
-_QUANTITY: Final = re.compile(f"(?:{_PART})+")
+_QUANTITY: Final = re.compile(f"(?>{_PART})+")
+"""The group is atomic. Otherwise invalid text would take exponential time, because a run of digits
+can be split into parts in many ways."""
 
 MIN_SIMILARITY: Final = 0.75
 """The threshold for typos: ``presett`` matches ``preset``, ``exifdata`` not ``metadata``."""

@@ -90,6 +90,13 @@ def test_durations_take_units(text: str, value: float) -> None:
     assert parse_seconds(text) == value
 
 
+@pytest.mark.timeout(10)
+@pytest.mark.parametrize("start", ["1" * 1000, "1s" * 1000, "1  " * 1000], ids=len)
+def test_long_invalid_duration_is_refused_without_backtracking(start: str) -> None:
+    with pytest.raises(ValueError, match="must be a number of seconds"):
+        parse_seconds(f"{start}!")
+
+
 @pytest.mark.parametrize(
     "text", ["", "much", "1,5 GB", "-1", "10 parsecs", "1.234 GB", "0x10", "1e999MB"]
 )
