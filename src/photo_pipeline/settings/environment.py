@@ -152,7 +152,9 @@ def _message(error: ErrorDetails) -> str:
     message = validation_message(error)
     if error["type"] == "int_parsing":
         field_name = str(error["loc"][0])
-        message = f"must be a whole number, such as {_FIELDS[field_name].default}"
+        default = _FIELDS[field_name].default
+        example = "" if default is None else f", such as {default}"
+        message = f"must be a whole number{example}"
     match error["loc"]:
         case (str(name), int(index), *_):
             return f"{_variable(name)}: item {index + 1} {message}"

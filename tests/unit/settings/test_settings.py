@@ -93,6 +93,11 @@ def test_errors_describe_the_right_value() -> None:
     ]
 
 
+def test_number_without_a_default_has_no_example() -> None:
+    with pytest.raises(SettingsError, match=r"^PHOTO_PURGE_BATCH: must be a whole number$"):
+        read_settings({"PHOTO_PURGE_BATCH": "ten"})
+
+
 def test_a_file_can_contain_the_value(tmp_path: Path) -> None:
     secret = tmp_path / "amqp"
     secret.write_text("amqp://user:password@rabbit/\n")
