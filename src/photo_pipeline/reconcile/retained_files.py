@@ -68,7 +68,15 @@ async def remove_archived(photos: Photos, blobs: Blobs, stop: asyncio.Event) -> 
     async for photo_id in photos.retention.with_former_originals(awaits_archive=False):
         if stop.is_set():
             break
-        if photo := await find_readable(photos, photo_id):
+        photo = await find_readable(photos, photo_id)
+        if photo is None:
+            continue
+        try:
             await remove_former_originals(photo, photos, blobs)
+        except (StorageDownError, WrongStorageError):
+            raise
+        except BlobUnavailableError as error:  # one undeletable file must not block the others
+            log.warning("reconcile.not_erased", photo_id=photo.id, error=error.message)
+        else:
             cleaned += 1
     return cleaned
