@@ -136,9 +136,8 @@ class _Leader:
 async def send_purges(store: MongoPurges, purgers: Sequence[CachePurger]) -> None:
     """Send purges until this is cancelled; an interrupted request is repeated later."""
     leader = _Leader(store, purgers)
-    periodic = partial(PeriodicTask, "purges", POLL_INTERVAL_S)
-    sending = [periodic(partial(leader.send, purger)) for purger in purgers]
-    tasks = [periodic(leader.lead), *sending]
+    tasks = [PeriodicTask("purges", POLL_INTERVAL_S, leader.lead)]
+    tasks += [PeriodicTask("purges", POLL_INTERVAL_S, partial(leader.send, p)) for p in purgers]
     try:
         await run_periodic_tasks(tasks, asyncio.Event(), create_indexes=[store.ensure_indexes])
     finally:

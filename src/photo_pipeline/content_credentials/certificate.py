@@ -66,31 +66,39 @@ def read_certificate(chain_file: Path, key_file: Path) -> Certificate:
     leaf = next((each for each in certificates if each.public_key() == key.public_key()), None)
     if leaf is None:
         raise SettingsError("PHOTO_C2PA_CHAIN_FILE has no certificate for PHOTO_C2PA_KEY_FILE")
-    chain = _chain(leaf, certificates)
-    expires = min(each.not_valid_after_utc for each in chain)
-    now = datetime.now(UTC)
     if problem := _problem(leaf):
         raise SettingsError(f"PHOTO_C2PA_CHAIN_FILE: the certificate {problem}")
-    if expires <= now:
-        raise SettingsError(f"PHOTO_C2PA_CHAIN_FILE: the certificate expired on {expires:%Y-%m-%d}")
+    chain = _chain(leaf, certificates)
     valid_from = max(each.not_valid_before_utc for each in chain)
-    if valid_from > now:
-        raise SettingsError(
-            f"PHOTO_C2PA_CHAIN_FILE: the certificate is not valid before {valid_from:%Y-%m-%d}"
-        )
-    encoded = [each.public_bytes(Encoding.DER) for each in chain]
-    if isinstance(key, ed25519.Ed25519PrivateKey):
-        algorithm = ED25519
-    else:
-        algorithm = CURVES[key.curve.name].cose_algorithm
-    x5chain = encoded[0] if len(encoded) == 1 else encoded  # RFC 9360: no array for one certificate
-    header = {ALGORITHM: algorithm, CHAIN: x5chain}
+    expires = min(each.not_valid_after_utc for each in chain)
+    _require_valid_now(valid_from, expires)
     return Certificate(
-        header=cbor.encode(header),
+        header=_protected_header(key, chain),
         expires=expires,
         signature=partial(sign_with, key),
         signature_bytes=len(sign_with(key, b"")),
     )
+
+
+def _require_valid_now(valid_from: datetime, expires: datetime) -> None:
+    now = datetime.now(UTC)
+    if expires <= now:
+        raise SettingsError(f"PHOTO_C2PA_CHAIN_FILE: the certificate expired on {expires:%Y-%m-%d}")
+    if valid_from > now:
+        raise SettingsError(
+            f"PHOTO_C2PA_CHAIN_FILE: the certificate is not valid before {valid_from:%Y-%m-%d}"
+        )
+
+
+def _protected_header(key: PrivateKey, chain: Sequence[x509.Certificate]) -> bytes:
+    """Return the COSE header that names the algorithm of *key*, and contains *chain*."""
+    if isinstance(key, ed25519.Ed25519PrivateKey):
+        algorithm = ED25519
+    else:
+        algorithm = CURVES[key.curve.name].cose_algorithm
+    encoded = [each.public_bytes(Encoding.DER) for each in chain]
+    x5chain = encoded[0] if len(encoded) == 1 else encoded  # RFC 9360: no array for one certificate
+    return cbor.encode({ALGORITHM: algorithm, CHAIN: x5chain})
 
 
 def _read_pem(setting: str, path: Path) -> bytes:

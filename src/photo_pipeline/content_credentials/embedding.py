@@ -107,7 +107,7 @@ def with_size(data: bytes, size: int) -> bytes:
 
 
 def _parts(data: bytes) -> Iterator[tuple[int, int]]:
-    """Yield where the segments of the manifest store begin and end, up to the first damage."""
+    """Yield the start and end of each segment of the manifest store; stop at corrupt data."""
     with suppress(IndexError, struct.error):
         if data.startswith(JPEG):
             for marker, start, end in _jpeg_segments(data):

@@ -47,7 +47,7 @@ class RejectCopies:
         return DONE if changed_by_job else SKIPPED
 
     async def _reject_or_report(self, job: StoredJob, rejection: Rejection, id_: str) -> Applied:
-        result = await update_photo(self.photos, id_, partial(_rejecting, job, rejection))
+        result = await update_photo(self.photos, id_, partial(_rejection_changes, job, rejection))
         photo = result.photo
         if photo.sha256 == rejection.sha256:
             if photo.trash:  # the copy is deleted already, so keep its owner from restoring it
@@ -60,7 +60,7 @@ class RejectCopies:
         return await add_report(self.photos, id_, report, reason=reason, actor=job.actor)
 
 
-async def _rejecting(job: StoredJob, rejection: Rejection, photo: Photo) -> list[Change]:
+async def _rejection_changes(job: StoredJob, rejection: Rejection, photo: Photo) -> list[Change]:
     if photo.sha256 != rejection.sha256 or not _is_undecided(photo, job):
         return []
     at = decision_time(photo)
@@ -86,7 +86,7 @@ def _is_undecided(photo: Photo, job: StoredJob) -> bool:
 
 
 def _is_similar(photo: Photo, rejection: Rejection) -> bool:
-    """Return False if the photo has got another picture since the job has listed it."""
+    """Return whether *photo* is still similar: its picture may have changed since the job began."""
     own_hash = photo.found and photo.found.hash
     if not own_hash or not rejection.hash:
         return True  # a photo that is being edited has no hash, but a moderator should see it

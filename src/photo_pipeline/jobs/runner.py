@@ -52,10 +52,10 @@ BATCH_SIZE: Final = 20
 """Photos per step of a job that needs no worker, such as a deletion: under a second of work."""
 
 
-def _limit(job: StoredJob, share: int) -> int:
-    """Return how many photos *job* may start in one step, with this *share* of the workers."""
+def _max_starts(job: StoredJob, worker_slots: int) -> int:
+    """Return how many photos *job* may start in one step, if it may use *worker_slots*."""
     if job.action in WORKER_ACTIONS:
-        return share
+        return worker_slots
     if job.action is JobAction.ERASE:
         # An erased photo stays active for several steps, and counts for the batch until it ends.
         return BATCH_SIZE - len(job.active)
@@ -112,13 +112,13 @@ class JobRunner:
 
     async def _step(self, job: StoredJob, capacity: float) -> None:
         # Round at random, so that jobs that share one slot take turns.
-        share = int(capacity + random.random())  # noqa: S311
+        worker_slots = int(capacity + random.random())  # noqa: S311
         now = asyncio.get_running_loop().time
         deadline = now() + STEP_S
         try:
             # Advance again at once if all photos were skipped, because their slots are still free.
             while True:
-                all_were_skipped = await self.advance(job, _limit(job, share))
+                all_were_skipped = await self.advance(job, _max_starts(job, worker_slots))
                 if not all_were_skipped or now() >= deadline:
                     break
                 job = await self.jobs.get(job.id)
@@ -169,16 +169,18 @@ class JobRunner:
             self.throttle.add_ended(sum(end != SKIPPED for end in ended.values()))
         # After its last photo, an erasure still waits for the caches and the search index.
         purges_owed = 0
-        all_have_ended = job.left == len(ended)
-        if self.count_purges and job.action is JobAction.ERASE and all_have_ended:
-            purges_owed = await self.count_purges(job)
         search_owed_since = None
-        if job.action is JobAction.ERASE and all_have_ended:
+        if job.action is JobAction.ERASE and job.left == len(ended):
+            if self.count_purges:
+                purges_owed = await self.count_purges(job)
             search_owed_since = await self._search_owed_since(job, has_just_erased=bool(ended))
         while True:  # retry until no concurrent change of the job prevents the save
             at = utc_now()
-            updated = job.changed(purges_owed=purges_owed, search_owed_since=search_owed_since)
-            updated = updated.end(ended, at).measure(at)
+            updated = (
+                job.changed(purges_owed=purges_owed, search_owed_since=search_owed_since)
+                .end(ended, at)
+                .measure(at)
+            )
             if updated == job or await self.jobs.save(updated):
                 break
             job = await self.jobs.get(job.id)  # the job changed meanwhile, for example by a pause

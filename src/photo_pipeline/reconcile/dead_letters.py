@@ -89,10 +89,12 @@ class DeadLetterRecorder:
                     # Report no dead letter of an erased photo, except the event of its deletion.
                     if not is_of_deletion(case, photo):
                         return
-        if photo is not None and is_of_stage(case):  # not of a subscriber
-            await self._close_earlier(case, photo)
-        if not is_new:
-            return
+            if is_of_stage(case):  # not of a subscriber
+                await self._close_earlier(case, photo)
+        if is_new:
+            self._report(case, photo_id)
+
+    def _report(self, case: CaseFile, photo_id: str | None) -> None:
         self.metrics.dead_letters.labels(case.stage, case.error.code).inc()
         log.error(
             "dead_letter.filed",

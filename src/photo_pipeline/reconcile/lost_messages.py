@@ -81,7 +81,7 @@ async def republish_lost(
         delivered_before = drained_until(now, queue_length, queued_times)
         # Let the workers record the photos that have just left the queue.
         await wait_for_stop(stop, search.start_s)
-        stage_total = 0
+        needs_recount = queue_length == 0
         async for photo in _lost(stage, delivered_before, search, photos):
             if stop.is_set():
                 return total
@@ -92,13 +92,12 @@ async def republish_lost(
             await dispatch(photo, photos, publisher)
             metrics.reconciled.labels("lost").inc()
             total += 1
-            stage_total += 1
             # RabbitMQ wrongly reports 0 messages while a quorum queue has no leader. The first
-            # confirmed publish proves that the queue has a leader, so count again.
-            needs_recount = stage_total == 1 and queue_length == 0
+            # confirmed publish proves that the queue has a leader, so count again, once.
             if needs_recount and await _count_ready(queue, count_queues) > MAX_NEW:
                 log.info("reconcile.not_empty", queue=queue)
                 break
+            needs_recount = False
     return total
 
 

@@ -30,6 +30,13 @@ GROUPS: Final = ("workers", "subscribers", "all")
 ApiUrl = str | None
 
 
+def _split_into_parts(roles: Sequence[str]) -> list[list[str]]:
+    """Give each role a part of its own, but all stages one part, to share child processes."""
+    stages = [role for role in roles if role in extensions.stage_names()]
+    parts = [[role] for role in roles if role not in stages]
+    return [*parts, stages] if stages else parts
+
+
 def _open_part(roles: Sequence[str], resources: Resources) -> AbstractAsyncContextManager[ApiUrl]:
     """Return the context manager of one role, or of several stages. Only ``api`` yields a URL.
 
@@ -103,16 +110,12 @@ async def run_roles(
 ) -> None:
     """Run *roles* concurrently until *stop*, and let each finish its work in progress.
 
-    Each role is one concurrent part, but all stages form a single part to share child processes.
     When all roles have started, *on_ready* is called with the API's URL, or None without the API.
     If a role fails, the others shut down gracefully, and its error is raised.
     """
     roles = tuple(roles)
     log.info("process.starting", roles=",".join(roles), version=__version__)
-    stages = [role for role in roles if role in extensions.stage_names()]
-    parts = [[role] for role in roles if role not in stages]
-    if stages:
-        parts.append(stages)
+    parts = _split_into_parts(roles)
     urls: list[ApiUrl] = []
 
     async def run(part: Sequence[str], resources: Resources) -> None:

@@ -10,6 +10,7 @@ import structlog
 from photo_pipeline.broker.consumer import Usable, consuming
 from photo_pipeline.broker.deliveries import ConsumerLimits, Handler
 from photo_pipeline.broker.topology import SIZES, Topology
+from photo_pipeline.content_credentials.manifest import Certificate
 from photo_pipeline.content_credentials.opening import open_signer
 from photo_pipeline.detectors.inference.classifier_files import classifier_fingerprint
 from photo_pipeline.domain.photo import DETECT, RESIZE
@@ -50,12 +51,7 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
     failures = Failures(
         recorder=recorder, publisher=publisher, worker=worker, retry_delays_s=delays_s
     )
-    signing = resources.settings.signing
-    signer = open_signer(signing.c2pa_chain_file, signing.c2pa_key_file)
-    if signer is not None:
-        resources.health.expires("content credentials", signer.expires)
-        expiry = resources.metrics.certificate_expiry.labels("content credentials")
-        expiry.set(signer.expires.timestamp())
+    signer = _open_monitored_signer(resources)
     pauses = Pauses(MongoStagePauses(resources.database), resources.metrics)
     models = StageModels(stages, pauses)
     # The stage `resize` also makes on-demand crops, which may need a watermark.
@@ -91,19 +87,37 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
             )
             await stack.enter_async_context(consuming_stage)
         if RESIZE in stages:
-            stores = resources.stores
-            queue = resources.names.sizes
-            sizes = Sizes(
-                stores.photos, resources.blobs, executor, stores.size_uses, stores.owners, worker
-            )
-            resources.metrics.sizes_waiting.set_function(lambda: len(sizes.waiting))
-            await stack.enter_async_context(run_in_background(sizes.run()))
-            consuming_sizes = consuming_queue(resources, SIZES, queue, sizes, prefetch=16)
-            await stack.enter_async_context(consuming_sizes)
+            await stack.enter_async_context(_making_sizes(executor, resources))
             await stack.enter_async_context(_reading_metadata(executor, resources))
         stack.enter_context(resources.health.watching("models", models.check, optional=True))
         # Start the download last, so that a shutdown cancels it first.
         await stack.enter_async_context(run_in_background(models.download(executor)))
+        yield
+
+
+def _open_monitored_signer(resources: Resources) -> Certificate | None:
+    """Return the signer, if there is one, and add its expiry to the health checks and metrics."""
+    signing = resources.settings.signing
+    signer = open_signer(signing.c2pa_chain_file, signing.c2pa_key_file)
+    if signer is not None:
+        resources.health.expires("content credentials", signer.expires)
+        expiry = resources.metrics.certificate_expiry.labels("content credentials")
+        expiry.set(signer.expires.timestamp())
+    return signer
+
+
+@asynccontextmanager
+async def _making_sizes(executor: Sandbox, resources: Resources) -> AsyncIterator[None]:
+    """Consume the requests for on-demand sizes, and make the sizes in the background."""
+    stores = resources.stores
+    sizes = Sizes(
+        stores.photos, resources.blobs, executor, stores.size_uses, stores.owners, resources.worker
+    )
+    resources.metrics.sizes_waiting.set_function(lambda: len(sizes.waiting))
+    async with (
+        run_in_background(sizes.run()),
+        consuming_queue(resources, SIZES, resources.names.sizes, sizes, prefetch=16),
+    ):
         yield
 
 

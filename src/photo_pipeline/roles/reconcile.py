@@ -115,6 +115,43 @@ def _paused_until_recovery(task: PeriodicTask, resources: Resources) -> Periodic
     return replace(task, do=do)
 
 
+def _job_runner(
+    resources: Resources, throttle: Throttle, dead_queues: DeadLetterQueues
+) -> jobs.JobRunner:
+    stores = resources.stores
+    blobs = resources.blobs
+    publisher = resources.publisher
+    photos = stores.photos
+    subscriber_uses = MongoSubscriberUses(resources.database)
+
+    async def had_archive() -> bool:
+        return await subscriber_uses.last("archive") is not None
+
+    erase = Erase(
+        stores=stores,
+        blobs=blobs,
+        publisher=publisher,
+        remove_dead_messages=dead_queues.remove_dead_messages,
+        had_archive=had_archive,
+        has_archive=partial(subscriber_uses.is_running, "archive"),
+    )
+    return jobs.JobRunner(
+        jobs=stores.jobs,
+        photos=photos,
+        actions={
+            JobAction.REPROCESS: Reprocess(stores.jobs, photos, stores.blocklist, publisher),
+            JobAction.DELETE: delete_photos(photos, blobs, publisher, stores.dead_letters),
+            JobAction.RESTORE: restore_photos(photos, blobs, stores.blocklist, publisher),
+            JobAction.ERASE: erase,
+            JobAction.REJECT_COPIES: RejectCopies(photos, publisher),
+        },
+        throttle=throttle,
+        process=resources.worker,
+        count_purges=stores.purges.owed_by,
+        search_progress=stores.search_progress,
+    )
+
+
 def _periodic_tasks(
     resources: Resources, link: Link, dead_queues: DeadLetterQueues
 ) -> tuple[PeriodicTask, ...]:
@@ -143,35 +180,6 @@ def _periodic_tasks(
             lost_search, photos, publisher, count_queues, metrics, stop
         )
 
-    subscriber_uses = MongoSubscriberUses(resources.database)
-
-    async def had_archive() -> bool:
-        return await subscriber_uses.last("archive") is not None
-
-    erase = Erase(
-        stores=stores,
-        blobs=blobs,
-        publisher=publisher,
-        remove_dead_messages=dead_queues.remove_dead_messages,
-        had_archive=had_archive,
-        has_archive=partial(subscriber_uses.is_running, "archive"),
-    )
-    runner = jobs.JobRunner(
-        jobs=stores.jobs,
-        photos=photos,
-        actions={
-            JobAction.REPROCESS: Reprocess(stores.jobs, photos, stores.blocklist, publisher),
-            JobAction.DELETE: delete_photos(photos, blobs, publisher, dead_letters),
-            JobAction.RESTORE: restore_photos(photos, blobs, stores.blocklist, publisher),
-            JobAction.ERASE: erase,
-            JobAction.REJECT_COPIES: RejectCopies(photos, publisher),
-        },
-        throttle=Throttle(lost_search.queues.values(), count_queues),
-        process=resources.worker,
-        count_purges=stores.purges.owed_by,
-        search_progress=stores.search_progress,
-    )
-
     async def measure_purges(_: asyncio.Event) -> int:
         backlog = await stores.purges.backlog()
         now = utc_now()
@@ -184,8 +192,10 @@ def _periodic_tasks(
         await stores.jobs.drop_lists()
         return 0
 
-    throttle = Throttle(lost_search.queues.values(), count_queues)
-    start_waiting = partial(background_uploads.start_waiting, throttle, photos, publisher)
+    stage_queues = lost_search.queues.values()
+    runner = _job_runner(resources, Throttle(stage_queues, count_queues), dead_queues)
+    upload_throttle = Throttle(stage_queues, count_queues)
+    start_waiting = partial(background_uploads.start_waiting, upload_throttle, photos, publisher)
     flush_outbox = partial(
         outbox.flush_outbox, photos, blobs, publisher, metrics, dead_letters=dead_letters
     )

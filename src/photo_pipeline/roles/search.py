@@ -44,7 +44,7 @@ async def search_role(resources: Resources) -> AsyncIterator[None]:
             progress = resources.stores.search_progress
             await stack.enter_async_context(run_in_background(_leave_postgres(progress)))
         if settings.work.understanding == "off":
-            if url is not None:  # erasures must still reach the vectors from earlier times
+            if url is not None:  # erasures must still remove previously indexed vectors
                 await stack.enter_async_context(_index_in_postgres(url, resources))
             yield
             return
@@ -89,7 +89,7 @@ async def _index_in_memory(resources: Resources) -> AsyncIterator[SearchIndex]:
 
 
 async def _leave_postgres(progress: MongoSearchProgress) -> None:
-    """Let erasures stop waiting for an index in PostgreSQL that the operator has given up."""
+    """Let erasures stop waiting for an index in PostgreSQL that is no longer configured."""
     while True:
         with suppress(StoreUnavailableError):
             if await progress.forget():

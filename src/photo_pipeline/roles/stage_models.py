@@ -50,18 +50,13 @@ class StageModels:
         self._problems_by_stage = self._find_problems()
         self._damaged_models: list[HubModel] = []
         self._ocr_failed = False
-        stages_to_complete = {
+        incomplete_stages = {
             name for name in stages if _needs_download(name, self._problems_by_stage[name])
         }
-        stages_to_pause = stages_to_complete - {RESIZE}  # resize can run without its model
-        required_models = list(detector_models()) if stages_to_pause else []
-        if RESIZE in stages_to_complete:
-            required_models.append(HUB_FACE_MODEL)
-        if DETECT in stages:  # also while Open-NSFW replaces the model
-            required_models += nsfw_models()
-        self._startup_downloads = _select_downloads(dict.fromkeys(required_models))
+        stages_to_pause = incomplete_stages - {RESIZE}  # resize can run without its model
+        self._startup_downloads = _select_downloads(_required_models(stages, incomplete_stages))
         self._ocr_downloads = _select_downloads(ocr_models()) if DETECT in stages else []
-        self._pools_to_renew = stages.keys() & {*stages_to_complete, DETECT}
+        self._pools_to_renew = stages.keys() & {*incomplete_stages, DETECT}
         if any(model not in reported_failures for model in self._startup_downloads):
             pauses.downloading = frozenset(stages_to_pause)
         pauses.awaits_ocr_model = bool(self._ocr_downloads)
@@ -115,6 +110,18 @@ class StageModels:
 
         await self._pauses.ocr_wanted.wait()
         await keep_downloading(self._ocr_downloads, use_model)
+
+
+def _required_models(stages: Collection[str], incomplete_stages: Collection[str]) -> list[HubModel]:
+    """Return the models that *stages* need at startup, without duplicates."""
+    models: list[HubModel] = []
+    if any(name != RESIZE for name in incomplete_stages):
+        models += detector_models()
+    if RESIZE in incomplete_stages:
+        models.append(HUB_FACE_MODEL)
+    if DETECT in stages:  # also while Open-NSFW replaces the model
+        models += nsfw_models()
+    return list(dict.fromkeys(models))
 
 
 def _is_on_disk(model: HubModel) -> bool:

@@ -22,7 +22,7 @@ from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.confirmed_blobs import ROOM_BYTES
 from photo_pipeline.storage.identity.purpose import Purpose
 from photo_pipeline.storage.mongo.installation.state import MongoSubscriberUses
-from photo_pipeline.subscribers import Tools, load
+from photo_pipeline.subscribers import Handle, Subscriber, Tools, load
 from photo_pipeline.worker.events.erasure import WithoutErasedData
 from photo_pipeline.worker.events.failures import EVERY_RECEIVER, EventFailures
 from photo_pipeline.worker.events.subscriber import EventDistributor, SubscriberConsumer
@@ -43,14 +43,14 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
     storages = [resources.blobs] if subscriber.reads_files else []
 
     @asynccontextmanager
-    async def open_another(url: str, purpose: Purpose) -> AsyncIterator[Blobs]:
+    async def open_extra_storage(url: str, purpose: Purpose) -> AsyncIterator[Blobs]:
         async with open_storage(url, purpose, resources.database) as storage:
             storages.append(storage)
             measuring = measure_space(name, storage, ROOM_BYTES, resources.metrics)
             async with run_in_background(measuring):
                 yield storage
 
-    async def usable() -> None:
+    async def require_usable() -> None:
         for storage in storages:
             await storage.require_usable()
 
@@ -60,7 +60,7 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
         blobs=resources.blobs,
         deliveries=resources.stores.deliveries,
         metrics=resources.metrics,
-        open_storage=open_another,
+        open_storage=open_extra_storage,
         purges=resources.stores.purges,
     )
     missing_setting = subscriber.missing_setting(settings)
@@ -75,41 +75,48 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
                 # Imported only now, because other subscribers do not need the job modules.
                 from photo_pipeline.roles.archive_jobs import filling_archive  # noqa: PLC0415
 
-                filling = filling_archive(cast("Archive", handle), usable, resources)
+                filling = filling_archive(cast("Archive", handle), require_usable, resources)
                 await stack.enter_async_context(filling)
         elif not isinstance(handle, Mapping):  # leave events to a process that has the setting
             handle = HandleWithoutSetting(
                 subscriber=name, setting=missing_setting, uses=heartbeats, handle=handle
             )
-        failures = EventFailures(
-            key=resources.names.subscriber_key(name),
-            publisher=resources.publisher,
-            worker=resources.worker,
-            retry_delays_s=settings.retry_delays_s(name),
-            queue_delays_s=resources.topology.retry_delays_s,
-            retries=resources.stores.retries,
-        )
-        handlers_by_receiver = handle if isinstance(handle, Mapping) else {EVERY_RECEIVER: handle}
+        handlers = handle if isinstance(handle, Mapping) else {EVERY_RECEIVER: handle}
         if missing_setting is None:
-            handlers_by_receiver = {
+            handlers = {
                 receiver: WithoutErasedData(each, resources.stores, resources.public_url)
-                for receiver, each in handlers_by_receiver.items()
+                for receiver, each in handlers.items()
             }
-        consumers = {
-            receiver: SubscriberConsumer(
-                name=name,
-                handle=each,
-                receiver=receiver,
-                events=subscriber.events,
-                failures=failures,
-                metrics=resources.metrics,
-            )
-            for receiver, each in handlers_by_receiver.items()
-        }
+        consumers = _make_consumers(name, subscriber, handlers, resources)
         prefetch = subscriber.prefetch or settings.work.concurrency
-        consuming = _consuming_events(resources, name, consumers, usable, prefetch)
+        consuming = _consuming_events(resources, name, consumers, require_usable, prefetch)
         await stack.enter_async_context(consuming)
         yield
+
+
+def _make_consumers(
+    name: str, subscriber: Subscriber, handlers: Mapping[str, Handle], resources: Resources
+) -> dict[str, SubscriberConsumer]:
+    """Wrap the handler of each receiver in a consumer, which retries failed events."""
+    failures = EventFailures(
+        key=resources.names.subscriber_key(name),
+        publisher=resources.publisher,
+        worker=resources.worker,
+        retry_delays_s=resources.settings.retry_delays_s(name),
+        queue_delays_s=resources.topology.retry_delays_s,
+        retries=resources.stores.retries,
+    )
+    return {
+        receiver: SubscriberConsumer(
+            name=name,
+            handle=handle,
+            receiver=receiver,
+            events=subscriber.events,
+            failures=failures,
+            metrics=resources.metrics,
+        )
+        for receiver, handle in handlers.items()
+    }
 
 
 async def _record_periodically(record: Callable[[], Awaitable[None]]) -> Never:

@@ -56,6 +56,10 @@ def read_response(received: bytes, *, ended: bool) -> ReceiverResponse | None:
         return ReceiverResponse(status, purge_batch=_purge_batch(head))
     if not ended and not (has_all_headers and _has_enough(status, head, body)):
         return None
+    return _failure(status, head, body)
+
+
+def _failure(status: int, head: bytes, body: bytes) -> ReceiverResponse:
     transfer_encoding = _header(head, b"Transfer-Encoding") or b""
     if b"chunked" in transfer_encoding.lower():
         body = _join_chunks(body)
