@@ -9,7 +9,7 @@ import os
 import re
 import stat
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, nullcontext
+from contextlib import AbstractContextManager, asynccontextmanager, nullcontext
 from pathlib import Path
 from typing import IO, Any, Final, Protocol
 
@@ -57,26 +57,33 @@ class FilePart(IOBasePayload):
 @asynccontextmanager
 async def file_part(file: File, name: str | None) -> AsyncIterator[tuple[FilePart, str]]:
     """Yield the form part for *file*, and its file name, which *name* overrides."""
-    # A web framework's upload object has its stream in `file`. Prefer its `filename`, because its
-    # `name` may be the name of the form field.
-    stream: Any = getattr(file, "file", file)
-    path = getattr(file, "filename", None) or getattr(file, "name", None)
-    if isinstance(file, str | os.PathLike):
-        # Do not open the file in a thread: a cancelled call would leave the file open.
-        path = file
-        stream = open_file(Path(file))
-    elif isinstance(file, bytes | bytearray | memoryview):
-        stream = io.BytesIO(bytes(file))
-    elif not hasattr(stream, "read") or inspect.iscoroutinefunction(stream.read):
-        raise TypeError(f"expected a path, bytes or a file object, not {type(file).__name__}")
-    elif hasattr(stream, "encoding"):
-        raise TypeError('the file is open in text mode; open it with "rb"')
-    if name is None:
-        name = Path(path).name if isinstance(path, str | os.PathLike) else "photo"
-    opened_here = isinstance(file, str | os.PathLike)
-    with stream if opened_here else nullcontext():  # the caller's own stream stays open
+    # Do not open the file in a thread: a cancelled call would leave the file open.
+    with _open_stream(file) as stream:
         part = await asyncio.to_thread(FilePart, stream)
-        yield part, _NOT_IN_HEADERS.sub("\ufffd", name)
+        filename = _file_name(file) if name is None else name
+        yield part, _NOT_IN_HEADERS.sub("\ufffd", filename)
+
+
+def _open_stream(file: File) -> AbstractContextManager[IO[bytes]]:
+    """Return a context manager for the content of *file*. The caller's own stream stays open."""
+    if isinstance(file, str | os.PathLike):
+        return open_file(Path(file))
+    if isinstance(file, bytes | bytearray | memoryview):
+        return nullcontext(io.BytesIO(bytes(file)))
+    stream: Any = getattr(file, "file", file)  # an upload object has its stream in `file`
+    if not hasattr(stream, "read") or inspect.iscoroutinefunction(stream.read):
+        raise TypeError(f"expected a path, bytes or a file object, not {type(file).__name__}")
+    if hasattr(stream, "encoding"):
+        raise TypeError('the file is open in text mode; open it with "rb"')
+    return nullcontext(stream)
+
+
+def _file_name(file: File) -> str:
+    if isinstance(file, str | os.PathLike):
+        return Path(file).name
+    # Prefer the `filename` of an upload object, because its `name` may be that of the form field.
+    path = getattr(file, "filename", None) or getattr(file, "name", None)
+    return Path(path).name if isinstance(path, str | os.PathLike) else "photo"
 
 
 def open_file(path: Path) -> io.BufferedReader:

@@ -2,13 +2,14 @@
 
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Annotated, Any, Final, TypeVar, get_origin
 
 from aiohttp import http_exceptions, web
 from pydantic import BaseModel, BeforeValidator, ValidationError
+from pydantic.fields import FieldInfo
 from pydantic_core import CoreSchema, core_schema
 
 from photo_pipeline.errors import BodyTooLargeError, InvalidQueryError, InvalidRequestError
@@ -47,11 +48,11 @@ def parse_query(
     """
     fields = {field.alias or name: field for name, field in model.model_fields.items()}
     wildcard = next((name for name in fields if name.endswith(ANY_NAME)), None)  # metadata.KEY
-    strict = model.model_config.get("extra") == "forbid"
+    forbids_unknown = model.model_config.get("extra") == "forbid"
     values: defaultdict[str, list[str]] = defaultdict(list)
     wildcard_values: defaultdict[str, list[str]] = defaultdict(list)  # by KEY
     for raw_name, value in parameters:
-        wildcard_pair = _named_value(wildcard, raw_name, value) if wildcard else None
+        wildcard_pair = _parse_wildcard_parameter(wildcard, raw_name, value) if wildcard else None
         if wildcard_pair:
             key, key_value = wildcard_pair
             wildcard_values[key].append(key_value)
@@ -62,16 +63,10 @@ def parse_query(
             continue
         if not exact and raw_name in _CACHE_BUSTERS:
             continue
-        if strict or user_input.find_similar(raw_name, fields, cutoff=user_input.MIN_SIMILARITY):
+        if forbids_unknown or _resembles_field(raw_name, fields):
             raise InvalidQueryError(f"{raw_name}: {unknown_field(model)}")
 
-    scalars = {name for name in values if get_origin(fields[name].annotation) is not tuple}
-    repeated = [name for name in scalars if len(values[name]) > 1]
-    if exact and repeated:
-        raise InvalidQueryError(f"{repeated[0]}: must have one value")
-    data: dict[str, object] = {
-        name: each[0] if name in scalars else each for name, each in values.items()
-    }
+    data = _field_values(values, fields, exact=exact)
     if wildcard and wildcard_values:
         data[wildcard] = wildcard_values
     try:
@@ -80,7 +75,26 @@ def parse_query(
         raise InvalidQueryError(describe_errors(error, model)) from error
 
 
-def _named_value(wildcard: str, raw: str, value: str) -> tuple[str, str] | None:
+def _resembles_field(name: str, fields: Mapping[str, FieldInfo]) -> bool:
+    return bool(user_input.find_similar(name, fields, cutoff=user_input.MIN_SIMILARITY))
+
+
+def _field_values(
+    values: Mapping[str, list[str]], fields: Mapping[str, FieldInfo], *, exact: bool
+) -> dict[str, object]:
+    """Return all *values* of each tuple field, and the first value of every other field."""
+    data: dict[str, object] = {}
+    for name, sent in values.items():
+        if get_origin(fields[name].annotation) is tuple:
+            data[name] = sent
+        elif exact and len(sent) > 1:
+            raise InvalidQueryError(f"{name}: must have one value")
+        else:
+            data[name] = sent[0]
+    return data
+
+
+def _parse_wildcard_parameter(wildcard: str, raw: str, value: str) -> tuple[str, str] | None:
     """Return key and value if the parameter *raw* belongs to *wildcard*, such as ``term.KEY``.
 
     ``term.a.b=7``, ``term[a][b]=7`` and ``term=a.b=7`` all give ``("a.b", "7")``.

@@ -192,14 +192,11 @@ async def authorize(request: web.Request, handler: Handler) -> web.StreamRespons
 async def authorize_by(rule: Rule, request: web.Request, handler: Handler) -> web.StreamResponse:
     """Call *handler* if the caller has a scope that *rule* needs."""
     request[_RECEIVED_AT] = utc_now()
-    accepted_scopes = rule.scopes
-    signature_error = None
-    if rule.by_signature and SIGNATURE in request.query:
-        try:
-            seconds_left(request)  # only to verify the signature
-            accepted_scopes = PUBLIC.scopes
-        except (InvalidSignatureError, SignatureExpiredError) as error:
-            signature_error = error  # raised below, unless a key allows the request
+    is_signed = rule.by_signature and SIGNATURE in request.query
+    # An invalid signature is raised below, and only if no key allows the request.
+    signature_error = _signature_error(request) if is_signed else None
+    has_valid_signature = is_signed and signature_error is None
+    accepted_scopes = PUBLIC.scopes if has_valid_signature else rule.scopes
     # If no scope is needed, identify the caller only if it sends an owner's token. Do not look up
     # the session, because a browser sends its cookie with every request for a picture.
     if not accepted_scopes and not (rule.for_owners and sent_token(request)):
@@ -208,18 +205,34 @@ async def authorize_by(rule: Rule, request: web.Request, handler: Handler) -> we
     if caller.owner and not rule.for_owners:
         raise MissingScopeError("this endpoint is not made for owners: it needs a key, not a token")
     lacks_scope = bool(accepted_scopes) and not caller.scopes & accepted_scopes
-    # The request may have the token of an upload URL. That token grants access without the scope.
-    # If the request also has an owner's token, the upload URL takes precedence.
-    url_user = None
-    if lacks_scope or caller.owner:
-        url_user = await upload_url_user(request)
+    # The token of an upload URL grants access without the scope, and overrides an owner's token.
+    url_user = await upload_url_user(request) if lacks_scope or caller.owner else None
     if url_user:
-        caller = UNKNOWN if caller.owner else caller  # disregard the owner's token
-        caller = replace(caller, end_user=url_user)
+        caller = _upload_url_caller(caller, url_user)
     elif lacks_scope:
         raise signature_error or _refusal(caller, accepted_scopes)
     if rule.second_scope and rule.second_scope not in caller.scopes:
         raise _refusal(caller, frozenset({rule.second_scope}))
+    return await _call_as(caller, request, handler)
+
+
+def _signature_error(request: web.Request) -> InvalidSignatureError | SignatureExpiredError | None:
+    """Return why the signed URL of *request* is refused, or None if its signature is valid."""
+    try:
+        seconds_left(request)
+    except (InvalidSignatureError, SignatureExpiredError) as error:
+        return error
+    return None
+
+
+def _upload_url_caller(caller: Caller, url_user: EndUser) -> Caller:
+    """Return *caller* as the user of an upload URL; disregard an owner's token."""
+    without_token = UNKNOWN if caller.owner else caller
+    return replace(without_token, end_user=url_user)
+
+
+async def _call_as(caller: Caller, request: web.Request, handler: Handler) -> web.StreamResponse:
+    """Call *handler* for the authorized *caller*, whose name goes into every log line."""
     request[_CALLER] = caller
     log_fields = {} if caller.name is None else {"caller": caller.name}
     with structlog.contextvars.bound_contextvars(**log_fields):

@@ -11,7 +11,7 @@ supported.
 import posixpath
 import re
 from collections.abc import Mapping
-from typing import Final
+from typing import Final, NamedTuple
 
 # A string in double or single quotes, which may contain backslash escapes.
 _STRING: Final = r""""(?:\\[\s\S]|[^"\\\n])*"|'(?:\\[\s\S]|[^'\\\n])*'"""
@@ -59,13 +59,9 @@ def minify_script(text: str) -> str:
             closes_placeholder = open_braces.pop()
         if lexeme == "`" or closes_placeholder:
             # The text of a template literal begins or resumes here. Keep it unchanged.
-            template = _TEMPLATE_TEXT.match(text, position)
-            if template is None:
-                raise ValueError(
-                    f"unterminated template literal: {text[position : position + 40]!r}"
-                )
-            position = template.end()
-            if template.group().endswith("{"):
+            template_text = _template_text(text, position)
+            position += len(template_text)
+            if template_text.endswith("{"):
                 open_braces.append(True)
         is_dropped = token["redundant"] or token["comment"]
         end = token.start() if is_dropped else position
@@ -75,49 +71,69 @@ def minify_script(text: str) -> str:
     return "".join(output) + text[position:]
 
 
+def _template_text(script: str, start: int) -> str:
+    """Return the text of a template literal from *start* to its end or its next ``${``."""
+    found = _TEMPLATE_TEXT.match(script, start)
+    if found is None:
+        raise ValueError(f"unterminated template literal: {script[start : start + 40]!r}")
+    return found.group()
+
+
+class _BundledModule(NamedTuple):
+    path: str
+    constant: str  # the JavaScript constant that holds the module's exports
+    exports: list[str]
+    code: str
+
+
 def join_modules(entry: str, modules: Mapping[str, str]) -> str:
     """Bundle the module *entry* with its imports; *modules* maps paths to source code.
 
     Raises ValueError for a missing module or export, an import cycle, or unsupported syntax.
     """
-    constants: dict[str, str] = {}  # by path, the JavaScript constant with the module's exports
-    exports: dict[str, list[str]] = {}
-    parts: list[str] = []
+    bundled: dict[str, _BundledModule] = {}  # by path; each module follows its imports
 
-    def add(path: str, importers: tuple[str, ...]) -> None:
-        """Append the module *path* after its imports. *importers* is the chain that led to it."""
+    def add(path: str, importers: tuple[str, ...]) -> _BundledModule:
+        """Add the module *path* after its imports. *importers* is the chain that led to it."""
+        import_chain = (*importers, path)
         if path in importers:
-            raise ValueError(f"import cycle: {' > '.join((*importers, path))}")
-        if path in constants:
-            return
+            raise ValueError(f"import cycle: {' > '.join(import_chain)}")
+        if path in bundled:
+            return bundled[path]
         if path not in modules:
-            raise ValueError(f"missing module: {' > '.join((*importers, path))}")
+            raise ValueError(f"missing module: {' > '.join(import_chain)}")
         import_code = ""
+        folder = posixpath.dirname(path)
         for import_list, relative_path in _IMPORT.findall(modules[path]):
-            imported_path = posixpath.normpath(
-                posixpath.join(posixpath.dirname(path), relative_path)
-            )
-            add(imported_path, (*importers, path))
-            imported_names = re.findall(r"(\w+)(?: as \w+)?", import_list)
-            if missing := set(imported_names) - set(exports[imported_path]):
-                raise ValueError(
-                    f"{path}: {imported_path} does not export {', '.join(sorted(missing))}"
-                )
-            # ``import { a as b } from "./x.js"`` becomes ``const { a: b } = $module0``.
-            import_code += (
-                f"const {{{import_list.replace(' as ', ': ')}}} = {constants[imported_path]};\n"
-            )
-        body = _IMPORT.sub("", modules[path])
-        constants[path] = f"$module{len(constants)}"
-        exports[path] = _EXPORT.findall(body)
-        body = _EXPORT.sub("", body)
-        if unsupported := _UNSUPPORTED.search(body):
-            raise ValueError(f"{path}: unsupported syntax: {unsupported.group()!r}")
-        # Wrap the module in a function that runs at once and returns the module's exports.
-        parts.append(
-            f"// {path}\nconst {constants[path]} = (() => {{\n{import_code}{body}"
-            f"return {{ {', '.join(exports[path])} }};\n}})();\n"
-        )
+            imported_path = posixpath.normpath(posixpath.join(folder, relative_path))
+            imported = add(imported_path, import_chain)
+            import_code += _translate_import(path, import_list, imported)
+        constant = f"$module{len(bundled)}"
+        bundled[path] = _wrap_module(path, modules[path], constant, import_code)
+        return bundled[path]
 
     add(entry, ())
-    return "".join(parts)
+    return "".join(module.code for module in bundled.values())
+
+
+def _translate_import(importer: str, import_list: str, imported: _BundledModule) -> str:
+    """Turn ``import { a as b } from "./x.js"`` into ``const { a: b } = $module0``."""
+    names = re.findall(r"(\w+)(?: as \w+)?", import_list)
+    if missing := sorted(set(names) - set(imported.exports)):
+        raise ValueError(f"{importer}: {imported.path} does not export {', '.join(missing)}")
+    bindings = import_list.replace(" as ", ": ")
+    return f"const {{{bindings}}} = {imported.constant};\n"
+
+
+def _wrap_module(path: str, source: str, constant: str, import_code: str) -> _BundledModule:
+    """Wrap a module in a function that runs at once and returns the module's exports."""
+    without_imports = _IMPORT.sub("", source)
+    exports = _EXPORT.findall(without_imports)
+    body = _EXPORT.sub("", without_imports)
+    if unsupported := _UNSUPPORTED.search(body):
+        raise ValueError(f"{path}: unsupported syntax: {unsupported.group()!r}")
+    code = (
+        f"// {path}\nconst {constant} = (() => {{\n{import_code}{body}"
+        f"return {{ {', '.join(exports)} }};\n}})();\n"
+    )
+    return _BundledModule(path, constant, exports, code)

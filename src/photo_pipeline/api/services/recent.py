@@ -24,7 +24,7 @@ T = TypeVar("T")
 class _Entry:
     value: Any = None
     error: RetryableError | None = None
-    began: float = float("-inf")  # when its query began
+    began_at: float = float("-inf")  # when its query began
     valid_until: float = 0.0
     lock: asyncio.Lock = field(default_factory=asyncio.Lock)
 
@@ -44,17 +44,8 @@ class RecentResponses:
         """
         entry = self._entry(key)
         async with entry.lock:
-            began_at = self._clock()
-            if began_at >= entry.valid_until:
-                try:
-                    entry.value = await find()
-                    entry.error = None
-                except RetryableError as error:
-                    entry.error = error
-                ended_at = self._clock()
-                factor = 1 if entry.error else TTL_FACTOR
-                ttl_s = max(MIN_TTL_S, factor * (ended_at - began_at))
-                entry.valid_until = ended_at + ttl_s
+            if self._clock() >= entry.valid_until:
+                await self._refresh(entry, find)
             if entry.error:
                 raise entry.error.with_traceback(None)
             value: T = entry.value
@@ -69,12 +60,25 @@ class RecentResponses:
         requested_at = self._clock()
         entry = self._entry(key)
         async with entry.lock:
-            if entry.began < requested_at:
+            if entry.began_at < requested_at:
                 began_at = self._clock()
                 entry.value = await find()
-                entry.began = began_at
+                entry.began_at = began_at
             value: T = entry.value
             return value
+
+    async def _refresh(self, entry: _Entry, find: Callable[[], Awaitable[object]]) -> None:
+        """Store the result or the RetryableError of *find* in *entry*, and set its expiry."""
+        began_at = self._clock()
+        try:
+            entry.value = await find()
+            entry.error = None
+        except RetryableError as error:
+            entry.error = error
+        ended_at = self._clock()
+        factor = 1 if entry.error else TTL_FACTOR
+        ttl_s = max(MIN_TTL_S, factor * (ended_at - began_at))
+        entry.valid_until = ended_at + ttl_s
 
     def _entry(self, key: Hashable) -> _Entry:
         return self._entries.setdefault((current_owner(), key), _Entry())

@@ -141,21 +141,36 @@ def _add_security(described: Json, access: Rule) -> None:
 
 def _response(response: Response, example: Json | None = None) -> Json:
     described: Json = {"description": response.text, "headers": {**response.headers, **_REQUEST_ID}}
-    if response.content is not None:
-        schemas = (
-            {JSON: response.content} if isinstance(response.content, type) else response.content
-        )
-        example_field = {} if example is None else {"example": example}
-        described["content"] = {
-            kind: {"schema": each, **example_field} for kind, each in schemas.items()
-        }
-        if _BYTES in schemas.values():  # generated clients return bytes only for octet-stream
-            described["content"]["application/octet-stream"] = {"schema": _BYTES}
-    return described
+    if response.content is None:
+        return described
+    schemas = {JSON: response.content} if isinstance(response.content, type) else response.content
+    example_field = {} if example is None else {"example": example}
+    content: Json = {}
+    for media_type, schema in schemas.items():
+        content[media_type] = {"schema": schema, **example_field}
+    if _BYTES in schemas.values():  # generated clients return bytes only for octet-stream
+        content["application/octet-stream"] = {"schema": _BYTES}
+    return {**described, "content": content}
 
 
 def _problems(endpoint: Endpoint, *, with_keys: bool) -> Json:
     """Describe the error responses that *endpoint* lists or implies."""
+    implied = _implied_errors(endpoint, with_keys=with_keys)
+    raised = dict.fromkeys([*implied, *endpoint.errors])  # in order, without duplicates
+    problems = [_problem(error.http_status, error.code, error.meaning()) for error in raised]
+    if SWITCHING_PROTOCOLS in endpoint.responses:
+        problems.append(_NO_HANDSHAKE)
+    problems.append(INTERNAL)
+    by_status: defaultdict[int, list[Problem]] = defaultdict(list)
+    for problem in problems:
+        by_status[problem.status].append(problem)
+    return {str(status): _problem_response(status, group) for status, group in by_status.items()}
+
+
+def _implied_errors(
+    endpoint: Endpoint, *, with_keys: bool
+) -> list[type[errors.PhotoPipelineError]]:
+    """Return the errors that follow from the parameters, body and access rule of *endpoint*."""
     needs_scope = bool(endpoint.access.scopes)
     is_websocket = SWITCHING_PROTOCOLS in endpoint.responses
     checks_key = needs_scope or errors.NotAuthenticatedError in endpoint.errors
@@ -173,14 +188,7 @@ def _problems(endpoint: Endpoint, *, with_keys: bool) -> Json:
         # Pages of other origins may not change anything, nor open a WebSocket.
         errors.ForeignOriginError: endpoint.method not in SAFE_METHODS or is_websocket,
     }
-    implied = [error for error, applies in conditions.items() if applies]
-    raised = dict.fromkeys([*implied, *endpoint.errors])  # in order, without duplicates
-    examples = [_problem(error.http_status, error.code, error.meaning()) for error in raised]
-    handshake = [_NO_HANDSHAKE] if is_websocket else []
-    by_status: defaultdict[int, list[Problem]] = defaultdict(list)
-    for each in (*examples, *handshake, INTERNAL):
-        by_status[each.status].append(each)
-    return {str(status): _problem_response(status, each) for status, each in by_status.items()}
+    return [error for error, applies in conditions.items() if applies]
 
 
 def _problem_response(status: int, problems: list[Problem]) -> Json:

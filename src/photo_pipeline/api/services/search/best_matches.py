@@ -206,15 +206,13 @@ class BestMatches:
         if among is None:
             return await self.services.ask_search(request)
         hits: list[Hit] = []
-        start = 0
-        while True:  # send one request even if *among* is empty, so that an outage is reported
+        # Send one request even if *among* is empty, so that an outage is reported.
+        for start in range(0, max(len(among), 1), MAX_AMONG):
             chunk = tuple(among[start : start + MAX_AMONG])
             update = {"request_id": uuid4().hex, "among": chunk}
             response = await self.services.ask_search(request.model_copy(update=update))
             hits = heapq.nlargest(limit, [*hits, *response.hits])
-            start += MAX_AMONG
-            if start >= len(among):
-                return response.model_copy(update={"hits": tuple(hits)})
+        return response.model_copy(update={"hits": tuple(hits)})
 
     async def _ids_to_rank(self) -> list[str] | None:
         """Return the ids of the selected photos, or None to rank the whole library.
@@ -264,28 +262,31 @@ class BestMatches:
             if photo_id != self.request.similar_to
             and (requested_ids is None or photo_id in requested_ids)
         }
-        photos = self.services.stores.photos
-        ids = list(scores)
-        if self._has_terms:
-            selection = replace(self.selection, ids=tuple(ids))
-            selected_ids = {
-                photo_id async for id_batch in photos.ids(selection) for photo_id in id_batch
-            }
-            ids = [photo_id for photo_id in ids if photo_id in selected_ids]
+        ranked_ids = await self._filter_by_terms(list(scores))
         # Read the status documents in order of rank, and only as many as are still needed.
-        matches = list[Match]()
-        while ids and len(matches) < limit:
+        matches: list[Match] = []
+        while ranked_ids and len(matches) < limit:
             count = min(limit - len(matches), MAX_PAGE)
-            id_batch = ids[:count]
-            ids = ids[count:]
-            by_id = {photo.id: photo for photo in await photos.get_all(id_batch)}
-            ranked_photos = (by_id[photo_id] for photo_id in id_batch if photo_id in by_id)
-            matches += [
-                Match(scores[photo.id], photo)
-                for photo in ranked_photos
-                if self._may_show(photo, demeaning=demeaning)
-            ]
+            photos = await self._read_in_order(ranked_ids[:count])
+            shown = [photo for photo in photos if self._may_show(photo, demeaning=demeaning)]
+            matches += [Match(scores[photo.id], photo) for photo in shown]
+            ranked_ids = ranked_ids[count:]
         return matches
+
+    async def _filter_by_terms(self, ids: list[str]) -> list[str]:
+        """Return the *ids* that the search terms select, in the same order."""
+        if not self._has_terms:
+            return ids
+        selection = replace(self.selection, ids=tuple(ids))
+        selected_ids: set[str] = set()
+        async for chunk in self.services.stores.photos.ids(selection):
+            selected_ids.update(chunk)
+        return [photo_id for photo_id in ids if photo_id in selected_ids]
+
+    async def _read_in_order(self, ids: list[str]) -> list[Photo]:
+        """Return the photos that exist, in the order of their *ids*."""
+        by_id = {photo.id: photo for photo in await self.services.stores.photos.get_all(ids)}
+        return [by_id[photo_id] for photo_id in ids if photo_id in by_id]
 
     def _may_show(self, photo: Photo, *, demeaning: bool) -> bool:
         """Return whether *photo* may be listed; *demeaning* says that the search text insults."""
