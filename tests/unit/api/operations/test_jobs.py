@@ -90,6 +90,7 @@ async def test_chosen_photos_count_once_and_only_if_they_exist(
         ({"action": "delete", "photos": {}, "to": "web"}, 400, "to: only for reprocess"),
         ({"action": "reprocess", "photos": {}, "to": "wbe"}, 422, "unknown preset 'wbe'"),
         ({"action": "reprocess", "photos": {}, "from_stage": "frist"}, 422, "unknown stage"),
+        ({"action": "restore", "photos": {"status": "failed"}}, 400, "status: must be deleted"),
     ],
 )
 async def test_a_mistake_is_named(
