@@ -17,7 +17,9 @@ PUBLIC_URL: Final = web.AppKey("public_url", PublicUrl)
 def public_path(request: web.Request) -> str:
     """Return the path of *request* as its client knows it."""
     prefix = request.app.get(PUBLIC_URL, UNKNOWN).path
-    return prefix + request.rel_url.raw_path.removeprefix(prefix)
+    path = request.rel_url.raw_path
+    has_prefix = path == prefix or path.startswith(f"{prefix}/")  # /photos is not below /photo
+    return path if has_prefix else prefix + path
 
 
 class PrefixedRoutes(web.AbstractResource):

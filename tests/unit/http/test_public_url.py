@@ -7,11 +7,12 @@ from urllib.parse import urljoin
 
 import pytest
 from aiohttp import FormData, web
-from aiohttp.test_utils import TestClient, TestServer
+from aiohttp.test_utils import TestClient, TestServer, make_mocked_request
 
 from photo_pipeline.domain.messages import deletion_event, outcome_of_run, verdict_events
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.http.path_prefix import PUBLIC_URL, public_path
 from photo_pipeline.urls.public_url import PublicUrl
 from support.api import PHOTO, Client, api_over
 from support.pipeline import World, make_photo
@@ -172,3 +173,17 @@ async def test_errors_are_the_same_below_the_prefix(client: Client) -> None:
         if status == 405:
             assert results[0] == results[1]
             assert results[0][1]["instance"] == "/photos-api/status/x"
+
+
+@pytest.mark.parametrize(
+    ("received", "expected"),
+    [
+        ("/photos/7/640", "/photo/photos/7/640"),
+        ("/photo/photos/7/640", "/photo/photos/7/640"),
+        ("/photo", "/photo"),
+    ],
+)
+def test_prefix_matches_only_whole_segments(received: str, expected: str) -> None:
+    app = web.Application()
+    app[PUBLIC_URL] = PublicUrl("https://example.org/photo")
+    assert public_path(make_mocked_request("GET", received, app=app)) == expected
