@@ -98,7 +98,9 @@ def _detail(request: web.Request, error: errors.PhotoPipelineError) -> str:
         detail = error.meaning()
     if detail != error.message:  # the client does not get the real message, so log it
         log.info("http.unavailable", code=error.code, error=error.message)
-    return detail
+    # The message may quote a header. aiohttp turns invalid UTF-8 into surrogates, which Pydantic
+    # cannot serialize.
+    return detail.encode(errors="replace").decode()
 
 
 def _explain(request: web.Request, error: web.HTTPException) -> str | None:
