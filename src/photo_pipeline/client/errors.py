@@ -5,7 +5,7 @@ import os
 from collections.abc import Mapping
 from http import HTTPStatus
 from http.client import responses
-from typing import Final
+from typing import Any, Final
 
 import aiohttp
 from aiohttp import hdrs
@@ -66,6 +66,10 @@ class RefusedError(PermanentError):
         super().__init__(message)
         self.problem_code = problem_code
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Support pickle, which would otherwise call the class with only the message."""
+        return type(self), (self.problem_code, str(self)), vars(self)
+
 
 class BusyError(RefusedError):
     """The service asks the client to retry; ``retry_after_s`` is the delay, if it gave one."""
@@ -76,6 +80,10 @@ class BusyError(RefusedError):
     def __init__(self, problem_code: str, message: str, retry_after_s: float | None) -> None:
         super().__init__(problem_code, message)
         self.retry_after_s = retry_after_s
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Support pickle, like RefusedError."""
+        return type(self), (self.problem_code, str(self), self.retry_after_s), vars(self)
 
 
 def refusal(
