@@ -205,14 +205,14 @@ class BestMatches:
         request = self.request.model_copy(update={"after": after, "limit": limit})
         if among is None:
             return await self.services.ask_search(request)
-        hits: list[Hit] = []
+        responses: list[SearchResponse] = []
         # Send one request even if *among* is empty, so that an outage is reported.
         for start in range(0, max(len(among), 1), MAX_AMONG):
             chunk = tuple(among[start : start + MAX_AMONG])
             update = {"request_id": uuid4().hex, "among": chunk}
-            response = await self.services.ask_search(request.model_copy(update=update))
-            hits = heapq.nlargest(limit, [*hits, *response.hits])
-        return response.model_copy(update={"hits": tuple(hits)})
+            responses.append(await self.services.ask_search(request.model_copy(update=update)))
+        hits = heapq.nlargest(limit, (hit for response in responses for hit in response.hits))
+        return responses[-1].model_copy(update={"hits": tuple(hits)})
 
     async def _ids_to_rank(self) -> list[str] | None:
         """Return the ids of the selected photos, or None to rank the whole library.
