@@ -42,7 +42,7 @@ async def bypass_lookups(request: web.Request, handler: Handler) -> web.StreamRe
         try:
             return await handler(request)
         except StoreUnavailableError:
-            # The primary can fail between the check and the lookup.
+            # The primary can fail after the check. Then start again, as if the check had failed.
             if await served.has_primary():
                 raise
     if rule.scopes:  # the endpoint is not public
