@@ -132,15 +132,11 @@ async def upload(
         failure = _Failure(Ending.UNREADABLE, "invalid_entry", source.problem)
         return _failed(source.display_location, failure, report)
     wants_new_photo = options.key_salt or deleted_id
-    if options.journal and not wants_new_photo:
-        try:
-            photo_id = await asyncio.to_thread(options.journal.photo_id, source)
-        except OSError as error:
-            # Do not record this failure: its line would replace the line with the file's photo.
-            return _failed(source.display_location, _explain(error), report)
-        if photo_id is not None:
-            return Uploaded(photo_id, "", repeated=True)
     try:
+        if options.journal and not wants_new_photo:
+            photo_id = await asyncio.to_thread(options.journal.photo_id, source)
+            if photo_id is not None:
+                return Uploaded(photo_id, "", repeated=True)
         async with fetcher.fetched(source, report) as file:
             return await _upload_file(service, source, file, options, report, deleted_id)
     except JournalError:
@@ -149,8 +145,18 @@ async def upload(
         result = _failed(source.display_location, _explain(error), report)
         is_outage = isinstance(error, (BusyError, UnreachableError))
     if options.journal and result.error and not is_outage:
-        options.journal.add_failure(source, result.error)
+        # A failure's line replaces the line with the photo's id. Record it only if that id is
+        # obsolete: the photo no longer exists, or the service has refused the changed file.
+        is_changed_file = result.status is Ending.REFUSED and not options.key_salt
+        if deleted_id or is_changed_file or not _has_photo(options.journal, source):
+            options.journal.add_failure(source, result.error)
     return result
+
+
+def _has_photo(journal: Journal, source: Source) -> bool:
+    """Return whether *journal* has a photo id for *source*, without reading the source's file."""
+    record = journal.records.get(source.name) or {}
+    return bool(record.get("id"))
 
 
 class _Failure(NamedTuple):

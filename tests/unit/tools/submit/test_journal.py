@@ -270,13 +270,29 @@ async def test_truncated_line_is_removed(tmp_path: Path, whole_lines: int, rest:
     assert sorted(str(line["id"]) for line in lines_of(journal)) == [*fake.names]
 
 
-async def test_temporarily_missing_file_keeps_its_photo(tmp_path: Path) -> None:
+@pytest.mark.parametrize("again", [False, True])
+async def test_refusal_replaces_only_the_id_of_a_changed_file(tmp_path: Path, again: bool) -> None:
+    (file,), journal = files_in(tmp_path, "a.jpg"), tmp_path / "import.jsonl"
+    async with serving(Fake()) as fake:
+        assert await submit([file], url=fake.url, journal=journal) == 0
+        (photo_id,) = fake.names
+        if not again:
+            file.write_bytes(b"changed")
+        fake.refusals["a.jpg"] = [problem(415, "unsupported_format")]
+        assert await submit([file], url=fake.url, journal=journal, again=again) == 1
+    assert lines_of(journal)[-1]["id"] == (photo_id if again else None)
+
+
+@pytest.mark.parametrize("again", [False, True])
+async def test_temporarily_missing_file_keeps_its_photo(tmp_path: Path, again: bool) -> None:
     (file,), journal = files_in(tmp_path, "a.jpg"), tmp_path / "import.jsonl"
     async with serving(Fake()) as fake:
         assert await submit([file], url=fake.url, journal=journal) == 0
         (photo_id,) = fake.names
         moved = file.rename(tmp_path / "moved")
-        await submit([file, *files_in(tmp_path, "b.jpg")], url=fake.url, journal=journal)
+        await submit(
+            [file, *files_in(tmp_path, "b.jpg")], url=fake.url, journal=journal, again=again
+        )
         latest = {line["source"]: line["id"] for line in lines_of(journal)}
         assert latest[str(file)] == photo_id
         moved.rename(file)
