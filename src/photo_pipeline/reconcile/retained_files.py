@@ -5,6 +5,8 @@ file that a photo had before its picture was replaced.
 """
 
 import asyncio
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Final
 
 import structlog
@@ -36,15 +38,10 @@ async def empty_expired(stores: Stores, blobs: Blobs, stop: asyncio.Event) -> in
             continue
         if photo.trash is None or photo.trash.until > now:
             continue  # it was restored meanwhile, and perhaps deleted again
-        try:
+        with _skip_if_undeletable(photo, files="trash"):
             if photo.preservation:
                 await _resume_erasure(photo, stores)
             await empty_trash(photo, photos, blobs)
-        except (StorageDownError, WrongStorageError):
-            raise
-        except BlobUnavailableError as error:  # one undeletable file must not block the others
-            log.warning("reconcile.not_erased", photo_id=photo.id, error=error.message)
-        else:
             emptied += 1
     return emptied
 
@@ -71,12 +68,18 @@ async def remove_archived(photos: Photos, blobs: Blobs, stop: asyncio.Event) -> 
         photo = await find_readable(photos, photo_id)
         if photo is None:
             continue
-        try:
+        with _skip_if_undeletable(photo, files="former_originals"):
             await remove_former_originals(photo, photos, blobs)
-        except (StorageDownError, WrongStorageError):
-            raise
-        except BlobUnavailableError as error:  # one undeletable file must not block the others
-            log.warning("reconcile.not_erased", photo_id=photo.id, error=error.message)
-        else:
             cleaned += 1
     return cleaned
+
+
+@contextmanager
+def _skip_if_undeletable(photo: Photo, *, files: str) -> Iterator[None]:
+    """Log and suppress a failure to delete the *files* of *photo*, unless all storage fails."""
+    try:
+        yield
+    except (StorageDownError, WrongStorageError):
+        raise
+    except BlobUnavailableError as error:  # one undeletable file must not block the others
+        log.warning("reconcile.not_erased", photo_id=photo.id, files=files, error=error.message)

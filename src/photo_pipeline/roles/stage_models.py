@@ -12,6 +12,7 @@ from photo_pipeline.detectors.inference.ocr_files import ocr_model_problem
 from photo_pipeline.detectors.inference.problems import ModelProblem
 from photo_pipeline.detectors.models import (
     HUB_FACE_MODEL,
+    PROBLEMS,
     can_find_faces,
     face_model_sha256,
     missing,
@@ -53,12 +54,11 @@ class StageModels:
         incomplete_stages = {
             name for name in stages if _needs_download(name, self._problems_by_stage[name])
         }
-        stages_to_pause = incomplete_stages - {RESIZE}  # resize can run without its model
         self._startup_downloads = _select_downloads(_required_models(stages, incomplete_stages))
         self._ocr_downloads = _select_downloads(ocr_models()) if DETECT in stages else []
         self._pools_to_renew = stages.keys() & {*incomplete_stages, DETECT}
         if any(model not in reported_failures for model in self._startup_downloads):
-            pauses.downloading = frozenset(stages_to_pause)
+            pauses.downloading = _stages_to_pause(incomplete_stages)
         pauses.awaits_ocr_model = bool(self._ocr_downloads)
         face_model_sha256()  # caches the model that the sandbox will load, for recipe hashes
 
@@ -75,7 +75,7 @@ class StageModels:
         if self._ocr_failed:
             reasons[TEXT] = f"{ModelProblem.NOT_DOWNLOADED.with_remedy} --ocr"
         if reasons:
-            listed = ", ".join(f"{part} ({why})" for part, why in reasons.items())
+            listed = ", ".join(f"{_describe(part)} ({why})" for part, why in reasons.items())
             raise DetectionUnavailableError(f"no model for {listed}")
 
     async def download(self, executor: Sandbox) -> None:
@@ -112,10 +112,19 @@ class StageModels:
         await keep_downloading(self._ocr_downloads, use_model)
 
 
+def _describe(part: str) -> str:
+    """Return how a message names *part*: a detector's name, or a model's ``needed_for``."""
+    return f"the detector {part!r}" if part in {*PROBLEMS, TEXT} else part
+
+
+def _stages_to_pause(incomplete_stages: Collection[str]) -> frozenset[str]:
+    return frozenset(incomplete_stages) - {RESIZE}  # resize can run without its model
+
+
 def _required_models(stages: Collection[str], incomplete_stages: Collection[str]) -> list[HubModel]:
     """Return the models that *stages* need at startup, without duplicates."""
     models: list[HubModel] = []
-    if any(name != RESIZE for name in incomplete_stages):
+    if _stages_to_pause(incomplete_stages):
         models += detector_models()
     if RESIZE in incomplete_stages:
         models.append(HUB_FACE_MODEL)

@@ -96,7 +96,7 @@ def resize(
     expected: dict[str, Expected] = {}
     for plan in sorted(source.plans, key=lambda plan: plan.longest_side, reverse=True):
         name = plan.rendition.name
-        is_animated = _keeps_all_frames(source.data, plan)
+        is_animated = _keeps_all_frames(source, plan)
         notes.extend(_limit_notes(source, plan, is_animated=is_animated))
         first_frame = None
         if is_animated:
@@ -137,7 +137,7 @@ def check(
         if data is None:
             continue
         first_frame = None
-        if _keeps_all_frames(source.data, plan):
+        if _keeps_all_frames(source, plan):
             first_frame = source.frames(plan).images[0]
         expected[plan.rendition.name] = source.expected(data, plan, first_frame)
     return receipts(expected)
@@ -185,6 +185,7 @@ class _Source:
     reference: Reference
     framing: Framing
     may_be_scaled: bool  # the source of an on-demand size may be a scaled picture already
+    frame_count: int  # 1 unless a rendition asks for all frames
     plans: Sequence[Framed]
 
     def expected(self, data: bytes, plan: Framed, first_frame: Image.Image | None) -> Expected:
@@ -229,6 +230,7 @@ def _read(
         plans = [
             replace(plan, region=without_cutting(box, plan.region, must_show)) for plan in plans
         ]
+    wants_animation = any(plan.rendition.animation == "all" for plan in plans)
     return _Source(
         data=original,
         edit=parameters.edit,
@@ -241,6 +243,7 @@ def _read(
         reference=Reference(opened.image),
         framing=framing,
         may_be_scaled=parameters.size_of is not None,
+        frame_count=animation.frame_count(original) if wants_animation else 1,
         plans=plans,
     )
 
@@ -358,14 +361,14 @@ def _open(original: bytes, displayed: tuple[int, int], parameters: ResizeParamet
     return decode(ceil(largest.longest_side))
 
 
-def _wants_all_frames(original: bytes, plan: Framed) -> bool:
-    """Return whether *original* is an animation, and the preset asks for all its frames."""
-    return plan.rendition.animation == "all" and animation.frame_count(original) != 1
+def _wants_all_frames(source: _Source, plan: Framed) -> bool:
+    """Return whether the original is an animation, and the preset asks for all its frames."""
+    return plan.rendition.animation == "all" and source.frame_count != 1
 
 
-def _keeps_all_frames(original: bytes, plan: Framed) -> bool:
+def _keeps_all_frames(source: _Source, plan: Framed) -> bool:
     """Return whether the rendition is animated, for which its frames must fit into memory."""
-    return _wants_all_frames(original, plan) and animation.holdable(original, plan.size)
+    return _wants_all_frames(source, plan) and animation.holdable(source.data, plan.size)
 
 
 def _limit_notes(source: _Source, plan: Framed, *, is_animated: bool) -> list[Note]:
@@ -376,7 +379,7 @@ def _limit_notes(source: _Source, plan: Framed, *, is_animated: bool) -> list[No
         width, height = plan.size
         limit = f"{width} x {height} pixels, the most that its format can hold"
         notes.append(Note("size_limited", f"{name} has {limit}"))
-    if not is_animated and _wants_all_frames(source.data, plan):
+    if not is_animated and _wants_all_frames(source, plan):
         message = f"{name} shows only the first frame: the animation is too large"
         notes.append(Note("animation_reduced", message))
     return notes

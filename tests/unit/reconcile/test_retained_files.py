@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator
 from unittest.mock import AsyncMock, Mock
 
 import pytest
+from structlog.testing import capture_logs
 
 from photo_pipeline.errors import BlobUnavailableError, StorageDownError
 from photo_pipeline.reconcile import retained_files
@@ -31,7 +32,10 @@ def photos(monkeypatch: pytest.MonkeyPatch) -> AsyncMock:
 async def test_undeletable_original_does_not_block_the_others(photos: AsyncMock) -> None:
     blobs = AsyncMock()
     blobs.delete.side_effect = [BlobUnavailableError("permission denied"), None]
-    assert await retained_files.remove_archived(photos, blobs, asyncio.Event()) == 1
+    with capture_logs() as logs:
+        assert await retained_files.remove_archived(photos, blobs, asyncio.Event()) == 1
+    (warning,) = (line for line in logs if line["event"] == "reconcile.not_erased")
+    assert (warning["photo_id"], warning["files"]) == ("a", "former_originals")
     photos.retention.forget_former_original.assert_awaited_once_with("b", "b.jpg")
 
 

@@ -50,14 +50,12 @@ class HubModel:
 
     def path(self) -> Path:
         """Return the path of the verified, converted file, or raise ModelUnavailableError."""
-        _require_runtime()
         if path := self._find_converted():
             return path
         raise self._unusable_error()
 
     def read(self) -> bytes:
         """Return the converted model, or raise ModelUnavailableError."""
-        _require_runtime()
         if path := self._find_converted():
             return path.read_bytes()
         if original := self._read_original():
@@ -66,7 +64,6 @@ class HubModel:
 
     def verify(self) -> None:
         """Raise what ``read`` would raise, without converting anything."""
-        _require_runtime()
         if not self._find_converted() and not self._read_original():
             raise self._unusable_error()
 
@@ -85,6 +82,9 @@ class HubModel:
         model_folder.store(self.stored_name, self.convert(memoryview(data)))
 
     def _find_converted(self) -> Path | None:
+        """Return the intact converted file, or None. Raises ModelFileError without onnxruntime."""
+        if problem := missing_runtime():
+            raise ModelFileError(problem)
         return model_folder.find_stored(self.stored_name, self.stored_sha256)
 
     def _read_original(self) -> bytes | None:
@@ -93,8 +93,3 @@ class HubModel:
     def _unusable_error(self) -> ModelFileError:
         """Return why no intact file was found: either it is missing, or its hash is wrong."""
         return ModelFileError(self.problem() or ModelProblem.OTHER_HASH)
-
-
-def _require_runtime() -> None:
-    if problem := missing_runtime():
-        raise ModelFileError(problem)

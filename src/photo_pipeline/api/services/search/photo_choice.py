@@ -65,7 +65,10 @@ def choose_trashed(terms: Terms, services: Services) -> tuple[Terms, AsyncIterat
             if not find_word(name, _TRASH_TERMS):
                 raise _invalid(f"{name}: the trash has only the terms {', '.join(_TRASH_TERMS)}")
         shown_terms = terms
-        selection = _selection(terms, services, restoring=True)
+        query, selection = _parse_terms(terms, services)
+        if query.status and PhotoStatus.DELETED not in query.statuses():
+            # Ignoring the term would restore the whole trash.
+            raise _invalid("status: must be deleted or left out")
     trashed = replace(selection, statuses=(PhotoStatus.DELETED,), restorable_after=utc_now())
     return shown_terms, services.stores.photos.ids(trashed)
 
@@ -96,9 +99,17 @@ def _chosen_ids(terms: Terms) -> list[str]:
     return list(dict.fromkeys(clean(each).lower() for each in ids))
 
 
-def _selection(
-    terms: Terms, services: Services, *, deleting: bool = False, restoring: bool = False
-) -> Selection:
+def _selection(terms: Terms, services: Services, *, deleting: bool = False) -> Selection:
+    """Return the selection of *terms*, without deleted photos."""
+    query, selection = _parse_terms(terms, services, deleting=deleting)
+    statuses = tuple(each for each in selection.statuses if each is not PhotoStatus.DELETED)
+    return replace(selection, statuses=statuses, folders=query.folder)
+
+
+def _parse_terms(
+    terms: Terms, services: Services, *, deleting: bool = False
+) -> tuple[PhotoTerms, Selection]:
+    """Return the query in *terms* and its filters, or raise InvalidRequestError."""
     if any(find_word(name, ["about"]) for name in terms):
         raise _invalid(f"about: best matches are not exact; list them, and send their {_IDS}")
     try:
@@ -109,11 +120,7 @@ def _selection(
     except InvalidRequestError as error:
         raise _invalid(error.message) from None
     _refuse_risky_terms(query, deleting=deleting)
-    if restoring and query.status and PhotoStatus.DELETED not in query.statuses():
-        # Ignoring the term would restore the whole trash.
-        raise _invalid("status: must be deleted or left out")
-    statuses = tuple(each for each in selection.statuses if each is not PhotoStatus.DELETED)
-    return replace(selection, statuses=statuses, folders=query.folder)
+    return query, selection
 
 
 def _refuse_risky_terms(query: PhotoTerms, *, deleting: bool) -> None:
