@@ -23,7 +23,7 @@ from photo_pipeline.errors import BrokerUnavailableError, ConsumerStuckError
 log = structlog.get_logger()
 
 CHECK_INTERVAL_S: Final = 5.0  # a check is cheap for RabbitMQ, even from 200 processes
-OBSERVATIONS: Final = 3
+MIN_OBSERVATIONS: Final = 3
 """A fault must show in this many observations in a row. A single observation may happen while a
 delivery is in transit, or while a restarted RabbitMQ elects a leader."""
 
@@ -58,14 +58,14 @@ class Observation:
 
 def diagnosis(observations: Sequence[Observation]) -> str | None:
     """Return the fault that the latest observations have in common, or None."""
-    recent = observations[-OBSERVATIONS:]
-    if len(recent) < OBSERVATIONS:
+    recent = observations[-MIN_OBSERVATIONS:]
+    if len(recent) < MIN_OBSERVATIONS:
         return None
     counts = [each.counted for each in recent if each.counted is not None]
     if not counts:
         return "RabbitMQ does not respond on this channel"
     has_received = recent[0].own.arrived != recent[-1].own.arrived
-    if len(counts) < OBSERVATIONS or has_received:
+    if len(counts) < MIN_OBSERVATIONS or has_received:
         return None
     has_messages = all(count.ready for count in counts)
     has_room = all(each.own.free for each in recent)
@@ -80,7 +80,7 @@ class Watchdog:
     def __init__(self, link: Link, state: Callable[[], ConsumerState | None]) -> None:
         self._link = link
         self._state = state
-        self._observations: deque[Observation] = deque(maxlen=OBSERVATIONS)
+        self._observations: deque[Observation] = deque(maxlen=MIN_OBSERVATIONS)
         self._rebuilds = 0
         self._arrived = 0
         self._last_busy_at = 0.0

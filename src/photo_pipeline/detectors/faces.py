@@ -38,25 +38,27 @@ STRIDES: Final = (8, 16, 32)
 """The cell size of each grid, in pixels. The sides of the input are multiples of the largest."""
 LANDMARKS: Final = ("left_eye", "right_eye", "nose", "mouth_left", "mouth_right")
 """Left and right as seen in the picture."""
-OVERLAP: Final = 0.4  # Boxes whose intersection over union is larger belong to one face.
-SAME: Final = 0.6
+MAX_OVERLAP: Final = 0.4  # Boxes with a larger intersection over union belong to one face.
 MIN_SUPPORT: Final = 0.1
 """Silhouettes, such as blurred heads, resemble a face at one scale only. So a large face in a
-downscaled copy counts only if a box at another scale supports it. That box must overlap the face by
-more than SAME, and the network's output for it must be at least MIN_SUPPORT."""
+downscaled copy counts only if a box at another scale supports it. The network's output for that box
+must be at least MIN_SUPPORT."""
+MIN_SUPPORT_OVERLAP: Final = 0.6  # A supporting box overlaps the face by more than this.
 ZOOM: Final = 1.2
 """The picture is fitted into ``Effort.longest``, and then enlarged by this factor. In tests, the
 network then found a fifth more faces, without more false positives."""
-SMALLEST, LARGEST = 24, 80
+LARGE_FACE_PX: Final = 80  # A box with at least this side is large.
+FLOOR_START_PX: Final = 24
 MAX_FLOOR: Final = 0.574
 """The network overrates large boxes, including the heads of dogs. So a floor is subtracted from its
-output: 0 for a box with a side of SMALLEST pixels, rising to MAX_FLOOR at LARGEST pixels."""
+output: 0 for a box with a side of FLOOR_START_PX, rising to MAX_FLOOR at LARGE_FACE_PX."""
 SMALLEST_PICTURE: Final = 64  # The picture is halved until its shorter side has fewer pixels.
-STEEPNESS, MIDDLE = 18.0, 0.338
+SIGMOID_STEEPNESS: Final = 18.0
+SIGMOID_MIDPOINT: Final = 0.338
 """The sigmoid that maps the network's output to a score. Presets rely on its calibration: 0.9 is
 certainly a face, and 0.6 is likely enough to blur."""
 DOUBTFUL_SCORE: Final = 0.9  # The lowest score of a doubtful face, without the floor.
-LONG: Final = 2.5  # A picture with a larger aspect ratio is searched in pieces.
+MAX_UNSPLIT_ASPECT_RATIO: Final = 2.5  # A longer picture is searched in pieces.
 MAX_PIECES: Final = 60
 
 
@@ -64,8 +66,9 @@ class Effort(NamedTuple):
     """How thoroughly to search.
 
     ``longest`` is the picture's longest side in pixels, and the cost grows with its square. The
-    search keeps at most ``candidates`` boxes per scale, and returns at most ``faces``. With
-    ``in_doubt``, it also returns doubtful large faces, which may be the heads of dogs.
+    search keeps at most ``candidates`` boxes per scale, and returns at most ``faces``.
+    ``in_doubt`` means "if in doubt, count it as a face": no floor is subtracted (see MAX_FLOOR), so
+    the search also returns doubtful large faces, which may be the heads of dogs.
     """
 
     longest: int
@@ -143,7 +146,7 @@ def _faces(
         by_piece.append(Candidates(boxes + np.tile(corner, 2), scores, points + corner))
     boxes, scores, points = _concatenate(by_piece)
     faces: list[Facts] = []
-    for i in non_max_suppression(boxes, scores, OVERLAP, most=effort.faces):
+    for i in non_max_suppression(boxes, scores, MAX_OVERLAP, most=effort.faces):
         fractions = np.clip(points[i] / whole_size, 0, 1)
         landmarks = {
             name: [round(float(value), FRACTION_DIGITS) for value in point]
@@ -163,7 +166,7 @@ def split(size: tuple[int, int]) -> list[tuple[int, int, int, int]]:
     """
     width, height = size
     shorter, longer = sorted(size)
-    if longer <= LONG * shorter:
+    if longer <= MAX_UNSPLIT_ASPECT_RATIO * shorter:
         return [(0, 0, *size)]
     length = max(2 * shorter, 2 * longer // MAX_PIECES)
     max_step = 0.75 * length
@@ -194,13 +197,12 @@ def _select(levels: list[_Level], min_score: float, effort: Effort) -> Candidate
     by_level = []
     for index, level in enumerate(levels):
         boxes, outputs, points = level.proposals
-        floor = (
-            0 if effort.in_doubt else np.interp(level.sides, (SMALLEST, LARGEST), (0, MAX_FLOOR))
-        )
-        scores = _scores(((outputs - floor) / (1 - floor)).astype(np.float32))
+        floor = 0 if effort.in_doubt else _floors(level.sides)
+        above_floor = (outputs - floor) / (1 - floor)  # the range from floor to 1 becomes 0 to 1
+        scores = _scores(above_floor.astype(np.float32))
         likely_rows = np.flatnonzero(scores >= min_score)
         kept = non_max_suppression(
-            boxes[likely_rows], scores[likely_rows], OVERLAP, most=effort.candidates
+            boxes[likely_rows], scores[likely_rows], MAX_OVERLAP, most=effort.candidates
         )
         rows = likely_rows[kept]
         if index > 0:  # a downscaled copy
@@ -210,22 +212,27 @@ def _select(levels: list[_Level], min_score: float, effort: Effort) -> Candidate
     return _concatenate(by_level)
 
 
+def _floors(sides: Array) -> NDArray[np.float64]:
+    """Return what to subtract from the network's output for boxes with these *sides*."""
+    return np.interp(sides, (FLOOR_START_PX, LARGE_FACE_PX), (0, MAX_FLOOR))
+
+
 def _drop_unsupported(
     rows: NDArray[np.intp], level: _Level, other_levels: list[_Level]
 ) -> NDArray[np.intp]:
     """Return *rows* of *level* without the large boxes that no other level supports."""
     supporting_boxes = np.concatenate([_supporting_boxes(other) for other in other_levels])
-    large_rows = rows[level.sides[rows] >= LARGEST]
+    large_rows = rows[level.sides[rows] >= LARGE_FACE_PX]
     large_boxes = level.proposals.boxes[large_rows]
-    is_face = level.sides < LARGEST
-    is_face[large_rows] = (overlaps(large_boxes, supporting_boxes) > SAME).any(1)
-    return rows[is_face[rows]]
+    is_supported = (overlaps(large_boxes, supporting_boxes) > MIN_SUPPORT_OVERLAP).any(1)
+    unsupported_rows = large_rows[~is_supported]
+    return rows[~np.isin(rows, unsupported_rows)]
 
 
 def _supporting_boxes(level: _Level) -> Boxes:
     """Return the boxes of *level* that can confirm a large face: see MIN_SUPPORT."""
     is_likely = level.proposals.scores >= MIN_SUPPORT
-    is_large_enough = level.sides >= SAME * LARGEST
+    is_large_enough = level.sides >= MIN_SUPPORT_OVERLAP * LARGE_FACE_PX
     return level.proposals.boxes[is_likely & is_large_enough]
 
 
@@ -235,7 +242,7 @@ def _concatenate(groups: list[Candidates]) -> Candidates:
 
 
 def _scores(outputs: Array) -> Array:
-    scores: Array = 1 / (1 + np.exp(STEEPNESS * (MIDDLE - outputs)))
+    scores: Array = 1 / (1 + np.exp(SIGMOID_STEEPNESS * (SIGMOID_MIDPOINT - outputs)))
     return scores
 
 

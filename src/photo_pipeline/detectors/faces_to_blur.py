@@ -13,7 +13,7 @@ import numpy as np
 from PIL import Image
 
 from photo_pipeline.detectors.detector import Detector, Facts, Thresholds
-from photo_pipeline.detectors.faces import FACES, OVERLAP, Effort, detect, split
+from photo_pipeline.detectors.faces import FACES, MAX_OVERLAP, Effort, detect, split
 from photo_pipeline.detectors.inference.bounding_boxes import non_max_suppression
 from photo_pipeline.detectors.inference.session import Session
 from photo_pipeline.detectors.registry import run_detectors
@@ -21,6 +21,9 @@ from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.stage import Box
 from photo_pipeline.errors import BlurUnavailableError
 from photo_pipeline.imaging.scale import larger
+from photo_pipeline.moved_names import forward_moved_names
+
+forward_moved_names(__name__)
 
 ENLARGED_TO: Final = 1024
 """Longest side in pixels to which small pictures, and pieces of long ones, are enlarged. In a
@@ -34,7 +37,7 @@ TURNS: Final = (Image.Transpose.ROTATE_90, Image.Transpose.ROTATE_180, Image.Tra
 """Copies with these rotations are searched too, with the default effort, for people who lie down or
 are upside down. Each search finds faces that are tilted by up to about 45 degrees."""
 
-CROWN: Final = 0.25
+HAIR_MARGIN: Final = 0.25
 """The blur covers hair by reaching above a face's box, but the hair of a rotated face is elsewhere.
 So the box of a rotated face is extended beyond the forehead by this share of its height."""
 
@@ -80,7 +83,7 @@ def edited_faces(faces: Sequence[Box], edit: PhotoEdit) -> tuple[Box, ...]:
     """Return where *faces* of the original are after *edit*; boxes may reach beyond the picture."""
     boxes = []
     for left, top, width, height in faces:
-        crown = CROWN * height if edit.rotate else 0
+        crown = HAIR_MARGIN * height if edit.rotate else 0
         x1, y1 = edit.to_edited((left, top - crown))
         x2, y2 = edit.to_edited((left + width, top + height))
         x1, x2 = sorted((x1, x2))  # an edit may swap corners
@@ -129,14 +132,14 @@ def _detect_all_rotations(network: Session, picture: Image.Image, thresholds: Th
     boxes[:, 2:] += boxes[:, :2]  # width and height become right and bottom
     ranks = np.array([face["score"] for face in faces], np.float32)
     ranks[:default_count] += 1  # scores are at most 1, so these faces now rank first
-    best_rows = non_max_suppression(boxes, ranks, OVERLAP, most=THOROUGH.faces)
+    best_rows = non_max_suppression(boxes, ranks, MAX_OVERLAP, most=THOROUGH.faces)
     return {"faces": [{name: faces[i][name] for name in ("box", "score")} for i in best_rows]}
 
 
 def _rotate_back(box: Box, turn: Image.Transpose) -> Box:
-    """Map *box* from a rotated picture back to the upright picture, and extend it by CROWN."""
+    """Map *box* from a rotated picture back to the upright picture, and add HAIR_MARGIN."""
     left, forehead, width, height = box
-    top = max(0, forehead - CROWN * height)
+    top = max(0, forehead - HAIR_MARGIN * height)
     height += forehead - top
     match turn:
         case Image.Transpose.ROTATE_90:

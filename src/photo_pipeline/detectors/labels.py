@@ -20,7 +20,7 @@ from photo_pipeline.imaging.scale import BICUBIC, shrink
 
 MAX_LABELS: Final = 5
 CENTRE_CROP: Final = 0.875  # Share of the shorter side that is used, as in training.
-CONFIDENT: Final = 0.5
+MIN_CONFIDENT_SCORE: Final = 0.5
 """If no label or group reaches this score, labels must also be found in a mirrored, wider crop.
 Things for which ImageNet has no class often resemble some class in one view only."""
 MEAN: Final = np.array([123.675, 116.28, 103.53], np.float32)  # red, green, blue of ImageNet
@@ -57,7 +57,7 @@ def detect(session: Session, picture: Image.Image, thresholds: Thresholds) -> Fa
     scores = _classify(session, picture, CENTRE_CROP)
     best_score = scores.max()
     has_label = best_score >= thresholds["label"]
-    if has_label and max(best_score, *_groups(scores).values()) < CONFIDENT:
+    if has_label and max(best_score, *_groups(scores).values()) < MIN_CONFIDENT_SCORE:
         mirrored_scores = _classify(session, ImageOps.mirror(picture), share=1)
         scores = np.minimum(scores, mirrored_scores)
     rounding_margin = 10**-SCORE_DIGITS  # a slightly lower score may round up to the threshold

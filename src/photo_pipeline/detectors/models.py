@@ -240,6 +240,8 @@ _CHECK_BY_DETECTOR: Final[Mapping[str, Callable[[], ModelProblem | None]]] = {
 }
 """For each built-in detector, the function that returns its ModelProblem, or None."""
 
+BUILT_IN_DETECTORS: Final = frozenset(_CHECK_BY_DETECTOR)  # their names
+
 PROBLEMS: Final[Mapping[str, Callable[[], str | None]]] = {
     **_CHECK_BY_DETECTOR,
     "faces": FACE_MODEL.problem,
@@ -263,7 +265,7 @@ def can_find_faces() -> bool:
     return face_model_sha256() is not None
 
 
-def problems(detectors: Collection[str | None] = _CHECK_BY_DETECTOR) -> dict[str, ModelProblem]:
+def problems(detectors: Collection[str | None] = BUILT_IN_DETECTORS) -> dict[str, ModelProblem]:
     """Return why the built-in detectors among *detectors* cannot run, by name."""
     results = {name: check() for name, check in _CHECK_BY_DETECTOR.items() if name in detectors}
     return {name: problem for name, problem in results.items() if problem}

@@ -21,7 +21,7 @@ from photo_pipeline.detectors.models import object_model_problem
 
 DEFAULT_SIDE: Final = 640  # Side of the input in pixels, for a model that takes any size.
 MAX_OBJECTS: Final = 100  # A status document has room for this many.
-OVERLAP: Final = 0.5  # Boxes of a class that overlap by more are one object, as usual for COCO.
+MAX_OVERLAP: Final = 0.5  # Boxes of a class that overlap by more are one object, as usual for COCO.
 CHANNELS: Final = 3
 FLOAT32_TENSOR: Final = "tensor(float)"
 
@@ -61,7 +61,7 @@ def detect(model: YoloModel, picture: Image.Image, thresholds: Thresholds) -> Fa
                 "score": round(float(scores[i]), SCORE_DIGITS),
                 "box": as_fractions(unpadded_boxes[i], (width, height)),
             }
-            for i in non_max_suppression(shifted_boxes, scores, OVERLAP, most=MAX_OBJECTS)
+            for i in non_max_suppression(shifted_boxes, scores, MAX_OVERLAP, most=MAX_OBJECTS)
         ]
     }
 

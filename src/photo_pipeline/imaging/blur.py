@@ -7,15 +7,18 @@ from typing import Final
 from PIL import Image, ImageChops, ImageDraw, ImageFilter
 
 from photo_pipeline.domain.stage import Box
+from photo_pipeline.moved_names import forward_moved_names
+
+forward_moved_names(__name__)
 
 BOX: Final = Image.Resampling.BOX
 BILINEAR: Final = Image.Resampling.BILINEAR
 
-BESIDE: Final = 0.45
+MARGIN_BESIDE: Final = 0.45
 """The ellipse's margin on each side of the face, as a share of its width, for ears and hair."""
-ABOVE: Final = 0.5
+MARGIN_ABOVE: Final = 0.5
 """The margin above, as a share of the face's height: the detector's box begins at the forehead."""
-BELOW: Final = 0.3
+MARGIN_BELOW: Final = 0.3
 """The margin below the face, for the chin and some neck. All three margins must be at least 0.21,
 or the ellipse would not contain the corners of the box."""
 CELLS: Final = 2
@@ -24,12 +27,12 @@ fine mosaic would let a trained network recognise the person, even if people can
 Shokri and Shmatikov, "Defeating image obfuscation with deep learning" (2016); Hill, Zhou, Saul and
 Shacham, "On the (in)effectiveness of mosaicing and blurring as tools for document redaction"
 (2016)."""
-GRID: Final = 32
+BLEND_SIDE_PX: Final = 32
 """Side in pixels of the small picture in which the face is blended with its surroundings."""
-FADE: Final = 1.0
+FADE_RADIUS_PX: Final = 1.0
 """Blur radius of the ellipse's edge, in pixels of that small picture. With a larger radius or more
 CELLS, detectors still find a face in some blurred heads."""
-KNOWN: Final = 64  # An averaged colour with less alpha than this is too imprecise to use.
+MIN_MEAN_ALPHA: Final = 64  # An averaged colour with less alpha is too imprecise to use.
 
 
 def hide(image: Image.Image, faces: Iterable[Box]) -> None:
@@ -63,11 +66,15 @@ def _hide(image: Image.Image, ellipse: tuple[float, float, float, float]) -> Non
         max(1, round(region.width / cell_side)),
         max(1, round(region.height / cell_side)),
     )
-    face = region.resize(columns_and_rows, BOX).convert("RGB").resize((GRID, GRID), BILINEAR)
+    blend_size = (BLEND_SIDE_PX, BLEND_SIDE_PX)
+    cells = region.resize(columns_and_rows, BOX).convert("RGB")
+    face = cells.resize(blend_size, BILINEAR)
 
     # Fade the cells into the surrounding colours, so that the ellipse has no hard edge.
-    face_weight = ellipse_mask.resize((GRID, GRID), BOX).filter(ImageFilter.GaussianBlur(FADE))
-    face_weight = face_weight.point(lambda a: max(0, 2 * a - 255))  # 0 at the edge of the ellipse
+    small_mask = ellipse_mask.resize(blend_size, BOX)
+    soft_mask = small_mask.filter(ImageFilter.GaussianBlur(FADE_RADIUS_PX))
+    # The soft mask is half opaque at the edge of the ellipse. Stretch it, so that it is 0 there.
+    face_weight = soft_mask.point(lambda alpha: max(0, 2 * alpha - 255))
     patch = Image.composite(face, _surroundings(region, ellipse_mask, face), face_weight)
     patch = patch.resize(region.size, BILINEAR)
     if region.mode == "RGBA":
@@ -78,12 +85,15 @@ def _hide(image: Image.Image, ellipse: tuple[float, float, float, float]) -> Non
 def _surroundings(region: Image.Image, ellipse_mask: Image.Image, face: Image.Image) -> Image.Image:
     """Extend the colours around the ellipse into it; *face* is used where there are none."""
     outside = region.convert("RGBA")
-    outside.putalpha(ImageChops.multiply(outside.getchannel("A"), ImageChops.invert(ellipse_mask)))
+    outside_mask = ImageChops.invert(ellipse_mask)
+    outside.putalpha(ImageChops.multiply(outside.getchannel("A"), outside_mask))
     outside = outside.resize(face.size, BOX)
     extended = face.convert("RGBA")
-    for count in (2, 4, 8, 16, GRID):  # a finer grid replaces a coarser one where it has colours
-        means = outside.resize((count, count), BOX)
-        means.putalpha(means.getchannel("A").point(lambda a: 255 if a >= KNOWN else 0))
+    # Go from coarse grids to fine ones. Each covers the previous one where it has usable colours.
+    for side in (2, 4, 8, 16, BLEND_SIDE_PX):
+        means = outside.resize((side, side), BOX)
+        usable_mask = means.getchannel("A").point(lambda a: 255 if a >= MIN_MEAN_ALPHA else 0)
+        means.putalpha(usable_mask)
         extended.alpha_composite(means.resize(face.size, BILINEAR))
     return extended.convert("RGB")
 
@@ -93,8 +103,8 @@ def _ellipse(box: Box, size: tuple[int, int]) -> tuple[float, float, float, floa
     left, top, width, height = box
     picture_width, picture_height = size
     return (
-        (left - BESIDE * width) * picture_width,
-        (top - ABOVE * height) * picture_height,
-        (left + (1 + BESIDE) * width) * picture_width,
-        (top + (1 + BELOW) * height) * picture_height,
+        (left - MARGIN_BESIDE * width) * picture_width,
+        (top - MARGIN_ABOVE * height) * picture_height,
+        (left + (1 + MARGIN_BESIDE) * width) * picture_width,
+        (top + (1 + MARGIN_BELOW) * height) * picture_height,
     )

@@ -15,23 +15,31 @@ from photo_pipeline.domain.presets.encoding import AUTO, Encoding
 from photo_pipeline.domain.stage import Picture
 from photo_pipeline.imaging.encode import NO_FIELDS, ExactEncoding, Fields, encode
 from photo_pipeline.imaging.modes import is_transparent, without_hidden_colours
+from photo_pipeline.moved_names import forward_moved_names
 
-ROWS: Final = 32  # Number of rows to measure: enough to cross some lines of text on any page.
-COLUMNS: Final = 512  # Pixels of each row to measure. With 32 rows, this takes half a millisecond.
-NEAR: Final = 8  # Neighbouring pixels within this many levels count as equal, to allow for noise.
-EDGE: Final = 32  # Difference in levels that counts as an edge.
-FLAT: Final = 0.5  # A graphic has at least this share of equal neighbours.
-SHARP: Final = 0.45
+forward_moved_names(__name__)
+
+SAMPLE_ROWS: Final = 32  # Enough to cross some lines of text on any page.
+SAMPLE_COLUMNS: Final = 512  # With 32 rows, measuring takes half a millisecond.
+
+# A *step* is the difference in levels between horizontal neighbours, in the channel that differs
+# most.
+MAX_NOISE_STEP: Final = 8  # Neighbours count as equal up to this step.
+MIN_EDGE_STEP: Final = 32
+MIN_EQUAL_SHARE: Final = 0.5  # A graphic has at least this share of equal neighbours.
+MIN_EDGE_SHARE: Final = 0.45
 """In a graphic, more than this share of the unequal neighbours are edges. The share is 0.5 to 1 in
 graphics, and 0 to 0.35 in those photographs that have many equal neighbours."""
-EVEN: Final = 0.8
-"""A picture is even, like a poster, if this share of neighbours differ by one level at most."""
-MIXED: Final = 0.25  # Replaces SHARP for an even picture, whose edges may be lost in JPEG noise.
+MIN_EVEN_SHARE: Final = 0.8
+"""A picture is even, like a poster, if this share of its steps are 0 or 1."""
+MIN_EDGE_SHARE_IF_EVEN: Final = 0.25  # The edges of an even picture may be lost in JPEG noise.
 MAX_SHADING: Final = 10
-"""Limit on small differences (2 to NEAR levels) per edge. JPEG noise gives a graphic up to 9. A
+"""Limit on small steps (2 to MAX_NOISE_STEP) per edge. JPEG noise gives a graphic up to 9. A
 blurred photograph has far more, even if its only edges are a frame or a cut-out."""
-FEW: Final = 32  # With so few colours, any picture is a graphic, such as a dithered scan.
-WORTH: Final = 2  # A lossless file is chosen if it is at most this many times as large.
+MAX_DITHERED_COLOURS: Final = 32
+"""With so few colours, any picture is a graphic, such as a dithered scan."""
+
+MAX_LOSSLESS_RATIO: Final = 2  # Choose a lossless file if it is at most this many times as large.
 SMALL_BYTES: Final = 16_384
 """Transparent logos up to this size stay PNG, which every program can open."""
 LARGE_BYTES: Final = 65_536
@@ -47,27 +55,27 @@ def is_graphic(image: Image.Image) -> bool:
     *image* (RGB or RGBA) must be at full size: a reduced graphic looks like a photograph.
     """
     sample = _sample(image)
-    if sample.getcolors(FEW):  # None if there are more colours
+    if sample.getcolors(MAX_DITHERED_COLOURS):  # None if there are more colours
         return True
     pixels = np.asarray(sample, np.int16)
-    # A step is the difference between horizontal neighbours, in the channel that differs most.
     steps = np.abs(pixels[:, 1:] - pixels[:, :-1]).max(axis=2)
-    unequal_count = np.count_nonzero(steps > NEAR)
-    edge_count = np.count_nonzero(steps >= EDGE)
+    unequal_count = np.count_nonzero(steps > MAX_NOISE_STEP)
+    edge_count = np.count_nonzero(steps >= MIN_EDGE_STEP)
     even_count = np.count_nonzero(steps <= 1)
     shading_count = steps.size - even_count - unequal_count
     if shading_count > MAX_SHADING * edge_count:
         return False
-    min_edge_share = MIXED if even_count >= EVEN * steps.size else SHARP
-    is_flat = unequal_count <= (1 - FLAT) * steps.size
+    is_even = even_count >= MIN_EVEN_SHARE * steps.size
+    min_edge_share = MIN_EDGE_SHARE_IF_EVEN if is_even else MIN_EDGE_SHARE
+    is_flat = unequal_count <= (1 - MIN_EQUAL_SHARE) * steps.size
     has_sharp_edges = edge_count > min_edge_share * unequal_count
     return bool(is_flat and has_sharp_edges)
 
 
 def _sample(image: Image.Image) -> Image.Image:
     """Return pieces of evenly spaced rows along the diagonal of *image*, one below the other."""
-    width = min(COLUMNS, image.width)
-    rows = min(ROWS, image.height)
+    width = min(SAMPLE_COLUMNS, image.width)
+    rows = min(SAMPLE_ROWS, image.height)
     sample = Image.new(image.mode, (width, rows))
     for row in range(rows):
         left = (image.width - width) * row // rows
@@ -131,7 +139,8 @@ def encode_graphic(
         lossy = encode_photo(name, image, encoding, fields)
         if len(lossless.data) > MAX_LARGE_RATIO * len(lossy.data):
             return lossy
-    return lossless if len(lossless.data) <= WORTH * len(default_picture.data) else default_picture
+    is_small_enough = len(lossless.data) <= MAX_LOSSLESS_RATIO * len(default_picture.data)
+    return lossless if is_small_enough else default_picture
 
 
 def encode_photo(

@@ -5,6 +5,10 @@ from typing import Final
 import numpy as np
 from PIL import Image
 
+from photo_pipeline.moved_names import forward_moved_names
+
+forward_moved_names(__name__)
+
 GREY_MODES: Final = frozenset({"1", "L", "LA", "La"})
 WIDE_MODES: Final = frozenset({"I", "I;16", "I;16L", "I;16B", "I;16N", "F"})
 
@@ -13,8 +17,8 @@ WHITES: Final[dict[str, tuple[float, ...]]] = {"I": (255.0, 65_535.0), "F": (1.0
 """Possible values of white in a TIFF of integers or floats, which does not state its range. White
 is the lowest of these values that no pixel exceeds, or else the brightest pixel."""
 
-PALETTE: Final = 256  # Colours that the palette of a PNG can hold.
-OPAQUE: Final = 128  # Alpha from which a pixel counts as visible.
+MAX_PALETTE_COLOURS: Final = 256  # Colours that the palette of a PNG can hold.
+MIN_VISIBLE_ALPHA: Final = 128  # Alpha from which a pixel counts as visible.
 GREY: Final = (128, 128, 128)
 
 
@@ -64,7 +68,7 @@ def without_hidden_colours(image: Image.Image) -> Image.Image:
 
 def with_palette(image: Image.Image) -> Image.Image:
     """Convert *image* (RGB or RGBA) to a palette without loss, unless it has too many colours."""
-    colours = image.getcolors(PALETTE)
+    colours = image.getcolors(MAX_PALETTE_COLOURS)
     if colours is None:
         return image
     channels = 3 if image.mode == "RGB" else 4
@@ -102,7 +106,7 @@ def visible_mask(image: Image.Image) -> Image.Image | None:
     """Return a mask (0 or 255) of the visible pixels, or None if all or none are visible."""
     if image.mode != "RGBA":
         return None
-    mask = image.getchannel("A").point(lambda alpha: 255 if alpha >= OPAQUE else 0)
+    mask = image.getchannel("A").point(lambda alpha: 255 if alpha >= MIN_VISIBLE_ALPHA else 0)
     return mask if mask.getextrema() == (0, 255) else None
 
 

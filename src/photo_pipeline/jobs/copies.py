@@ -14,7 +14,7 @@ from photo_pipeline.domain.moderation import Gate, Moderation, Verdict, decided
 from photo_pipeline.domain.photo import Photo, Report
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Rejection, StoredJob
-from photo_pipeline.domain.search.terms import NEAR, hamming
+from photo_pipeline.domain.search.terms import MAX_DUPLICATE_DISTANCE, hamming
 from photo_pipeline.domain.status import VERDICT_EVENTS, PhotoStatus
 from photo_pipeline.errors import PhotoDeletedError, UnknownPhotoError
 from photo_pipeline.jobs.actions import DONE, SKIPPED
@@ -90,4 +90,4 @@ def _is_similar(photo: Photo, rejection: Rejection) -> bool:
     own_hash = photo.found and photo.found.hash
     if not own_hash or not rejection.hash:
         return True  # a photo that is being edited has no hash, but a moderator should see it
-    return hamming(own_hash, rejection.hash) <= NEAR
+    return hamming(own_hash, rejection.hash) <= MAX_DUPLICATE_DISTANCE

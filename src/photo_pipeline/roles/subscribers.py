@@ -66,8 +66,10 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
     missing_setting = subscriber.missing_setting(settings)
     heartbeats = MongoSubscriberUses(resources.database)
     async with AsyncExitStack() as stack:
+        opened = await stack.enter_async_context(subscriber(tools))
         # A subscriber yields one handler, or a mapping with a handler for each of its receivers.
-        handle = await stack.enter_async_context(subscriber(tools))
+        own_handlers = opened if isinstance(opened, Mapping) else {EVERY_RECEIVER: opened}
+        handlers: Mapping[str, Handle]
         if missing_setting is None:
             recording = _record_periodically(partial(heartbeats.record, name, socket.gethostname()))
             await stack.enter_async_context(run_in_background(recording))
@@ -75,18 +77,19 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
                 # Imported only now, because other subscribers do not need the job modules.
                 from photo_pipeline.roles.archive_jobs import filling_archive  # noqa: PLC0415
 
-                filling = filling_archive(cast("Archive", handle), require_usable, resources)
+                filling = filling_archive(cast("Archive", opened), require_usable, resources)
                 await stack.enter_async_context(filling)
-        elif not isinstance(handle, Mapping):  # leave events to a process that has the setting
-            handle = HandleWithoutSetting(
-                subscriber=name, setting=missing_setting, uses=heartbeats, handle=handle
-            )
-        handlers = handle if isinstance(handle, Mapping) else {EVERY_RECEIVER: handle}
-        if missing_setting is None:
             handlers = {
-                receiver: WithoutErasedData(each, resources.stores, resources.public_url)
-                for receiver, each in handlers.items()
+                receiver: WithoutErasedData(handle, resources.stores, resources.public_url)
+                for receiver, handle in own_handlers.items()
             }
+        elif isinstance(opened, Mapping):
+            handlers = own_handlers
+        else:  # leave events to a process that has the setting
+            without_setting = HandleWithoutSetting(
+                subscriber=name, setting=missing_setting, uses=heartbeats, handle=opened
+            )
+            handlers = {EVERY_RECEIVER: without_setting}
         consumers = _make_consumers(name, subscriber, handlers, resources)
         prefetch = subscriber.prefetch or settings.work.concurrency
         consuming = _consuming_events(resources, name, consumers, require_usable, prefetch)

@@ -32,17 +32,35 @@ _NUMBERED_LINE: Final = re.compile(r"(?P<number>\d+)(?:\s*[:.,;=]\s*|\s+)(?P<nam
 _BULLET_OR_TRAILING_COMMA: Final = re.compile(r"^[-•*]\s+|(?<=.)[,;]$")
 _BULLETS: Final = ("-", "•")
 _SEPARATORS: Final = re.compile(r"[\s,;]+")
-_URL_SEPARATORS: Final = re.compile(r"[\s,]+|;+(?=[\s,]|$|\W?\w+://)")
+_URL_SEPARATORS: Final = re.compile(
+    r"""
+    [\s,]+
+    | ;+ (?= [\s,] | $ | \W?\w+:// )  # before a separator, the end, or a URL that may be quoted
+    """,
+    re.VERBOSE,
+)
 """A URL may contain semicolons, so a semicolon separates only at the end of a URL."""
 
 _LETTER: Final = r"[^\W\d_]"
 _SPACE_BEFORE_UNIT: Final = re.compile(rf"(?<=\d)[^\S\n]+(?={_LETTER})")  # the gap in "5 s"
 _THOUSANDS: Final = re.compile(r"(?<=\d)[\s_'\u2019](?=\d{3}(?!\d))")  # the gap in "1 000"
-# "1,000,000" or "1.000.000": with two or more separators, none can be a decimal point.
-_MILLIONS: Final = re.compile(r"(?<![\d.,])\d{1,3}(?:(?:,\d{3}){2,}|(?:\.\d{3}){2,})(?![\d.,])")
+_MILLIONS: Final = re.compile(
+    r"""
+    (?<![\d.,])
+    \d{1,3}
+    (?: (?:,\d{3}){2,}  # 1,000,000
+      | (?:\.\d{3}){2,}  # 1.000.000
+    )
+    (?![\d.,])
+    """,
+    re.VERBOSE,
+)
+"""With two or more separators, none can be a decimal point."""
 _AMBIGUOUS: Final = re.compile(r"(?<![\d.,])[1-9]\d{0,2}[.,]\d{3}(?![\d.,])")
 """1.234 and 1,234 are a thousand in one country and a fraction in another."""
-_PART: Final = rf"(\d[\d_]*\.?\d*|\.\d+)(e[+-]?\d+)?\s*({_LETTER}*)\s*"  # number, exponent, unit
+_NUMBER: Final = r"\d[\d_]*\.?\d*|\.\d+"
+_EXPONENT: Final = r"e[+-]?\d+"
+_PART: Final = rf"({_NUMBER})({_EXPONENT})?\s*({_LETTER}*)\s*"  # the last group is the unit
 _QUANTITY: Final = re.compile(f"(?>{_PART})+")
 """The group is atomic. Otherwise invalid text would take exponential time, because a run of digits
 can be split into parts in many ways."""
@@ -51,17 +69,15 @@ MIN_SIMILARITY: Final = 0.75
 """The threshold for typos: ``presett`` matches ``preset``, ``exifdata`` not ``metadata``."""
 
 BYTE_UNITS: Final = {
-    "": 1,
-    "b": 1,
-    "byte": 1,
-    "bytes": 1,
-    **{f"{letter}{end}": 1000**n for n, letter in enumerate("kmgt", 1) for end in ("", "b")},
-    **{
-        f"{word}byte{end}": 1000**n
-        for n, word in enumerate(("kilo", "mega", "giga", "tera"), 1)
-        for end in ("", "s")
-    },
-    **{f"{letter}{end}": 1024**n for n, letter in enumerate("kmgt", 1) for end in ("i", "ib")},
+    **dict.fromkeys(("", "b", "byte", "bytes"), 1),
+    **dict.fromkeys(("k", "kb", "kilobyte", "kilobytes"), 1000),
+    **dict.fromkeys(("m", "mb", "megabyte", "megabytes"), 1000**2),
+    **dict.fromkeys(("g", "gb", "gigabyte", "gigabytes"), 1000**3),
+    **dict.fromkeys(("t", "tb", "terabyte", "terabytes"), 1000**4),
+    **dict.fromkeys(("ki", "kib"), 1024),
+    **dict.fromkeys(("mi", "mib"), 1024**2),
+    **dict.fromkeys(("gi", "gib"), 1024**3),
+    **dict.fromkeys(("ti", "tib"), 1024**4),
 }
 """The units follow SI and Kubernetes: 1 MB is 1,000,000 bytes, and 1 MiB is 1,048,576."""
 

@@ -32,12 +32,14 @@ async def watermarked_crop(
 ) -> bytes | None:
     """Return *picture* at a high quality, for the final encoding; None if a plain crop will do."""
     photo = picture.photo
+    # Watermarks are recorded by the name of the clean rendition: 640 for 640-watermarked-blurred.
     name, _, _ = picture.source.name.rpartition("-watermarked")
     box = photo.watermarking.box(name)
     if box is None or not picture.is_public_crop:
         return None
     preset = watermark.STAGE.typed(photo.preset.stages.get(WATERMARK, {}))
-    style = watermark.looks(preset).get(name, preset)
+    style_by_rendition = watermark.looks(preset)
+    style = style_by_rendition.get(name, preset)
     if _shows_whole_tiles(picture, style):
         return None
 
@@ -51,7 +53,9 @@ async def watermarked_crop(
     if shown_share == 1:
         return crop.data
 
-    overrides = vars(style) | await _drawn_content(photo, name, style, owners)
+    style_fields = vars(style)
+    content_fields = await _drawn_content(photo, name, style, owners)
+    overrides = style_fields | content_fields
     overrides["renditions"] = (crop.name,)
     overrides["encoding"] = Encoding()
     # With this setting, the stage draws the watermark even if the crop is too small to read it.

@@ -9,7 +9,7 @@ import pytest
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, utc_now
 from photo_pipeline.domain.provenance import make_origin
-from photo_pipeline.domain.search.terms import NEAR, SearchTerms
+from photo_pipeline.domain.search.terms import MAX_DUPLICATE_DISTANCE, SearchTerms
 from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
@@ -155,9 +155,9 @@ async def test_no_tags_are_counted_before_there_is_an_index(database: Database) 
 async def test_exact_and_near_duplicates_are_distinguished(photos: Photos) -> None:
     mine = await detected(photos, facts(flipped(0)))
     again = await detected(photos, facts(flipped(0)))
-    far = await detected(photos, facts(flipped(NEAR)), "b" * 64)
+    far = await detected(photos, facts(flipped(MAX_DUPLICATE_DISTANCE)), "b" * 64)
     same_hash = await detected(photos, facts(flipped(0)), "c" * 64)
-    await detected(photos, facts(flipped(NEAR + 1)), "d" * 64)
+    await detected(photos, facts(flipped(MAX_DUPLICATE_DISTANCE + 1)), "d" * 64)
     deleted = await detected(photos, facts(flipped(0)), "e" * 64)
     late = make_photo((DETECT,), sha256="a" * 64)  # not analysed yet
     await photos.insert(late)
@@ -199,7 +199,7 @@ async def test_near_duplicates_are_found_by_an_index(database: Database) -> None
         )
     planted = {
         bits: (await detected(store, facts(flipped(bits, seed=bits)), f"{bits}" * 64)).id
-        for bits in (0, 1, NEAR, NEAR + 1)
+        for bits in (0, 1, MAX_DUPLICATE_DISTANCE, MAX_DUPLICATE_DISTANCE + 1)
     }
     with pymongo.timeout(120):  # bulk set-up may exceed the limit of the service
         await database["photos"].update_many({}, {"$set": {"alt_text": "a description"}})
@@ -212,7 +212,11 @@ async def test_near_duplicates_are_found_by_an_index(database: Database) -> None
     assert await search(store, ai=True) == [generated]
     assert await search(store, without_alt_text=True) == [generated]
     await database.command("profile", 0)
-    assert [photo.id for photo in found] == [planted[0], planted[1], planted[NEAR]]
+    assert [photo.id for photo in found] == [
+        planted[0],
+        planted[1],
+        planted[MAX_DUPLICATE_DISTANCE],
+    ]
     plans = await database["system.profile"].find({"ns": f"{database.name}.photos"}).to_list(99)
     assert len(plans) >= 8
     for plan in plans:

@@ -9,7 +9,7 @@ from PIL import ImageOps
 from photo_pipeline.domain.moderation import DoubtfulLabel
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Likeness
-from photo_pipeline.domain.search.terms import HASH_BITS, NEAR
+from photo_pipeline.domain.search.terms import HASH_BITS, MAX_DUPLICATE_DISTANCE
 from photo_pipeline.storage.mongo.blocklist import MAX_CANDIDATES, MongoBlocklist
 from photo_pipeline.storage.mongo.client import Database
 from support.copies import hashed, sample
@@ -66,12 +66,12 @@ async def test_every_hash_that_differs_in_few_bits_is_found(blocklist: MongoBloc
     chance = random.Random(1)  # noqa: S311  # repeatable
     phash = chance.getrandbits(HASH_BITS)
     await blocklist.put([_picture(1, hash=f"{phash:016x}"), _picture(2)])
-    for bits in (*range(NEAR + 2), *[NEAR] * 50):
+    for bits in (*range(MAX_DUPLICATE_DISTANCE + 2), *[MAX_DUPLICATE_DISTANCE] * 50):
         other = phash
         for bit in chance.sample(range(HASH_BITS), bits):
             other ^= 1 << bit
         found = await blocklist.label_of(Likeness("f" * 64, f"{other:016x}"))
-        assert found == ("list 1" if bits <= NEAR else None), bits
+        assert found == ("list 1" if bits <= MAX_DUPLICATE_DISTANCE else None), bits
     assert await blocklist.label_of(Likeness("f" * 64)) is None
     assert await blocklist.label_of(Likeness(f"{2:064x}")) == "list 2"
     # An identical file takes precedence over a similar picture.

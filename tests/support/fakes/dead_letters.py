@@ -16,7 +16,7 @@ from photo_pipeline.domain.dead_letters.case_file import (
 from photo_pipeline.domain.messages import first_message
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import UnknownDeadLetterError
-from photo_pipeline.storage.mongo.events.dead_letters import GROUPS, CaseGroup, CaseSelection
+from photo_pipeline.storage.mongo.events.dead_letters import MAX_GROUPS, CaseGroup, CaseSelection
 from support.fakes.photos import matches
 from support.pipeline import TRACE
 
@@ -77,7 +77,7 @@ class FakeDeadLetters:
             for fingerprint, cases in sorted(alike.items())
         ]
         groups.sort(key=lambda group: (group.count, group.last_died_at), reverse=True)
-        return groups[:GROUPS]
+        return groups[:MAX_GROUPS]
 
     async def oldest(self, selection: CaseSelection) -> AsyncIterator[CaseFile]:
         for case in reversed(self._selected(selection)):

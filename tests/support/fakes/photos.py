@@ -14,7 +14,7 @@ from photo_pipeline.domain.photo import Photo, Position, Replacement, utc_now
 from photo_pipeline.domain.reports import ReviewCause, causes_of
 from photo_pipeline.domain.search.index_keys import keys_of, picture_key
 from photo_pipeline.domain.search.taken_order import TakenKey
-from photo_pipeline.domain.search.terms import NEAR, SearchTerms, hamming
+from photo_pipeline.domain.search.terms import MAX_DUPLICATE_DISTANCE, SearchTerms, hamming
 from photo_pipeline.domain.search.words import has_word
 from photo_pipeline.domain.status import (
     NOT_DELETED,
@@ -226,7 +226,9 @@ class FakePhotos:
             if each.sha256 != photo.sha256 and each.found is not None and each.found.hash
             if mine & set(each.found.bands) and matches(owners, [each.owner])
         ]
-        near = sorted((pair for pair in near if pair[0] <= NEAR), key=lambda pair: pair[0])
+        near = sorted(
+            (pair for pair in near if pair[0] <= MAX_DUPLICATE_DISTANCE), key=lambda pair: pair[0]
+        )
         return [each for _, each in near][:limit]
 
     async def _others(self, photo: Photo) -> list[Photo]:

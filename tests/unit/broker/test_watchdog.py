@@ -3,7 +3,7 @@
 import pytest
 
 from photo_pipeline.broker.queue_counts import QueueCount
-from photo_pipeline.broker.watchdog import OBSERVATIONS, ConsumerState, Observation, diagnosis
+from photo_pipeline.broker.watchdog import MIN_OBSERVATIONS, ConsumerState, Observation, diagnosis
 
 
 def _observation(
@@ -27,14 +27,14 @@ DEAD = {
 
 @pytest.mark.parametrize("kind", DEAD)
 def test_a_fault_in_every_observation_is_reported(kind: str) -> None:
-    assert diagnosis([DEAD[kind]] * OBSERVATIONS)
+    assert diagnosis([DEAD[kind]] * MIN_OBSERVATIONS)
 
 
 @pytest.mark.parametrize("kind", DEAD)
 def test_a_fault_that_one_observation_contradicts_is_not_reported(kind: str) -> None:
-    assert diagnosis([DEAD[kind]] * (OBSERVATIONS - 1)) is None
-    for n in range(OBSERVATIONS):
-        observations = [DEAD[kind]] * OBSERVATIONS
+    assert diagnosis([DEAD[kind]] * (MIN_OBSERVATIONS - 1)) is None
+    for n in range(MIN_OBSERVATIONS):
+        observations = [DEAD[kind]] * MIN_OBSERVATIONS
         observations[n] = _observation()
         assert diagnosis(observations) is None
 
@@ -42,11 +42,11 @@ def test_a_fault_that_one_observation_contradicts_is_not_reported(kind: str) -> 
 @pytest.mark.parametrize(
     "observations",
     [
-        [_observation()] * OBSERVATIONS,
-        [_observation(consumers=0)] * OBSERVATIONS,  # a cluster in the middle of an upgrade to 4.3
-        [_observation(ready=9, free=False)] * OBSERVATIONS,  # busy: it takes no more
-        [_observation(ready=9, arrived=n) for n in range(OBSERVATIONS)],  # messages arrive
-        [_observation(ready=9, arrived=0 if n == 0 else 1) for n in range(OBSERVATIONS)],
+        [_observation()] * MIN_OBSERVATIONS,
+        [_observation(consumers=0)] * MIN_OBSERVATIONS,  # a cluster during an upgrade to 4.3
+        [_observation(ready=9, free=False)] * MIN_OBSERVATIONS,  # busy: it takes no more
+        [_observation(ready=9, arrived=n) for n in range(MIN_OBSERVATIONS)],  # messages arrive
+        [_observation(ready=9, arrived=0 if n == 0 else 1) for n in range(MIN_OBSERVATIONS)],
     ],
     ids=["idle", "idle and not counted", "full", "busy", "one arrived"],
 )

@@ -13,7 +13,7 @@ from photo_pipeline.imaging.metadata.file_metadata import read_metadata
 from photo_pipeline.imaging.watermark import personal
 from photo_pipeline.imaging.watermark.arrangement import arrange
 from photo_pipeline.imaging.watermark.lettering import fitting_size
-from photo_pipeline.imaging.watermark.mark import HALO
+from photo_pipeline.imaging.watermark.mark import HALO_WIDTH_SHARE
 from photo_pipeline.imaging.watermark.style import WatermarkStyle
 from photo_pipeline.stages.watermark import STAGE
 from support import noto
@@ -160,7 +160,7 @@ def test_long_name_is_legible_and_inside_the_picture(word: str, size: tuple[int,
     shape, ((x, y),) = arrange(size, style)
     assert 0 <= x <= size[0] - shape.size[0]
     assert 0 <= y <= size[1] - shape.size[1]
-    assert fitting_size(style.text, shape.size, HALO) >= max(11, size[0] / 110)
+    assert fitting_size(style.text, shape.size, HALO_WIDTH_SHARE) >= max(11, size[0] / 110)
 
 
 def test_name_of_one_letter_does_not_cover_the_photo() -> None:

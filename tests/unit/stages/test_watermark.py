@@ -23,7 +23,7 @@ from photo_pipeline.imaging.watermark.arrangement import arrange
 from photo_pipeline.imaging.watermark.logo import MAX_LOGO_BYTES
 from photo_pipeline.imaging.watermark.mark import logo_shape, text_shape
 from photo_pipeline.imaging.watermark.placement import Position
-from photo_pipeline.imaging.watermark.style import LEGIBLE, Tile, WatermarkStyle
+from photo_pipeline.imaging.watermark.style import LEGIBLE_CONTRAST, Tile, WatermarkStyle
 from photo_pipeline.stages.watermark import (
     STAGE,
     OwnLook,
@@ -372,7 +372,7 @@ def test_a_tall_logo_has_the_width_of_its_scale() -> None:
 @pytest.mark.parametrize("options", [{}, {"opacity": 0.3}, {"image": logo()}, {"scale": 0.6}])
 def test_watermark_is_legible_on_every_background(background: str, options: dict[str, Any]) -> None:
     found = watermark_facts(SCENES[background](), **options)
-    assert found["contrast"] >= LEGIBLE
+    assert found["contrast"] >= LEGIBLE_CONTRAST
     assert 0.3 <= found["opacity"] <= 1
 
 

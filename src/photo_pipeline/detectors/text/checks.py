@@ -93,13 +93,12 @@ def check_lines(lines: Sequence[Line], parameters: DetectParameters) -> list[Che
     ordered_lines = [line for row in rows for line in row]
     # Check each line alone, and joined with the other lines of its row. Joining alone is not
     # enough: a phone number may no longer match when other digits follow it.
-    line_results = _flags_by_text([[line.text] for line in ordered_lines], parameters)
-    row_results = _flags_by_text([[line.text for line in row] for row in rows], parameters)
+    # Both calls return one set of flags per line.
+    flags_alone = _flags_by_text([[line.text] for line in ordered_lines], parameters)
+    flags_in_row = _flags_by_text([[line.text for line in row] for row in rows], parameters)
     return [
-        CheckedLine(line, sorted(flags_alone | flags_joined))
-        for line, flags_alone, flags_joined in zip(
-            ordered_lines, line_results, row_results, strict=True
-        )
+        CheckedLine(line, sorted(alone | in_row))
+        for line, alone, in_row in zip(ordered_lines, flags_alone, flags_in_row, strict=True)
     ]
 
 

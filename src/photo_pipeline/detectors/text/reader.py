@@ -36,7 +36,7 @@ MAX_TOTAL_LENGTH: Final = 600
 LINE_OVERHEAD: Final = 2  # the fixed cost of reading a line, as a length
 
 MIN_SCORE: Final = 0.5
-CERTAIN: Final = 0.95  # a line with a lower score may be upside down
+MIN_UPRIGHT_SCORE: Final = 0.95  # a line with a lower score may be upside down
 
 
 class Line(NamedTuple):
@@ -143,7 +143,7 @@ def _read_line(model: OcrModel, picture: Image.Image, corners: Corners) -> Line:
     quad = wider.ravel().tolist()
     strip = picture.transform(_size(wider), Image.Transform.QUAD, quad, Image.Resampling.BICUBIC)
     score, text = _recognize(model, strip)
-    if score < CERTAIN and width > MIN_FLIPPED_LENGTH * height:
+    if score < MIN_UPRIGHT_SCORE and width > MIN_FLIPPED_LENGTH * height:
         upside_down = _recognize(model, strip.rotate(180))
         score, text = max((score, text), upside_down)  # the higher score wins
     bounds = np.concatenate([corners.min(axis=0), corners.max(axis=0)], dtype=np.float32)

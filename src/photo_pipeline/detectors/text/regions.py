@@ -19,7 +19,7 @@ _Run = tuple[int, int, int]  # adjacent pixels in a row: y, the first x, and the
 MIN_PIXEL_SCORE: Final = 0.25
 MIN_REGION_SCORE: Final = 0.5
 MIN_SIDE: Final = 2  # pixels
-EXPANSION: Final = 1.6
+MARGIN_FACTOR: Final = 1.6
 """The model marks only the core of a line. The margin is this multiple of area / perimeter."""
 
 _ANGLES: Final = np.radians(np.arange(-45, 45, 0.5))
@@ -81,7 +81,8 @@ def _rectangle(runs: list[_Run]) -> Corners | None:
     if min(width, height) < MIN_SIDE:
         return None
     perimeter = 2 * (width + height)
-    margin = EXPANSION * width * height / perimeter + 0.5  # 0.5: from a pixel's centre to its edge
+    # Add 0.5 for the distance from a pixel's centre to its edge.
+    margin = MARGIN_FACTOR * width * height / perimeter + 0.5
     left, top = lows[best_angle] - margin
     right, bottom = highs[best_angle] + margin
     upright = np.array([(left, top), (left, bottom), (right, bottom), (right, top)])

@@ -30,16 +30,25 @@ def shows_more(before: WatermarkFacts, after: WatermarkFacts, *, trusts_logo: bo
     Earlier releases recorded the complete text of a watermark, but neither its placeholders nor
     which logo they drew. With *trusts_logo*, such an unknown logo counts as unchanged.
     """
-    texts = after.user_texts
-    logo = after.owner_logo
-    if before.personal:
-        has_new_logo = logo not in (None, before.owner_logo)
-        return has_new_logo or not set(texts).issubset(before.user_texts)
-    # *before* may be from an earlier release, so search its complete texts for each user's text.
+    lists_user_content = bool(before.personal)
+    if not lists_user_content:  # it showed none, or is from an earlier release
+        return _shows_more_than_drawn(before, after, trusts_logo=trusts_logo)
+    new_texts = set(after.user_texts) - set(before.user_texts)
+    has_new_logo = after.owner_logo not in (None, before.owner_logo)
+    return bool(new_texts) or has_new_logo
+
+
+def _shows_more_than_drawn(
+    before: WatermarkFacts, after: WatermarkFacts, *, trusts_logo: bool
+) -> bool:
+    """Compare like ``shows_more``, but only with the complete texts that *before* has drawn."""
     drawn = before.drawn_texts.values()
     complete_texts = [text or "" for text in drawn]
-    for text in texts:
-        if not any(text in complete for complete in complete_texts):
+    for text in after.user_texts:
+        was_drawn = any(text in complete for complete in complete_texts)
+        if not was_drawn:
             return True
     had_logo = None in drawn  # a watermark without a text is a logo
-    return logo is not None and not (trusts_logo and had_logo)
+    if trusts_logo and had_logo:
+        return False
+    return after.owner_logo is not None

@@ -12,7 +12,7 @@ from photo_pipeline.domain.moderation import DoubtfulLabel
 from photo_pipeline.domain.photo import Photo, new_photo_id
 from photo_pipeline.domain.pictures.edit import UNEDITED_VIEW
 from photo_pipeline.domain.removal.fingerprint import Fingerprint
-from photo_pipeline.domain.search.terms import HASH_BITS, NEAR, bands, hamming
+from photo_pipeline.domain.search.terms import HASH_BITS, MAX_DUPLICATE_DISTANCE, bands, hamming
 from photo_pipeline.domain.status import VERDICT_EVENTS, EventType
 
 MAX_LABEL: Final = 100  # a word, or the name of a list
@@ -91,7 +91,7 @@ class Likeness(NamedTuple):
         if self.hash is None or other.hash is None:
             return None
         bits = hamming(self.hash, other.hash)
-        return bits if bits <= NEAR else None
+        return bits if bits <= MAX_DUPLICATE_DISTANCE else None
 
 
 def likenesses(photo: Photo) -> list[Likeness]:

@@ -25,8 +25,8 @@ _WITH_PERSON_AND_ANIMAL: Final = NEVER | NOT_WITH_PEOPLE
 _WITH_PERSON_ALONE: Final = _WITH_PERSON_AND_ANIMAL | ANIMALS
 
 PERSON: Final = "person"
-LIKELY: Final = 0.5
-CERTAIN: Final = 0.8
+MIN_LIKELY_SCORE: Final = 0.5
+MIN_CERTAIN_SCORE: Final = 0.8
 """In tests, portraits got the group ``dog`` with scores of up to 0.65."""
 
 ALL: Final = "all"
@@ -73,7 +73,7 @@ def shown_facts(facts: Mapping[str, Any]) -> dict[str, Any]:
         withheld = _WITH_PERSON_AND_ANIMAL if _shows_animal(detection) else _WITH_PERSON_ALONE
         if detection.is_tagged and PERSON not in _names(detection.tags):
             # Add `person` last and with the lowest score, because the person may be only a detail.
-            score = min((tag["score"] for tag in detection.tags), default=LIKELY)
+            score = min((tag["score"] for tag in detection.tags), default=MIN_LIKELY_SCORE)
             shown["tags"] = [*detection.tags, {"name": PERSON, "score": score}]
     for kind in facts.keys() & {"labels", "groups"}:
         shown[kind] = [
@@ -84,7 +84,7 @@ def shown_facts(facts: Mapping[str, Any]) -> dict[str, Any]:
 
 def shows_person(facts: Mapping[str, Any]) -> bool:
     detection = DetectFacts(facts)
-    names = _names(detection.tags) | _names(detection.labels, LIKELY)
+    names = _names(detection.tags) | _names(detection.labels, MIN_LIKELY_SCORE)
     return bool(detection.face_count or names & PEOPLE)
 
 
@@ -99,7 +99,8 @@ def may_misname_person(facts: Mapping[str, Any], names: Iterable[str]) -> bool:
 def _shows_animal(detection: DetectFacts) -> bool:
     if detection.is_tagged:  # unlike ImageNet, the tagging model can tell people from animals
         return "animal" in _names(detection.tags)
-    names = _names(detection.labels, CERTAIN) | _names(detection.groups, CERTAIN)
+    names = _names(detection.labels, MIN_CERTAIN_SCORE)
+    names |= _names(detection.groups, MIN_CERTAIN_SCORE)
     return bool(names & (ANIMALS - NEVER))
 
 

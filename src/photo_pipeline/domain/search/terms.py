@@ -86,11 +86,11 @@ Tag = Annotated[str, Field(min_length=1, max_length=MAX_TAG_LENGTH), BeforeValid
 
 
 HASH_BITS: Final = 64
-NEAR: Final = 6
+MAX_DUPLICATE_DISTANCE: Final = 6
 """Two pictures are duplicates if their hashes differ in at most this many bits. Scaling, another
 format or slight brightening change 0 to 6 bits. Unrelated pictures differ in 32 bits on average,
 and only one pair in 200 billion is this close."""
-BANDS: Final = NEAR + 1
+BANDS: Final = MAX_DUPLICATE_DISTANCE + 1
 """The number of parts of a hash. If at most 6 bits differ, at least one of 7 parts is equal. A part
 has 9 or 10 bits, so a photo shares a part with 1.2 % of all other photos."""
 
@@ -107,7 +107,7 @@ def bands(value: str) -> tuple[str, ...]:
     these would all be similar to each other.
     """
     number = int(value, 16)
-    if not NEAR < number.bit_count() < HASH_BITS - NEAR:
+    if not MAX_DUPLICATE_DISTANCE < number.bit_count() < HASH_BITS - MAX_DUPLICATE_DISTANCE:
         return ()
     edges = [HASH_BITS * i // BANDS for i in range(BANDS + 1)]
     # Each part has the bits from `low` up to, but not including, `high`.

@@ -13,7 +13,8 @@ from photo_pipeline.imaging.checks.fidelity import WHOLE, Made
 from photo_pipeline.imaging.decode.header import only_our_errors, open_header
 from photo_pipeline.imaging.modes import on_background
 
-BLOCK: Final = 16  # Pixels beside the photo to ignore: lossy formats blend them with the photo.
+BLENDED_BORDER_PX: Final = 16
+"""Pixels beside the photo to ignore: lossy formats blend them with the photo."""
 MAX_NOISE: Final = 8.0  # Standard deviation in levels up to which padding is uniform.
 MAX_COLOUR_DISTANCE: Final = 32
 """Levels by which padding may differ from the photo's edge colour, even at the lowest quality."""
@@ -49,10 +50,10 @@ def _is_uniform(picture: Image.Image, photo_box: tuple[int, int, int, int], made
     """Return whether the padding around *photo_box* is one colour, found at the photo's edges."""
     pixels = _pixels(picture, made.background)
     left, top, right, bottom = photo_box
-    above = pixels[: max(0, top - BLOCK)]
-    below = pixels[bottom + BLOCK :]
-    before = pixels[:, : max(0, left - BLOCK)]
-    after = pixels[:, right + BLOCK :]
+    above = pixels[: max(0, top - BLENDED_BORDER_PX)]
+    below = pixels[bottom + BLENDED_BORDER_PX :]
+    before = pixels[:, : max(0, left - BLENDED_BORDER_PX)]
+    after = pixels[:, right + BLENDED_BORDER_PX :]
     padding = np.concatenate([each.reshape(-1, 3) for each in (above, below, before, after)])
     if not len(padding):
         return True

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple, Self
 from photo_pipeline.imaging.metadata.xmp import read_packet
 
 HDRGM: Final = "http://ns.adobe.com/hdr-gain-map/1.0/"
-UNIT: Final = 1 << 16  # The ISO form stores fractions; we write them with this denominator.
+DENOMINATOR: Final = 1 << 16  # The ISO form stores fractions; we write them with this denominator.
 MAX_NUMBER: Final = 64  # Real maps stay far below this many stops.
 HEAD: Final = struct.Struct(">HHB")
 """Minimum reader version, writer version, flags (ISO 21496-1, annex C)."""
@@ -109,15 +109,17 @@ class GainMapMetadata(NamedTuple):
 
     @classmethod
     def checked(cls, headroom: Sequence[float], gains: Sequence[Sequence[float]]) -> Self:
-        """Round the numbers to 1 / UNIT, so that the ISO and XMP forms agree.
+        """Round the numbers to 1 / DENOMINATOR, so that the ISO and XMP forms agree.
 
         Raises ValueError if the numbers are impossible.
         """
         all_numbers = [*headroom, *(number for gain in gains for number in gain)]
         if not all(isfinite(number) and abs(number) < MAX_NUMBER for number in all_numbers):
             raise ValueError("values out of range")
-        low, high = (round(number * UNIT) / UNIT for number in headroom)
-        rounded = [Gain(*(round(number * UNIT) / UNIT for number in gain)) for gain in gains]
+        low, high = (round(number * DENOMINATOR) / DENOMINATOR for number in headroom)
+        rounded = [
+            Gain(*(round(number * DENOMINATOR) / DENOMINATOR for number in gain)) for gain in gains
+        ]
         if not 0 <= low < high:
             raise ValueError("the photo itself is HDR")
         is_invalid = any(gain.gamma <= 0 or gain.min_stops > gain.max_stops for gain in rounded)
@@ -128,7 +130,7 @@ class GainMapMetadata(NamedTuple):
     def iso(self) -> bytes:
         flags = BASE_COLOURS | (THREE_CHANNELS if len(self.gains) > 1 else 0)
         numbers = [*self.headroom, *(number for gain in self.gains for number in gain)]
-        pairs = (struct.pack(">iI", round(number * UNIT), UNIT) for number in numbers)
+        pairs = (struct.pack(">iI", round(number * DENOMINATOR), DENOMINATOR) for number in numbers)
         return HEAD.pack(0, 0, flags) + b"".join(pairs)
 
     def xmp(self) -> str:

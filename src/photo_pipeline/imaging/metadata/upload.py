@@ -89,10 +89,11 @@ def fitted(fields: Mapping[str, str], size: tuple[int, int], *, is_whole: bool) 
     area_size = [float(fields.get(name, 0)) for name in ("area_width", "area_height")]
     has_all_pixel_fields = PIXELS.keys() <= fields.keys()
     if has_all_pixel_fields and min(area_size) > 0:
-        pixel_fields = {
-            name: str(round(float(fields[name]) * size[axis] / area_size[axis]))
-            for name, (_, axis) in PIXELS.items()
-        }
+        pixel_fields = {}
+        for name, (_, axis) in PIXELS.items():
+            original_px = float(fields[name])
+            scaled_px = original_px * size[axis] / area_size[axis]
+            pixel_fields[name] = str(round(scaled_px))
         if all(map(read_number, pixel_fields.values())):  # write only numbers that can be read back
             fitted_fields |= pixel_fields
     return fitted_fields

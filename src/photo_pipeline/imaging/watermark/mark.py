@@ -8,11 +8,14 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image, ImageFilter
 
-from photo_pipeline.imaging.modes import OPAQUE, is_transparent
+from photo_pipeline.imaging.modes import MIN_VISIBLE_ALPHA, is_transparent
 from photo_pipeline.imaging.scale import shrink
 from photo_pipeline.imaging.watermark import legibility
 from photo_pipeline.imaging.watermark.lettering import fitting_size, letters
 from photo_pipeline.imaging.watermark.placement import Point
+from photo_pipeline.moved_names import forward_moved_names
+
+forward_moved_names(__name__)
 
 Tone = Literal["light", "dark", "own"]  # "own": a coloured logo keeps its colours
 
@@ -20,12 +23,12 @@ COLOURS: Final[dict[Tone, tuple[int, int, int]]] = {"light": (255, 255, 255), "d
 
 SMALLEST_FONT_PX: Final = 8.0
 """Smaller glyphs fall apart, so smaller text is drawn at this size and shrunk."""
-HALO: Final = 0.14
+HALO_WIDTH_SHARE: Final = 0.14
 """Width of the halo (a soft outline), as a share of the font size or of a logo's shorter side. It
 separates the watermark from a busy background, but is too thin to look like a box."""
 HALO_GAIN: Final = 4.0  # makes the blurred edge dense next to the watermark
 OPACITY_STEP: Final = 0.1  # smaller steps are invisible
-GREY: Final = 16
+MAX_GREY_SPREAD: Final = 16
 """Largest difference between the channels and pixels of a logo that counts as one shade of grey.
 Black or white logos made from JPEGs are never exact."""
 
@@ -77,23 +80,23 @@ def text_shape(
     The angle is in degrees, counterclockwise; see ``letters`` for *fonts* and *align*. The result
     is cached: do not change it.
     """
-    font_size = max(fitting_size(text, box, HALO, fonts), SMALLEST_FONT_PX)
+    font_size = max(fitting_size(text, box, HALO_WIDTH_SHARE, fonts), SMALLEST_FONT_PX)
     mask = letters(text, font_size, fonts, align)
     white = Image.new("RGBA", mask.size, "white")
     white.putalpha(mask)
-    return _shape(white, font_size * HALO, box, angle, coloured=False)
+    return _shape(white, font_size * HALO_WIDTH_SHARE, box, angle, coloured=False)
 
 
 @lru_cache(maxsize=CACHED_MARKS)
 def logo_shape(logo: "Logo", box: Point, angle: float) -> Shape:
     """Draw *logo* like ``text_shape``; a small one is enlarged."""
     width, height = logo.picture.size
-    halo = HALO * min(width, height)
+    halo = HALO_WIDTH_SHARE * min(width, height)
     box_width, box_height = box
     factor = min(box_width / (width + 2 * halo), box_height / (height + 2 * halo))
     size = (max(1, round(width * factor)), max(1, round(height * factor)))
     drawn = shrink(logo.picture, size)
-    return _shape(drawn, HALO * min(size), box, angle, coloured=logo.coloured)
+    return _shape(drawn, HALO_WIDTH_SHARE * min(size), box, angle, coloured=logo.coloured)
 
 
 class Logo:
@@ -110,9 +113,9 @@ class Logo:
         logo.putalpha(alpha.point([min(255, 255 * value // densest) for value in range(256)]))
         self.picture = logo.crop(alpha.getbbox())
         pixels = np.asarray(self.picture).astype(np.int16)
-        visible = pixels[pixels[..., 3] >= OPAQUE, :3]
+        visible = pixels[pixels[..., 3] >= MIN_VISIBLE_ALPHA, :3]
         spread = int(visible.max()) - int(visible.min()) if visible.size else 0
-        self.coloured = spread > GREY
+        self.coloured = spread > MAX_GREY_SPREAD
 
 
 class _Trial(NamedTuple):

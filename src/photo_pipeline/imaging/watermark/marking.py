@@ -17,8 +17,11 @@ from photo_pipeline.imaging.watermark.jpeg_splice import McuRows, open_rows, wit
 from photo_pipeline.imaging.watermark.mark import Mark, stamp
 from photo_pipeline.imaging.watermark.placement import Point
 from photo_pipeline.imaging.watermark.style import WatermarkStyle
+from photo_pipeline.moved_names import forward_moved_names
 
-LARGE: Final = 640
+forward_moved_names(__name__)
+
+MIN_SPLICED_SIDE_PX: Final = 640
 """Minimum longest side for watermarking only some rows. Smaller JPEGs are quick to re-encode."""
 
 
@@ -60,7 +63,7 @@ class MarkedFrames:
 def mark_rows(data: bytes, style: WatermarkStyle) -> MarkedRows | None:
     """Draw the watermark onto the rows below it, or return None if that is not possible."""
     size = displayed_size(data)
-    if style.tile or max(size) < LARGE or style.encoding.format not in {AUTO, "jpeg"}:
+    if style.tile or max(size) < MIN_SPLICED_SIDE_PX or style.encoding.format not in {AUTO, "jpeg"}:
         return None
     shape, corners = arrange(size, style)
     x, y = corners[0]  # the only copy, because the watermark is not tiled

@@ -22,7 +22,7 @@ from photo_pipeline.imaging.watermark.lettering import (
     simplified,
 )
 from photo_pipeline.imaging.watermark.logo import read_logo
-from photo_pipeline.imaging.watermark.mark import HALO
+from photo_pipeline.imaging.watermark.mark import HALO_WIDTH_SHARE
 from photo_pipeline.imaging.watermark.placement import Point
 from photo_pipeline.imaging.watermark.style import (
     DEFAULT_FALLBACK,
@@ -126,7 +126,7 @@ def _with_text(style: WatermarkStyle, size: Point, text: str) -> WatermarkStyle:
     """Return *style* with *text*, wrapped and scaled; raise ValueError unless it is legible."""
     free_width_px, _ = free_space(size, style)
     full_width_px = full_width(size, style)
-    max_line_em = min(MAX_LINE_EM, free_width_px / MIN_FONT_PX - 2 * HALO)
+    max_line_em = min(MAX_LINE_EM, free_width_px / MIN_FONT_PX - 2 * HALO_WIDTH_SHARE)
     text, width_em = _wrapped(text, max_line_em, style.fonts)
     wanted_px = min(free_width_px, full_width_px * style.scale)
     narrowed_px = wanted_px * min(1, width_em / MIN_LINE_EM)  # narrower only for a very short text
@@ -134,7 +134,10 @@ def _with_text(style: WatermarkStyle, size: Point, text: str) -> WatermarkStyle:
     style = style.model_copy(update={"text": text, "scale": width_px / full_width_px})
     shape, _ = arrange(size, style)
     _, height = shape.straight  # before rotation
-    if height < LEGIBLE_PX or fitting_size(text, shape.straight, HALO, style.fonts) < LEGIBLE_PX:
+    if (
+        height < LEGIBLE_PX
+        or fitting_size(text, shape.straight, HALO_WIDTH_SHARE, style.fonts) < LEGIBLE_PX
+    ):
         raise ValueError("the text is not legible at this size")
     return style
 
@@ -144,7 +147,7 @@ def _wrapped(text: str, line_em: float, fonts: tuple[str, ...]) -> tuple[str, fl
     """Return *text* in lines of at most *line_em*, and their width with the halo in em."""
     if advance(text, fonts) > line_em:
         text = wrap(text, line_em, fonts)
-    return text, letters(text, REFERENCE_PX, fonts).width / REFERENCE_PX + 2 * HALO
+    return text, letters(text, REFERENCE_PX, fonts).width / REFERENCE_PX + 2 * HALO_WIDTH_SHARE
 
 
 def wrap(text: str, width: float, fonts: Sequence[str] = ()) -> str:

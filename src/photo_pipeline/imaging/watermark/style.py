@@ -20,7 +20,7 @@ forward_moved_names(__name__)
 
 MAX_TEXT: Final = 200
 """A line of this length is 4 px high at a width of 2048 px, so longer text would be illegible."""
-LEGIBLE: Final = 3.0
+LEGIBLE_CONTRAST: Final = 3.0
 """The contrast that WCAG 2.2 requires for large text (1.4.3) and graphics (1.4.11)."""
 MAX_CONTRAST: Final = 21.0  # white on black
 MAX_FONTS: Final = 16  # the fonts are sent to the sandbox with every photo
@@ -145,7 +145,7 @@ class WatermarkStyle(Parameters):
     colours."""
     opacity: Opacity = 0.6
     """The opacity, unless `contrast` raises it."""
-    contrast: Contrast = LEGIBLE
+    contrast: Contrast = LEGIBLE_CONTRAST
     """The contrast ratio to reach (WCAG 2.2). Below it, the watermark gets an outline and then more
     opacity. 1 turns this adjustment off."""
     position: Position = "bottom-right"

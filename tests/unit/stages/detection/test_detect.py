@@ -11,7 +11,7 @@ from PIL import Image, ImageDraw, ImageFilter
 from pydantic import ValidationError
 
 from photo_pipeline.detectors.registry import DETECTORS
-from photo_pipeline.domain.search.terms import NEAR, SearchTerms, bands, hamming
+from photo_pipeline.domain.search.terms import MAX_DUPLICATE_DISTANCE, SearchTerms, bands, hamming
 from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.imaging.analysis.perceptual_hash import phash
 from photo_pipeline.imaging.cielab import from_lab, to_lab
@@ -201,7 +201,10 @@ def test_objects_of_the_same_outline_on_white_are_no_near_duplicates() -> None:
         photo = Image.new("RGB", (900, 900), "white")
         photo.paste(scene(seed).resize((400, 400)), (250, 250), outline)
         hashes.append(SearchTerms.of(facts(photo)).hash or "")
-    assert min(hamming(one, other) for one, other in combinations(hashes, 2)) > 2 * NEAR
+    assert (
+        min(hamming(one, other) for one, other in combinations(hashes, 2))
+        > 2 * MAX_DUPLICATE_DISTANCE
+    )
 
 
 def test_unwanted_detectors_report_not_run() -> None:
@@ -263,23 +266,23 @@ def test_near_hashes_share_a_band() -> None:
         while not bands(f"{(value := rng.getrandbits(64)):016x}"):
             pass
         near = value
-        for bit in rng.sample(range(64), NEAR):
+        for bit in rng.sample(range(64), MAX_DUPLICATE_DISTANCE):
             near ^= 1 << bit
         one, other = f"{value:016x}", f"{near:016x}"
-        assert hamming(one, other) == NEAR, seed
+        assert hamming(one, other) == MAX_DUPLICATE_DISTANCE, seed
         assert set(bands(one)) & set(bands(other)), seed
 
 
 def test_bands_hold_every_bit_once() -> None:
     value = 0x0123456789ABCDEF
-    assert len(bands(f"{value:016x}")) == NEAR + 1
+    assert len(bands(f"{value:016x}")) == MAX_DUPLICATE_DISTANCE + 1
     for bit in range(64):
         changed = set(bands(f"{value ^ 1 << bit:016x}")) - set(bands(f"{value:016x}"))
         assert len(changed) == 1, bit
 
 
 def test_hashes_of_blank_pictures_match_nothing() -> None:
-    few, enough = (1 << NEAR) - 1, (1 << NEAR + 1) - 1
+    few, enough = (1 << MAX_DUPLICATE_DISTANCE) - 1, (1 << MAX_DUPLICATE_DISTANCE + 1) - 1
     for value in (0, few, few ^ (1 << 64) - 1):
         assert bands(f"{value:016x}") == ()
     assert bands(f"{enough:016x}")

@@ -14,7 +14,7 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.document import LinksDocument, links
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.search.terms import HASH_BITS, NEAR, hamming
+from photo_pipeline.domain.search.terms import HASH_BITS, MAX_DUPLICATE_DISTANCE, hamming
 from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
@@ -111,7 +111,8 @@ def _summary(photo: Photo, public_url: PublicUrl) -> dict[str, object]:
 
 API_DOCS[list_duplicates] = EndpointDoc(
     "Return other photos with the same bytes (`exact`), and photos that look alike (`near`): "
-    f"their perceptual hashes differ in at most {NEAR} of {HASH_BITS} bits, as after a change of "
+    f"their perceptual hashes differ in at most {MAX_DUPLICATE_DISTANCE} of {HASH_BITS} bits, "
+    "as after a change of "
     "size, format or quality. Deleted photos are not listed. Each list has at most "
     f"{MAX_DUPLICATES} photos.\n\n"
     "`near` is null until detection has finished. It is empty for nearly blank pictures, because "

@@ -24,9 +24,10 @@ GAMMAS: Final = {4: 2.2, 5: 2.8, 8: 1.0}
 """Gamma by H.273 code point. All other SDR values mean the sRGB curve."""
 PQ, HLG = 16, 18
 HDR: Final = frozenset({PQ, HLG})
-WHITE: Final = 203.0  # cd/m², the reference white of ITU-R BT.2408
-PEAK: Final = 1000.0  # cd/m², of the display that HLG is made for (BT.2100)
-KNEE: Final = 0.9  # Highlights above this share of white are compressed, for detail up to PEAK.
+WHITE_NITS: Final = 203.0  # cd/m², the reference white of ITU-R BT.2408
+PEAK_NITS: Final = 1000.0  # cd/m², of the display that HLG is made for (BT.2100)
+KNEE: Final = 0.9
+"""Highlights above this share of white are compressed, for detail up to PEAK_NITS."""
 STEEPNESS: Final = 54.0  # makes the slope continuous at the knee
 CURVE_STEPS: Final = 1024
 
@@ -91,7 +92,7 @@ def hdr_light(profile: bytes) -> tuple[Sequence[float], Vector] | None:
             offsets = [int.from_bytes(profile[tag + 4 : tag + 8], "big") for tag in tags]
             y_values = [profile[start + _Y_AT : start + _Y_AT + 4] for start in offsets]
             red, green, blue = (int.from_bytes(y, "big") / FIXED_ONE for y in y_values)
-            curve = [_nits(transfer, value / 255) / WHITE for value in range(256)]
+            curve = [_nits(transfer, value / 255) / WHITE_NITS for value in range(256)]
             return curve, (red, green, blue)
     return None
 
@@ -100,7 +101,7 @@ def hdr_light(profile: bytes) -> tuple[Sequence[float], Vector] | None:
 def _sdr_curve(transfer: int) -> bytes:
     """Return the tone-mapping curve from code values to linear light, where 1 is white."""
     values = (step / (CURVE_STEPS - 1) for step in range(CURVE_STEPS))
-    luminances = (_nits(transfer, value) / WHITE for value in values)
+    luminances = (_nits(transfer, value) / WHITE_NITS for value in values)
     codes = (round(65535 * _tone_map(luminance)) for luminance in luminances)
     return struct.pack(f">4s4xI{CURVE_STEPS}H", b"curv", CURVE_STEPS, *codes)
 
@@ -114,14 +115,14 @@ def _nits(transfer: int, value: float) -> float:
     dark = value**2 / 3  # the HLG curve has two segments
     bright = (exp((value - 0.55991073) / 0.17883277) + 0.28466892) / 12
     scene_light = dark if value <= 1 / 2 else bright
-    return PEAK * float(scene_light**1.2)
+    return PEAK_NITS * float(scene_light**1.2)
 
 
 def _tone_map(luminance: float) -> float:
     if luminance <= KNEE:
         return luminance
     above = log1p(STEEPNESS * (luminance - KNEE))
-    peak = log1p(STEEPNESS * (PEAK / WHITE - KNEE))
+    peak = log1p(STEEPNESS * (PEAK_NITS / WHITE_NITS - KNEE))
     return min(1.0, KNEE + (1 - KNEE) * above / peak)
 
 

@@ -24,7 +24,7 @@ from photo_pipeline.storage.mongo.queries.paging import read_pages
 KEPT: Final = timedelta(days=90)
 """How long a replayed or discarded case is kept for reference. Open cases never expire."""
 
-GROUPS: Final = 100  # the most groups that ``groups`` returns
+MAX_GROUPS: Final = 100  # the most groups that ``groups`` returns
 
 _INDEXES: Final[Sequence[IndexModel]] = (
     IndexModel([("filed_at", DESCENDING), ("_id", DESCENDING)]),
@@ -96,7 +96,7 @@ class MongoDeadLetters:
         return Estimate(count) if count > estimates.EXACT_UP_TO else count
 
     async def groups(self, selection: CaseSelection) -> list[CaseGroup]:
-        """Group the cases by fingerprint; return at most GROUPS groups, largest first.
+        """Group the cases by fingerprint; return at most MAX_GROUPS groups, largest first.
 
         Only the newest EXACT_UP_TO cases are grouped. If there are more, each count is an Estimate.
         """
@@ -104,8 +104,9 @@ class MongoDeadLetters:
         limit = estimates.EXACT_UP_TO
         pipeline = _grouping_pipeline(matching, limit)
         with client.mongo_errors():
-            groups = await self._collection.aggregate(pipeline).to_list(GROUPS)
-            counted_all = len(groups) < GROUPS and sum(group["count"] for group in groups) < limit
+            groups = await self._collection.aggregate(pipeline).to_list(MAX_GROUPS)
+            case_count = sum(group["count"] for group in groups)
+            counted_all = len(groups) < MAX_GROUPS and case_count < limit
             exceeds_limit = False
             if not counted_all:  # look for one more case beyond the limit
                 beyond_limit = await self._collection.count_documents(matching, skip=limit, limit=1)
@@ -205,7 +206,7 @@ def _grouping_pipeline(matching: Document, limit: int) -> list[Document]:
             }
         },
         {"$sort": {"count": DESCENDING, "last_died_at": DESCENDING, "_id": ASCENDING}},
-        {"$limit": GROUPS},
+        {"$limit": MAX_GROUPS},
     ]
 
 

@@ -6,7 +6,7 @@ from typing import Final
 
 from pymongo import ASCENDING, DESCENDING
 
-from photo_pipeline.domain.search.terms import BANDS, NEAR, hamming
+from photo_pipeline.domain.search.terms import BANDS, MAX_DUPLICATE_DISTANCE, hamming
 from photo_pipeline.storage.estimates import Incomplete
 from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors
 
@@ -58,7 +58,7 @@ async def _distances(
     distances = {}
     async for other in cursor:
         distance = hamming(other["found"]["hash"], hash_)
-        if distance <= NEAR:
+        if distance <= MAX_DUPLICATE_DISTANCE:
             distances[other["_id"]] = distance
     return distances
 

@@ -4,7 +4,7 @@ Search keys are the indexed words and values of a photo. Their *sources* are the
 come from, such as the caption.
 """
 
-from collections.abc import AsyncIterator, Collection, Sequence
+from collections.abc import AsyncIterator, Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from itertools import accumulate
 from typing import Final
@@ -81,9 +81,11 @@ class MongoPhotoIds:
     async def _check_long_texts(self, selection: Selection, ids: list[str]) -> list[str]:
         """Return *ids* without the photos that have an excluded word beyond the indexed words."""
         # Only the first MAX_KEYS words of a text are indexed, so a full list may lack some words.
+        # In MongoDB, "list.N" exists if the list has an item at index N.
         has_full_key_list: Document = {f"{KEYS}.{MAX_KEYS}": {"$exists": True}}
         query = {"_id": {"$in": ids}, **has_full_key_list}
-        with_long_texts = await find_all(self._collection, query, list(_sources(selection)))
+        fields = list(_sources(selection))
+        with_long_texts = await find_all(self._collection, query, fields)
         matching_ids = await self._matching(selection, with_long_texts)
         excluded_ids = {each["_id"] for each in with_long_texts}.difference(matching_ids)
         return [each for each in ids if each not in excluded_ids]
@@ -149,21 +151,40 @@ def _sources(selection: Selection) -> set[str]:
 
 def _matches(selection: Selection, keys: set[str], tags: Sequence[str]) -> bool:
     """Return whether a photo with these search *keys* and *tags* matches *selection*."""
+    if selection.outdated is not None and not _has_outdated_preset(keys, selection.outdated):
+        return False
+    for alternatives in selection.keys:
+        if keys.isdisjoint(alternatives):
+            return False
     # Words that were read in the picture have a prefix. Without it, they match like other words.
     with_picture_text = {key.removeprefix(picture_key("")) for key in keys}
+    searched_keys = with_picture_text if selection.picture_text else keys
+    if not _has_all_words(selection.words, searched_keys, tags, selection.labels):
+        return False
+    for excluded_words in selection.excluded:
+        if _has_all_words(excluded_words, with_picture_text, tags, selection.labels):
+            return False
+    return True
 
-    def contains(word: str, *, picture_text: bool = True) -> bool:
-        searched_keys = with_picture_text if picture_text else keys
-        labels = selection.labels.get(word, ())
-        return has_word(word, searched_keys) or any(tag in labels for tag in tags)
 
-    passes_outdated_filter = selection.outdated is None or any(
+def _has_outdated_preset(keys: set[str], current_versions: Mapping[str, str]) -> bool:
+    """Return whether a photo has one of these presets, but not in its current version."""
+    return any(
         preset_key(name) in keys and preset_key(name, version) not in keys
-        for name, version in selection.outdated.items()
+        for name, version in current_versions.items()
     )
-    has_values = all(not keys.isdisjoint(values) for values in selection.keys)
-    has_all_words = all(
-        contains(word, picture_text=selection.picture_text) for word in selection.words
-    )
-    is_excluded = any(all(map(contains, words)) for words in selection.excluded)
-    return passes_outdated_filter and has_values and has_all_words and not is_excluded
+
+
+def _has_all_words(
+    words: Iterable[str],
+    keys: set[str],
+    tags: Sequence[str],
+    labels_by_word: Mapping[str, Collection[str]],
+) -> bool:
+    """Return whether each of *words* is in a photo's *keys*, or stands for one of its *tags*."""
+    for word in words:
+        labels = labels_by_word.get(word, ())
+        has_tag = any(tag in labels for tag in tags)
+        if not has_tag and not has_word(word, keys):
+            return False
+    return True
