@@ -58,7 +58,7 @@ _MILLIONS: Final = re.compile(
 """With two or more separators, none can be a decimal point."""
 _AMBIGUOUS: Final = re.compile(r"(?<![\d.,])[1-9]\d{0,2}[.,]\d{3}(?![\d.,])")
 """1.234 and 1,234 are a thousand in one country and a fraction in another."""
-_NUMBER: Final = r"\d[\d_]*\.?\d*|\.\d+"
+_NUMBER: Final = r"\d+(?:_\d+)*\.?\d*|\.\d+"  # float() takes "_" only between digits
 _EXPONENT: Final = r"e[+-]?\d+"
 _PART: Final = rf"({_NUMBER})({_EXPONENT})?\s*({_LETTER}*)\s*"  # the last group is the unit
 _QUANTITY: Final = re.compile(f"(?>{_PART})+")

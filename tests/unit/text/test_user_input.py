@@ -90,8 +90,16 @@ def test_durations_take_units(text: str, value: float) -> None:
     assert parse_seconds(text) == value
 
 
+@pytest.mark.parametrize("text", ["1_", "1__0", "1_.5", "1_s", "1m2_s"])
+def test_misplaced_underscore_is_refused_without_echoing_the_value(text: str) -> None:
+    with pytest.raises(ValueError, match=r"^must be a number of seconds"):
+        parse_seconds(text)
+
+
 @pytest.mark.timeout(10)
-@pytest.mark.parametrize("start", ["1" * 1000, "1s" * 1000, "1  " * 1000], ids=len)
+@pytest.mark.parametrize(
+    "start", ["1" * 1000, "1_" * 1001 + "1", "1s" * 1000, "1  " * 1000], ids=len
+)
 def test_long_invalid_duration_is_refused_without_backtracking(start: str) -> None:
     with pytest.raises(ValueError, match="must be a number of seconds"):
         parse_seconds(f"{start}!")
