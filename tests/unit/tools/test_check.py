@@ -46,6 +46,14 @@ def test_purge_url_is_shown_with_only_its_host(end):
     assert values["PHOTO_PURGE_URLS"] == "https://cdn.example/****"
 
 
+@pytest.mark.parametrize("seconds", ["2592000", "1234.125"])
+def test_duration_is_listed_with_all_its_digits(seconds: str) -> None:
+    environment = {"PHOTO_TRASH_S": seconds}
+    listed = list_settings(read_settings(environment), setting_sources(environment))
+    values = {each.variable: each.value for each in listed}
+    assert values["PHOTO_TRASH_S"] == seconds
+
+
 def test_every_setting_is_listed_with_its_source() -> None:
     environment = {
         "PHOTO_CONCURRENCY": "1",

@@ -50,7 +50,7 @@ def _describe(name: str, value: Any) -> str:
         scheme, _, _ = value.partition(":")
         return f"{scheme}://{hosts_of(value)}/{HIDDEN}"
     if isinstance(value, float):
-        return f"{value:g}"
+        return f"{value:.15g}"  # plain "g" rounds to six digits
     if name.endswith("_bytes"):
         return _in_units(value)
     return _DISPLAY_VALUES.get(repr(value)) or hide_secrets(str(value)) or "empty"
