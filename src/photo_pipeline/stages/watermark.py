@@ -165,7 +165,7 @@ def watermark(inputs: Mapping[str, bytes], parameters: WatermarkParameters) -> O
     return work.watermark(
         inputs,
         looks(parameters),
-        must_mark=parameters.unmarked != "served",
+        must_mark=_must_mark(parameters),
         photo=_photo_inputs(parameters),
     )
 
@@ -175,7 +175,18 @@ def check(
 ) -> dict[str, Receipt]:
     from photo_pipeline.transforms import watermark as work
 
-    return work.check(inputs, outputs, looks(parameters), _photo_inputs(parameters))
+    return work.check(
+        inputs,
+        outputs,
+        looks(parameters),
+        must_mark=_must_mark(parameters),
+        photo=_photo_inputs(parameters),
+    )
+
+
+def _must_mark(parameters: WatermarkParameters) -> bool:
+    """Return whether even an illegible watermark is drawn, as clean pictures are restricted."""
+    return parameters.unmarked != "served"
 
 
 def _photo_inputs(parameters: WatermarkParameters) -> PhotoInputs:

@@ -156,9 +156,14 @@ def check(
     inputs: Mapping[str, bytes],
     outputs: Mapping[str, bytes],
     styles: Styles,
+    *,
+    must_mark: bool,
     photo: PhotoInputs = _NO_INPUTS,
 ) -> dict[str, Receipt]:
-    """Watermark the inputs again, compare the stored copies with them, and return receipts."""
+    """Watermark the inputs again, compare the stored copies with them, and return receipts.
+
+    Unless *must_mark* is set, a copy is expected to lack an illegible watermark.
+    """
     expected = {}
     for name, preset_style in styles.items():
         copy_name = marked_name(name)
@@ -169,7 +174,11 @@ def check(
         source = without_gain_map(source)
         size = displayed_size(source)
         style = choose(preset_style, size, photo.placeholder_values, photo.owner_logo_data).style
-        canvas = mark_rows(source, style) or mark_all(source, style)
+        canvas: MarkedRows | MarkedFrames
+        if must_mark or is_legible(size, style):
+            canvas = mark_rows(source, style) or mark_all(source, style)
+        else:
+            canvas = unmarked(source, style)
         encoding = like(source, style.encoding)
         expected[copy_name] = _expected(
             stored_copy, canvas, encoding, _metadata(name, source, photo)

@@ -14,7 +14,7 @@ from photo_pipeline.imaging import graphics
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.imaging.graphics import is_graphic
 from photo_pipeline.stages.resize import ResizeParameters, resize
-from photo_pipeline.stages.watermark import WatermarkParameters, watermark
+from photo_pipeline.stages.watermark import WatermarkParameters, check, watermark
 from support.paths import SAMPLES
 from support.pictures import raw_png, save
 
@@ -138,6 +138,14 @@ def test_illegible_watermark_is_omitted() -> None:
     # If only watermarked pictures may be served, even a small one is watermarked.
     output = watermark(icon, WatermarkParameters(renditions=("x",), unmarked="withheld"))
     assert "x" in output.facts["marks"]
+
+
+@pytest.mark.parametrize("unmarked", ["served", "signed", "withheld"])
+def test_check_confirms_the_receipt_of_a_copy_too_small_for_a_watermark(unmarked: str) -> None:
+    icon = {"x": save(Image.new("RGB", (32, 32), "red"))}
+    parameters = WatermarkParameters(renditions=("x",), unmarked=unmarked, tile=True, opacity=1)
+    (copy,) = watermark(icon, parameters).pictures
+    assert check(icon, {copy.name: copy.data}, parameters) == {copy.name: copy.receipt}
 
 
 # --- graphics and photographs ------------------------------------------------------------------
