@@ -234,3 +234,12 @@ async def test_frozen_server_is_reported_and_used_again(database, url, postgres,
         finally:
             postgres.resume()
         await until_finds(index, ["a"])
+
+
+async def test_extension_may_be_in_a_schema_whose_name_needs_quotes(database, url):
+    name = await fetch_value(url, "SELECT current_database()")
+    await execute(url, 'CREATE SCHEMA "My-Ext"; CREATE EXTENSION vector SCHEMA "My-Ext"')
+    await execute(url, f'ALTER DATABASE {name} SET search_path = public, "My-Ext"')
+    await store_all(database, {"a": vector()})
+    async with index_in_postgres(database, url) as index:
+        await until_finds(index, ["a"])

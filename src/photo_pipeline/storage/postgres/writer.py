@@ -130,7 +130,8 @@ class LockedTables:
         if self._can_send_vectors:
             return
         schema = await self.connection.fetchval(
-            "SELECT extnamespace::regnamespace::text FROM pg_extension WHERE extname = 'vector'"
+            "SELECT nspname FROM pg_extension JOIN pg_namespace ON pg_namespace.oid = extnamespace "
+            "WHERE extname = 'vector'"
         )
         await self.connection.set_type_codec(
             "halfvec",
