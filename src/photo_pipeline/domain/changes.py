@@ -280,7 +280,7 @@ def with_new_watermark(done: Change, photo: Photo, earlier_facts: Mapping[str, A
     after = after_new_watermark(before, done.entry.at)
     sets = {**done.sets, "moderation": _dump(after)}
     if photo.run > 1:
-        sets |= swapped(photo)
+        sets |= new_picture_fields(photo)
     return replace(
         done,
         sets=sets,
@@ -289,7 +289,7 @@ def with_new_watermark(done: Change, photo: Photo, earlier_facts: Mapping[str, A
     )
 
 
-def swapped(photo: Photo) -> dict[str, int]:
+def new_picture_fields(photo: Photo) -> dict[str, int]:
     """Return the fields to set when *photo* gets a new picture.
 
     For a photo under review, ``swapped_after`` keeps moderators from approving that picture unseen.
@@ -613,21 +613,32 @@ def _moderation_after_withdrawal(
     before = photo.moderation or Moderation(gate=Gate.OFF)
     pending = Moderation(gate=before.gate)
     detected = judged(pending, photo.facts(DETECT), at, moves=photo.moves, known=blocklist_label)
+    is_blocklisted = blocklist_label is not None
 
-    # Check for findings too: an earlier release may have moved a flagged photo out of its gate.
-    if before.gate is Gate.OFF and blocklist_label is None and not _has_findings(before):
-        # Nothing but the withdrawn decision could hold this photo, so serve it again.
+    # Check for findings too: older versions of the service could turn off a flagged photo's gate.
+    only_decision_held_it = (
+        before.gate is Gate.OFF and not is_blocklisted and not _has_findings(before)
+    )
+    if only_decision_held_it:
         return detected.model_copy(update={"verdict": Verdict.PASSED, "reason": None, "flags": ()})
 
-    had_other_findings = bool(before.flags) or before.band not in (None, detected.band)
-    if detected.released and had_other_findings:
-        # An earlier run flagged the photo. Passing a later run does not release it.
-        review_fields = {"verdict": Verdict.REVIEW, "by": None, "reason": FLAGGED, "at": at}
-        return before.model_copy(update=review_fields | {"version": None, "statement": None})
+    flagged_by_earlier_run = bool(before.flags) or before.band not in (None, detected.band)
+    if detected.released and flagged_by_earlier_run:
+        # Passing a later run is not enough: a moderator must review the photo.
+        review_fields = {
+            "verdict": Verdict.REVIEW,
+            "reason": FLAGGED,
+            "at": at,
+            "by": None,
+            "version": None,
+            "statement": None,
+        }
+        return before.model_copy(update=review_fields)
 
-    if _awaits_detection(photo) and blocklist_label is None and not _has_findings(detected):
-        return pending  # this run's detection must pass the photo first
-    return detected
+    must_wait_for_detection = (
+        _awaits_detection(photo) and not is_blocklisted and not _has_findings(detected)
+    )
+    return pending if must_wait_for_detection else detected
 
 
 def _has_findings(moderation: Moderation) -> bool:

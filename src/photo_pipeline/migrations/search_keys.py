@@ -20,7 +20,7 @@ COMPARE_INTERVAL_S: Final = 60.0
 """How often the keys of changed photos are checked. A photo changes several times while it is
 processed, so with a long interval it is usually read only once."""
 
-UPGRADE: Final = timedelta(hours=1)
+UPGRADE_DURATION: Final = timedelta(hours=1)
 """The task checks the keys of photos that change within this time of its start. During an upgrade,
 release 0.1.0 may still be running, and it changes photos without updating their keys."""
 
@@ -28,13 +28,15 @@ release 0.1.0 may still be running, and it changes photos without updating their
 def reindex_task(keys: MongoSearchKeys) -> Callable[[asyncio.Event], Awaitable[int]]:
     """Return the periodic task that adds missing search keys, and corrects outdated ones."""
     started = utc_now()
-    since = started - UPGRADE  # the next check covers the photos that changed after this time
+    since = (
+        started - UPGRADE_DURATION
+    )  # the next check covers the photos that changed after this time
 
     async def renew(stop: asyncio.Event) -> int:
         nonlocal since
         total_updated = 0
         now = utc_now()
-        in_upgrade = since < started + UPGRADE
+        in_upgrade = since < started + UPGRADE_DURATION
         # Keys can be wrong after the upgrade too: a worker without PHOTO_ALLOWED_LABELS indexes
         # new photos without the allowed labels.
         may_differ = in_upgrade or bool(allowed_labels())
@@ -42,7 +44,7 @@ def reindex_task(keys: MongoSearchKeys) -> Callable[[asyncio.Event], Awaitable[i
             total_updated = await keys.correct_since(since)
             since = now
         while not stop.is_set():
-            updated_in_batch = await keys.add_missing() or await keys.apply_allowed_labels()
+            updated_in_batch = await _update_next_batch(keys)
             if updated_in_batch is None:  # no batch is left
                 break
             total_updated += updated_in_batch
@@ -50,3 +52,12 @@ def reindex_task(keys: MongoSearchKeys) -> Callable[[asyncio.Event], Awaitable[i
         return total_updated
 
     return renew
+
+
+async def _update_next_batch(keys: MongoSearchKeys) -> int | None:
+    """Return how many photos of the next batch were updated, or None if no batch is left."""
+    added = await keys.add_missing()
+    if added > 0:
+        return added
+    # No keys are missing, so continue the scan that follows a change of the allowed labels.
+    return await keys.apply_allowed_labels()

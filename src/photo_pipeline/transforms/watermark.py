@@ -31,6 +31,8 @@ from photo_pipeline.imaging.watermark.style import PhotoInputs, WatermarkStyle, 
 Styles = Mapping[str, WatermarkStyle]
 """The style of each rendition's watermark, by rendition name."""
 
+_Canvas = MarkedRows | MarkedFrames
+
 _NO_INPUTS: Final = PhotoInputs()
 
 
@@ -88,16 +90,14 @@ def _make_copy(
     size = displayed_size(data)
     choice = choose(preset_style, size, photo.placeholder_values, photo.owner_logo_data)
     style = choice.style
-    is_omitted = not must_mark and not is_legible(size, style)
-
-    # First try to encode only the rows that the watermark covers, and to copy the other rows.
-    # That works for a JPEG made by ``resize``, unless ``encoding`` differs.
-    canvas: MarkedRows | MarkedFrames | None = None if is_omitted else mark_rows(data, style)
     metadata = _metadata(name, data, photo)
     encoding = like(data, style.encoding)
-    picture = canvas.encoded(copy_name, encoding, metadata.fields) if canvas else None
-    if canvas is None or picture is None:  # encode the whole picture instead
-        canvas = unmarked(data, style) if is_omitted else mark_all(data, style)
+
+    canvas: _Canvas
+    if must_mark or is_legible(size, style):
+        canvas, picture = _mark_and_encode(copy_name, data, style, encoding, metadata)
+    else:
+        canvas = unmarked(data, style)
         picture = canvas.encoded(copy_name, encoding, metadata.fields)
 
     if canvas.mark is not None:
@@ -108,6 +108,20 @@ def _make_copy(
         picture = gain_map.joined_to(picture)
     expected = _expected(picture.data, canvas, encoding, metadata)
     return _WatermarkedCopy(picture, expected, choice, canvas.mark, canvas.size)
+
+
+def _mark_and_encode(
+    copy_name: str, data: bytes, style: WatermarkStyle, encoding: Encoding, metadata: Metadata
+) -> tuple[_Canvas, Picture]:
+    """Draw the watermark onto *data*; return the decoded pixels and the encoded copy."""
+    # First try to encode only the rows that the watermark covers, and to copy the other rows.
+    # That works for a JPEG made by ``resize``, unless ``encoding`` differs.
+    if rows := mark_rows(data, style):
+        picture = rows.encoded(copy_name, encoding, metadata.fields)
+        if picture is not None:
+            return rows, picture
+    frames = mark_all(data, style)
+    return frames, frames.encoded(copy_name, encoding, metadata.fields)
 
 
 def _facts(copies: Mapping[str, _WatermarkedCopy]) -> dict[str, Any]:
@@ -146,10 +160,13 @@ def _note(copy: _WatermarkedCopy) -> Note | None:
 
 
 def _personal_facts(drawn: Sequence[Choice]) -> dict[str, Any]:
-    texts = sorted({text for choice in drawn for text in choice.user_texts})
-    logo = next((choice.style.image for choice in drawn if choice.owner_logo), None)
-    facts = {USER_TEXTS: texts, OWNER_LOGO: logo and logo_digest(logo)}
-    return {name: value for name, value in facts.items() if value}
+    """Return the facts about the texts and the logo that came from users, if there are any."""
+    facts: dict[str, Any] = {}
+    if texts := {text for choice in drawn for text in choice.user_texts}:
+        facts[USER_TEXTS] = sorted(texts)
+    if logo := next((choice.style.image for choice in drawn if choice.owner_logo), None):
+        facts[OWNER_LOGO] = logo_digest(logo)
+    return facts
 
 
 def check(
@@ -174,7 +191,7 @@ def check(
         source = without_gain_map(source)
         size = displayed_size(source)
         style = choose(preset_style, size, photo.placeholder_values, photo.owner_logo_data).style
-        canvas: MarkedRows | MarkedFrames
+        canvas: _Canvas
         if must_mark or is_legible(size, style):
             canvas = mark_rows(source, style) or mark_all(source, style)
         else:
@@ -186,9 +203,7 @@ def check(
     return receipts(expected)
 
 
-def _expected(
-    data: bytes, marked: MarkedRows | MarkedFrames, encoding: Encoding, metadata: Metadata
-) -> Expected:
+def _expected(data: bytes, marked: _Canvas, encoding: Encoding, metadata: Metadata) -> Expected:
     made = Made(data, marked.reference(), background=encoding.background)
     return Expected(made, metadata, metadata.fields)
 

@@ -45,7 +45,7 @@ async def test_all_photos_get_keys_and_recent_changes_are_corrected(
     monkeypatch.setattr(search_keys, "COMPARE_INTERVAL_S", 0)
     assert await renew(asyncio.Event()) == 1
     # First the last hour, in which an earlier release may have run; then only new changes.
-    assert keys.looked_at[0] < begin - search_keys.UPGRADE / 2 < begin <= keys.looked_at[1]
+    assert keys.looked_at[0] < begin - search_keys.UPGRADE_DURATION / 2 < begin <= keys.looked_at[1]
 
 
 async def test_comparison_ends_after_the_upgrade_window(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -53,7 +53,7 @@ async def test_comparison_ends_after_the_upgrade_window(monkeypatch: pytest.Monk
     keys = Keys(missing=0)
     renew = search_keys.reindex_task(cast(MongoSearchKeys, keys))
     await renew(asyncio.Event())
-    monkeypatch.setattr(search_keys, "UPGRADE", -search_keys.UPGRADE)
+    monkeypatch.setattr(search_keys, "UPGRADE_DURATION", -search_keys.UPGRADE_DURATION)
     assert await renew(asyncio.Event()) == 0
     assert len(keys.looked_at) == 1
     with allowing("rifle"):  # a worker may lack the setting

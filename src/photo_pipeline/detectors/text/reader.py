@@ -102,22 +102,28 @@ def read(model: OcrModel, picture: Image.Image) -> Reading:
 
 
 def _find_lines(model: OcrModel, picture: Image.Image) -> Iterator[Corners]:
-    scale = min(MAX_ENLARGEMENT, math.sqrt(SEARCH_PIXELS / math.prod(picture.size)))
+    area_ratio = SEARCH_PIXELS / math.prod(picture.size)
+    scale = min(MAX_ENLARGEMENT, math.sqrt(area_ratio))  # the factor for each side
     width, height = (max(1, round(side * scale / STRIDE)) * STRIDE for side in picture.size)
     pixels = (_bgr(picture, width, height) - MEAN) / DEVIATION
     scores = _infer(model.detector, pixels)[0]
+    scale_to_picture = np.divide(picture.size, (width, height))  # for x and y
     for corners in line_corners(scores):
-        yield from _pieces(corners * np.divide(picture.size, (width, height)))
+        yield from _pieces(corners * scale_to_picture)
 
 
 def _pieces(corners: Corners) -> Iterator[Corners]:
     """Yield a line with its long side as the top, in pieces of at most MAX_LINE_LENGTH."""
     width, height = _size(corners)
     if height > MIN_VERTICAL_LENGTH * width:
+        # The line is vertical. Start at the top right corner, so that its right side is the top.
         corners = np.roll(corners, 1, axis=0)
         width, height = height, width
     share = min(1, MAX_LINE_LENGTH * height / width)  # of the line's width, for each piece
-    piece_count = math.ceil(2 / share - 1)  # neighbours overlap by at least half
+    # Neighbours overlap by at least half. The first piece covers two halves of a piece, and each
+    # further piece adds at most one half.
+    length_in_half_pieces = 2 / share
+    piece_count = math.ceil(length_in_half_pieces - 1)
     top_left, bottom_left, _, top_right = corners
     left_side = np.array([top_left, bottom_left, bottom_left, top_left])
     top_edge = top_right - top_left

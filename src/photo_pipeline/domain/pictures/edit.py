@@ -11,6 +11,8 @@ Point = tuple[float, float]
 """x and y, as fractions of a picture from its upper left corner."""
 Area = tuple[float, float, float, float]
 """Left, top, right and bottom, as fractions of a picture."""
+_CropBox = tuple[float, float, float, float]
+"""Left, top, width and height, as fractions of a picture."""
 Size = tuple[int, int]
 
 UNEDITED_VIEW: Final = "unedited"
@@ -19,7 +21,7 @@ UNEDITED_VIEW: Final = "unedited"
 QUARTER_TURN: Final = 90
 MAX_OVERHANG: Final = 0.001
 """How far a crop or a point may reach beyond the picture, because clients round their fractions."""
-_WHOLE: Final = (0.0, 0.0, 1.0, 1.0)
+_WHOLE: Final[_CropBox] = (0.0, 0.0, 1.0, 1.0)
 _DIGITS: Final = 6  # rounding a fraction to this many digits moves it by less than a pixel
 
 
@@ -62,7 +64,7 @@ class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
 
     @field_validator("crop")
     @classmethod
-    def _inside(cls, crop: Area | None) -> Area | None:
+    def _inside(cls, crop: _CropBox | None) -> _CropBox | None:
         if crop is None or crop == _WHOLE:
             return None
         left, top, width, height = crop

@@ -9,7 +9,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
 
-from photo_pipeline.domain.changes import Change, PurgeCause, same_verdict, swapped
+from photo_pipeline.domain.changes import Change, PurgeCause, new_picture_fields, same_verdict
 from photo_pipeline.domain.facts.watermark import WatermarkFacts
 from photo_pipeline.domain.moderation import after_edit
 from photo_pipeline.domain.photo import RESIZE, Photo, StageSlot
@@ -124,7 +124,7 @@ def run_edited(
         sets["stages"][pipeline[0]]["discarded"] += outdated
         new_edit = edited.edit or UNEDITED
         if new_edit.shows_more_than(photo.edit or UNEDITED, photo.original_size):
-            sets |= swapped(photo)  # a moderator may still be viewing the old picture
+            sets |= new_picture_fields(photo)  # a moderator may still be viewing the old picture
         change = replace(change, purge=PurgeCause.TAKEDOWN)
     return replace(change, sets=sets, expects=same_verdict(photo.moderation))
 

@@ -166,8 +166,8 @@ def candidate_swapped(
     else:
         sets["file_since"] = photo.revision + 1
     # Even if the old file was served, an approval that was meant for it must not release this one.
-    sets |= changes.swapped(photo)
-    sets |= changes.swapped(new)
+    sets |= changes.new_picture_fields(photo)
+    sets |= changes.new_picture_fields(new)
 
     usage = {}
     if photo.owner:

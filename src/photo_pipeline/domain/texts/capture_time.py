@@ -20,21 +20,49 @@ EPOCHS: Final = ("1601-01-01", "1904-01-01", "1970-01-01")  # zero in Windows, Q
 _LOCAL_LENGTH: Final = len("2019-07-14T00:30:00")
 _UTC: Final = "+00:00"
 _TIME: Final = re.compile(
-    r"(?P<date>\d{4}(?:[-:/.]\d\d?){0,2}|\d{8})"
-    r"(?:(?:T| +)(?P<time>\d\d?:\d\d(?::\d\d)?|\d{6})(?:[.,]\d+)?"
-    r" ?(?P<offset>Z|UTC|[+-]\d\d(?::?\d\d)?)?)?",
-    re.ASCII | re.IGNORECASE,
+    r"""
+    (?P<date>
+        \d{4}(?:[-:/.]\d\d?){0,2}                       # 2019, 2019-07 or 2019:07:14
+      | \d{8}                                           # 20190714
+    )
+    (?:
+        (?:T|[ ]+)                                      # between the date and the time
+        (?P<time>\d\d?:\d\d(?::\d\d)?|\d{6})            # 0:30, 00:30:00 or 003000
+        (?:[.,]\d+)?                                    # a fraction of a second
+        [ ]?(?P<offset>Z|UTC|[+-]\d\d(?::?\d\d)?)?      # Z, UTC, +13, +1300 or +13:00
+    )?
+    """,
+    re.ASCII | re.IGNORECASE | re.VERBOSE,
 )
 # A date whose day is missing or 00, such as 1970, 1970-01 or 19700000.
 _WITHOUT_DAY: Final = re.compile(r"\d{4}(?:\D?\d\d)??(?:$|\D?00)")
 # The date and time in names such as "IMG_20190714_003000", "Screenshot 2019-07-14 at 9.30.00 PM"
-# and "IMG-20190714-WA0001". The groups `dash` and `dot` are separators, and `half` is AM or PM.
+# and "IMG-20190714-WA0001".
 _IN_FILE_NAME: Final = re.compile(
-    r"""(?<![\da-f])(?P<date>(?:19|20)\d\d(?P<dash>[-_.])?\d\d(?(dash)[-_.])\d\d)
-    (?: \D{0,9}(?P<hour>\d\d|\d(?=\.))(?P<dot>[-_.]?)(?P<minute>[0-5]\d)(?P=dot)(?P<second>[0-5]\d)
-        (?:\d{3})?(?!\d)(?:\s(?P<half>[AaPp])\.?\s?[Mm]\b)?
-      | (?(dash)(?!\d)|-WA)  # Eight digits alone may be any number, except in WhatsApp's names.
-    )""",
+    r"""
+    (?<![\da-f])                                # not within a number or a hexadecimal id
+    (?P<date>
+        (?:19|20)\d\d                           # the year
+        (?P<date_separator>[-_.])?\d\d          # the month
+        (?(date_separator)[-_.])\d\d            # the day, with a separator if the month has one
+    )
+    (?:
+        \D{0,9}                                 # text before the time, such as "_" or " at "
+        (?P<hour>\d\d|\d(?=\.))                 # a single digit only before a dot
+        (?P<time_separator>[-_.]?)
+        (?P<minute>[0-5]\d)
+        (?P=time_separator)                     # the same separator again
+        (?P<second>[0-5]\d)
+        (?:\d{3})?                              # milliseconds
+        (?!\d)                                  # the number ends here
+        (?:\s(?P<am_pm>[AaPp])\.?\s?[Mm]\b)?    # " PM" or " p. m."
+      |                                         # or a date without a time:
+        (?(date_separator)
+            (?!\d)                              # with separators, no digit may follow
+          | -WA                                 # eight digits are a date only in WhatsApp's names
+        )
+    )
+    """,
     re.VERBOSE,
 )
 
@@ -99,9 +127,9 @@ def time_in_file_name(name: str) -> str:
     if found is None:
         return ""
     hour, minute, second = (int(found[part] or 0) for part in ("hour", "minute", "second"))
-    if found["half"]:
+    if found["am_pm"]:
         hour %= 12
-        if found["half"] in "Pp":
+        if found["am_pm"] in "Pp":
             hour += 12
     zone = "Z" if name.startswith("PXL_") else ""  # Pixel phones name their files in UTC
     date = found["date"].replace("_", "-")

@@ -36,6 +36,7 @@ from photo_pipeline.tools.submit.sources.skipping import (
     Skipped,
     file_kind,
     folder_kind,
+    is_photo,
 )
 from photo_pipeline.tools.submit.sources.source import Source
 
@@ -154,8 +155,9 @@ class _Search:
     def _is_excluded(self, source: Source) -> bool:
         is_file = isinstance(source.location, Path)
         path = Path(source.name if is_file else source.name.partition("?")[0])
+        above_base = (self.base.parent, *self.base.parents)  # the root is its own parent
         for each in (path, *path.parents):
-            is_above_base = self.base.parent.is_relative_to(each)  # patterns do not apply there
+            is_above_base = each in above_base  # patterns do not apply there
             if not is_above_base and self.exclude.match(each.parent, each.name):
                 return True
         return False
@@ -192,9 +194,9 @@ class _Search:
                 if not self._skips_folder(folder, entry_name):
                     subfolder_name = f"{directory.name}/{entry_name}".strip("/")
                     yield _Subfolder(path / entry_name, subfolder_name, saved)
-            elif saved and absolute_path / entry_name in saved and file_kind(entry_name) is None:
+            elif saved and absolute_path / entry_name in saved and is_photo(entry_name):
                 self.skipped.add(skipping.SAVED, absolute_path / entry_name)
-            elif photo := self._as_source(folder, entry_name, sidecars, fields):
+            elif photo := self._collect_photo(folder, entry_name, sidecars, fields):
                 yield photo
         self._skip_other_files(folder, sidecars, saved)
 
@@ -209,7 +211,7 @@ class _Search:
                 fields = {"folder": folder_name} if folder_name else {}
                 sidecars = Sidecars(folder, lambda: self._flickr_folders)
                 for name in folder.files:
-                    if photo := self._as_source(folder, name, sidecars, fields):
+                    if photo := self._collect_photo(folder, name, sidecars, fields):
                         yield photo
                 self._skip_other_files(folder, sidecars)
             if has_files:
@@ -223,11 +225,15 @@ class _Search:
             self.skipped.add(kind, parent.location(name))
         return kind is not None
 
-    def _as_source(
+    def _collect_photo(
         self, folder: Folder, name: str, sidecars: Sidecars, fields: dict[str, str]
     ) -> Source | None:
-        """Return the file *name* as a source, or None if it is not a photo or is skipped."""
-        if file_kind(name):  # only files that are not photos have a kind
+        """Return the file *name* as a source, or None if it is not a photo or is skipped.
+
+        Record a skipped photo in ``skipped``, and a photo that lacks an export's JSON file in
+        ``sidecars.without_json``, which ``_skip_other_files`` reports.
+        """
+        if not is_photo(name):
             return None
         source = Source(folder.location(name), fields, derived_folder=True)
         export_reason = None

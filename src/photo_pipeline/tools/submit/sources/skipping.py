@@ -99,6 +99,11 @@ def file_kind(name: str) -> str | None:
     return f"{extension.upper()} files" if extension else "files without an extension"
 
 
+def is_photo(name: str) -> bool:
+    """Return whether *name* is the file name of a photo that is not hidden."""
+    return file_kind(name) is None
+
+
 def _is_hidden(name: str) -> bool:
     return name.startswith(".") or name.lower() in _SYSTEM_NAMES
 
@@ -109,7 +114,7 @@ def is_copy(folder: Folder, name: str) -> bool:
     Copies of a.jpg have names such as a-300x200.jpg, a-scaled.jpg or, from plugins, a.jpg.webp.
     """
     stem, suffix = split_name(name)
-    has_two_extensions = suffix.lower() in (".webp", ".avif") and file_kind(stem) is None
+    has_two_extensions = suffix.lower() in (".webp", ".avif") and is_photo(stem)
     if has_two_extensions and folder.find(stem):
         return True
     resized = _RESIZED.fullmatch(stem)
