@@ -173,9 +173,9 @@ def check(
     inputs: Mapping[str, bytes],
     outputs: Mapping[str, bytes],
     styles: Styles,
-    *,
-    must_mark: bool,
     photo: PhotoInputs = _NO_INPUTS,
+    *,
+    must_mark: bool = True,
 ) -> dict[str, Receipt]:
     """Watermark the inputs again, compare the stored copies with them, and return receipts.
 
