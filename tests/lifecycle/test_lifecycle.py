@@ -262,6 +262,16 @@ def test_a_hold_outlasts_replacement_trash_and_restore(life):
     life.finish()
 
 
+def test_a_blocked_photo_with_a_new_file_and_preset_stays_held_after_a_restore(life):
+    life.replace(number=0, caller="operator", kind="spam")
+    life.back_up(delete=True)
+    life.reprocess_by_job(number=0, preset="signed")
+    life.replace(number=0, caller="operator", kind="new")
+    life.restore()
+    assert life.pick(0).verdict in WAITING
+    life.finish()
+
+
 def test_detection_does_not_release_a_photo_that_was_held_during_its_run(life):
     life.service.pause("detect")
     life.upload(owner=0, with_token=True, preset="screened")

@@ -99,8 +99,7 @@ def repeated_restriction(
         reason = UNKNOWN_PRESET.format(details.preset)
     planned = planned or own
     moderation = photo.moderation
-    is_already_held = moderation is not None and moderation.verdict in (*WAITING, Verdict.REJECTED)
-    if required_verdict and not is_already_held:
+    if required_verdict and not _stays_held(moderation, blocklist_label):
         gate = moderation.gate if moderation else Gate.OFF
         moderation = Moderation(gate=gate, verdict=required_verdict, reason=reason, at=at)
     same_name = photo.preset.name == planned.preset.name
@@ -117,6 +116,15 @@ def repeated_restriction(
     )
     sets = {**change.sets, "taken_down_at": record.at}
     return _replacing_run(photo, replace(change, sets=sets, purge=PurgeCause.TAKEDOWN))
+
+
+def _stays_held(moderation: Moderation | None, blocklist_label: str | None) -> bool:
+    """Return whether *moderation* holds its photo, and will still do so in another run."""
+    if moderation is None or moderation.verdict not in (*WAITING, Verdict.REJECTED):
+        return False
+    # A run releases a photo that no longer matches its blocklist entry, as after a replacement.
+    has_left_blocklist = blocklist_label is None and blocklist_label_of(moderation) is not None
+    return not has_left_blocklist
 
 
 def repeated_restore(tombstone: Photo, record: Takedown, label: str | None) -> list[Change]:
