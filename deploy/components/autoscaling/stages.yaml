@@ -31,7 +31,7 @@ spec:
         protocol: amqp
         queueName: resize
         mode: QueueLength
-        value: "110"
+        value: "89"
 ---
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
@@ -81,4 +81,4 @@ spec:
         protocol: amqp
         queueName: detect
         mode: QueueLength
-        value: "24"
+        value: "19"
