@@ -293,7 +293,8 @@ async def test_problems_of_other_processes_are_named(
         "A detection model is missing. No subscriber is running for Webhooks.",
         timeout=WITHIN_MS,
     )
-    await expect(page.locator(".operations header")).to_contain_text("objects (model file missing)")
+    header = page.locator(".operations header")
+    await expect(header).to_contain_text("the detector 'objects' (model file missing)")
 
     failing = {"subscribers": api, "uploads": full, "models": workers, "postgresql": search}
 
