@@ -269,6 +269,7 @@ def _parse_quantity(text: str, units: Mapping[str, float], wanted: str) -> float
     text = clean(text).casefold()
     text = _MILLIONS.sub(lambda number: re.sub("[.,]", "", number[0]), text)
     text = _THOUSANDS.sub("", text).removeprefix("+")
+    text = text.removesuffix(".")  # the full stop of a sentence, as in "1.5."
     parts = re.findall(_PART, text) if _QUANTITY.fullmatch(text) else []
     given_units = [unit for _, _, unit in parts]
     has_unknown_unit = any(unit not in units for unit in given_units)

@@ -90,6 +90,11 @@ def test_durations_take_units(text: str, value: float) -> None:
     assert parse_seconds(text) == value
 
 
+@pytest.mark.parametrize(("text", "value"), [("5.", 5), ("1.5.", 1.5), ("2 min.", 120)])
+def test_full_stop_after_a_duration_is_ignored(text: str, value: float) -> None:
+    assert parse_seconds(text) == value
+
+
 @pytest.mark.parametrize("text", ["1_", "1__0", "1_.5", "1_s", "1m2_s"])
 def test_misplaced_underscore_is_refused_without_echoing_the_value(text: str) -> None:
     with pytest.raises(ValueError, match=r"^must be a number of seconds"):
