@@ -2,7 +2,8 @@
 
 import os
 import shutil
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
@@ -115,10 +116,26 @@ async def test_picture_is_added_to_a_service_that_refuses_its_fingerprint(
     assert "too old" in capsys.readouterr().err
 
 
-async def test_pipe_is_refused_instead_of_losing_its_first_hashes(url: str, world: World) -> None:
+@contextmanager
+def _pipe(content: bytes) -> Iterator[Path]:
+    """Yield the path of a pipe with *content*, as a shell's ``<(command)`` does."""
     read_end, write_end = os.pipe()
-    with os.fdopen(write_end, "w") as pipe:
-        pipe.writelines(f"{number:064x}".ljust(127) + "\n" for number in range(1, 301))
-    with os.fdopen(read_end), pytest.raises(SettingsError, match="not a regular file"):
-        await add_known([Path(f"/dev/fd/{read_end}")], url, None, label="a", as_json=False)
+    with os.fdopen(write_end, "wb") as pipe:
+        pipe.write(content)
+    with os.fdopen(read_end):
+        yield Path(f"/dev/fd/{read_end}")
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+async def test_all_hashes_in_a_pipe_are_added(url: str, world: World, encoding: str) -> None:
+    hashes = "".join(f"{number:064x}\n" for number in range(1, 101))
+    with _pipe(hashes.encode(encoding)) as pipe:
+        await add_known([pipe], url, None, label="a", as_json=False)
+    assert len(world.blocklist.pictures) == 100
+
+
+async def test_picture_in_a_pipe_is_refused(url: str, world: World) -> None:
+    start_of_photo = PHOTO.read_bytes()[:4096]
+    with _pipe(start_of_photo) as pipe, pytest.raises(SettingsError, match="picture as a file"):
+        await add_known([pipe], url, None, label="a", as_json=False)
     assert not world.blocklist.pictures

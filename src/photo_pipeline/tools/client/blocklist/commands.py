@@ -103,7 +103,9 @@ async def _read_hashes(files: Sequence[Path]) -> list[Hashes]:
 def _is_picture(path: Path) -> bool:
     """Return whether *path* is a picture; raise SettingsError if unreadable or unsupported."""
     try:
-        with open_file(path) as file:  # refuses a pipe, which would lose these bytes
+        if path.is_fifo():
+            return False  # a pipe can be read only once, so it must be a list
+        with open_file(path) as file:
             head = file.read(HEAD_BYTES)
     except OSError as error:
         raise SettingsError(f"cannot read {path}: {error.strerror}") from error

@@ -1,11 +1,12 @@
 """Read a text file with hashes of pictures."""
 
 import codecs
+import io
 import re
 from collections.abc import Iterator, Mapping
 from itertools import zip_longest
 from pathlib import Path
-from typing import Final
+from typing import Final, TextIO
 
 from photo_pipeline.domain.removal.blocklist import MAX_BLOCKED, Likeness
 from photo_pipeline.errors import SettingsError
@@ -75,15 +76,24 @@ def _error_message(path: Path, problems: list[str]) -> str:
 
 
 def _lines(path: Path) -> Iterator[tuple[int, str]]:
-    with path.open("rb") as binary:
-        is_utf_16 = binary.read(2) in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
-    encoding = "utf-16" if is_utf_16 else "utf-8-sig"
-    with path.open(encoding=encoding, errors="replace") as file:
+    with _open_text(path) as file:
         lines = iter(lambda: file.readline(MAX_LINE_LENGTH), "")
         for number, line in enumerate(lines, 1):
-            if len(line) == MAX_LINE_LENGTH or "\0" in line:
+            is_text = len(line) < MAX_LINE_LENGTH and "\0" not in line
+            if is_text:
+                yield number, line
+            elif path.is_fifo():
+                raise SettingsError(f"{path} is not a list of hashes; pass a picture as a file")
+            else:
                 raise SettingsError(f"{path.name} is neither a picture nor a list of hashes")
-            yield number, line
+
+
+def _open_text(path: Path) -> TextIO:
+    """Open *path* as UTF-8 or UTF-16. It is opened only once, because it may be a pipe."""
+    binary = path.open("rb")
+    is_utf_16 = binary.peek().startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    encoding = "utf-16" if is_utf_16 else "utf-8-sig"
+    return io.TextIOWrapper(binary, encoding=encoding, errors="replace")
 
 
 def _pictures(hashes: list[str]) -> Iterator[Hashes]:
