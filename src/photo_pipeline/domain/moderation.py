@@ -167,12 +167,10 @@ def awaiting(
             if loses_gate:  # a rejected photo keeps its gate, in case the rejection is withdrawn
                 return None if before.released else before
             return before.model_copy(update={"gate": gate})
-        has_left_blocklist = known is None and bool(blocklist_label_of(before))
-        if has_left_blocklist and before.held_by_report:
+        if has_left_blocklist(before, known) and before.held_by_report:
             # The blocklist no longer holds the photo, but the report still does.
             before = after_hold(Moderation(gate=before.gate), at)
-            has_left_blocklist = False
-        if before.verdict in WAITING and not has_left_blocklist:
+        if before.verdict in WAITING and not has_left_blocklist(before, known):
             still_waiting = before if loses_gate else before.model_copy(update={"gate": gate})
             return still_waiting if known is None else _held_by_blocklist(still_waiting, known, at)
         if loses_gate and not before.released:
@@ -357,6 +355,14 @@ def blocklist_label_of(moderation: Moderation | None) -> str | None:
             return None
         label = moderation.reason.removeprefix(prefix)
     return DoubtfulLabel(label) if is_doubtful else label
+
+
+def has_left_blocklist(moderation: Moderation, matching_label: str | None) -> bool:
+    """Return whether the blocklist holds the photo, although no entry matches it any more.
+
+    This happens when the entry is removed, or the photo's file is replaced.
+    """
+    return matching_label is None and bool(blocklist_label_of(moderation))
 
 
 def decided(

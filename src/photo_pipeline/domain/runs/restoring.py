@@ -22,6 +22,7 @@ from photo_pipeline.domain.moderation import (
     Moderation,
     Verdict,
     blocklist_label_of,
+    has_left_blocklist,
     decided,
 )
 from photo_pipeline.domain.photo import Candidate, OriginalFile, Photo, Trash, created_at, utc_now
@@ -122,9 +123,7 @@ def _stays_held(moderation: Moderation | None, blocklist_label: str | None) -> b
     """Return whether *moderation* holds its photo, and will still do so in another run."""
     if moderation is None or moderation.verdict not in (*WAITING, Verdict.REJECTED):
         return False
-    # A run releases a photo that no longer matches its blocklist entry, as after a replacement.
-    has_left_blocklist = blocklist_label is None and blocklist_label_of(moderation) is not None
-    return not has_left_blocklist
+    return not has_left_blocklist(moderation, blocklist_label)  # the run would release it
 
 
 def repeated_restore(tombstone: Photo, record: Takedown, label: str | None) -> list[Change]:
