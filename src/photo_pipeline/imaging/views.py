@@ -134,7 +134,7 @@ def _frames(original: bytes, image: Image.Image, edit: PhotoEdit | None) -> Iter
         return
     fits_in_memory = holdable(original, size)
     if not fits_in_memory:
-        return
+        return  # it exceeds a limit at every size, so all its renditions are stills
     frames = open_frames(original, size, edit=edit)
     end_times_ms = list(accumulate(frames.durations_ms))
     duration_ms = end_times_ms[-1]

@@ -20,9 +20,12 @@ from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.removal.blocklist import listed_picture
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.imaging.analysis.perceptual_hash import phash
+from photo_pipeline.imaging.decode.animation import MAX_HELD_PIXELS
 from photo_pipeline.imaging.decode.opening import displayed_size
+from photo_pipeline.imaging.decode.readers.gif import MAX_FRAMES
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
 from photo_pipeline.imaging.modes import on_background
+from photo_pipeline.imaging.views import FRAME_SIDE
 from photo_pipeline.settings import WorkSettings
 from photo_pipeline.stages import load
 from photo_pipeline.worker.execution.stage_runner import StageRunner
@@ -258,6 +261,11 @@ async def test_animation_erases_colours_of_invisible_pixels() -> None:
         for frame in range(2):
             animation.seek(frame)
             assert np.asarray(animation.convert("RGBA"))[16:48, :, :3].std() < 8
+
+
+def test_frames_of_every_publishable_animation_fit_into_memory() -> None:
+    """Otherwise a small rendition could play frames that detection has skipped."""
+    assert MAX_FRAMES * FRAME_SIDE**2 <= MAX_HELD_PIXELS
 
 
 def head() -> Image.Image:
