@@ -22,8 +22,8 @@ from photo_pipeline.domain.moderation import (
     Moderation,
     Verdict,
     blocklist_label_of,
-    has_left_blocklist,
     decided,
+    has_left_blocklist,
 )
 from photo_pipeline.domain.photo import Candidate, OriginalFile, Photo, Trash, created_at, utc_now
 from photo_pipeline.domain.pipeline import PIPELINE
