@@ -60,6 +60,10 @@ def sweep_task(
             return deleted_count  # the last round, perhaps of another process, was too recent
         # The position is "<shard>" or "<shard>/<last photo id>", and empty in the first round.
         shard, _, last_photo_id = (position or SHARDS[0]).partition("/")
+        next_shard = SHARDS[(SHARDS.index(shard) + 1) % len(SHARDS)]
+        # If the listing fails, the next round skips this shard: an unreadable folder must not
+        # block the sweep.
+        await bookmark.move(next_shard)
         photos_left = PHOTOS_PER_ROUND
         async with aclosing(aged_pages(blobs, shard, written_before, last_photo_id)) as pages:
             async for page in pages:
@@ -71,7 +75,6 @@ def sweep_task(
                 photos_left -= len(page)
                 if photos_left <= 0 or stop.is_set():
                     return deleted_count
-        next_shard = SHARDS[(SHARDS.index(shard) + 1) % len(SHARDS)]
         await bookmark.move(next_shard)
         return deleted_count
 

@@ -2,6 +2,7 @@
 
 import asyncio
 from datetime import timedelta
+from pathlib import Path
 from unittest.mock import AsyncMock
 from uuid import UUID
 
@@ -11,11 +12,13 @@ import structlog
 from photo_pipeline.domain.changes import photo_deleted
 from photo_pipeline.domain.photo import Photo, created_at, new_photo_id, utc_now
 from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.errors import BlobUnavailableError
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.reconcile import orphaned_files
 from photo_pipeline.reconcile.orphaned_files import AGE, AGE_UNKNOWN, sweep, sweep_task
 from photo_pipeline.storage import inventory
 from photo_pipeline.storage.blobs import _SIZES, IDENTITIES, SHARDS, original_key, rendition_key
+from photo_pipeline.storage.local.files import FileBlobs
 from support.fakes.blobs import FakeBlobs
 from support.fakes.bookmarks import FakeBookmark
 from support.fakes.photos import FakePhotos
@@ -188,6 +191,18 @@ async def test_round_ends_at_its_budget_and_another_process_resumes(
     bookmark.due = True
     assert await in_a_new_process() == (4, f"00/{ids[7]}")
     assert await in_a_new_process() == (1, "01")
+
+
+async def test_unreadable_folder_does_not_block_the_sweep(tmp_path: Path) -> None:
+    (tmp_path / "originals").mkdir()
+    shard_folder = tmp_path / "originals" / SHARDS[0]
+    shard_folder.symlink_to(shard_folder)  # unlike permissions, a loop also stops root
+    bookmark = FakeBookmark()
+    task = sweep_task(FakePhotos(), FileBlobs(tmp_path), Metrics(), bookmark, FakeSizeUses())
+    with pytest.raises(BlobUnavailableError):
+        await task(asyncio.Event())
+    assert await task(asyncio.Event()) == 0
+    assert bookmark.position == SHARDS[2]
 
 
 async def test_photo_without_other_files_is_not_read_whole(

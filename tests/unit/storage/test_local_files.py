@@ -8,7 +8,9 @@ from typing import Any
 import pytest
 
 from photo_pipeline.errors import BlobUnavailableError
+from photo_pipeline.storage.inventory import unknown_photos
 from photo_pipeline.storage.local.files import FileBlobs
+from support.fakes.photos import FakePhotos
 
 FOLDER = "originals/ab/photo-ab"
 KEY = f"{FOLDER}/a.jpg"
@@ -52,6 +54,15 @@ async def test_listing_of_unreadable_folder_raises(blobs: FileBlobs, tmp_path: P
         fail_below(tmp_path / FOLDER, "scandir", monkeypatch)
         with pytest.raises(BlobUnavailableError, match="input/output error"):
             await blobs.keys_under(FOLDER)
+
+
+async def test_search_for_lost_documents_raises_at_unreadable_folder(
+    blobs: FileBlobs, tmp_path: Path
+) -> None:
+    with pytest.MonkeyPatch.context() as monkeypatch:
+        fail_below(tmp_path / FOLDER, "scandir", monkeypatch)
+        with pytest.raises(BlobUnavailableError, match="input/output error"):
+            await anext(unknown_photos(FakePhotos(), blobs, any_age=True), None)
 
 
 @pytest.mark.parametrize("prefix", ["originals/cd/photo-cd", KEY])

@@ -5,7 +5,7 @@ import errno
 import heapq
 import os
 import shutil
-from collections.abc import AsyncGenerator, Callable, Iterator, Mapping, Sequence
+from collections.abc import AsyncGenerator, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, suppress
 from datetime import datetime
 from functools import partial
@@ -130,7 +130,7 @@ class FileBlobs:
     async def bytes_under(self, prefix: str) -> dict[str, int]:
         with os_errors(prefix):
             # The listing is lazy, so the thread both lists the files and sorts them, oldest first.
-            listing = _list_files(self._root, self._path(prefix), on_error=_raise_unless_missing)
+            listing = _list_files(self._root, self._path(prefix))
             files = await asyncio.to_thread(sorted, listing)
         return {key: size for _, key, size in files}
 
@@ -267,14 +267,12 @@ def _raise_unless_missing(error: OSError) -> None:
         raise error
 
 
-def _list_files(
-    root: Path, top: Path, on_error: Callable[[OSError], None] | None = None
-) -> Iterator[tuple[float, str, int]]:
+def _list_files(root: Path, top: Path) -> Iterator[tuple[float, str, int]]:
     """Yield the modification time, the key and the size of each file below *top*.
 
-    An unreadable folder is skipped, unless *on_error* raises its error.
+    An unreadable folder raises OSError. ``os.walk`` would skip it, so that it looked empty.
     """
-    for folder, _, names in os.walk(top, onerror=on_error):
+    for folder, _, names in os.walk(top, onerror=_raise_unless_missing):
         for path in (Path(folder, name) for name in names):
             with suppress(FileNotFoundError):  # deleted since it was listed
                 stat = path.stat()
