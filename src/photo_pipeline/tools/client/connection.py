@@ -1,6 +1,7 @@
 """Connect a command to the service, retry its calls, and read paged lists."""
 
 import asyncio
+import re
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import asynccontextmanager
@@ -18,6 +19,8 @@ from photo_pipeline.client.transport import base_url
 from photo_pipeline.running.backoff import backoff_s
 
 TRIES: Final = 12  # retrying this often takes about 40 s, enough for the service to restart
+_CREDENTIALS: Final = re.compile(r"^(?P<scheme>\w+://)?.*@", re.DOTALL)
+"""Matches up to the last ``@``, because the password of an invalid URL may contain anything."""
 
 Headers = Mapping[str, str] | None
 Json = dict[str, Any]
@@ -51,7 +54,7 @@ def shown_url(url: str) -> str:
     try:
         return str(base_url(url).with_user(None)).rstrip("/")
     except UnreachableError:
-        return url
+        return _CREDENTIALS.sub(r"\g<scheme>", url)
 
 
 async def with_retries(call: Callable[[], Awaitable[_T]]) -> _T:

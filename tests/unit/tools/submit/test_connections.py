@@ -173,6 +173,19 @@ async def test_invalid_url_is_reported(tmp_path: Path, capsys: pytest.CaptureFix
     assert shown_url("http://me:secret@host:8000/") == "http://host:8000"
 
 
+@pytest.mark.parametrize(
+    ("url", "shown"),
+    [
+        ("http://me:secret@host:80x", "http://host:80x"),
+        ("http://me:se/cr@et@host", "http://host"),
+        ("ftp://me:secret@host", "ftp://host"),
+        ("me:secret@host:80x", "host:80x"),
+    ],
+)
+def test_invalid_url_is_shown_without_its_password(url: str, shown: str) -> None:
+    assert shown_url(url) == shown
+
+
 async def test_https_to_a_service_without_tls_is_reported(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
