@@ -67,7 +67,7 @@ def run(session: Session, inputs: NDArray[Any]) -> list[Array]:
     """Run a model with one input, and return all outputs; may raise MemoryError."""
     try:
         outputs: list[Array] = session.run(None, {session.get_inputs()[0].name: inputs})
-    except RuntimeError as error:
+    except Exception as error:  # onnxruntime's error classes have no other common base
         if any(text in str(error) for text in NO_MEMORY):
             raise MemoryError from error
         raise

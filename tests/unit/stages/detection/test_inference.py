@@ -7,6 +7,7 @@ import sys
 from importlib import metadata
 from pathlib import Path, PurePosixPath
 from typing import Any
+from unittest.mock import MagicMock
 
 import numpy as np
 import pytest
@@ -262,3 +263,16 @@ def test_suppression_keeps_the_best_of_those_that_overlap() -> None:
 def test_fractions_are_cut_off_at_the_edges() -> None:
     box = np.array([-20, 10, 120, 40], np.float32)
     assert as_fractions(box, (100, 50)) == [0, 0.2, 1, 0.6]
+
+
+def test_failed_allocation_raises_memory_error() -> None:
+    class OnnxError(Exception):
+        """Like onnxruntime's class ``Fail``, this is not a RuntimeError."""
+
+    model = MagicMock()
+    model.run.side_effect = OnnxError("FAIL : Failed to allocate memory for requested buffer")
+    with pytest.raises(MemoryError):
+        run(model, np.zeros(1))
+    model.run.side_effect = OnnxError("FAIL : Non-zero status code")
+    with pytest.raises(OnnxError):
+        run(model, np.zeros(1))
