@@ -43,7 +43,12 @@ async def check_probes(settings: Settings) -> Finding:
     """Find out who may read the probe port of a process without the API."""
     async with open_database(settings.store.mongo_url) as database:
         defaults = await _defaults(settings, database)
-    if defaults.strict is False:
+    if defaults.strict is None:
+        return warning(
+            "other machines may reach them: MongoDB is unavailable, so the defaults are unknown",
+            "repeat the check when MongoDB runs",
+        )
+    if not defaults.strict:
         return warning("; ".join(insecure_defaults(settings, roles=[])), REMEDY)
     return ok("reachable only from this machine")
 
