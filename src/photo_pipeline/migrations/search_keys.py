@@ -21,28 +21,28 @@ COMPARE_INTERVAL_S: Final = 60.0
 processed, so with a long interval it is usually read only once."""
 
 UPGRADE_DURATION: Final = timedelta(hours=1)
-"""The task checks the keys of photos that change within this time of its start. During an upgrade,
-release 0.1.0 may still be running, and it changes photos without updating their keys."""
+"""The task checks the keys of photos that change up to this long before or after its start. During
+an upgrade, release 0.1.0 may still be running, and it changes photos without updating their keys.
+"""
 
 
 def reindex_task(keys: MongoSearchKeys) -> Callable[[asyncio.Event], Awaitable[int]]:
     """Return the periodic task that adds missing search keys, and corrects outdated ones."""
     started = utc_now()
-    since = (
-        started - UPGRADE_DURATION
-    )  # the next check covers the photos that changed after this time
+    upgrade_ends = started + UPGRADE_DURATION
+    checked_until = started - UPGRADE_DURATION  # the next check covers the later changes
 
     async def renew(stop: asyncio.Event) -> int:
-        nonlocal since
+        nonlocal checked_until
         total_updated = 0
         now = utc_now()
-        in_upgrade = since < started + UPGRADE_DURATION
+        upgrade_is_unchecked = checked_until < upgrade_ends
         # Keys can be wrong after the upgrade too: a worker without PHOTO_ALLOWED_LABELS indexes
         # new photos without the allowed labels.
-        may_differ = in_upgrade or bool(allowed_labels())
-        if may_differ and (now - since).total_seconds() >= COMPARE_INTERVAL_S:
-            total_updated = await keys.correct_since(since)
-            since = now
+        may_differ = upgrade_is_unchecked or bool(allowed_labels())
+        if may_differ and (now - checked_until).total_seconds() >= COMPARE_INTERVAL_S:
+            total_updated = await keys.correct_since(checked_until)
+            checked_until = now
         while not stop.is_set():
             updated_in_batch = await _update_next_batch(keys)
             if updated_in_batch is None:  # no batch is left

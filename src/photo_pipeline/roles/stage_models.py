@@ -11,8 +11,8 @@ from photo_pipeline.detectors.inference.model_settings import model_settings
 from photo_pipeline.detectors.inference.ocr_files import ocr_model_problem
 from photo_pipeline.detectors.inference.problems import ModelProblem
 from photo_pipeline.detectors.models import (
+    BUILT_IN_DETECTORS,
     HUB_FACE_MODEL,
-    PROBLEMS,
     can_find_faces,
     face_model_sha256,
     missing,
@@ -51,9 +51,11 @@ class StageModels:
         self._problems_by_stage = self._find_problems()
         self._damaged_models: list[HubModel] = []
         self._ocr_failed = False
-        incomplete_stages = {
-            name for name in stages if _needs_download(name, self._problems_by_stage[name])
-        }
+        incomplete_stages = set()  # those that a download would complete
+        for name, reasons in self._problems_by_stage.items():
+            _log_unfixable(name, reasons)
+            if _fixed_by_download(reasons):
+                incomplete_stages.add(name)
         self._startup_downloads = _select_downloads(_required_models(stages, incomplete_stages))
         self._ocr_downloads = _select_downloads(ocr_models()) if DETECT in stages else []
         self._pools_to_renew = stages.keys() & {*incomplete_stages, DETECT}
@@ -114,7 +116,7 @@ class StageModels:
 
 def _describe(part: str) -> str:
     """Return how a message names *part*: a detector's name, or a model's ``needed_for``."""
-    return f"the detector {part!r}" if part in {*PROBLEMS, TEXT} else part
+    return f"the detector {part!r}" if part in {*BUILT_IN_DETECTORS, TEXT} else part
 
 
 def _stages_to_pause(incomplete_stages: Collection[str]) -> frozenset[str]:
@@ -124,11 +126,11 @@ def _stages_to_pause(incomplete_stages: Collection[str]) -> frozenset[str]:
 def _required_models(stages: Collection[str], incomplete_stages: Collection[str]) -> list[HubModel]:
     """Return the models that *stages* need at startup, without duplicates."""
     models: list[HubModel] = []
-    if _stages_to_pause(incomplete_stages):
+    if any(name != RESIZE for name in incomplete_stages):
         models += detector_models()
     if RESIZE in incomplete_stages:
         models.append(HUB_FACE_MODEL)
-    if DETECT in stages:  # also while Open-NSFW replaces the model
+    if DETECT in stages:  # even if the fallback, Open-NSFW, lets the stage run
         models += nsfw_models()
     return list(dict.fromkeys(models))
 
@@ -154,12 +156,14 @@ def _stage_problems(name: str, stage: Stage[Any]) -> dict[str, str]:
     return reasons
 
 
-def _needs_download(name: str, reasons: Mapping[str, str]) -> bool:
-    """Return whether a download would complete the stage; log what no download provides."""
-    downloadable = {
-        detector for detector, problem in problems(reasons).items() if problem in FIXED_BY_DOWNLOAD
-    }
-    unfixable = {part: why for part, why in reasons.items() if part not in downloadable}
+def _fixed_by_download(detectors: Collection[str]) -> set[str]:
+    """Return which of *detectors* lack only a model that can be downloaded."""
+    return {name for name, problem in problems(detectors).items() if problem in FIXED_BY_DOWNLOAD}
+
+
+def _log_unfixable(stage_name: str, reasons: Mapping[str, str]) -> None:
+    """Log the parts of a stage that cannot run, and that no download provides."""
+    fixable = _fixed_by_download(reasons)
+    unfixable = {part: why for part, why in reasons.items() if part not in fixable}
     if unfixable:
-        log.warning("stage.incomplete", stage=name, missing=unfixable)
-    return bool(downloadable)
+        log.warning("stage.incomplete", stage=stage_name, missing=unfixable)

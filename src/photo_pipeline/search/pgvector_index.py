@@ -51,6 +51,7 @@ class PgvectorIndex:
         # Fail at once, so that requests for the vectors of phrases do not wait behind this one.
         if self._outage is not None:
             raise SearchUnavailableError(self._outage)
+        # Wait for the latest photos only if the follower can catch up quickly.
         if self._follower.problem is None and utc_now() - self.indexed_until <= MAX_LAG:
             await self._follower.poller.catch_up()
         state = await self._refresh_state()
@@ -61,8 +62,8 @@ class PgvectorIndex:
         hits = [(score, photo_id) for score, photo_id in rows if score >= query.min_score]
         is_page_full = len(hits) == query.limit
         fell_below_min_score = len(hits) < len(rows)
-        has_every_match = is_page_full or fell_below_min_score
-        is_cut_short = scan is Scan.SAMPLE or (scan is Scan.GRAPH and not has_every_match)
+        has_run_out_of_rows = not is_page_full and not fell_below_min_score
+        is_cut_short = scan is Scan.SAMPLE or (scan is Scan.GRAPH and has_run_out_of_rows)
         return Ranking(hits, incomplete=is_cut_short or not _is_current(state))
 
     async def check_server(self) -> None:

@@ -24,7 +24,7 @@ class Attempt:
     ``current`` runs ahead of it: it names the stage that the photo has reached in memory.
     Recording the ``changes`` makes them equal again.
 
-    The new ``pictures``, by key, are stored before recording. The old files in ``replaced``
+    The new ``pictures``, by key, are stored before recording. The old files in ``obsolete_keys``
     are deleted after recording.
     """
 
@@ -33,12 +33,12 @@ class Attempt:
     redelivered: bool  # an earlier consumer received the message and did not settle it
     worker: str
     detection: PendingDetection
-    replaces: bool = False  # the run processes a candidate: a file to replace the original
+    is_replacement: bool = False  # the run processes a candidate to replace the original
     current: WorkMessage = field(init=False)
     began: float = field(init=False)  # monotonic start of the latest stage, for the metrics
     result: AttemptResult = AttemptResult.REPEATED
     pictures: dict[str, bytes] = field(default_factory=dict)
-    replaced: set[str] = field(default_factory=set)
+    obsolete_keys: set[str] = field(default_factory=set)
     _changes: list[Change] = field(default_factory=list)
 
     def __post_init__(self) -> None:
@@ -81,11 +81,11 @@ class Attempt:
         # A candidate's moderation verdict and search vector take effect only when it becomes the
         # original. Until then, the vector waits in the status document.
         blocklist_label = None
-        if not self.replaces:
+        if not self.is_replacement:
             blocklist_label = await self.detection.store_and_match(stage, results)
         at = utc_now()
         self.pictures |= results.pictures
-        self.replaced |= results.replaced
+        self.obsolete_keys |= results.replaced
         next_message = self.current.forward()
 
         # ``detection`` calls this function again to build the same change with a verdict.
@@ -103,7 +103,7 @@ class Attempt:
             at=at,
         )
         done_change = make_done_change()
-        if not self.replaces:
+        if not self.is_replacement:
             self.detection.add_stage(stage, results, make_done_change, blocklist_label)
         elif stage == DETECT:
             done_change = replace(done_change, sets={**done_change.sets, "vector": results.vector})
@@ -112,7 +112,7 @@ class Attempt:
         if next_message is None:
             # The last stage ends the run. But if old files must be deleted, or a candidate must be
             # swapped in, the consumer does that first and then ends the run.
-            if not self.replaced and not self.replaces:
+            if not self.obsolete_keys and not self.is_replacement:
                 self._changes.append(changes.photo_done(at=at, run=photo.run))
         elif stays:
             self.current = next_message
@@ -120,8 +120,8 @@ class Attempt:
 
     def mark_saved(self) -> set[str]:
         """Forget the saved changes and pictures; return the keys of the files to delete."""
-        keys_to_delete = self.replaced
-        self.replaced = set()
+        keys_to_delete = self.obsolete_keys
+        self.obsolete_keys = set()
         self.message = self.current
         self._changes = []
         self.pictures = {}

@@ -110,11 +110,11 @@ class StageConsumer:
     async def _advance(self, attempt: Attempt) -> AttemptResult:
         """Take the photo through its stages, from wherever an earlier attempt has left it."""
         photo = await self._begin(attempt)
-        if attempt.replaces and not photo.pending_candidate:
+        if attempt.is_replacement and not photo.pending_candidate:
             # The candidate is already swapped in or given up, so at most the clean-up is left.
             await self._end_replacement(attempt)
             return attempt.result
-        if attempt.replaces and self.name in first_message(photo).remaining:
+        if attempt.is_replacement and self.name in first_message(photo).remaining:
             # The candidate has not passed an earlier stage: a worker of an older release, which
             # knows no candidates, has skipped it. The role ``reconcile`` resumes at that stage.
             return AttemptResult.OBSOLETE
@@ -155,7 +155,7 @@ class StageConsumer:
         if missing_model_error and self.name == DETECT:
             raise missing_model_error
         stages = self._stages_to_run(attempt, can_detect=missing_model_error is None)
-        if not attempt.replaces:
+        if not attempt.is_replacement:
             photo = await attempt.detection.prepare(photo)
         async with aclosing(self.runner.run(photo, stages)) as run:
             for stage in stages:
@@ -233,7 +233,7 @@ class StageConsumer:
             if message is not None:
                 await self.recorder.publisher.work(message, trace=attempt.trace)
                 return
-            if attempt.replaces:
+            if attempt.is_replacement:
                 await self._end_replacement(attempt)
                 return
             if photo.status is PhotoStatus.PROCESSING:

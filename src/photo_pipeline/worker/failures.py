@@ -82,7 +82,7 @@ class Failures:
         An earlier worker may have done any of these steps before it died.
         """
         log.error("stage.failed", code=reason.code, error=reason.message)
-        if attempt.replaces:
+        if attempt.is_replacement:
             return await self._fail_candidate(attempt, reason, error)
         with suppress(errors.UnknownPhotoError):  # then there is no status to record
             if early_result := await self._record(attempt, changes.stage_failed, reason, error):

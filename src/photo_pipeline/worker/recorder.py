@@ -31,12 +31,12 @@ class Recorder:
         """Return the photo as its stages see it, and note whether the run replaces its original."""
         photo = await self.photos.get(attempt.message.photo_id)
         run = attempt.message.run
-        attempt.replaces = photo.replacement is not None and photo.replacement.run == run
+        attempt.is_replacement = photo.replacement is not None and photo.replacement.run == run
         return _seen_by(attempt, photo)
 
     async def apply(self, attempt: Attempt, *changes: Change) -> Applied:
         """Record the *changes* of stages, and return the photo as its stages see it."""
-        redirected = map(for_candidate, changes) if attempt.replaces else changes
+        redirected = map(for_candidate, changes) if attempt.is_replacement else changes
         result = await self.record(attempt, *redirected)
         return Applied(_seen_by(attempt, result.photo), applied=result.applied)
 

@@ -52,8 +52,8 @@ async def test_comparison_ends_after_the_upgrade_window(monkeypatch: pytest.Monk
     monkeypatch.setattr(search_keys, "COMPARE_INTERVAL_S", 0)
     keys = Keys(missing=0)
     renew = search_keys.reindex_task(cast(MongoSearchKeys, keys))
-    await renew(asyncio.Event())
-    monkeypatch.setattr(search_keys, "UPGRADE_DURATION", -search_keys.UPGRADE_DURATION)
+    monkeypatch.setattr(search_keys, "utc_now", lambda: utc_now() + search_keys.UPGRADE_DURATION)
+    assert await renew(asyncio.Event()) == 1  # the last check reaches the end of the window
     assert await renew(asyncio.Event()) == 0
     assert len(keys.looked_at) == 1
     with allowing("rifle"):  # a worker may lack the setting

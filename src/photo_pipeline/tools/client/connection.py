@@ -18,7 +18,7 @@ from photo_pipeline.client.client import MAX_PAGE_SIZE
 from photo_pipeline.client.transport import base_url
 from photo_pipeline.running.backoff import backoff_s
 
-TRIES: Final = 12  # retrying this often takes about 40 s, enough for the service to restart
+MAX_RETRIES: Final = 12  # they take about 40 s, enough for the service to restart
 _CREDENTIALS: Final = re.compile(r"^(?P<scheme>\w+://)?.*@", re.DOTALL)
 """Matches up to the last ``@``, because the password of an invalid URL may contain anything."""
 
@@ -59,7 +59,7 @@ def shown_url(url: str) -> str:
 
 async def with_retries(call: Callable[[], Awaitable[_T]]) -> _T:
     """Return the result of *call*; retry while the service restarts."""
-    for failures in range(1, TRIES + 1):
+    for failures in range(1, MAX_RETRIES + 1):
         try:
             return await call()
         except (UnreachableError, BusyError):

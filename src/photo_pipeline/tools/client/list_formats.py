@@ -50,39 +50,39 @@ class _Header(NamedTuple):
 
 def read_entries(file: Iterator[str]) -> Iterator[Entry]:
     """Yield the entries in the lines of *file*; raise ValueError if the whole list is unusable."""
-    lines = chain([next(file, "").removeprefix(_BOM)], file)
-    unread_lines = enumerate(lines, 1)
-    head = _read_head(unread_lines)  # read ahead to detect the format
-    head_lines = [line for _, line in head]
-    first_line = head_lines[0].strip() if head_lines else ""
-    all_lines = (line for _, line in chain(head, unread_lines))
+    rest = chain([next(file, "").removeprefix(_BOM)], file)
+    first_number, head = _read_head(rest)  # read ahead to detect the format
+    first_line = head[0].strip() if head else ""
+    lines = chain(head, rest)
 
     if "\0" in first_line:
-        yield from _numbered_entries(filter(None, _split_at_nul(all_lines)))
+        yield from _numbered_entries(filter(None, _split_at_nul(lines)))
         return
     if first_line.startswith("[") or first_line == "{":  # one JSON document, not JSON Lines
-        values = _parse_json("".join(all_lines))
+        values = _parse_json("".join(lines))
         yield from _numbered_entries(values if isinstance(values, list) else [values])
         return
     is_json_lines = first_line.startswith("{")
-    header = None if is_json_lines else _find_header(head_lines)
+    header = None if is_json_lines else _find_header(head)
     if header is not None:
-        header_number, _ = head[header.line_index]
-        table_lines = islice(all_lines, header.line_index, None)
-        yield from _table_entries(table_lines, header.separator, header_number)
-    else:
-        for number, line in chain(head, unread_lines):
-            if clean(line):
-                yield _entry(f"line {number}", _parse_line, line.rstrip("\r\n"))
+        table_lines = islice(lines, header.line_index, None)
+        yield from _table_entries(table_lines, header.separator, first_number + header.line_index)
+        return
+    for number, line in enumerate(lines, first_number):
+        if clean(line):
+            yield _entry(f"line {number}", _parse_line, line.rstrip("\r\n"))
 
 
-def _read_head(numbered_lines: Iterator[tuple[int, str]]) -> list[tuple[int, str]]:
-    """Skip leading blank lines and comments; consume and return the lines that may be a header."""
-    for number, line in numbered_lines:
+def _read_head(lines: Iterator[str]) -> tuple[int, list[str]]:
+    """Skip leading blank lines and comments, and consume the lines that may be a header.
+
+    Return the number of the first of these lines, and the lines.
+    """
+    for number, line in enumerate(lines, 1):
         is_comment = line.startswith(_COMMENT_PREFIXES) and not _PHOTO.search(line)
         if line.strip() and not is_comment:
-            return [(number, line), *islice(numbered_lines, MAX_TITLE_LINES)]
-    return []
+            return number, [line, *islice(lines, MAX_TITLE_LINES)]
+    return 1, []
 
 
 def _entry(position: str, parse: Callable[..., str | Mapping[str, Any]], *raw: Any) -> Entry:

@@ -9,7 +9,7 @@ from photo_pipeline.client.client import MAX_WAIT_S
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.status import TERMINAL
 from photo_pipeline.running.backoff import backoff_s
-from photo_pipeline.tools.client.connection import TRIES
+from photo_pipeline.tools.client.connection import MAX_RETRIES
 from photo_pipeline.tools.submit.progress import Phase, Progress, Report, progress_of
 
 MIN_WAIT_S: Final = 0.5  # long polls are this short at first and after a change, to show progress
@@ -19,8 +19,8 @@ POLL_PAUSE_S: Final = 0.5  # between requests, in case the service responds at o
 async def follow(service: Client, photo_id: str, report: Report) -> StatusDocument:
     """Report the photo's progress until it has an outcome, and return its status document.
 
-    Raises UnreachableError or BusyError after TRIES failed retries in a row. Raises RefusedError or
-    UnexpectedAnswerError if retrying cannot help.
+    Raises UnreachableError or BusyError after MAX_RETRIES failed retries in a row. Raises
+    RefusedError or UnexpectedAnswerError if retrying cannot help.
     """
     now = asyncio.get_running_loop().time
     progress = Progress()
@@ -32,7 +32,7 @@ async def follow(service: Client, photo_id: str, report: Report) -> StatusDocume
             document = await service.status(photo_id, wait_s=wait_s)
         except (UnreachableError, BusyError):
             failures += 1
-            if failures > TRIES:
+            if failures > MAX_RETRIES:
                 raise
             report(replace(progress, phase=Phase.RECONNECTING))
             await asyncio.sleep(backoff_s(failures))

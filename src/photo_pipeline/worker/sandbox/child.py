@@ -124,8 +124,11 @@ def _answers(
 ) -> Iterator[SandboxPacket]:
     """Yield a response for each step of the request in *files*; stop after the first error.
 
-    Each step can read the pictures of earlier steps. If the request has ``outputs``, their blobs
-    follow the inputs, and the stage checks these renditions instead of making them.
+    The request's header selects one of three tasks:
+
+    - with ``read_metadata``: read the metadata of the original, in one response
+    - with ``outputs``: check these renditions, whose blobs follow those of the inputs
+    - otherwise: run the stages, each of which can read the pictures of earlier steps
     """
     try:
         header, blobs = _request(files)
@@ -156,7 +159,7 @@ def _answers(
 
 
 def _request(files: Sequence[BinaryIO]) -> tuple[Mapping[str, Any], list[bytes]]:
-    """Return a request's header and inputs: its blobs first, then the stored files."""
+    """Return a request's header and blobs: those in its packet first, then the stored files."""
     with ExitStack() as stack:
         packet_file, *stored_files = (stack.enter_context(file) for file in files)
         header, blobs = protocol.read(packet_file, protocol.MAX_REQUEST_BYTES)

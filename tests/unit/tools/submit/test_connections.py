@@ -67,7 +67,7 @@ async def test_the_outcome_is_unknown_if_the_service_stops_responding(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     files_in(tmp_path, "a.jpg")
-    monkeypatch.setattr(following, "TRIES", 3)
+    monkeypatch.setattr(following, "MAX_RETRIES", 3)
     async with serving(Fake(down=True)) as fake:
         assert await asyncio.wait_for(run([tmp_path], fake.url, as_json=True), 10) == 1
     result = json.loads(capsys.readouterr().out)[0]
