@@ -58,7 +58,8 @@ def known_add(*files: _Files, label: str, url: Url = None, json: Json = False) -
     A list is a text file or a table with one picture per line: the SHA-256 of the file, the
     `dct_hash` from a status document (16 hexadecimal digits), or both. Other columns, a title, a
     header, blank lines and lines that begin with `#` are ignored, so the output of `sha256sum`
-    works too. If a line has no hash, nothing is added, and the error names the line.
+    works too. If a line has no hash, nothing is added, and the error names the line. A list, but
+    not a picture, can come from a pipe such as `/dev/stdin`.
 
     Hashes of nearly blank pictures are skipped. MD5, PhotoDNA and PDQ hashes are not supported.
     Adding a list again changes only its label. Adding 100,000 lines takes about 20 seconds.

@@ -61,8 +61,8 @@ def sweep_task(
         # The position is "<shard>" or "<shard>/<last photo id>", and empty in the first round.
         shard, _, last_photo_id = (position or SHARDS[0]).partition("/")
         next_shard = SHARDS[(SHARDS.index(shard) + 1) % len(SHARDS)]
-        # If the listing fails, the next round skips this shard: an unreadable folder must not
-        # block the sweep.
+        # If the listing fails, the next round skips the rest of this shard, so that an unreadable
+        # folder cannot block the other shards.
         await bookmark.move(next_shard)
         photos_left = PHOTOS_PER_ROUND
         async with aclosing(aged_pages(blobs, shard, written_before, last_photo_id)) as pages:
