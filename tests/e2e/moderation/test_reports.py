@@ -118,6 +118,7 @@ async def test_owner_learns_nothing_of_reports(site: Site, owner: str) -> None:
     assert "report" not in json.dumps(seen).replace('"held_by_report": false', "")
 
 
+@pytest.mark.timeout(1800)  # 20,000 requests take many minutes beside the other long tests
 @pytest.mark.parametrize("count", [300, pytest.param(10_000, marks=pytest.mark.long)])
 async def test_many_reports_give_one_item_of_bounded_size(site: Site, count: int) -> None:
     photos = site.library()
