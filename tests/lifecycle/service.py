@@ -385,6 +385,8 @@ class Service:
         for role in sorted(self.paused):
             self.resume(role)
         self.set_trash(on=True)
+        # Otherwise ``reconcile`` could write takedown records for photos that it has just read.
+        self.pause("reconcile")
         names = set(self._database.list_collection_names()) - self._of_installation
         self._load({name: [] for name in names})
         for folder in (self.storage, self.archive, self._saved_files):
@@ -395,6 +397,7 @@ class Service:
         self.receiver.attempts.clear()
         self.cache.entries.clear()
         self.errors.clear()
+        self.resume("reconcile")
 
     @contextmanager
     def stopped(self) -> Iterator[None]:
