@@ -53,8 +53,9 @@ class StageModels:
         self._ocr_failed = False
         incomplete_stages = set()  # those that a download would complete
         for name, reasons in self._problems_by_stage.items():
-            _log_unfixable(name, reasons)
-            if _fixed_by_download(reasons):
+            fixable = _fixed_by_download(reasons)
+            _log_unfixable(name, reasons, fixable)
+            if fixable:
                 incomplete_stages.add(name)
         self._startup_downloads = _select_downloads(_required_models(stages, incomplete_stages))
         self._ocr_downloads = _select_downloads(ocr_models()) if DETECT in stages else []
@@ -126,7 +127,7 @@ def _stages_to_pause(incomplete_stages: Collection[str]) -> frozenset[str]:
 def _required_models(stages: Collection[str], incomplete_stages: Collection[str]) -> list[HubModel]:
     """Return the models that *stages* need at startup, without duplicates."""
     models: list[HubModel] = []
-    if any(name != RESIZE for name in incomplete_stages):
+    if _stages_to_pause(incomplete_stages):  # they wait for the detectors' models
         models += detector_models()
     if RESIZE in incomplete_stages:
         models.append(HUB_FACE_MODEL)
@@ -161,9 +162,8 @@ def _fixed_by_download(detectors: Collection[str]) -> set[str]:
     return {name for name, problem in problems(detectors).items() if problem in FIXED_BY_DOWNLOAD}
 
 
-def _log_unfixable(stage_name: str, reasons: Mapping[str, str]) -> None:
+def _log_unfixable(stage_name: str, reasons: Mapping[str, str], fixable: Collection[str]) -> None:
     """Log the parts of a stage that cannot run, and that no download provides."""
-    fixable = _fixed_by_download(reasons)
     unfixable = {part: why for part, why in reasons.items() if part not in fixable}
     if unfixable:
         log.warning("stage.incomplete", stage=stage_name, missing=unfixable)

@@ -270,7 +270,7 @@ def _raise_unless_missing(error: OSError) -> None:
 def _list_files(root: Path, top: Path) -> Iterator[tuple[float, str, int]]:
     """Yield the modification time, the key and the size of each file below *top*.
 
-    An unreadable folder raises OSError. ``os.walk`` would skip it, so that it looked empty.
+    An unreadable folder raises OSError. By default, ``os.walk`` would treat it as empty.
     """
     for folder, _, names in os.walk(top, onerror=_raise_unless_missing):
         for path in (Path(folder, name) for name in names):
