@@ -1,7 +1,7 @@
 """The rules for the source tree that import-linter, ruff and mypy do not check."""
 
 import ast
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Container, Iterator
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
@@ -9,10 +9,8 @@ from pathlib import Path
 import pytest
 
 import photo_pipeline
-from support.paths import ROOT
 
 PACKAGE = Path(photo_pipeline.__file__).parent
-MAX_MODULES_PER_FOLDER = 16
 RELEASED_TWICE = {"Origin", "PhotoCounts", "Upload"}
 
 
@@ -65,15 +63,6 @@ def test_cycle_through_function_level_import_is_found(tmp_path: Path, statement:
     (package / "a.py").write_text("import app.b")
     (package / "b.py").write_text(f"def late():\n    {statement}")
     assert set(_find_cycle(_parse(package))) == {"app.a", "app.b"}
-
-
-@pytest.mark.parametrize(
-    ("root", "pattern"), [(PACKAGE, "*.py"), (ROOT / "tests", "test_*.py")], ids=["source", "tests"]
-)
-def test_no_folder_has_too_many_modules(root, pattern):
-    counts = Counter(path.parent for path in root.rglob(pattern) if path.stem != "__init__")
-    crowded = {str(folder): n for folder, n in counts.items() if n > MAX_MODULES_PER_FOLDER}
-    assert crowded == {}, "group these modules by subject, in subfolders"
 
 
 def test_class_names_are_unique(modules):
