@@ -28,7 +28,7 @@ from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.errors import SearchUnavailableError, TrialUnansweredError
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.running.health.checks import Health
-from photo_pipeline.settings import read_settings
+from photo_pipeline.settings import Settings, read_settings
 from photo_pipeline.storage.mongo.access.resumable_uploads import MongoResumableUploads
 from photo_pipeline.storage.mongo.events.deliveries import MongoRetries
 from photo_pipeline.storage.mongo.events.purges import MongoPurges, PurgeBacklog
@@ -108,12 +108,13 @@ def api_over(
     access: AccessControl | None = None,
     plans: Plans | None = None,
     records: FakePictureRecords | None = None,
+    settings: Settings = SETTINGS,
     **more: Any,
 ) -> web.Application:
     """Return the API for *world*, as a new process would build it; *more* goes to ``make_app``."""
     return make_app(
         Services(
-            settings=SETTINGS,
+            settings=settings,
             all_stores=Stores(
                 photos=world.photos,
                 owners=FakeOwners(world.photos),

@@ -98,7 +98,6 @@ async def test_files_are_stored_while_the_last_stage_runs() -> None:
     assert (await world.photos.get(photo.id)).status is PhotoStatus.DONE
 
 
-@pytest.mark.slow
 @FUSED
 @pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
 async def test_a_photo_is_done_wherever_its_worker_dies(after: bool, fused: bool | str) -> None:
@@ -120,7 +119,6 @@ async def test_a_photo_is_done_wherever_its_worker_dies(after: bool, fused: bool
         assert len(photo.timeline) == photo.revision, where
 
 
-@pytest.mark.slow
 @FUSED
 @pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
 async def test_a_failure_is_published_wherever_its_worker_dies(
@@ -144,7 +142,6 @@ async def test_a_failure_is_published_wherever_its_worker_dies(
         assert {letter.headers["x-error-code"] for letter in dead} == {"unreadable_image"}, where
 
 
-@pytest.mark.slow
 @FUSED
 @pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
 async def test_a_retry_survives_wherever_its_worker_dies(after: bool, fused: bool | str) -> None:

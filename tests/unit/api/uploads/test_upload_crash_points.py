@@ -98,7 +98,6 @@ async def _effects(key: str | None) -> int:
     return service.world.injector.count
 
 
-@pytest.mark.slow
 @AFTER
 async def test_repeats_make_one_photo_wherever_the_process_died(after: bool) -> None:
     effects = await _effects("k")
