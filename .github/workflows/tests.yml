@@ -27,6 +27,19 @@ jobs:
       fail-fast: false
       matrix:
         runner: ${{ fromJSON(inputs.runners || '["ubuntu-24.04", "ubuntu-24.04-arm"]') }}
+        # Together, the jobs run what .ci/run does.
+        target: >-
+          ${{ fromJSON(inputs.long && '["test-long"]' || '[
+          "test",
+          "test-newest",
+          "test-system T=tests/chaos",
+          "test-system T=tests/e2e",
+          "test-system T=tests/lifecycle",
+          "test-system T=tests/integration",
+          "test-system T=tests/unit",
+          "test-system T=tests/deploy",
+          "test-system T=tests/released"
+          ]') }}
     runs-on: ${{ matrix.runner }}
     timeout-minutes: ${{ inputs.long && 180 || 120 }}
     container:
@@ -59,11 +72,10 @@ jobs:
           path: |
             ~/.cache/photo-pipeline
             ~/.cache/huggingface
+          # The first job to end saves the cache, and the quick tests download no large models.
           key: >-
-            downloads-${{ runner.arch }}-${{ hashFiles('src/photo_pipeline/detectors/models.py',
+            downloads-${{ runner.arch }}-${{ (inputs.long || startsWith(matrix.target, 'test-system'))
+            && 'large' || 'small' }}-${{ hashFiles('src/photo_pipeline/detectors/models.py',
             'src/photo_pipeline/tools/embedded/mongod.py', 'tests/support/programs.py',
             'tests/support/ocr_model.py') }}
-      - if: ${{ !inputs.long }}
-        run: .ci/run
-      - if: ${{ inputs.long }}
-        run: make test-long
+      - run: make ${{ matrix.target }}

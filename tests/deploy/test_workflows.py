@@ -1,8 +1,10 @@
 """The GitHub workflows are valid, and agree with the repository; no runner is needed."""
 
+import json
 import os
 import re
 import subprocess
+import tomllib
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +24,11 @@ JOBS: dict[str, Any] = {
     for name, job in content["jobs"].items()
 }
 STEPS = [step for job in JOBS.values() for step in job.get("steps", ())]
+MAKEFILE = (ROOT / "Makefile").read_text()
+# The matrix chooses between two JSON lists of arguments for make.
+LONG_JOBS, USUAL_JOBS = map(
+    json.loads, re.findall(r"'(\[.*?\])'", JOBS["tests/tests"]["strategy"]["matrix"]["target"])
+)
 
 
 def test_workflows_and_their_scripts_pass_the_linters() -> None:
@@ -32,17 +39,40 @@ def test_workflows_and_their_scripts_pass_the_linters() -> None:
     assert result.returncode == 0, result.stdout + result.stderr
 
 
+def _called_targets() -> set[str]:
+    scripts = [step.get("run", "") for step in STEPS]
+    scripts += [f"make {arguments}" for arguments in LONG_JOBS + USUAL_JOBS]
+    return set(re.findall(r"\bmake ([\w-]+)", "\n".join(scripts)))
+
+
 def test_called_targets_exist() -> None:
-    scripts = [step.get("run", "") for step in STEPS] + [(ROOT / ".ci/run").read_text()]
-    called = set(re.findall(r"\bmake ([\w-]+)", "\n".join(scripts)))
-    targets = re.findall(r"^([\w-]+):", (ROOT / "Makefile").read_text(), flags=re.MULTILINE)
+    targets = re.findall(r"^([\w-]+):", MAKEFILE, flags=re.MULTILINE)
     suites = {"test", "test-newest", "test-system", "test-long", "compose-check", "cluster-check"}
-    assert suites <= called <= set(targets)
+    assert suites <= _called_targets() <= set(targets)
+
+
+def test_parallel_jobs_run_the_targets_of_ci_run() -> None:
+    assert JOBS["tests/tests"]["steps"][-1] == {"run": "make ${{ matrix.target }}"}
+    in_turn = re.findall(r"^make (.*)", (ROOT / ".ci/run").read_text(), flags=re.MULTILINE)
+    assert {arguments.split()[0] for arguments in USUAL_JOBS} == set(in_turn)
+
+
+def test_jobs_cover_every_test_folder() -> None:
+    options = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["pytest"]["ini_options"]
+    collected = set(options["testpaths"])
+    system = [each.partition("T=")[2] for each in USUAL_JOBS if each.startswith("test-system")]
+    assert sorted(system) == sorted(collected - {"tests/smoke"})  # it has no system tests
+
+    recipes = re.findall(r"^([\w-]+):.*\n\t.*pytest (tests/\w+)", MAKEFILE, flags=re.MULTILINE)
+    weekly = {folder for target, folder in recipes if target in _called_targets()}
+    files = (ROOT / "tests").rglob("test_*.py")
+    folders = {"/".join(file.relative_to(ROOT).parts[:2]) for file in files}
+    assert folders == collected | weekly
 
 
 def test_named_files_exist() -> None:
     named = set(re.findall(r"(?:\.ci|deploy|src|tests)/[\w/.-]+|Containerfile", TEXT))
-    assert ".ci/run" in named
+    assert ".ci/install-packages" in named
     assert [name for name in named if not (ROOT / name).exists()] == []
 
 
