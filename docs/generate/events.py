@@ -19,7 +19,8 @@ def blocks() -> Iterator[str]:
     yield prose(
         "Every change of a photo is an event. Status streams send all of them. Outcomes, "
         "deletions, restores, reports and decisions also go to webhooks, to subscribers and to the "
-        "RabbitMQ exchange `processed_images`. Ignore types and fields that you do not know."
+        "RabbitMQ exchange `processed_images`. Ignore types and fields that you do not know, and "
+        "expect new values in every enumeration."
     )
     yield "## Event types"
     docs = attribute_docs(EventType)

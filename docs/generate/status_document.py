@@ -29,7 +29,8 @@ def blocks() -> Iterator[str]:
     yield prose(
         "The status document holds everything that the service knows about a photo. "
         "`GET /status/{id}` returns it, and webhooks contain it. Later releases may add fields, so "
-        "ignore those that you do not know."
+        "ignore those that you do not know. They may also add values to any enumeration. Treat an "
+        "unknown `verdict` as a photo that is not served."
     )
     yield "## Example"
     yield prose(

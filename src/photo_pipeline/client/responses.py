@@ -1,20 +1,21 @@
 """The results of the client's calls, other than photos.
 
 The API's own models are not used, because their modules import the database and broker drivers.
-Unknown fields are ignored, so the service may be newer than the client.
+Unknown fields are ignored and unknown values kept, so the service may be newer than the client.
 """
 
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Generic, TypeVar
 
-from pydantic import BaseModel, Field, ValidationError
+from pydantic import Field, ValidationError
 
 from photo_pipeline.client.errors import UnexpectedAnswerError
 from photo_pipeline.domain.document import StatusDocument
+from photo_pipeline.domain.tolerant_model import TolerantModel
 
 T = TypeVar("T")
-M = TypeVar("M", bound=BaseModel)
+M = TypeVar("M", bound=TolerantModel)
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +33,7 @@ class Uploaded:
     ignored: tuple[tuple[str, str], ...] = ()
 
 
-class Page(BaseModel, Generic[T], frozen=True):
+class Page(TolerantModel, Generic[T], frozen=True):
     """A page of a list; pass ``next_cursor`` as ``cursor`` for the next one."""
 
     items: list[T]
@@ -40,7 +41,7 @@ class Page(BaseModel, Generic[T], frozen=True):
     total: int | None = None
 
 
-class UploadUrl(BaseModel, frozen=True):
+class UploadUrl(TolerantModel, frozen=True):
     """A ``url`` that accepts one photo without a key; the photo will have this ``id``."""
 
     id: str
@@ -50,14 +51,14 @@ class UploadUrl(BaseModel, frozen=True):
     links: dict[str, str] = Field(repr=False)
 
 
-class Token(BaseModel, frozen=True):
+class Token(TolerantModel, frozen=True):
     """A credential for one owner's photos, to hand to a browser or an app."""
 
     token: str = Field(repr=False)
     expires_at: datetime
 
 
-class Owner(BaseModel, frozen=True):
+class Owner(TolerantModel, frozen=True):
     """A user of the platform, with quotas and the ``photos`` and ``bytes`` in use."""
 
     owner: str
@@ -73,7 +74,7 @@ class Owner(BaseModel, frozen=True):
     unfinished_uploads: tuple[str, ...] = ()
 
 
-class Deletion(BaseModel, frozen=True):
+class Deletion(TolerantModel, frozen=True):
     """A deleted photo; ``restorable_until`` is None if the deletion is final."""
 
     id: str
@@ -90,7 +91,7 @@ class Decided(StatusDocument):
     ignored: tuple[dict[str, str], ...] = ()
 
 
-class Job(BaseModel, frozen=True):
+class Job(TolerantModel, frozen=True):
     """A background job; ``done``, ``failed``, ``skipped`` and ``left`` add up to ``total``."""
 
     id: str

@@ -8,7 +8,7 @@ from typing import Final
 
 from yarl import URL
 
-from photo_pipeline.client.errors import InvalidWebhookError
+from photo_pipeline.client.errors import InvalidWebhookError, UnexpectedAnswerError
 from photo_pipeline.domain.messages import OutcomeEvent
 from photo_pipeline.errors import MalformedMessageError
 from photo_pipeline.text.user_input import split_list
@@ -24,9 +24,10 @@ _PICTURE: Final = re.compile(r"/photos/[^/]+/[^/]+$")  # the signed end of a URL
 def verify_webhook(
     body: bytes, headers: Mapping[str, str], secret: str, *, tolerance_s: float = TOLERANCE_S
 ) -> OutcomeEvent:
-    """Return the event of a webhook, or raise InvalidWebhookError.
+    """Return the event of a webhook, or raise InvalidWebhookError if it is not genuine.
 
     *body* is the raw request body, and *secret* the value of PHOTO_WEBHOOK_SECRET.
+    Raises UnexpectedAnswerError if the signature is right, but the body is no event.
     """
     keys = signing_keys(secret)
     received_headers = {name.lower(): value for name, value in headers.items()}
@@ -52,7 +53,7 @@ def verify_webhook(
     try:
         return OutcomeEvent.decode(body)
     except MalformedMessageError as error:
-        raise InvalidWebhookError(error.message) from error
+        raise UnexpectedAnswerError(error.message) from error
 
 
 def sign_url(url: str, secret: str, *, lifetime_s: float = 3600) -> str:

@@ -5,7 +5,12 @@ import time
 import pytest
 from yarl import URL
 
-from photo_pipeline.client import InvalidWebhookError, sign_url, verify_webhook
+from photo_pipeline.client import (
+    InvalidWebhookError,
+    UnexpectedAnswerError,
+    sign_url,
+    verify_webhook,
+)
 from photo_pipeline.errors import SignatureExpiredError
 from photo_pipeline.urls.signed_urls import Signer
 from photo_pipeline.webhooks.signing import signed_headers, signing_keys
@@ -41,10 +46,14 @@ def test_invalid_webhook_names_the_cause(body: bytes) -> None:
         (body, headers_for(body) | {"Webhook-Timestamp": "now"}, "clocks"),
         (body, headers_for(body) | {"Webhook-Signature": "ü"}, "webhook-signature is missing or"),
         (body, {}, "webhook-id is missing"),
-        (b"{}", headers_for(b"{}"), "event_id"),
     ):
         with pytest.raises(InvalidWebhookError, match=cause):
             verify_webhook(sent, headers, NEW)
+
+
+def test_genuine_webhook_without_an_event_is_not_called_forged() -> None:
+    with pytest.raises(UnexpectedAnswerError, match="event_id"):
+        verify_webhook(b"{}", headers_for(b"{}"), NEW)
 
 
 @pytest.mark.parametrize(

@@ -280,3 +280,14 @@ async def test_the_monitor_logs_one_line_and_counts(ahead_s: int) -> None:
     counted = generate_latest(metrics.registry).decode()
     assert 'photo_outcomes_total{status="done"} 1.0' in counted
     assert 'photo_outcome_seconds_sum{status="done"} -' not in counted, "a counter never falls"
+
+
+async def test_event_of_a_newer_release_is_no_dead_letter(
+    consumer: SubscriberConsumer, recipient: Recipient, sent: Sent
+) -> None:
+    body = make_outcome().encode().replace(b"photo.queued", b"photo.new")
+    await consumer(_delivery(body.replace(b"photo.done", b"photo.new")))
+    assert not recipient.handled
+    await consumer(_delivery(body))
+    assert [event.photo.timeline[0].type for event in recipient.handled] == ["photo.new"]
+    assert (sent.dead, sent.repeats) == ([], [])

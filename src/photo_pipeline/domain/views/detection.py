@@ -6,9 +6,10 @@ The status document itself keeps a mapping, as the stage has returned it.
 from collections.abc import Mapping
 from typing import Annotated, Any, Literal
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
+from pydantic import BeforeValidator, ConfigDict, Field
 
 from photo_pipeline.domain.moderation import Flag
+from photo_pipeline.domain.tolerant_model import TolerantModel
 
 Score = Annotated[float, Field(description="From 0 to 1.")]
 Box = Annotated[
@@ -17,7 +18,7 @@ Box = Annotated[
 ]
 
 
-class _Result(BaseModel):
+class _Result(TolerantModel):
     model_config = ConfigDict(frozen=True, extra="allow")
 
 

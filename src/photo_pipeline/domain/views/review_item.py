@@ -16,6 +16,7 @@ from photo_pipeline.domain.reports import ReviewCause, causes_of, open_reports
 from photo_pipeline.domain.search.label_rules import shown_facts
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import VERDICT_EVENTS
+from photo_pipeline.domain.tolerant_model import TolerantModel
 from photo_pipeline.domain.views.detection import DetectedText
 from photo_pipeline.domain.views.reports import (
     REPORT_COUNT_MEANS,
@@ -81,7 +82,7 @@ class DecisionDocument(BaseModel):
         )
 
 
-class ReviewItem(BaseModel, extra="ignore"):
+class ReviewItem(TolerantModel, extra="ignore"):
     """A photo for a moderator; ``pictures`` are the URLs of its pictures."""
 
     id: str = Field(description="The photo's id.")

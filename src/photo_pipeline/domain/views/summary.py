@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, Final, NamedTuple
 
-from pydantic import BaseModel, Field
+from pydantic import Field
 
 from photo_pipeline.domain import document
 from photo_pipeline.domain.facts.detect import DetectFacts
@@ -14,12 +14,13 @@ from photo_pipeline.domain.photo import DETECT, Photo, PhotoError
 from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.search.label_rules import shown_facts
 from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.tolerant_model import TolerantModel
 from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 SHOWN_LABELS: Final = 2  # enough for a short description
 
 
-class PhotoSummary(BaseModel, frozen=True, extra="ignore"):
+class PhotoSummary(TolerantModel, frozen=True, extra="ignore"):
     """A photo in a list: the status document without stages and timeline."""
 
     id: str
