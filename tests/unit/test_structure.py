@@ -84,3 +84,15 @@ def test_no_module_hides_misspelt_imports_from_mypy(modules):
         or (isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == "__getattr__")
     ]
     assert hiding == []
+
+
+def test_only_the_verdict_rules_use_the_steps_of_moderation(modules) -> None:
+    steps = {"awaiting", "judged", "decided", "after_detection", "after_hold", "for_review"}
+    users = {
+        name
+        for name, tree in modules.items()
+        for node in ast.walk(tree)
+        if isinstance(node, ast.ImportFrom) and steps & {alias.name for alias in node.names}
+    }
+
+    assert users == {"photo_pipeline.domain.verdicts"}

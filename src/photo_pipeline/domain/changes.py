@@ -4,9 +4,8 @@ The store applies each change as one conditional update. So the rules of the sta
 out of the store and its fakes.
 
 A *run* is one pass of a photo through its stages. A *slot* is the part of the document with one
-stage's status and results. The *outbox* marks messages that must still be published. A *gate* is a
-preset's rule for holding flagged photos, and a *band* is the class of an NSFW score: ``ok``,
-``review`` or ``block``.
+stage's status and results. The *outbox* marks messages that must still be published. Each new
+verdict comes from ``verdicts.py``.
 """
 
 import json
@@ -17,20 +16,14 @@ from enum import Enum, auto
 from functools import partial
 from typing import Any, Final, Self
 
+from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.actor import NOBODY, Actor
 from photo_pipeline.domain.facts.detect import TEXT
 from photo_pipeline.domain.facts.watermark import WatermarkFacts
 from photo_pipeline.domain.moderation import (
-    FLAGGED,
     WAITING,
-    Gate,
     Moderation,
     Verdict,
-    after_detection,
-    after_hold,
-    after_new_watermark,
-    awaiting,
-    judged,
 )
 from photo_pipeline.domain.owners import Usage, usage_changes
 from photo_pipeline.domain.photo import (
@@ -48,7 +41,7 @@ from photo_pipeline.domain.photo import (
 from photo_pipeline.domain.pictures.personal_watermark import shows_more
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.stored import rendition_names, stores_text
-from photo_pipeline.domain.reports import Reports, closed_reports, open_reports
+from photo_pipeline.domain.reports import Reports, closed_reports
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.stage import ALT_TEXT, KEYWORDS
 from photo_pipeline.domain.status import (
@@ -211,12 +204,12 @@ def stage_done(
     if stage == DETECT:
         sets["found"] = SearchTerms.of(facts).model_dump(mode="python")
         if moderation is not None or blocklist_label is not None:
-            new_moderation = _moderation_after_detection(
+            new_moderation = verdicts.on_detection(
                 moderation, facts, blocklist_label, moves=moves, first_run=first_run, at=at
             )
             sets["moderation"] = _dump(new_moderation)
             expects = same_verdict(moderation)
-            if _detection_takes_down(moderation, new_moderation, first_run=first_run):
+            if verdicts.detection_takes_down(moderation, new_moderation, first_run=first_run):
                 purge = PurgeCause.TAKEDOWN
     if next_stage is None:  # keep a position, because the worker may crash before ``photo_done``
         sets |= _position(stage, StageStatus.DONE, at)
@@ -236,36 +229,6 @@ def stage_done(
     )
 
 
-def _moderation_after_detection(
-    before: Moderation | None,
-    facts: Mapping[str, Any],
-    blocklist_label: str | None,
-    *,
-    moves: bool,
-    first_run: bool,
-    at: datetime,
-) -> Moderation | None:
-    """Return the verdict that follows from the *facts* of ``detect`` and from the blocklist."""
-    if first_run and before is not None:
-        # The blocklist may have changed since the upload.
-        before = awaiting(before.gate, before, known=blocklist_label, at=at)
-    return after_detection(before, facts, at, moves=moves, known=blocklist_label)
-
-
-def _detection_takes_down(
-    before: Moderation | None, after: Moderation | None, *, first_run: bool
-) -> bool:
-    """Return whether the new verdict holds a photo that may have been served.
-
-    Such a change is recorded as a takedown, so that the photo stays held even if the database is
-    restored from an older backup.
-    """
-    if _begins_to_hold(before, after):
-        return True
-    # The verdict may be `pending` during this run, although an earlier run has served the photo.
-    return not first_run and _awaits_moderator(after) and not _awaits_moderator(before)
-
-
 def with_new_watermark(done: Change, photo: Photo, earlier_facts: Mapping[str, Any]) -> Change:
     """Extend *done*, the result of ``watermark``, with the verdict on a user's new text or logo.
 
@@ -277,7 +240,7 @@ def with_new_watermark(done: Change, photo: Photo, earlier_facts: Mapping[str, A
     trusts_logo = bool(before and before.verdict is Verdict.APPROVED and before.version is None)
     if not shows_more(WatermarkFacts(earlier_facts), photo.watermarking, trusts_logo=trusts_logo):
         return done
-    after = after_new_watermark(before, done.entry.at)
+    after = verdicts.on_new_watermark(before, done.entry.at)
     sets = {**done.sets, "moderation": _dump(after)}
     if photo.run > 1:
         sets |= new_picture_fields(photo)
@@ -285,7 +248,7 @@ def with_new_watermark(done: Change, photo: Photo, earlier_facts: Mapping[str, A
         done,
         sets=sets,
         expects=same_verdict(before),
-        purge=PurgeCause.TAKEDOWN if _begins_to_hold(before, after) else None,
+        purge=PurgeCause.TAKEDOWN if verdicts.begins_to_hold(before, after) else None,
     )
 
 
@@ -297,15 +260,6 @@ def new_picture_fields(photo: Photo) -> dict[str, int]:
     verdict = photo.moderation and photo.moderation.verdict
     is_under_review = verdict in (*WAITING, Verdict.REJECTED) or bool(photo.report_count)
     return {"swapped_after": photo.revision} if is_under_review else {}
-
-
-def _begins_to_hold(before: Moderation | None, after: Moderation | None) -> bool:
-    was_served = before is None or before.released
-    return was_served and after is not None and not after.released
-
-
-def _awaits_moderator(moderation: Moderation | None) -> bool:
-    return moderation is not None and moderation.verdict in WAITING
 
 
 def _dump(moderation: Moderation | None) -> dict[str, Any] | None:
@@ -403,11 +357,11 @@ def photo_requeued(
         if photo.found:  # None if an edit has already removed the search terms
             search_terms["found"] = photo.found.model_dump(exclude={"text"})
     repeated_slots[from_stage] = repeated_slots[from_stage].model_copy(update={"queued_at": at})
-    moderation = _moderation_for_new_run(
+    moderation = verdicts.on_run(
         photo, preset, blocklist_label, reuses_detection=DETECT in reused_slots, at=at
     )
     changes_access = _changes_access(photo.preset, preset)
-    is_takedown = changes_access or _begins_to_hold(photo.moderation, moderation)
+    is_takedown = changes_access or verdicts.begins_to_hold(photo.moderation, moderation)
     slots = reused_slots | repeated_slots
     return Change(
         photo_status=PhotoStatus.QUEUED,
@@ -428,30 +382,6 @@ def photo_requeued(
         purge=PurgeCause.TAKEDOWN if is_takedown else None,
         entry=TimelineEntry(at=at, type=EventType.PHOTO_QUEUED),
     )
-
-
-def _moderation_for_new_run(
-    photo: Photo,
-    preset: Preset,
-    blocklist_label: str | None,
-    *,
-    reuses_detection: bool,
-    at: datetime,
-) -> Moderation | None:
-    """Return the verdict with which *photo* starts a run with *preset*."""
-    before = photo.moderation
-    if open_reports(photo).ask_to_hold:
-        # A verdict does not record a hold that was sent while the photo already waited for review.
-        before = after_hold(before, at)
-    initial = awaiting(preset.gate, before, known=blocklist_label, at=at)
-    if initial is None:
-        return None
-    if reuses_detection:  # detection will not run again, so judge its earlier results now
-        facts = photo.facts(DETECT)
-        return after_detection(initial, facts, at, moves=photo.moves, known=blocklist_label)
-    if photo.moderation and blocklist_label is None and _stays_passed(photo, preset):
-        return photo.moderation.model_copy(update={"gate": preset.gate})
-    return initial
 
 
 def _alt_text_fields(photo: Photo, alt_text: str | None) -> dict[str, str]:
@@ -476,14 +406,6 @@ def _changes_access(old: Preset, new: Preset) -> bool:
 
 def _access_rules(preset: Preset) -> tuple[object, ...]:
     return preset.serve, preset.withheld, preset.reserved, preset.on_demand
-
-
-def _stays_passed(photo: Photo, preset: Preset) -> bool:
-    """Return whether the photo has passed, and *preset* changes neither picture nor detection."""
-    passed = photo.moderation is not None and photo.moderation.verdict is Verdict.PASSED
-    return passed and all(
-        preset.stages.get(stage) == photo.preset.stages.get(stage) for stage in (RESIZE, DETECT)
-    )
 
 
 def same_verdict(moderation: Moderation | None) -> dict[str, Any]:
@@ -553,7 +475,7 @@ def photo_reported(
 ) -> Change:
     """Open a review of *photo*, in any status; the event is pending in the outbox."""
     sets: dict[str, Any] = {"report_kinds": sorted({*photo.report_kinds, report.kind})}
-    moderation = after_hold(photo.moderation, at) if report.hold else photo.moderation
+    moderation = verdicts.on_report(photo.moderation, report, at)
     is_takedown = moderation != photo.moderation
     if moderation and is_takedown:
         sets["moderation"] = moderation.model_dump(mode="python")
@@ -598,56 +520,10 @@ def decision_withdrawn(
     If the photo has open reports, the change closes them. Otherwise it reopens the reports that the
     withdrawn decision had closed.
     """
-    moderation = _moderation_after_withdrawal(photo, blocklist_label, at)
     reopened_reports = Reports() if photo.report_count else closed_reports(photo.timeline)
-    if reopened_reports.ask_to_hold:
-        moderation = after_hold(moderation, at)
+    moderation = verdicts.on_withdrawal(photo, reopened_reports, blocklist_label, at)
     entry = TimelineEntry(at=at, type=EventType.PHOTO_UNDECIDED, by=by, reason=reason)
     return _verdict_changed(photo, moderation, entry, reopened_reports)
-
-
-def _moderation_after_withdrawal(
-    photo: Photo, blocklist_label: str | None, at: datetime
-) -> Moderation:
-    """Return the verdict that *photo* has without the moderators' decision."""
-    before = photo.moderation or Moderation(gate=Gate.OFF)
-    pending = Moderation(gate=before.gate)
-    detected = judged(pending, photo.facts(DETECT), at, moves=photo.moves, known=blocklist_label)
-    is_blocklisted = blocklist_label is not None
-
-    # Check for findings too: older versions of the service could turn off a flagged photo's gate.
-    only_decision_held_it = (
-        before.gate is Gate.OFF and not is_blocklisted and not _has_findings(before)
-    )
-    if only_decision_held_it:
-        return detected.model_copy(update={"verdict": Verdict.PASSED, "reason": None, "flags": ()})
-
-    flagged_by_earlier_run = bool(before.flags) or before.band not in (None, detected.band)
-    if detected.released and flagged_by_earlier_run:
-        # Passing a later run is not enough: a moderator must review the photo.
-        review_fields = {
-            "verdict": Verdict.REVIEW,
-            "reason": FLAGGED,
-            "at": at,
-            "by": None,
-            "version": None,
-            "statement": None,
-        }
-        return before.model_copy(update=review_fields)
-
-    must_wait_for_detection = (
-        _awaits_detection(photo) and not is_blocklisted and not _has_findings(detected)
-    )
-    return pending if must_wait_for_detection else detected
-
-
-def _has_findings(moderation: Moderation) -> bool:
-    return moderation.band not in (None, "ok") or bool(moderation.flags)
-
-
-def _awaits_detection(photo: Photo) -> bool:
-    gated = photo.preset.gate is not Gate.OFF and DETECT in photo.pipeline
-    return gated and photo.stages[DETECT].status is not StageStatus.DONE
 
 
 def _verdict_changed(

@@ -1,4 +1,4 @@
-"""Decide whether a photo may be shown, from detection and moderators.
+"""The verdicts of moderation, and the steps from which ``verdicts.py`` builds its rules.
 
 A preset with a gate holds (does not serve) photos until detection has passed them. If the detector
 flags a photo or does not run, a moderator decides.
@@ -50,8 +50,6 @@ _REPORTED: Final = "held because of a report"
 _KNOWN: Final = "known picture: "  # the reason for a blocklisted photo, before the entry's label
 _SIMILAR: Final = "similar to known picture: "
 _WAS_KNOWN: Final = "held as a known picture in an earlier run"
-_EDITED: Final = "edited after its approval"
-_NEW_WATERMARK: Final = "its watermark has changed since its approval"
 _LOST_GATE: Final = "moved to a preset without a gate before detection had passed it"
 # The prefix of a stored text flag's name, by the value of `Flag.checked`. These names cannot be
 # confused with those of real rules, which never contain a colon.
@@ -180,41 +178,20 @@ def awaiting(
     return None if known is None else _held_by_blocklist(Moderation(gate=gate), known, at)
 
 
-def after_edit(before: Moderation | None, at: datetime) -> Moderation | None:
-    """Return what remains of a verdict when the picture is edited; a held photo stays held.
-
-    Detection judges a passed photo again. An approved photo goes back to a moderator, because
-    detection may miss the reason for which it was held.
-    """
-    if before is None or before.verdict is Verdict.PASSED:
-        return None
-    if before.verdict is Verdict.APPROVED:
-        return _for_review(before, _EDITED, at)
-    return before
-
-
-def after_new_watermark(before: Moderation | None, at: datetime) -> Moderation | None:
-    """Return what remains of a verdict when the watermark shows a user's new text or logo."""
-    if before is not None and before.verdict is Verdict.APPROVED:
-        return _for_review(before, _NEW_WATERMARK, at)
-    if before is not None and before.verdict is Verdict.PASSED:
-        return awaiting(before.gate)  # detection must pass the photo again
-    return before
-
-
 def after_hold(before: Moderation | None, at: datetime | None) -> Moderation:
     """Return the verdict after a report with ``hold``: only a moderator can release the photo."""
     if before is None:
         before = Moderation(gate=Gate.OFF)
     if before.released or before.verdict is Verdict.PENDING:
-        return _for_review(before, _REPORTED, at).model_copy(update={"held_by_report": True})
+        return for_review(before, _REPORTED, at).model_copy(update={"held_by_report": True})
     if blocklist_label_of(before) and not before.held_by_report:
         # Record the report too, so that the photo stays held if its blocklist entry is removed.
         return before.model_copy(update={"held_by_report": True, "at": at})
     return before
 
 
-def _for_review(before: Moderation, reason: str, at: datetime | None) -> Moderation:
+def for_review(before: Moderation, reason: str, at: datetime | None) -> Moderation:
+    """Return the verdict ``review``, without any earlier decision of a moderator."""
     undecided = {"by": None, "statement": None, "version": None}
     update = {"verdict": Verdict.REVIEW, "reason": reason, "at": at}
     return before.model_copy(update=undecided | update)

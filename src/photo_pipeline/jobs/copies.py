@@ -9,8 +9,9 @@ from functools import partial
 import structlog
 
 from photo_pipeline.broker.publisher import Publisher
+from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.changes import Change, photo_judged
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict, decided
+from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.photo import Photo, Report
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Rejection, StoredJob
@@ -64,8 +65,8 @@ async def _rejection_changes(job: StoredJob, rejection: Rejection, photo: Photo)
     if photo.sha256 != rejection.sha256 or not _is_undecided(photo, job):
         return []
     at = decision_time(photo)
-    verdict = decided(
-        photo.moderation or Moderation(gate=Gate.OFF),
+    verdict = verdicts.on_decision(
+        photo.moderation,
         approve=False,
         by=rejection.by,
         reason=rejection.reason,

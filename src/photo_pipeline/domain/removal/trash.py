@@ -9,6 +9,7 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
+from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.changes import (
     Change,
     PurgeCause,
@@ -16,9 +17,8 @@ from photo_pipeline.domain.changes import (
     photo_requeued,
     same_preservation,
 )
-from photo_pipeline.domain.moderation import Moderation, after_detection, awaiting
 from photo_pipeline.domain.owners import usage_changes
-from photo_pipeline.domain.photo import CLOSED, DETECT, Photo, TimelineEntry, Trash, utc_now
+from photo_pipeline.domain.photo import CLOSED, Photo, TimelineEntry, Trash, utc_now
 from photo_pipeline.domain.runs.replacing import replacement_requested
 from photo_pipeline.domain.status import TERMINAL, EventType, PhotoStatus, StageStatus
 from photo_pipeline.errors import PhotoDeletedError
@@ -84,7 +84,8 @@ def photo_restored(tombstone: Photo, blocklist_label: str | None, *, at: datetim
     sets = dict(tombstone.trash.fields if tombstone.trash else {})
     del sets[_STATUS]
     sets |= {"trash": None, "was_rejected": False}
-    if moderation := _blocklist_verdict(photo, blocklist_label, at):
+    moderation = verdicts.on_restore(photo, blocklist_label, at)
+    if moderation and moderation != photo.moderation:
         photo = photo.model_copy(update={"moderation": moderation})
         sets["moderation"] = moderation.model_dump(mode="python")
     restoration = Change(
@@ -104,13 +105,6 @@ def photo_restored(tombstone: Photo, blocklist_label: str | None, *, at: datetim
     restoration_as_done = replace(restoration, photo_status=PhotoStatus.DONE)
     new_run = replace(_resumed(photo, blocklist_label, at), expects={})
     return [restoration_as_done, new_run]
-
-
-def _blocklist_verdict(photo: Photo, label: str | None, at: datetime) -> Moderation | None:
-    if label is None:
-        return None
-    moderation = awaiting(photo.preset.gate, photo.moderation, known=label, at=at)
-    return after_detection(moderation, photo.facts(DETECT), at, moves=photo.moves, known=label)
 
 
 def _resumed(photo: Photo, blocklist_label: str | None, at: datetime) -> Change:

@@ -9,9 +9,9 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
 
+from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.changes import Change, PurgeCause, new_picture_fields, same_verdict
 from photo_pipeline.domain.facts.watermark import WatermarkFacts
-from photo_pipeline.domain.moderation import after_edit
 from photo_pipeline.domain.photo import RESIZE, Photo, StageSlot
 from photo_pipeline.domain.pictures.edit import UNEDITED, LastEdit, PhotoEdit, Point
 from photo_pipeline.domain.pictures.framing import FRAMING
@@ -76,7 +76,7 @@ def with_new_picture(
             "width": width,
             "height": height,
             "focal_point": focal_point,
-            "moderation": after_edit(photo.moderation, at),
+            "moderation": verdicts.on_edit(photo.moderation, at),
             "found": None,  # the search terms from detection
         }
     )

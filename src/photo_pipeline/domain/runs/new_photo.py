@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from photo_pipeline.domain.moderation import awaiting
+from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.photo import Photo, Position, StageSlot, TimelineEntry, utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.stage import ALT_TEXT
@@ -44,7 +44,7 @@ def new_photo(
         pipeline=pipeline,
         created_at=now,
         updated_at=now,
-        moderation=awaiting(preset.gate, known=blocklist_label, at=now),
+        moderation=verdicts.on_upload(preset, blocklist_label, now),
         background=background,
         position=None if background else position,
         stages=stages,

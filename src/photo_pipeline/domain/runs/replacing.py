@@ -11,9 +11,8 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
 
-from photo_pipeline.domain import changes
+from photo_pipeline.domain import changes, verdicts
 from photo_pipeline.domain.changes import Change, PurgeCause
-from photo_pipeline.domain.moderation import after_detection, awaiting, blocklist_label_of
 from photo_pipeline.domain.owners import Usage
 from photo_pipeline.domain.photo import (
     DETECT,
@@ -184,11 +183,8 @@ def candidate_swapped(
 
 def _with_verdict(photo: Photo, new: Photo, label: str | None, at: datetime) -> Photo:
     """Return *new* with the verdict and the search terms that follow from its detection."""
-    facts = new.facts(DETECT)
-    holding_label = label or blocklist_label_of(photo.moderation)  # a blocked photo stays held
-    verdict = awaiting(new.preset.gate, new.moderation, known=holding_label, at=at)
-    verdict = after_detection(verdict, facts, at, moves=new.moves, known=label)
-    found = SearchTerms.of(facts) if DETECT in new.pipeline else None
+    verdict = verdicts.on_replacement(photo, new, label, at)
+    found = SearchTerms.of(new.facts(DETECT)) if DETECT in new.pipeline else None
     return new.model_copy(update={"moderation": verdict, "found": found})
 
 

@@ -9,6 +9,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
+from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.actor import Actor
 from photo_pipeline.domain.changes import (
     Change,
@@ -17,13 +18,8 @@ from photo_pipeline.domain.changes import (
     photo_judged,
 )
 from photo_pipeline.domain.moderation import (
-    WAITING,
-    Gate,
-    Moderation,
     Verdict,
     blocklist_label_of,
-    decided,
-    has_left_blocklist,
 )
 from photo_pipeline.domain.photo import Candidate, OriginalFile, Photo, Trash, created_at, utc_now
 from photo_pipeline.domain.pipeline import PIPELINE
@@ -53,9 +49,10 @@ def repeated_verdict(photo: Photo, record: Takedown, blocklist_label: str | None
         return decision_withdrawn(
             photo, by=MODERATOR, reason=REASON, blocklist_label=blocklist_label, at=record.at
         )
-    before = photo.moderation or Moderation(gate=Gate.OFF)
     approve = record.kind is TakedownKind.APPROVED
-    verdict = decided(before, approve=approve, by=MODERATOR, reason=REASON, at=record.at)
+    verdict = verdicts.on_decision(
+        photo.moderation, approve=approve, by=MODERATOR, reason=REASON, at=record.at
+    )
     return photo_judged(photo, verdict, at=record.at)
 
 
@@ -99,10 +96,9 @@ def repeated_restriction(
         required_verdict = required_verdict or Verdict.REVIEW
         reason = UNKNOWN_PRESET.format(details.preset)
     planned = planned or own
-    moderation = photo.moderation
-    if required_verdict and not _stays_held(moderation, blocklist_label):
-        gate = moderation.gate if moderation else Gate.OFF
-        moderation = Moderation(gate=gate, verdict=required_verdict, reason=reason, at=at)
+    moderation = verdicts.on_recovery(
+        photo.moderation, required_verdict, blocklist_label, reason=reason, at=at
+    )
     same_name = photo.preset.name == planned.preset.name
     same_version = photo.preset.version == planned.preset.version
     if same_name and same_version and moderation == photo.moderation:
@@ -117,13 +113,6 @@ def repeated_restriction(
     )
     sets = {**change.sets, "taken_down_at": record.at}
     return _replacing_run(photo, replace(change, sets=sets, purge=PurgeCause.TAKEDOWN))
-
-
-def _stays_held(moderation: Moderation | None, blocklist_label: str | None) -> bool:
-    """Return whether *moderation* holds its photo, and will still do so in another run."""
-    if moderation is None or moderation.verdict not in (*WAITING, Verdict.REJECTED):
-        return False
-    return not has_left_blocklist(moderation, blocklist_label)  # the run would release it
 
 
 def repeated_restore(tombstone: Photo, record: Takedown, label: str | None) -> list[Change]:

@@ -18,7 +18,6 @@ from photo_pipeline.domain.moderation import (
     Moderation,
     Verdict,
     after_detection,
-    after_edit,
     awaiting,
     blocklist_label_of,
 )
@@ -28,6 +27,7 @@ from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.removal.blocklist import blocklist_entry
 from photo_pipeline.domain.runs.editing import run_edited, with_edit
 from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
+from photo_pipeline.domain.verdicts import on_edit
 from photo_pipeline.stages.detect import DetectParameters, detect
 from photo_pipeline.worker.execution.stage_runner import with_slot
 from support.api import Client
@@ -146,7 +146,7 @@ async def test_doubtful_match_does_not_soften_the_gate(world: World) -> None:
 @pytest.mark.parametrize("gate", Gate)
 def test_removed_entry_leaves_a_photo_that_waits_for_another_reason(gate: Gate) -> None:
     at, known = utc_now(), DoubtfulLabel("spam")
-    edited = after_edit(Moderation(gate=gate, verdict=Verdict.APPROVED), at)
+    edited = on_edit(Moderation(gate=gate, verdict=Verdict.APPROVED), at)
     matched = after_detection(awaiting(gate, edited, known=known, at=at), OK, at, known=known)
     assert matched.reason == "edited after its approval; similar to known picture: spam"
     assert after_detection(awaiting(gate, matched, at=at), OK, at).verdict is Verdict.REVIEW

@@ -27,9 +27,10 @@ from photo_pipeline.api.services.copies import start_rejecting_copies
 from photo_pipeline.api.services.preserving import preserve
 from photo_pipeline.api.services.runs import Ignored, IgnoredField
 from photo_pipeline.blocklist_matching import find_label
+from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.changes import Change, decision_withdrawn, photo_judged
 from photo_pipeline.domain.document import StatusDocument, status_document
-from photo_pipeline.domain.moderation import BY_A_PERSON, Gate, Moderation, Verdict, decided
+from photo_pipeline.domain.moderation import BY_A_PERSON, Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.removal.blocklist import Label, blocklist_entry
 from photo_pipeline.domain.removal.takedowns import blocking_of, decision_time, takedowns_of
@@ -250,7 +251,7 @@ async def _verdict_change(
         label = await find_label(photo, partial(blocklist.label_of, ignore=photo.id))
         return decision_withdrawn(photo, by=by, reason=body.reason, blocklist_label=label, at=at)
     approve = body.verdict == "approve"
-    decision = decided(
+    decision = verdicts.on_decision(
         moderation, approve=approve, by=by, reason=body.reason, statement=body.statement, at=at
     )
     same_verdict = decision.verdict == moderation.verdict

@@ -1,0 +1,243 @@
+"""The verdict that a photo has after each event of its life.
+
+Each ``on_`` function is one event, and returns the photo's new moderation. None means that the
+photo has no verdict, and is served. ``moderation.py`` has the steps that these functions combine;
+no other module calls those steps. ``tests/unit/domain/test_verdicts.py`` shows the whole policy as
+one table.
+
+A *blocklist_label* is the label of the blocklist entry that the photo matches, or None.
+"""
+
+from collections.abc import Mapping
+from datetime import datetime
+from typing import Any, Final
+
+from photo_pipeline.domain.moderation import (
+    FLAGGED,
+    WAITING,
+    Gate,
+    Moderation,
+    Verdict,
+    after_detection,
+    after_hold,
+    awaiting,
+    blocklist_label_of,
+    decided,
+    for_review,
+    has_left_blocklist,
+    judged,
+)
+from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Report
+from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.reports import Reports, open_reports
+from photo_pipeline.domain.status import StageStatus
+
+_EDITED: Final = "edited after its approval"
+_NEW_WATERMARK: Final = "its watermark has changed since its approval"
+
+
+def on_upload(preset: Preset, blocklist_label: str | None, at: datetime) -> Moderation | None:
+    """Return the verdict of a new photo."""
+    return awaiting(preset.gate, known=blocklist_label, at=at)
+
+
+def on_run(
+    photo: Photo,
+    preset: Preset,
+    blocklist_label: str | None,
+    *,
+    reuses_detection: bool,
+    at: datetime,
+) -> Moderation | None:
+    """Return the verdict with which *photo* starts another run with *preset*."""
+    before = photo.moderation
+    if open_reports(photo).ask_to_hold:
+        # A verdict does not record a hold that was sent while the photo already waited for review.
+        before = after_hold(before, at)
+    initial = awaiting(preset.gate, before, known=blocklist_label, at=at)
+    if initial is None:
+        return None
+    if reuses_detection:  # detection will not run again, so judge its earlier results now
+        facts = photo.facts(DETECT)
+        return after_detection(initial, facts, at, moves=photo.moves, known=blocklist_label)
+    if photo.moderation and blocklist_label is None and _stays_passed(photo, preset):
+        return photo.moderation.model_copy(update={"gate": preset.gate})
+    return initial
+
+
+def _stays_passed(photo: Photo, preset: Preset) -> bool:
+    """Return whether the photo has passed, and *preset* changes neither picture nor detection."""
+    passed = photo.moderation is not None and photo.moderation.verdict is Verdict.PASSED
+    return passed and all(
+        preset.stages.get(stage) == photo.preset.stages.get(stage) for stage in (RESIZE, DETECT)
+    )
+
+
+def on_detection(
+    before: Moderation | None,
+    facts: Mapping[str, Any],
+    blocklist_label: str | None,
+    *,
+    moves: bool,
+    first_run: bool,
+    at: datetime,
+) -> Moderation | None:
+    """Return the verdict that follows from the *facts* of ``detect`` and from the blocklist.
+
+    *moves* is true for an animation.
+    """
+    if first_run and before is not None:
+        # The blocklist may have changed since the upload.
+        before = awaiting(before.gate, before, known=blocklist_label, at=at)
+    return after_detection(before, facts, at, moves=moves, known=blocklist_label)
+
+
+def on_edit(before: Moderation | None, at: datetime) -> Moderation | None:
+    """Return what remains of a verdict when the picture is edited; a held photo stays held.
+
+    Detection judges a passed photo again. An approved photo goes back to a moderator, because
+    detection may miss the reason for which it was held.
+    """
+    if before is None or before.verdict is Verdict.PASSED:
+        return None
+    if before.verdict is Verdict.APPROVED:
+        return for_review(before, _EDITED, at)
+    return before
+
+
+def on_new_watermark(before: Moderation | None, at: datetime) -> Moderation | None:
+    """Return what remains of a verdict when the watermark shows a user's new text or logo."""
+    if before is not None and before.verdict is Verdict.APPROVED:
+        return for_review(before, _NEW_WATERMARK, at)
+    if before is not None and before.verdict is Verdict.PASSED:
+        return awaiting(before.gate)  # detection must pass the photo again
+    return before
+
+
+def on_replacement(
+    photo: Photo, new: Photo, blocklist_label: str | None, at: datetime
+) -> Moderation | None:
+    """Return the verdict when *photo* becomes *new*, which has another file and its results.
+
+    The moderation of *new* is the result of ``on_edit``. *blocklist_label* is that of the new file.
+    """
+    # A photo that the blocklist holds stays held, although its new file may match no entry.
+    holding_label = blocklist_label or blocklist_label_of(photo.moderation)
+    initial = awaiting(new.preset.gate, new.moderation, known=holding_label, at=at)
+    return after_detection(initial, new.facts(DETECT), at, moves=new.moves, known=blocklist_label)
+
+
+def on_report(before: Moderation | None, report: Report, at: datetime) -> Moderation | None:
+    """Return the verdict after a report or an appeal. Only a report with ``hold`` changes it."""
+    return after_hold(before, at) if report.hold else before
+
+
+def on_decision(
+    before: Moderation | None,
+    *,
+    approve: bool,
+    by: str,
+    reason: str | None,
+    statement: str | None = None,
+    at: datetime,
+) -> Moderation:
+    """Return the verdict after a moderator has approved or rejected the photo."""
+    before = before or Moderation(gate=Gate.OFF)
+    return decided(before, approve=approve, by=by, reason=reason, statement=statement, at=at)
+
+
+def on_withdrawal(
+    photo: Photo, reopened_reports: Reports, blocklist_label: str | None, at: datetime
+) -> Moderation:
+    """Return the verdict after a moderator has withdrawn the decision on *photo*."""
+    moderation = _without_decision(photo, blocklist_label, at)
+    return after_hold(moderation, at) if reopened_reports.ask_to_hold else moderation
+
+
+def _without_decision(photo: Photo, blocklist_label: str | None, at: datetime) -> Moderation:
+    """Return the verdict that detection and the blocklist give *photo*."""
+    before = photo.moderation or Moderation(gate=Gate.OFF)
+    pending = Moderation(gate=before.gate)
+    detected = judged(pending, photo.facts(DETECT), at, moves=photo.moves, known=blocklist_label)
+    is_blocklisted = blocklist_label is not None
+
+    # Check for findings too: older versions of the service could turn off a flagged photo's gate.
+    only_decision_held_it = (
+        before.gate is Gate.OFF and not is_blocklisted and not _has_findings(before)
+    )
+    if only_decision_held_it:
+        return detected.model_copy(update={"verdict": Verdict.PASSED, "reason": None, "flags": ()})
+
+    flagged_by_earlier_run = bool(before.flags) or before.band not in (None, detected.band)
+    if detected.released and flagged_by_earlier_run:
+        # Passing a later run is not enough: a moderator must review the photo.
+        return for_review(before, FLAGGED, at)
+
+    must_wait_for_detection = (
+        _awaits_detection(photo) and not is_blocklisted and not _has_findings(detected)
+    )
+    return pending if must_wait_for_detection else detected
+
+
+def _has_findings(moderation: Moderation) -> bool:
+    return moderation.band not in (None, "ok") or bool(moderation.flags)
+
+
+def _awaits_detection(photo: Photo) -> bool:
+    gated = photo.preset.gate is not Gate.OFF and DETECT in photo.pipeline
+    return gated and photo.stages[DETECT].status is not StageStatus.DONE
+
+
+def on_restore(photo: Photo, blocklist_label: str | None, at: datetime) -> Moderation | None:
+    """Return the verdict of *photo* when it leaves the trash. Only the blocklist changes it."""
+    if blocklist_label is None:
+        return photo.moderation
+    initial = awaiting(photo.preset.gate, photo.moderation, known=blocklist_label, at=at)
+    facts = photo.facts(DETECT)
+    return after_detection(initial, facts, at, moves=photo.moves, known=blocklist_label)
+
+
+def on_recovery(
+    before: Moderation | None,
+    held_as: Verdict | None,
+    blocklist_label: str | None,
+    *,
+    reason: str,
+    at: datetime,
+) -> Moderation | None:
+    """Return the verdict of a photo from a database backup, which was later *held_as*."""
+    if held_as is None or _stays_held(before, blocklist_label):
+        return before
+    gate = before.gate if before else Gate.OFF
+    return Moderation(gate=gate, verdict=held_as, reason=reason, at=at)
+
+
+def _stays_held(moderation: Moderation | None, blocklist_label: str | None) -> bool:
+    """Return whether *moderation* holds its photo, and will still do so in another run."""
+    if moderation is None or moderation.verdict not in (*WAITING, Verdict.REJECTED):
+        return False
+    return not has_left_blocklist(moderation, blocklist_label)  # the run would release it
+
+
+def begins_to_hold(before: Moderation | None, after: Moderation | None) -> bool:
+    """Return whether a photo that was served with the verdict *before* is held *after*."""
+    was_served = before is None or before.released
+    return was_served and after is not None and not after.released
+
+
+def detection_takes_down(
+    before: Moderation | None, after: Moderation | None, *, first_run: bool
+) -> bool:
+    """Return whether the verdict from ``on_detection`` holds a photo that may have been served.
+
+    Such a change is recorded as a takedown, so that the photo stays held even if the database is
+    restored from an older backup.
+    """
+    if begins_to_hold(before, after):
+        return True
+    # The verdict may be `pending` during this run, although an earlier run has served the photo.
+    return not first_run and _awaits_moderator(after) and not _awaits_moderator(before)
+
+
+def _awaits_moderator(moderation: Moderation | None) -> bool:
+    return moderation is not None and moderation.verdict in WAITING

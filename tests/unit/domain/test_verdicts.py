@@ -1,0 +1,177 @@
+"""The whole policy of moderation: the verdict before, the event, and the verdict after."""
+
+import inspect
+
+import pytest
+
+from photo_pipeline.domain import verdicts
+from photo_pipeline.domain.moderation import DoubtfulLabel, Gate, Moderation, Verdict
+from photo_pipeline.domain.photo import Report, StageSlot, utc_now
+from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.reports import Reports
+from photo_pipeline.domain.status import StageStatus
+from support.pipeline import make_photo
+
+# A column is the verdict before. A photo with "none" has no gate, and all others have the gate
+# `block`. A dot marks what cannot happen. Only "none", "passed" and "approved" are served.
+POLICY = """
+event                        | none     pending  passed   review   blocked  approved rejected
+run                          | none     pending  passed   review   blocked  approved rejected
+run, other picture           | none     pending  pending  review   blocked  approved rejected
+run, with a gate             | pending  pending  passed   review   blocked  approved rejected
+run, without a gate          | none     review   none     review   blocked  none     rejected
+run, on the blocklist        | blocked  pending  pending  blocked  blocked  approved rejected
+detection, clean             | none     passed   passed   review   blocked  approved rejected
+detection, doubtful          | none     review   review   review   review   approved rejected
+detection, unsafe            | none     blocked  blocked  blocked  blocked  approved rejected
+detection, rule met          | none     review   review   review   review   approved rejected
+detection, animation         | none     review   review   review   review   approved rejected
+detection, no score          | none     review   review   review   blocked  approved rejected
+detection, on the blocklist  | blocked  blocked  blocked  blocked  blocked  approved rejected
+detection, near the blocklist| review   review   review   review   blocked  approved rejected
+edit                         | none     pending  none     review   blocked  review   rejected
+new watermark                | none     pending  pending  review   blocked  review   rejected
+replacement, clean           | none     passed   passed   review   blocked  review   rejected
+replacement, unsafe          | none     blocked  blocked  blocked  blocked  blocked  rejected
+replacement, on the blocklist| blocked  blocked  blocked  blocked  blocked  blocked  rejected
+report                       | none     pending  passed   review   blocked  approved rejected
+report with hold             | review   review   review   review   blocked  review   rejected
+approval                     | approved approved approved approved approved approved approved
+rejection                    | rejected rejected rejected rejected rejected rejected rejected
+withdrawal, clean            | .        .        .        .        .        passed   passed
+withdrawal, unsafe           | .        .        .        .        .        blocked  blocked
+withdrawal, before detection | .        .        .        .        .        pending  pending
+withdrawal, on the blocklist | .        .        .        .        .        blocked  blocked
+withdrawal, reopens a hold   | .        .        .        .        .        review   review
+restore                      | none     pending  passed   review   blocked  approved rejected
+restore, on the blocklist    | blocked  blocked  blocked  blocked  blocked  approved rejected
+recovery                     | none     pending  passed   review   blocked  approved rejected
+recovery, held meanwhile     | review   review   review   review   blocked  review   rejected
+upload                       | none     .        .        .        .        .        .
+upload, with a gate          | pending  .        .        .        .        .        .
+upload, on the blocklist     | blocked  .        .        .        .        .        .
+upload, near the blocklist   | review   .        .        .        .        .        .
+"""
+
+NOW = utc_now()
+STAGES = {"resize": {"sizes": [160]}, "detect": {}}
+KNOWN = "spam"
+SIMILAR = DoubtfulLabel("spam")
+HAS_RUN = {"detectors": {"unsafe": {"status": "run"}}}
+CLEAN = {**HAS_RUN, "unsafe": {"score": 0.0, "band": "ok"}}
+DOUBTFUL = {**HAS_RUN, "unsafe": {"score": 0.5, "band": "review"}}
+UNSAFE = {**HAS_RUN, "unsafe": {"score": 1.0, "band": "block"}}
+RULE_MET = {**CLEAN, "flags": [{"kind": "rule", "name": "knife"}]}
+HOLD = Report(hold=True)
+
+
+def photo_with(before, facts=CLEAN):
+    preset = Preset(name="p", stages=STAGES, gate=before.gate if before else Gate.OFF)
+    detect = StageSlot(status=StageStatus.DONE, facts=facts) if facts else StageSlot()
+    fields = {
+        "preset": preset,
+        "pipeline": tuple(STAGES),
+        "stages": {"resize": StageSlot(), "detect": detect},
+        "moderation": before,
+    }
+    return make_photo().model_copy(update=fields)
+
+
+def run(before, label=None, **preset_changes):
+    photo = photo_with(before)
+    preset = photo.preset.model_copy(update=preset_changes)
+    return verdicts.on_run(photo, preset, label, reuses_detection=False, at=NOW)
+
+
+def detection(before, facts, label=None, *, moves=False):
+    return verdicts.on_detection(before, facts, label, moves=moves, first_run=False, at=NOW)
+
+
+def replacement(before, facts, label=None):
+    voided = verdicts.on_edit(before, NOW)
+    new = photo_with(before, facts).model_copy(update={"moderation": voided})
+    return verdicts.on_replacement(photo_with(before), new, label, NOW)
+
+
+def decision(before, *, approve):
+    return verdicts.on_decision(before, approve=approve, by="moderator", reason=None, at=NOW)
+
+
+def withdrawal(before, facts, label=None, report=None):
+    photo = photo_with(before, facts)
+    entry = photo.timeline[0].model_copy(update={"report": report})
+    return verdicts.on_withdrawal(photo, Reports((entry,), 1), label, NOW)
+
+
+def upload(gate, label=None):
+    return verdicts.on_upload(Preset(name="p", stages=STAGES, gate=gate), label, NOW)
+
+
+def recovery(before, held_as):
+    return verdicts.on_recovery(before, held_as, None, reason="held", at=NOW)
+
+
+EVENTS = {
+    "run": run,
+    "run, other picture": lambda before: run(before, stages={**STAGES, "resize": {}}),
+    "run, with a gate": lambda before: run(before, gate=Gate.BLOCK),
+    "run, without a gate": lambda before: run(before, gate=Gate.OFF),
+    "run, on the blocklist": lambda before: run(before, KNOWN),
+    "detection, clean": lambda before: detection(before, CLEAN),
+    "detection, doubtful": lambda before: detection(before, DOUBTFUL),
+    "detection, unsafe": lambda before: detection(before, UNSAFE),
+    "detection, rule met": lambda before: detection(before, RULE_MET),
+    "detection, animation": lambda before: detection(before, CLEAN, moves=True),
+    "detection, no score": lambda before: detection(before, {}),
+    "detection, on the blocklist": lambda before: detection(before, CLEAN, KNOWN),
+    "detection, near the blocklist": lambda before: detection(before, CLEAN, SIMILAR),
+    "edit": lambda before: verdicts.on_edit(before, NOW),
+    "new watermark": lambda before: verdicts.on_new_watermark(before, NOW),
+    "replacement, clean": lambda before: replacement(before, CLEAN),
+    "replacement, unsafe": lambda before: replacement(before, UNSAFE),
+    "replacement, on the blocklist": lambda before: replacement(before, CLEAN, KNOWN),
+    "report": lambda before: verdicts.on_report(before, Report(), NOW),
+    "report with hold": lambda before: verdicts.on_report(before, HOLD, NOW),
+    "approval": lambda before: decision(before, approve=True),
+    "rejection": lambda before: decision(before, approve=False),
+    "withdrawal, clean": lambda before: withdrawal(before, CLEAN),
+    "withdrawal, unsafe": lambda before: withdrawal(before, UNSAFE),
+    "withdrawal, before detection": lambda before: withdrawal(before, None),
+    "withdrawal, on the blocklist": lambda before: withdrawal(before, CLEAN, KNOWN),
+    "withdrawal, reopens a hold": lambda before: withdrawal(before, CLEAN, report=HOLD),
+    "restore": lambda before: verdicts.on_restore(photo_with(before), None, NOW),
+    "restore, on the blocklist": lambda before: verdicts.on_restore(photo_with(before), KNOWN, NOW),
+    "recovery": lambda before: recovery(before, None),
+    "recovery, held meanwhile": lambda before: recovery(before, Verdict.REVIEW),
+    "upload": lambda _: upload(Gate.OFF),
+    "upload, with a gate": lambda _: upload(Gate.BLOCK),
+    "upload, on the blocklist": lambda _: upload(Gate.OFF, KNOWN),
+    "upload, near the blocklist": lambda _: upload(Gate.OFF, SIMILAR),
+}
+
+_CELLS = [line.split("|") for line in POLICY.strip().splitlines()]
+ROWS = {event.strip(): cells.split() for event, cells in _CELLS}
+COLUMNS = ROWS.pop("event")
+
+
+def verdict_after(event, column):
+    before = None if column == "none" else Moderation(gate=Gate.BLOCK, verdict=Verdict(column))
+    after = EVENTS[event](before)
+    return after.verdict.value if after else "none"
+
+
+@pytest.mark.parametrize("event", ROWS)
+def test_verdict_after_event_follows_the_policy(event):
+    cells = zip(COLUMNS, ROWS[event], strict=True)
+    expected = {before: after for before, after in cells if after != "."}
+
+    assert {before: verdict_after(event, before) for before in expected} == expected
+
+
+def test_policy_has_every_verdict_and_every_event():
+    rules = [name for name in vars(verdicts) if name.startswith("on_")]
+    this_file = inspect.getsource(inspect.getmodule(run))
+
+    assert ["none", *Verdict] == COLUMNS
+    assert ROWS.keys() == EVENTS.keys()
+    assert [name for name in rules if f"verdicts.{name}(" not in this_file] == []
