@@ -6,9 +6,8 @@ the trash nor the archive needs it, and no moderator preserves it.
 
 import structlog
 
-from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.photo import WITH_FILES, Photo, Removal
 from photo_pipeline.domain.removal.trash import undeleted
-from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.storage.blobs import Blobs, photo_prefixes
 from photo_pipeline.storage.inventory import recorded_files
 from photo_pipeline.storage.photos import Photos
@@ -18,9 +17,9 @@ log = structlog.get_logger()
 
 def needed_keys(photo: Photo) -> set[str]:
     """Return the keys of the files that must stay. Other files of *photo* are leftovers."""
-    photo = undeleted(photo)
-    if photo.status is PhotoStatus.DELETED:
+    if photo.removal not in WITH_FILES:
         return set()
+    photo = undeleted(photo)
     keys = {*recorded_files(photo), *(each.original for each in photo.former_originals)}
     if photo.trash and photo.candidate:  # a restore resumes the replacement
         keys.add(photo.candidate.original)
@@ -29,7 +28,7 @@ def needed_keys(photo: Photo) -> set[str]:
 
 def may_remove_files(photo: Photo) -> bool:
     """Return whether *photo* is deleted for good."""
-    return photo.status is PhotoStatus.DELETED and photo.trash is None
+    return photo.removal is Removal.GONE
 
 
 async def remove_deleted(photo: Photo, photos: Photos, blobs: Blobs) -> str | None:

@@ -3,7 +3,7 @@
 from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain.actor import Actor
 from photo_pipeline.domain.changes import Change
-from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.removal.trash import photo_restored, require_restorable, undeleted
 from photo_pipeline.domain.status import PhotoStatus
@@ -21,7 +21,7 @@ async def restoring_changes(
     """
     if photo.status is not PhotoStatus.DELETED:
         return []
-    require_restorable(photo, by_owner=actor.by_owner, at=utc_now())
+    require_restorable(photo, by_owner=actor.by_owner)
     # Releases up to 0.4.0 remove the original of a deleted photo, even if it is in the trash.
     if await blobs.size(photo.original) is None:
         raise PhotoDeletedError(f"photo {photo.id} was deleted, and its original is gone")

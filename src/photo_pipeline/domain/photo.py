@@ -3,7 +3,7 @@
 import json
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
-from enum import StrEnum
+from enum import Enum, StrEnum, auto
 from hashlib import sha256
 from typing import Any, Final, Self
 from uuid import UUID
@@ -208,8 +208,21 @@ class ErasureScope(StrEnum):
     OWNER_DATA = "owner-data"
 
 
+class Removal(Enum):
+    """How far the removal of a photo has come. Only a restore leads back, from RESTORABLE."""
+
+    NONE = auto()  #: not deleted
+    RESTORABLE = auto()  #: in the trash
+    RETAINED = auto()  #: cannot be restored, but has its files; a preservation keeps it so
+    EMPTYING = auto()  #: its files are being removed
+    GONE = auto()  #: nothing keeps its files
+
+
+WITH_FILES: Final = (Removal.NONE, Removal.RESTORABLE, Removal.RETAINED)
+"""The states in which a photo's files must stay."""
+
 CLOSED: Final = datetime.fromtimestamp(0, UTC)
-"""The date in the trash of a photo that cannot be restored, but still has files."""
+"""The stored ``Trash.until`` that makes a photo RETAINED at once; see ``Photo.removal``."""
 
 
 class Trash(_Facts):
@@ -374,6 +387,17 @@ class Photo(OriginalFile):
             return None
         is_pending = request.status == ReplacementStatus.PENDING
         return self.candidate if is_pending and self.finished_at is None else None
+
+    @property
+    def removal(self) -> Removal:
+        """How far the removal of the photo has come."""
+        if self.status is not PhotoStatus.DELETED:
+            return Removal.NONE
+        if self.trash is None:
+            return Removal.GONE
+        if not self.trash.fields:
+            return Removal.EMPTYING
+        return Removal.RESTORABLE if self.trash.until > utc_now() else Removal.RETAINED
 
     @property
     def restorable_until(self) -> datetime | None:

@@ -12,7 +12,7 @@ from typing import Final
 import structlog
 
 from photo_pipeline.domain.actor import Actor
-from photo_pipeline.domain.photo import ErasureScope, Photo, utc_now
+from photo_pipeline.domain.photo import ErasureScope, Photo, Removal, utc_now
 from photo_pipeline.erasing import erase_one_photo
 from photo_pipeline.errors import BlobUnavailableError, StorageDownError, WrongStorageError
 from photo_pipeline.file_removal import empty_trash, remove_former_originals
@@ -29,14 +29,13 @@ async def empty_expired(stores: Stores, blobs: Blobs, stop: asyncio.Event) -> in
     """Empty the trash of the photos whose time has ended; return how many."""
     photos = stores.photos
     emptied = 0
-    now = utc_now()
-    async for photo_id in photos.retention.expired(now):
+    async for photo_id in photos.retention.expired(utc_now()):
         if stop.is_set():
             break
         photo = await find_readable(photos, photo_id)
         if photo is None:
             continue
-        if photo.trash is None or photo.trash.until > now:
+        if photo.removal not in (Removal.RETAINED, Removal.EMPTYING):
             continue  # it was restored meanwhile, and perhaps deleted again
         with _skip_if_undeletable(photo, files="trash"):
             if photo.preservation:

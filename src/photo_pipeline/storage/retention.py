@@ -3,8 +3,9 @@
 A tombstone is the status document of a deleted photo. A former original is a file that another file
 has replaced. A preservation keeps the files of a photo as evidence, even after its deletion.
 
-A photo is *emptied* from the trash in two steps: ``begin_emptying`` makes a restore impossible, the
-caller deletes the files, and ``end_emptying`` records that. The archive erases its copies later.
+A photo is *emptied* from the trash in two steps: ``begin_emptying`` leads to ``Removal.EMPTYING``,
+the caller deletes the files, and ``end_emptying`` leads to GONE. The archive erases its copies
+later.
 """
 
 from collections.abc import AsyncIterator
@@ -24,23 +25,23 @@ class Retention(Protocol):
         """Yield the ids of the photos whose trash period has expired and that are not preserved."""
 
     async def begin_emptying(self, tombstone: Photo) -> bool:
-        """Make a restore impossible, and delete the texts that were kept for a restore.
+        """Make the photo EMPTYING, which deletes the texts that were kept for a restore.
 
         Return whether the caller may delete the files. That is not so if the photo was restored
-        meanwhile, or if it is preserved. A preserved photo also keeps its texts.
+        meanwhile, or if it is preserved. A preserved photo becomes RETAINED, and keeps its texts.
         """
 
     async def preserve(self, photo_id: str, preservation: Preservation) -> bool:
-        """Begin, change or end a preservation; return False if the files are being removed."""
+        """Begin, change or end a preservation; return False if the photo is EMPTYING or GONE."""
 
     async def defer_erasure(self, tombstone: Photo, scope: ErasureScope) -> bool:
-        """Postpone an erasure while the photo is preserved; return False if it is not preserved."""
+        """Postpone the erasure of a preserved photo, and make it RETAINED; else return False."""
 
     async def end_emptying(self, tombstone: Photo) -> None:
-        """Record that the files are deleted. If there is an archive, add the id to ``emptied``."""
+        """Make the photo GONE. If there is an archive, add the id to ``emptied``."""
 
     async def limit_trash(self, owner: str, max_photos: int | None, max_bytes: int | None) -> None:
-        """Expire the oldest photos that *owner* has put in the trash, until it meets the limits."""
+        """Make the oldest photos in the trash of *owner* RETAINED, until it meets the limits."""
 
     async def withdraw_from_owner(self, tombstone: Photo) -> None:
         """Revoke the owner's right to restore a photo that the owner has deleted."""

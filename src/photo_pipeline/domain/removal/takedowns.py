@@ -16,10 +16,16 @@ from typing import Final
 from pydantic import BaseModel
 
 from photo_pipeline.domain.moderation import BY_A_PERSON, WAITING, Verdict
-from photo_pipeline.domain.photo import ErasureScope, Photo, Preservation, TimelineEntry, utc_now
+from photo_pipeline.domain.photo import (
+    WITH_FILES,
+    ErasureScope,
+    Photo,
+    Preservation,
+    TimelineEntry,
+    utc_now,
+)
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry
-from photo_pipeline.domain.removal.trash import undeleted
 from photo_pipeline.domain.status import VERDICT_EVENTS, EventType, PhotoStatus
 
 
@@ -210,7 +216,7 @@ def lacks_preservation(photo: Photo, record: Takedown) -> bool:
     """
     if photo.preservation and photo.preservation.at >= record.at:
         return False
-    has_files = undeleted(photo).status is not PhotoStatus.DELETED
+    has_files = photo.removal in WITH_FILES
     return has_files and bool(photo.preserve_until or preservation_of(record).is_active)
 
 

@@ -18,7 +18,7 @@ from photo_pipeline.domain.changes import (
     same_preservation,
 )
 from photo_pipeline.domain.owners import usage_changes
-from photo_pipeline.domain.photo import CLOSED, Photo, TimelineEntry, Trash, utc_now
+from photo_pipeline.domain.photo import CLOSED, Photo, Removal, TimelineEntry, Trash, utc_now
 from photo_pipeline.domain.runs.replacing import replacement_requested
 from photo_pipeline.domain.status import TERMINAL, EventType, PhotoStatus, StageStatus
 from photo_pipeline.errors import PhotoDeletedError
@@ -66,12 +66,11 @@ def undeleted(tombstone: Photo) -> Photo:
     return Photo(**{**vars(tombstone), **tombstone.trash.fields})
 
 
-def require_restorable(tombstone: Photo, *, by_owner: bool, at: datetime) -> None:
-    """Raise PhotoDeletedError unless the photo can be restored *at* this time."""
-    until = tombstone.restorable_until
-    if tombstone.trash is None or until is None or until <= at:
+def require_restorable(tombstone: Photo, *, by_owner: bool) -> None:
+    """Raise PhotoDeletedError unless the photo can be restored now."""
+    if tombstone.removal is not Removal.RESTORABLE:
         raise PhotoDeletedError(f"photo {tombstone.id} was deleted, and is not in the trash")
-    if by_owner and not tombstone.trash.by_owner:
+    if by_owner and not (tombstone.trash and tombstone.trash.by_owner):
         raise PhotoDeletedError(f"photo {tombstone.id} was deleted, and not by its owner")
 
 

@@ -24,7 +24,7 @@ WITHDRAW_FROM_OWNER: Final[Document] = {"$set": {"trash.by_owner": False}}
 _EMPTIED: Final = "trash_emptied"
 _AWAITS_ARCHIVE: Final = "former_originals.awaits_archive"
 PRESERVED_UNTIL: Final = "preservation.until"
-_CLOSE: Final[Document] = {"$set": {UNTIL: CLOSED, "trash.by_owner": False}}
+_RETAIN: Final[Document] = {"$set": {UNTIL: CLOSED, "trash.by_owner": False}}
 
 _INDEXES: Final = (
     IndexModel([UNTIL, "_id"], partialFilterExpression={UNTIL: {"$exists": True}}),
@@ -51,7 +51,7 @@ class MongoRetention:
         return self._ids({UNTIL: {"$lte": now}, **_unpreserved(now)}, UNTIL)
 
     async def begin_emptying(self, tombstone: Photo) -> bool:
-        if not await client.update_one(self._photos, _in_trash(tombstone), _CLOSE):
+        if not await client.update_one(self._photos, _in_trash(tombstone), _RETAIN):
             return False
         unpreserved = _in_trash(tombstone) | _unpreserved(utc_now())
         return await client.update_one(self._photos, unpreserved, {"$unset": {"trash.fields": ""}})
@@ -69,7 +69,7 @@ class MongoRetention:
     async def defer_erasure(self, tombstone: Photo, scope: ErasureScope) -> bool:
         preserved = _in_trash(tombstone) | {PRESERVED_UNTIL: {"$gt": utc_now()}}
         # The wider scope sorts first, so $min never narrows an erasure that is already waiting.
-        update = {**_CLOSE, "$min": {"trash.erasure": scope}}
+        update = {**_RETAIN, "$min": {"trash.erasure": scope}}
         return await client.update_one(self._photos, preserved, update)
 
     async def end_emptying(self, tombstone: Photo) -> None:
@@ -84,10 +84,10 @@ class MongoRetention:
         owners_trash = {"owner": owner, **BY_OWNER}
         group = {"_id": None, "photos": {"$sum": 1}, "bytes": {"$sum": "$bytes"}}
         pipeline: list[Document] = [{"$match": owners_trash}, {"$group": group}]
-        while True:  # close the oldest entry, until the rest fits the limits
+        while True:  # end the time of the oldest photo, until the rest fits the limits
             with client.mongo_errors():
-                # Find the oldest entry before counting. Concurrent calls that see the same excess
-                # then close the same entry, instead of one entry each.
+                # Find the oldest photo before counting. Concurrent calls that see the same excess
+                # then choose the same photo, instead of one photo each.
                 oldest = await self._photos.find_one(
                     owners_trash, ["_id"], sort=[(UNTIL, ASCENDING)]
                 )
@@ -98,7 +98,7 @@ class MongoRetention:
             too_large = max_bytes is not None and sums[0]["bytes"] > max_bytes
             if not (too_many or too_large):
                 return
-            await client.update_one(self._photos, oldest | owners_trash, _CLOSE)
+            await client.update_one(self._photos, oldest | owners_trash, _RETAIN)
 
     async def withdraw_from_owner(self, tombstone: Photo) -> None:
         await client.update_one(self._photos, _in_trash(tombstone), WITHDRAW_FROM_OWNER)
