@@ -6,6 +6,7 @@ it later.
 """
 
 from collections.abc import Awaitable, Callable, Collection, Sequence
+from dataclasses import dataclass
 
 import structlog
 
@@ -13,7 +14,7 @@ from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain import messages
 from photo_pipeline.domain.dead_letters.case_file import CaseFile, CaseState
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.status import UNFINISHED
+from photo_pipeline.domain.status import UNFINISHED, EventType, PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.file_removal import remove_deleted
 from photo_pipeline.storage.blobs import Blobs
@@ -26,17 +27,54 @@ log = structlog.get_logger()
 RemoveDeadMessages = Callable[[str, Collection[str]], Awaitable[int]]
 
 
-async def begin_run(photo: Photo, photos: Photos, publisher: Publisher) -> None:
-    """Publish that a run of *photo* begins; flush its outbox unless it is a background upload.
+@dataclass(frozen=True, slots=True)
+class Outbox:
+    """Does the work that a change has left, as far as the status document shows it.
 
-    Raises BrokerUnavailableError or StoreUnavailableError; the outbox then stays pending.
+    Both methods return the reason if the storage keeps old versions of a deleted photo's files.
+    They may raise a RetryableError, and the outbox then stays pending.
     """
-    await publisher.status(messages.latest_event(photo), trace=photo.trace)
-    if photo.background:
-        return  # reconcile starts it when no other photo waits
-    # Publish pending moderation verdicts first, because dispatch clears the whole outbox.
-    await publish_verdicts(photo, publisher)
-    await dispatch(photo, photos, publisher)
+
+    photos: Photos
+    blobs: Blobs
+    publisher: Publisher
+    dead_letters: MongoDeadLetters
+
+    async def publish(self, photo: Photo) -> str | None:
+        """Publish the change that has just led to *photo*, and flush the outbox."""
+        await self.publisher.status(messages.latest_event(photo), trace=photo.trace)
+        begins_run = photo.timeline[-1].type is EventType.PHOTO_QUEUED
+        return await self.flush(photo, sends_work=begins_run)
+
+    async def flush(self, photo: Photo, *, sends_work: bool) -> str | None:
+        """Do the pending work. If the process dies meanwhile, it is repeated with the same ids.
+
+        Without *sends_work*, the outbox of a running photo stays pending, because it may also hold
+        the first message of the run.
+        """
+        if photo.status is PhotoStatus.DELETED:
+            return await self._finish_deletion(photo)
+        await _publish_review_events(photo, self.publisher)
+        if is_running(photo):
+            if sends_work:
+                await dispatch(photo, self.photos, self.publisher)
+        elif photo.owed_since:
+            await self._clear(photo)
+        return None
+
+    async def _finish_deletion(self, photo: Photo) -> str | None:
+        """Remove the dead letters, and the files unless the trash keeps them; publish the event."""
+        await self.dead_letters.erase([photo.id], utc_now())
+        why_kept = await remove_deleted(photo, self.photos, self.blobs)
+        event = messages.deletion_event(photo, self.publisher.public_url)
+        await self.publisher.outcome(event, trace=photo.trace)
+        await self._clear(photo)
+        log.info("photo.erased", photo_id=photo.id)
+        return why_kept
+
+    async def _clear(self, photo: Photo) -> None:
+        # After another change, such as a verdict or a restore, the outbox stays pending.
+        await self.photos.clear_outbox(photo.id, photo.run, photo.revision)
 
 
 async def dispatch(photo: Photo, photos: Photos, publisher: Publisher) -> None:
@@ -56,53 +94,12 @@ async def start_background(photo: Photo, photos: Photos, publisher: Publisher) -
     If the process dies after marking the photo as started, ``reconcile`` dispatches the photo.
     Raises BrokerUnavailableError or StoreUnavailableError.
     """
-    await publish_verdicts(photo, publisher)  # first, because the start overwrites the outbox
+    await _publish_review_events(photo, publisher)  # the start overwrites the outbox
     started = await photos.end_background(photo, at=utc_now())
     if started is None:
         return False
     await dispatch(started, photos, publisher)
     return True
-
-
-async def erase_deleted(
-    photo: Photo, photos: Photos, blobs: Blobs, publisher: Publisher, dead_letters: MongoDeadLetters
-) -> str | None:
-    """Publish that *photo* was marked as deleted, then ``erase`` it."""
-    await publisher.status(messages.latest_event(photo), trace=photo.trace)
-    return await erase(photo, photos, blobs, publisher, dead_letters)
-
-
-async def erase(
-    photo: Photo, photos: Photos, blobs: Blobs, publisher: Publisher, dead_letters: MongoDeadLetters
-) -> str | None:
-    """Erase the dead letters, vector and blobs of a deleted photo, and publish the deletion.
-
-    A photo in the trash keeps its vector and blobs.
-
-    Return the reason if the storage keeps old versions of the blobs. Raises BlobUnavailableError,
-    BrokerUnavailableError or StoreUnavailableError; the outbox then stays pending.
-    """
-    await dead_letters.erase([photo.id], utc_now())
-    why_kept = await remove_deleted(photo, photos, blobs)
-    await publisher.outcome(messages.deletion_event(photo, publisher.public_url), trace=photo.trace)
-    # If the photo was restored meanwhile, its revision differs, and the outbox stays pending.
-    await photos.clear_outbox(photo.id, photo.run, photo.revision)
-    log.info("photo.erased", photo_id=photo.id)
-    return why_kept
-
-
-async def publish_review(photo: Photo, photos: Photos, publisher: Publisher) -> None:
-    """Publish the latest change of *photo*, such as a report or a decision."""
-    await publisher.status(messages.latest_event(photo), trace=photo.trace)
-    await send_verdicts(photo, photos, publisher)
-
-
-async def publish_restore(photo: Photo, photos: Photos, publisher: Publisher) -> None:
-    """Publish that *photo* was restored from the trash, and resume its run if it has one."""
-    if is_running(photo):
-        await begin_run(photo, photos, publisher)
-    else:
-        await publish_review(photo, photos, publisher)
 
 
 async def erase_dead_letters(
@@ -132,24 +129,12 @@ async def try_to_remove(stage: str, case_ids: Collection[str], remove: RemoveDea
         log.warning("dead_letter.not_taken_out", stage=stage, error=error.message)
 
 
-async def send_verdicts(photo: Photo, photos: Photos, publisher: Publisher) -> None:
-    """Publish the pending verdicts on a photo, then clear the outbox.
-
-    If the process dies in between, the events are repeated with the same ids. The outbox stays
-    pending if another verdict was given meanwhile, or if it may also hold the first message of a
-    run. Raises BrokerUnavailableError or StoreUnavailableError.
-    """
-    await publish_verdicts(photo, publisher)
-    if not is_running(photo):
-        await photos.clear_outbox(photo.id, photo.run, photo.revision)
-
-
 def is_running(photo: Photo) -> bool:
     return photo.status in UNFINISHED and not photo.background
 
 
-async def publish_verdicts(photo: Photo, publisher: Publisher) -> None:
-    """Publish pending verdicts without clearing the outbox; may raise BrokerUnavailableError."""
+async def _publish_review_events(photo: Photo, publisher: Publisher) -> None:
+    """Publish the pending reports, decisions and restores, without clearing the outbox."""
     if photo.owed_since is None:
         return
     for event in messages.verdict_events(photo, publisher.public_url, since=photo.owed_since):

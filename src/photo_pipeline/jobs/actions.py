@@ -13,7 +13,6 @@ import structlog
 from cachetools import FIFOCache
 
 from photo_pipeline.blocklist_matching import label_to_hold
-from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.messages import outcome_of_run, run_of_job
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.removal.trash import new_trash
@@ -27,11 +26,10 @@ from photo_pipeline.errors import (
     UnknownPhotoError,
     UnknownStageError,
 )
-from photo_pipeline.outbox import begin_run, erase_deleted, publish_restore
+from photo_pipeline.outbox import Outbox
 from photo_pipeline.restoring import restoring_changes
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
-from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.photos import Photos, find_photo, mark_deleted, update_photo
 
@@ -55,12 +53,12 @@ class Reprocess:
     """Rerun each photo once its current run has ended, and wait for the outcome."""
 
     def __init__(
-        self, jobs: MongoJobs, photos: Photos, blocklist: MongoBlocklist, publisher: Publisher
+        self, jobs: MongoJobs, photos: Photos, blocklist: MongoBlocklist, outbox: Outbox
     ) -> None:
         self._jobs = jobs
         self._photos = photos
         self._blocklist = blocklist
-        self._publisher = publisher
+        self._outbox = outbox
         self._plans = FIFOCache[tuple[int, datetime], RerunPlan](MAX_PLANS)
 
     async def __call__(
@@ -107,7 +105,7 @@ class Reprocess:
         result = await self._photos.apply(photo.id, photo.run, change.made_by(job.actor))
         if result.applied:
             log.info("photo.requeued", photo_id=photo.id, run=result.photo.run, job=job.id)
-            await begin_run(result.photo, self._photos, self._publisher)
+            await self._outbox.publish(result.photo)
         return None
 
     async def _plan_of(self, job: StoredJob) -> RerunPlan:
@@ -127,9 +125,7 @@ def _end_of_run(photo: Photo, run: int) -> PhotoResult:
     return PhotoResult(Result.FAILED, photo.error.message if photo.error else None)
 
 
-def delete_photos(
-    photos: Photos, blobs: Blobs, publisher: Publisher, dead_letters: MongoDeadLetters
-) -> Action:
+def delete_photos(photos: Photos, outbox: Outbox) -> Action:
     async def delete(job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
         try:
             result = await mark_deleted(photos, active.id, new_trash(job.trash_s), job.actor)
@@ -137,7 +133,7 @@ def delete_photos(
             return SKIPPED
         if result.applied:
             log.info("photo.deleted", photo_id=active.id, job=job.id)
-            await erase_deleted(result.photo, photos, blobs, publisher, dead_letters)
+            await outbox.publish(result.photo)
         elif result.photo.trash:
             # The photo is in the trash already. Keep its owner from restoring it after this job.
             await photos.retention.withdraw_from_owner(result.photo)
@@ -147,7 +143,7 @@ def delete_photos(
 
 
 def restore_photos(
-    photos: Photos, blobs: Blobs, blocklist: MongoBlocklist, publisher: Publisher
+    photos: Photos, blobs: Blobs, blocklist: MongoBlocklist, outbox: Outbox
 ) -> Action:
     async def restore(job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
         decide = partial(restoring_changes, blobs=blobs, blocklist=blocklist, actor=job.actor)
@@ -159,7 +155,7 @@ def restore_photos(
             return PhotoResult(Result.FAILED, error.message)
         if result.applied:
             log.info("photo.restored", photo_id=active.id, job=job.id)
-            await publish_restore(result.photo, photos, publisher)
+            await outbox.publish(result.photo)
         return DONE
 
     return restore

@@ -8,7 +8,6 @@ from functools import partial
 
 import structlog
 
-from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.changes import Change, photo_judged
 from photo_pipeline.domain.moderation import Verdict
@@ -19,7 +18,7 @@ from photo_pipeline.domain.search.terms import MAX_DUPLICATE_DISTANCE, hamming
 from photo_pipeline.domain.status import VERDICT_EVENTS, PhotoStatus
 from photo_pipeline.errors import PhotoDeletedError, UnknownPhotoError
 from photo_pipeline.jobs.actions import DONE, SKIPPED
-from photo_pipeline.outbox import publish_review
+from photo_pipeline.outbox import Outbox
 from photo_pipeline.reporting import add_report
 from photo_pipeline.storage.photos import Applied, Photos, update_photo
 
@@ -31,7 +30,7 @@ class RejectCopies:
     """Extend a job's rejection to each of its photos. Repeating a step changes nothing."""
 
     photos: Photos
-    publisher: Publisher
+    outbox: Outbox
 
     async def __call__(self, job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
         if job.rejection is None:  # the job was stopped
@@ -42,7 +41,7 @@ class RejectCopies:
             return SKIPPED
         if result.applied:
             log.info("copy.handled", photo_id=active.id, job=job.id)
-            await publish_review(result.photo, self.photos, self.publisher)
+            await self.outbox.publish(result.photo)
         # After a crash, an earlier attempt may have made the change.
         changed_by_job = any(entry.job == job.id for entry in result.photo.timeline)
         return DONE if changed_by_job else SKIPPED

@@ -14,14 +14,13 @@ from typing import Final
 
 import structlog
 
-from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.owners import owner_hash
 from photo_pipeline.domain.photo import Erasure, ErasureScope, Photo
 from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind, removal_of
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
 from photo_pipeline.file_removal import empty_trash, may_remove_files, remove_deleted
 from photo_pipeline.jobs.actions import DONE, SKIPPED
-from photo_pipeline.outbox import RemoveDeadMessages, erase_dead_letters, erase_deleted
+from photo_pipeline.outbox import Outbox, RemoveDeadMessages, erase_dead_letters
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.storage.blobs import Blobs, archived_folder
 from photo_pipeline.storage.photos import find_photo, mark_deleted
@@ -46,7 +45,7 @@ class Erase:
 
     stores: Stores
     blobs: Blobs
-    publisher: Publisher
+    outbox: Outbox
     remove_dead_messages: RemoveDeadMessages
     had_archive: Callable[[], Awaitable[bool]]  # whether an archive was ever used
     has_archive: Callable[[], Awaitable[bool]]  # whether the role ``archive`` is running
@@ -100,9 +99,7 @@ class Erase:
         photo = await stores.photos.get(tombstone.id)
         await record_takedowns([removal_of(photo)], self.blobs)
         if photo.owed_since:
-            await erase_deleted(
-                photo, stores.photos, self.blobs, self.publisher, stores.dead_letters
-            )
+            await self.outbox.publish(photo)
         log.info("erasure.deferred", photo_id=photo.id, job=job.id)
         return True
 
@@ -116,9 +113,7 @@ class Erase:
         if photo.owed_since:
             # The deletion is unfinished. Finishing it also publishes ``photo.deleted``, which must
             # happen before the erasure removes the photo's owner.
-            why_kept = await erase_deleted(
-                photo, stores.photos, self.blobs, self.publisher, stores.dead_letters
-            )
+            why_kept = await self.outbox.publish(photo)
         else:
             why_kept = await remove_deleted(photo, stores.photos, self.blobs)
         erasure = Erasure(

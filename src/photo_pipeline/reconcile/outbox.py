@@ -11,11 +11,10 @@ import structlog
 
 from photo_pipeline import errors
 from photo_pipeline.broker.publisher import CONFIRM_TIMEOUT_S, MAX_RETRY_S, Publisher
-from photo_pipeline.domain.messages import verdict_events
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.metrics import Metrics
-from photo_pipeline.outbox import dispatch, erase, is_running, publish_verdicts, send_verdicts
+from photo_pipeline.outbox import Outbox, is_running
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.photos import Photos
@@ -46,6 +45,7 @@ async def flush_outbox(
     down, only one deletion is tried, because each may wait until its time limit. Raises a
     RetryableError when RabbitMQ or MongoDB is unavailable; the other outboxes then stay pending.
     """
+    outbox = Outbox(photos, blobs, publisher, dead_letters)
     flushed = 0
     storage_down = False
     before = utc_now() - timedelta(seconds=MIN_AGE_S)
@@ -55,7 +55,7 @@ async def flush_outbox(
         if storage_down and photo.status is PhotoStatus.DELETED:
             continue
         try:
-            kind = await _flush(photo, photos, blobs, publisher, dead_letters)
+            kind = await _flush(photo, outbox)
         except errors.WrongStorageError:
             continue  # the periodic check of the storage already logs this error
         except errors.BlobUnavailableError as error:
@@ -77,18 +77,12 @@ async def flush_outbox(
     return flushed
 
 
-async def _flush(
-    photo: Photo, photos: Photos, blobs: Blobs, publisher: Publisher, dead_letters: MongoDeadLetters
-) -> str:
-    if photo.status is PhotoStatus.DELETED:
-        await erase(photo, photos, blobs, publisher, dead_letters)
-        return "erase"
-    if not is_running(photo) and verdict_events(photo):
-        await send_verdicts(photo, photos, publisher)
-        return "verdict"
-    # Verdicts may be pending too, and dispatch clears the whole outbox.
-    await publish_verdicts(photo, publisher)
-    # Record when the message really enters its queue, or lost_messages.py would consider it lost.
-    await photos.queued_again(photo.id, photo.run, at=utc_now())
-    await dispatch(photo, photos, publisher)
-    return "dispatch"
+async def _flush(photo: Photo, outbox: Outbox) -> str:
+    """Flush the outbox of *photo*, and return the kind of its work, as a label for the metric."""
+    kind = "erase" if photo.status is PhotoStatus.DELETED else "verdict"
+    if is_running(photo):
+        kind = "dispatch"
+        # Record when the message really enters its queue, or it would be considered lost.
+        await outbox.photos.queued_again(photo.id, photo.run, at=utc_now())
+    await outbox.flush(photo, sends_work=True)
+    return kind

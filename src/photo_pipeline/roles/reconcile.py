@@ -20,7 +20,7 @@ from photo_pipeline.jobs.copies import RejectCopies
 from photo_pipeline.jobs.erasure import Erase
 from photo_pipeline.jobs.throttle import Throttle
 from photo_pipeline.migrations import search_keys, tombstones
-from photo_pipeline.outbox import erase_dead_letters
+from photo_pipeline.outbox import Outbox, erase_dead_letters
 from photo_pipeline.reconcile import (
     lost_messages,
     orphaned_files,
@@ -120,8 +120,8 @@ def _job_runner(
 ) -> jobs.JobRunner:
     stores = resources.stores
     blobs = resources.blobs
-    publisher = resources.publisher
     photos = stores.photos
+    job_outbox = Outbox(photos, blobs, resources.publisher, stores.dead_letters)
     subscriber_uses = MongoSubscriberUses(resources.database)
 
     async def had_archive() -> bool:
@@ -130,7 +130,7 @@ def _job_runner(
     erase = Erase(
         stores=stores,
         blobs=blobs,
-        publisher=publisher,
+        outbox=job_outbox,
         remove_dead_messages=dead_queues.remove_dead_messages,
         had_archive=had_archive,
         has_archive=partial(subscriber_uses.is_running, "archive"),
@@ -139,11 +139,11 @@ def _job_runner(
         jobs=stores.jobs,
         photos=photos,
         actions={
-            JobAction.REPROCESS: Reprocess(stores.jobs, photos, stores.blocklist, publisher),
-            JobAction.DELETE: delete_photos(photos, blobs, publisher, stores.dead_letters),
-            JobAction.RESTORE: restore_photos(photos, blobs, stores.blocklist, publisher),
+            JobAction.REPROCESS: Reprocess(stores.jobs, photos, stores.blocklist, job_outbox),
+            JobAction.DELETE: delete_photos(photos, job_outbox),
+            JobAction.RESTORE: restore_photos(photos, blobs, stores.blocklist, job_outbox),
             JobAction.ERASE: erase,
-            JobAction.REJECT_COPIES: RejectCopies(photos, publisher),
+            JobAction.REJECT_COPIES: RejectCopies(photos, job_outbox),
         },
         throttle=throttle,
         process=resources.worker,

@@ -23,6 +23,7 @@ from photo_pipeline.domain.runs.editing import run_edited, with_edit
 from photo_pipeline.domain.runs.job import ActivePhoto, StoredJob
 from photo_pipeline.domain.status import EventType, PhotoStatus
 from photo_pipeline.jobs.erasure import Erase
+from photo_pipeline.outbox import Outbox
 from photo_pipeline.reconcile import takedowns
 from photo_pipeline.roles.resources import mongo_stores
 from photo_pipeline.roles.storages import storage_identity
@@ -88,12 +89,16 @@ class Library:
         at = decision_time(photo)
         await self.stores.blocklist.put([blocklist_entry(photo, label="spam", by=None, at=at)])
 
+    @property
+    def outbox(self) -> Outbox:
+        return Outbox(self.stores.photos, self.blobs, World().publisher, self.stores.dead_letters)
+
     async def erase(self, job: StoredJob, photo_id: str) -> None:
         """Do the work of *job* for one photo."""
         erase = Erase(
             stores=self.stores,
             blobs=self.blobs,
-            publisher=World().publisher,
+            outbox=self.outbox,
             remove_dead_messages=AsyncMock(),
             had_archive=AsyncMock(return_value=True),
             has_archive=AsyncMock(return_value=False),
@@ -298,7 +303,7 @@ async def test_an_erasure_that_had_only_begun_is_finished(library: Library) -> N
         erase = Erase(
             stores=stores,
             blobs=library.blobs,
-            publisher=World().publisher,
+            outbox=library.outbox,
             **dict.fromkeys(("remove_dead_messages", "had_archive", "has_archive"), AsyncMock()),
         )
         await erase(job, ActivePhoto(id=spared, run=1), None)

@@ -69,7 +69,7 @@ async def test_upload_is_complete_only_with_its_one_photo(
 ) -> None:
     monkeypatch.setattr(tus, "MIN_POLLS", 0)
     monkeypatch.setattr(tus, "MAX_POLLS", 0)
-    monkeypatch.setattr("photo_pipeline.api.uploading.acceptance.start_processing", Mock())
+    monkeypatch.setattr("photo_pipeline.api.services.Services.publish", Mock())
     for step in count(1):
         service = Service(database)
         created = await service.call(tus.create_resumable_upload, PHOTO[:100])

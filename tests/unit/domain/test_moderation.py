@@ -6,9 +6,6 @@ from typing import Any, cast
 import pytest
 from PIL import Image
 
-from photo_pipeline.api.services import SERVICES
-from photo_pipeline.api.services.background import BackgroundTasks
-from photo_pipeline.api.services.runs import start_processing
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.document import status_document
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict, awaiting, decided, judged
@@ -21,10 +18,9 @@ from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
 from photo_pipeline.domain.views.summary import summary
 from photo_pipeline.errors import DetectionUnavailableError, InvalidPresetError
 from photo_pipeline.metrics import Metrics
-from photo_pipeline.outbox import send_verdicts
+from photo_pipeline.outbox import Outbox
 from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
 from photo_pipeline.stages import detect, resize
-from support.api import partial_app
 from support.fakes.blobs import FakeBlobs
 from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import FaultInjector, ProcessKilled
@@ -169,6 +165,7 @@ class Service:
         self.photo_id = photo.id
         self.photos = FakePhotos()
         self.publisher = FakePublisher(FaultInjector())
+        self.outbox = Outbox(self.photos, FakeBlobs(), self.publisher, FakeDeadLetters())
 
     def use(self, faults: FaultInjector) -> None:
         self.photos._injector = self.publisher.injector = faults
@@ -181,7 +178,7 @@ class Service:
         change = changes.photo_judged(photo, verdict, at=now)
         result = await self.photos.apply(photo.id, photo.run, change)
         assert result.applied
-        await send_verdicts(result.photo, self.photos, self.publisher)
+        await self.outbox.flush(result.photo, sends_work=False)
 
     async def recover(self) -> None:
         self.use(FaultInjector())
@@ -248,7 +245,7 @@ async def test_a_withdrawn_decision_leaves_the_verdict_of_detection(
     assert photo.moderation.verdict is verdict
     assert photo.moderation.model_copy(update={"at": before.at}) == before
     assert (photo.timeline[-1].by, photo.timeline[-1].reason) == (ADA, "a slip")
-    await send_verdicts(photo, made.photos, made.publisher)
+    await made.outbox.flush(photo, sends_work=False)
     assert made.published()[1:] == [(f"{photo.id}:3", EventType.PHOTO_UNDECIDED)]
     again = await made.photos.apply(photo.id, photo.run, change)
     assert not again.applied  # another request was faster
@@ -301,10 +298,7 @@ async def test_an_unpublished_decision_is_published_with_the_message_of_a_new_ru
     again = await made.photos.apply(photo.id, photo.run, change)
     assert again.applied
     if api_lives:
-        background = BackgroundTasks()
-        app = partial_app(background=background, photos=made.photos, publisher=made.publisher)
-        start_processing(app[SERVICES], again.photo)
-        await background.drain(grace_s=10)
+        await made.outbox.publish(again.photo)
     await made.recover()
     assert made.published() == [(f"{photo.id}:2", EventType.PHOTO_APPROVED)]
     assert len(made.publisher.queues["first"]) == 1

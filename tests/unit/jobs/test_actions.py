@@ -11,8 +11,8 @@ from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.jobs.actions import MAX_PLANS, SKIPPED, Reprocess, delete_photos
-from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.jobs import FakeJobs
+from support.fakes.outbox import outbox_of
 from support.pipeline import World, make_photo
 
 FIRST_RUN_DONE = (1, PhotoStatus.DONE)
@@ -25,7 +25,7 @@ def jobs() -> FakeJobs:
 
 @pytest.fixture
 def reprocess(world: World, jobs: FakeJobs) -> Reprocess:
-    return Reprocess(jobs, world.photos, world.blocklist, world.publisher)
+    return Reprocess(jobs, world.photos, world.blocklist, outbox_of(world))
 
 
 async def _job(
@@ -138,6 +138,6 @@ async def test_jobs_keep_their_own_plan_when_the_cache_overflows(
 
 
 async def test_deletion_skips_an_unknown_photo(world: World, jobs: FakeJobs) -> None:
-    delete = delete_photos(world.photos, world.blobs, world.publisher, FakeDeadLetters())
+    delete = delete_photos(world.photos, outbox_of(world))
     assert await delete(*await _job(jobs, make_photo(), JobAction.DELETE), None) == SKIPPED
     assert world.publisher.outcomes == []

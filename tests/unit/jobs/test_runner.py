@@ -19,6 +19,7 @@ from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.jobs.actions import Reprocess, delete_photos
 from photo_pipeline.jobs.runner import JobRunner
 from photo_pipeline.jobs.throttle import Throttle
+from photo_pipeline.outbox import Outbox
 from photo_pipeline.reconcile.outbox import flush_outbox
 from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import Death, FaultInjector, ProcessKilled
@@ -35,14 +36,13 @@ def _runner(world: World, jobs: FakeJobs, process: str = "one") -> JobRunner:
     async def count(queues: Any) -> dict[str, QueueCount]:
         return {name: QueueCount(len(world.publisher.queues[name]), 1) for name in queues}
 
+    outbox = Outbox(world.photos, world.blobs, publisher, FakeDeadLetters())
     return JobRunner(
         jobs=jobs,
         photos=world.photos,
         actions={
-            JobAction.REPROCESS: Reprocess(jobs, world.photos, world.blocklist, publisher),
-            JobAction.DELETE: delete_photos(
-                world.photos, world.blobs, publisher, FakeDeadLetters()
-            ),
+            JobAction.REPROCESS: Reprocess(jobs, world.photos, world.blocklist, outbox),
+            JobAction.DELETE: delete_photos(world.photos, outbox),
         },
         throttle=Throttle(tuple(STAGES), count),
         process=process,

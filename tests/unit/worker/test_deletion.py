@@ -13,7 +13,7 @@ from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import EventType, PhotoStatus
 from photo_pipeline.errors import BlobUnavailableError, UnreadableImageError
 from photo_pipeline.metrics import Metrics
-from photo_pipeline.outbox import erase
+from photo_pipeline.outbox import Outbox
 from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
 from photo_pipeline.storage.blobs import rendition_key
 from support.fakes.blobs import FakeBlobs
@@ -227,7 +227,7 @@ async def test_an_interrupted_erasure_is_finished_and_published(after: bool) -> 
         injector = FaultInjector(n, after=after)
         photos._injector = blobs._injector = publisher.injector = injector
         with pytest.raises(ProcessKilled):
-            await erase(photo, photos, blobs, publisher, FakeDeadLetters())
+            await Outbox(photos, blobs, publisher, FakeDeadLetters()).flush(photo, sends_work=True)
         assert len(injector.names) == n
         photos._injector = blobs._injector = publisher.injector = FaultInjector()
         await _flush(photos, blobs, publisher)

@@ -11,11 +11,10 @@ from photo_pipeline.domain.search.messages import MAX_PHRASES, SearchRequest, Se
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import StoreUnavailableError, UnreadableImageError
 from photo_pipeline.migrations.tombstones import remove_vectors
-from photo_pipeline.outbox import erase
 from photo_pipeline.tools.recovery.files import replace_vectors
 from photo_pipeline.worker.execution.phrase_vectors import PhraseVectors
-from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import FaultInjector
+from support.fakes.outbox import outbox_of
 from support.pipeline import FUSED, World, make_photo
 from support.vectors import STAGES, vector
 
@@ -45,7 +44,7 @@ async def _vector(world: World, photo: Photo) -> bytes | None:
 
 async def _erase(world: World, photo: Photo) -> None:
     tombstone = await world.photos.get(photo.id)
-    await erase(tombstone, world.photos, world.blobs, world.publisher, FakeDeadLetters())
+    await outbox_of(world).publish(tombstone)
 
 
 @FUSED

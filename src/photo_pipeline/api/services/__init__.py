@@ -20,11 +20,12 @@ from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.broker.queue_counts import QueueCount
 from photo_pipeline.broker.topology import Names, Topology
 from photo_pipeline.domain.messages import DryRunMessage, DryRunResponse
+from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.search.messages import AskSearch
 from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.metrics import Metrics
-from photo_pipeline.outbox import RemoveDeadMessages
+from photo_pipeline.outbox import Outbox, RemoveDeadMessages
 from photo_pipeline.running.health.checks import Health
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.blobs import Blobs, PictureLinks
@@ -74,6 +75,12 @@ class Services:
     def stores(self) -> ScopedStores:
         """The stores, restricted to the owner of the current request if it has a token."""
         return scoped(self.all_stores)
+
+    def publish(self, photo: Photo) -> None:
+        """Publish the change that has just led to *photo*, in the background; see ``Outbox``."""
+        stores = self.all_stores
+        outbox = Outbox(stores.photos, self.blobs, self.publisher, stores.dead_letters)
+        self.background.spawn(f"publish {photo.id}", outbox.publish(photo))
 
 
 SERVICES: Final = web.AppKey("services", Services)

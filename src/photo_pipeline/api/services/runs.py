@@ -1,4 +1,4 @@
-"""Start a run of a photo, and respond to the requests that create or change photos."""
+"""Choose the preset of a run, and respond to the requests that create or change photos."""
 
 from collections.abc import Sequence
 from typing import Annotated
@@ -6,7 +6,6 @@ from typing import Annotated
 from aiohttp import ETag, hdrs, web
 from pydantic import BaseModel, Field
 
-from photo_pipeline.api.services import Services
 from photo_pipeline.domain.document import LinksDocument, links, status_document
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.preset import Preset, Presets
@@ -14,7 +13,6 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import UnknownPresetError
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
-from photo_pipeline.outbox import begin_run
 
 
 class IgnoredField(BaseModel):
@@ -51,13 +49,6 @@ def current_preset(presets: Presets, photo: Photo, name: str | None = None) -> P
         return presets.named(photo.preset.name)
     except UnknownPresetError:
         return photo.preset  # the operator has removed it: use the copy in the status document
-
-
-def start_processing(services: Services, photo: Photo) -> None:
-    """Publish the first message of a photo's new run, in the background."""
-    services.background.spawn(
-        f"dispatch {photo.id}", begin_run(photo, services.all_stores.photos, services.publisher)
-    )
 
 
 def accepted_response(request: web.Request, photo: Photo, ignored: Ignored = ()) -> web.Response:

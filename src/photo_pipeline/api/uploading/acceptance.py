@@ -28,7 +28,7 @@ from photo_pipeline.api.access.end_users.owner_scope import current_end_user
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.owner_limits import DailyRun
 from photo_pipeline.api.services.picture_edits import preset_for_new_picture
-from photo_pipeline.api.services.runs import Ignored, IgnoredField, start_processing
+from photo_pipeline.api.services.runs import Ignored, IgnoredField
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.api.uploading.fixed_fields import apply_fixed_fields
 from photo_pipeline.api.uploading.form import FileLimits, Form, read_form
@@ -154,7 +154,7 @@ def _announce(request: web.Request, received: Photo | AlreadyAccepted) -> Photo:
     photo = received
     request.app[METRICS].uploads.labels("accepted").inc()
     log.info("photo.accepted", photo_id=photo.id, bytes=photo.bytes, format=photo.format)
-    start_processing(request.app[SERVICES], photo)
+    request.app[SERVICES].publish(photo)
     return photo
 
 

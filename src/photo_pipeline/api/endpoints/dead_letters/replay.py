@@ -19,7 +19,6 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.dead_letters import documents
 from photo_pipeline.api.endpoints.dead_letters.dry_run import DeadLetterTrial, dry_run
 from photo_pipeline.api.services import SERVICES, Services
-from photo_pipeline.api.services.runs import start_processing
 from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain.amqp_headers import RECEIVER, RepeatHeaders
 from photo_pipeline.domain.dead_letters import replay
@@ -128,7 +127,7 @@ async def _restart(services: Services, case: CaseFile) -> int | None:
                 result = await services.stores.photos.apply(photo.id, photo.run, change)
                 if not result.applied:
                     continue
-                start_processing(services, result.photo)
+                services.publish(result.photo)
                 return result.photo.run
             case replay.SendAgain(photo, message):
                 await services.publisher.work(message, trace=photo.trace)

@@ -41,7 +41,6 @@ from photo_pipeline.domain.status import VERDICT_EVENTS, EventType, PhotoStatus
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import OneOf, read_body
-from photo_pipeline.outbox import publish_review
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.photos import update_photo
 from photo_pipeline.takedowns import try_to_record
@@ -189,8 +188,7 @@ async def _give_verdict(request: web.Request, body: ReviewBody, by: str) -> Phot
         verdict=photo.moderation and photo.moderation.verdict,
         by=by,
     )
-    publishing = publish_review(photo, services.all_stores.photos, services.publisher)
-    services.background.spawn(f"verdict {photo_id}", publishing)
+    services.publish(photo)
     return photo
 
 

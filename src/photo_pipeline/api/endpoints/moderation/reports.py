@@ -19,7 +19,6 @@ from photo_pipeline.domain.photo import Report
 from photo_pipeline.domain.reports import MAX_LISTED
 from photo_pipeline.domain.status import ReportKind
 from photo_pipeline.http.validation import OneOf, read_body
-from photo_pipeline.outbox import publish_review
 from photo_pipeline.reporting import add_report
 
 log = structlog.get_logger()
@@ -62,8 +61,7 @@ async def report_photo(request: web.Request) -> web.Response:
     result = await add_report(photos, photo_id, report, reason=body.reason, actor=actor)
     if result.applied:
         log.info("photo.reported", photo_id=photo_id, kind=report.kind, hold=report.hold)
-        publishing = publish_review(result.photo, photos, services.publisher)
-        services.background.spawn(f"report {photo_id}", publishing)
+        services.publish(result.photo)
     return changed_response(request, result.photo)
 
 

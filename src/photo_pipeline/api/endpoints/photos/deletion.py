@@ -23,7 +23,6 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import parse_query
-from photo_pipeline.outbox import erase_deleted
 from photo_pipeline.storage.photos import mark_deleted
 from photo_pipeline.takedowns import try_to_record
 
@@ -55,7 +54,6 @@ async def delete_photo(request: web.Request) -> web.Response:
     """Delete a photo."""
     services = request.app[SERVICES]
     photos = services.stores.photos
-    dead_letters = services.stores.dead_letters
     erase, ignored = _wants_erasure(request)
     actor = caller_of(request).actor
     by_owner = actor.by_owner
@@ -64,10 +62,7 @@ async def delete_photo(request: web.Request) -> web.Response:
     photo = await _update_trash(result.photo, services, erase=erase, by_owner=by_owner)
     if result.applied:
         log.info("photo.deleted", photo_id=photo.id)
-        erasing = erase_deleted(
-            photo, services.all_stores.photos, services.blobs, services.publisher, dead_letters
-        )
-        services.background.spawn(f"erase {photo.id}", erasing)
+        services.publish(photo)
     job_id = None
     if erase:
         job = await start_photo_erasure(photo.id, services.stores, actor)

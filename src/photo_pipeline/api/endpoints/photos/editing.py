@@ -20,7 +20,7 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.revisions import require_match
 from photo_pipeline.api.services import SERVICES, picture_edits
 from photo_pipeline.api.services.owner_limits import update_within_limits
-from photo_pipeline.api.services.runs import changed_response, start_processing
+from photo_pipeline.api.services.runs import changed_response
 from photo_pipeline.api.uploading import fields
 from photo_pipeline.domain.changes import Change, has_edits, photo_edited
 from photo_pipeline.domain.document import StatusDocument
@@ -178,7 +178,7 @@ async def edit_photo(request: web.Request) -> web.Response:
             # If this fails, a periodic task removes the outdated on-demand sizes.
             removal = remove_sizes(photo.id, services.blobs, services.stores.size_uses)
             services.background.spawn(f"remove sizes {photo.id}", removal)
-            start_processing(services, photo)
+            services.publish(photo)
         else:
             publishing = services.publisher.status(latest_event(photo), trace=photo.trace)
             services.background.spawn(f"edit {photo.id}", publishing)

@@ -16,7 +16,6 @@ from photo_pipeline.api.services.runs import (
     Accepted,
     accepted_response,
     current_preset,
-    start_processing,
 )
 from photo_pipeline.api.uploading.fields import MAX_ALT_TEXT_LENGTH, parse_alt_text
 from photo_pipeline.blocklist_matching import label_to_hold
@@ -67,7 +66,7 @@ async def reprocess_photo(request: web.Request) -> web.Response:
     result = await update_photo(services.stores.photos, request.match_info["id"], decide)
     photo = result.photo
     log.info("photo.requeued", photo_id=photo.id, run=photo.run, preset=photo.preset.name)
-    start_processing(services, photo)
+    services.publish(photo)
     return accepted_response(request, photo)
 
 

@@ -15,7 +15,6 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.owner_limits import update_within_limits
 from photo_pipeline.api.services.runs import changed_response
 from photo_pipeline.domain.document import StatusDocument
-from photo_pipeline.outbox import publish_restore
 from photo_pipeline.restoring import restoring_changes
 
 log = structlog.get_logger()
@@ -35,8 +34,7 @@ async def restore_photo(request: web.Request) -> web.Response:
     photo = result.photo
     if result.applied:
         log.info("photo.restored", photo_id=photo.id)
-        publishing = publish_restore(photo, services.all_stores.photos, services.publisher)
-        services.background.spawn(f"restore {photo.id}", publishing)
+        services.publish(photo)
     response = changed_response(request, photo)
     response.set_status(202)
     return response

@@ -60,7 +60,7 @@ async def replace_original(request: web.Request) -> web.Response:
     except _FILE_REFUSALS as error:
         await services.all_stores.photos.note_refusal(photo, replacing.refusal(error))
         raise
-    runs.start_processing(services, photo)
+    services.publish(photo)
     # Report every form field that the client has sent besides the file.
     strict_fields = [name for name in STRICT_FIELDS if getattr(form, name)]
     unused = sorted({*form.used, *form.ignored, *strict_fields})
