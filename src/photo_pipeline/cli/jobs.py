@@ -44,13 +44,44 @@ def reprocess(
     Parameters
     ----------
     to
-        Preset to use from now on. Default: the current version of each photo's preset.
+        Preset to use from now on. Default: the current version of each photo's preset. A photo
+        keeps its old preset until its turn; `hide` makes photos private at once.
     from_stage
         First stage to repeat. The stages before it must be done, with the same parameters.
     """
     from photo_pipeline.tools.client.jobs import run_job
 
     return run_job("reprocess", terms, **service(url), as_json=json, to=to, from_stage=from_stage)
+
+
+def hide(*terms: _Terms, yes: Flag = False, url: Url = None, json: Json = False) -> int:
+    """Make photos private, without waiting for workers.
+
+    Their pictures then need a signed URL, a key or a token, and their owners cannot publish them.
+
+    Parameters
+    ----------
+    yes
+        Do not ask for confirmation, which is needed only to hide all photos.
+    """
+    from photo_pipeline.tools.client.jobs import run_job
+
+    return run_job("hide", terms, **service(url), as_json=json, ask=not (yes or terms))
+
+
+def unhide(*terms: _Terms, yes: Flag = False, url: Url = None, json: Json = False) -> int:
+    """Publish private photos, after a confirmation.
+
+    This includes the photos that their owners have hidden. Presets and verdicts still apply.
+
+    Parameters
+    ----------
+    yes
+        Do not ask for confirmation.
+    """
+    from photo_pipeline.tools.client.jobs import run_job
+
+    return run_job("unhide", terms, **service(url), as_json=json, ask=not yes)
 
 
 def delete(*terms: _Terms, yes: Flag = False, url: Url = None, json: Json = False) -> int:

@@ -45,6 +45,7 @@ from photo_pipeline.domain.reports import Reports, closed_reports
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.stage import ALT_TEXT, KEYWORDS
 from photo_pipeline.domain.status import (
+    NOT_DELETED,
     PHOTO_TRANSITIONS,
     STAGE_TRANSITIONS,
     WITHOUT_STATUS,
@@ -103,6 +104,7 @@ class Change:
     # The facts of `resize`, if that stage has just read the file. They include its embedded texts.
     of_file: Mapping[str, Any] | None = None
     purge: PurgeCause | None = None  # the same update records a pending purge
+    replaces_run: bool = False  # it starts a run, and need not wait for the end of the current one
 
     def all_sets(self, photo: Photo | None) -> dict[str, Any]:
         """Return every field that the update sets.
@@ -130,6 +132,8 @@ class Change:
             return (self.photo_status,)
         if self.entry.type is EventType.PHOTO_RESTORED:
             return (PhotoStatus.DELETED,)
+        if self.replaces_run:
+            return NOT_DELETED
         return sources(PHOTO_TRANSITIONS, self.photo_status)
 
     @property
@@ -337,8 +341,8 @@ def photo_requeued(
     *alt_text* replaces the photo's alt text. *blocklist_label* is the label of a matching blocklist
     entry. The results of repeated stages stay until new results replace them.
 
-    The change is legal only while the verdict is unchanged, so that it cannot overwrite a
-    moderator's concurrent decision.
+    The change requires the revision of *photo*, so that it can neither overwrite a moderator's
+    concurrent decision, nor miss that the photo has become private.
     """
     start_index = list(pipeline).index(from_stage)
     reused_slots = {name: photo.stages[name] for name in pipeline[:start_index]}
@@ -366,7 +370,7 @@ def photo_requeued(
     return Change(
         photo_status=PhotoStatus.QUEUED,
         sets={
-            "preset": preset.document(),
+            "preset": preset.document(private=photo.private),
             "pipeline": list(pipeline),
             "stages": {name: slot.model_dump(mode="python") for name, slot in slots.items()},
             "finished_at": None,
@@ -378,7 +382,7 @@ def photo_requeued(
         },
         increments={"run": 1},
         fills_outbox=True,
-        expects=same_verdict(photo.moderation),
+        expects={"revision": photo.revision},
         purge=PurgeCause.TAKEDOWN if is_takedown else None,
         entry=TimelineEntry(at=at, type=EventType.PHOTO_QUEUED),
     )

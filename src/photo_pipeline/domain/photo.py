@@ -312,6 +312,9 @@ class Photo(OriginalFile):
     # A deleted photo keeps its owner, for the deletion event and for erasure.
     owner: str | None = Field(None, exclude_if=lambda owner: owner is None)
     batch: str | None = Field(None, exclude_if=lambda batch: batch is None)
+    private: bool = Field(default=False, exclude_if=lambda private: not private)
+    private_by_owner: bool = Field(default=False, exclude_if=lambda by_owner: not by_owner)
+    """An end user has hidden the photo, so the owner's token may publish it again."""
     preset: Preset
     pipeline: tuple[str, ...]
     edit: PhotoEdit | None = Field(None, exclude_if=lambda edit: edit is None)
@@ -463,7 +466,21 @@ class Photo(OriginalFile):
             return Access.WITHHELD
         if restriction is Restriction.RESERVED:
             return Access.RESERVED
-        return Access.SIGNED if self.preset.serve is Serve.SIGNED else Access.PUBLIC
+        return Access.SIGNED if self._signs_all else Access.PUBLIC
+
+    @property
+    def public(self) -> bool:
+        """Whether a visitor without credentials gets at least one rendition."""
+        return any(self.access(r.name, r.stage) is Access.PUBLIC for r in self.renditions)
+
+    @property
+    def has_signed_urls(self) -> bool:
+        """Whether some pictures need a signed URL."""
+        return self.private or self.preset.signs
+
+    @property
+    def _signs_all(self) -> bool:
+        return self.private or self.preset.serve is Serve.SIGNED
 
     def withholds(self, name: str, stage: str | None = None) -> bool:
         """Return whether nobody gets the picture *name*, which *stage* made."""
@@ -475,7 +492,7 @@ class Photo(OriginalFile):
 
     def signs(self, name: str, stage: str | None = None) -> bool:
         """Return whether the URL of the picture *name* is signed, even while it is withheld."""
-        return self.preset.serve is Serve.SIGNED or self.preset.reserves(name, stage)
+        return self._signs_all or self.preset.reserves(name, stage)
 
     def _shows_unjudged_parts(self, name: str) -> bool:
         """Return whether *name* is the original, and moderation has judged only a crop of it."""

@@ -57,7 +57,7 @@ class EventType(StrEnum):
     PHOTO_APPROVED = "photo.approved"  #: A moderator approved the photo.
     PHOTO_REJECTED = "photo.rejected"  #: A moderator rejected the photo.
     PHOTO_UNDECIDED = "photo.undecided"  #: A moderator withdrew the decision.
-    PHOTO_EDITED = "photo.edited"  #: A text, the metadata or the original changed.
+    PHOTO_EDITED = "photo.edited"  #: A text, the metadata, `private` or the file changed.
 
 
 # A redelivered message restarts a running stage, and a parallel attempt may finish a retrying one.

@@ -13,8 +13,11 @@ import structlog
 from cachetools import FIFOCache
 
 from photo_pipeline.blocklist_matching import label_to_hold
+from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.messages import outcome_of_run, run_of_job
 from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.privacy import privacy_changes, requested_privacy
+from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.removal.trash import new_trash
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
 from photo_pipeline.domain.runs.reprocessing import RerunPlan, rerun
@@ -159,3 +162,24 @@ def restore_photos(
         return DONE
 
     return restore
+
+
+def set_private(photos: Photos, outbox: Outbox, *, private: bool) -> Action:
+    """Return the action ``hide`` or ``unhide``."""
+
+    async def decide(job: StoredJob, photo: Photo) -> list[Change]:
+        privacy = requested_privacy(photo.existing(), private=private, by_owner=False)
+        changes = privacy_changes(photo, privacy, at=decision_time(photo))
+        return [change.made_by(job.actor) for change in changes]
+
+    async def switch(job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
+        try:
+            result = await update_photo(photos, active.id, partial(decide, job))
+        except (UnknownPhotoError, PhotoDeletedError):
+            return SKIPPED
+        if result.applied:
+            log.info("photo.edited", photo_id=active.id, fields=["private"], job=job.id)
+            await outbox.publish(result.photo)
+        return DONE
+
+    return switch

@@ -15,7 +15,7 @@ from photo_pipeline.domain.runs.job import JobAction
 from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.jobs import background_uploads
 from photo_pipeline.jobs import runner as jobs
-from photo_pipeline.jobs.actions import Reprocess, delete_photos, restore_photos
+from photo_pipeline.jobs.actions import Reprocess, delete_photos, restore_photos, set_private
 from photo_pipeline.jobs.copies import RejectCopies
 from photo_pipeline.jobs.erasure import Erase
 from photo_pipeline.jobs.throttle import Throttle
@@ -142,6 +142,8 @@ def _job_runner(
             JobAction.REPROCESS: Reprocess(stores.jobs, photos, stores.blocklist, job_outbox),
             JobAction.DELETE: delete_photos(photos, job_outbox),
             JobAction.RESTORE: restore_photos(photos, blobs, stores.blocklist, job_outbox),
+            JobAction.HIDE: set_private(photos, job_outbox, private=True),
+            JobAction.UNHIDE: set_private(photos, job_outbox, private=False),
             JobAction.ERASE: erase,
             JobAction.REJECT_COPIES: RejectCopies(photos, job_outbox),
         },

@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.privacy import Privacy
 from photo_pipeline.domain.removal import takedowns
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry
 from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind, latest
@@ -173,7 +174,22 @@ class MissingTakedowns:
             if edit and edit.at > replacement.at and edit not in missing:
                 missing.append(edit)
         missing.sort(key=lambda record: record.at)
-        restriction = latest(records, TakedownKind.RESTRICTED)
-        if restriction and takedowns.lacks_restriction(photo, restriction):
-            missing.append(restriction)
-        return [await with_details(each, self.blobs) for each in missing]
+        changes = [await with_details(each, self.blobs) for each in missing]
+        return changes + await self._lacking_restriction(records, photo)
+
+    async def _lacking_restriction(
+        self, records: Sequence[Takedown], photo: Photo
+    ) -> list[Takedown]:
+        """Return the latest restriction if it is missing, with the latest recorded privacy."""
+        restrictions = (each for each in records if each.kind is TakedownKind.RESTRICTED)
+        missing = [each for each in restrictions if takedowns.lacks_restriction(photo, each)]
+        if not missing:
+            return []
+        missing.sort(key=lambda record: record.at)
+        newest = await with_details(missing.pop(), self.blobs)
+        details = newest.details
+        while details.private is None and missing:  # release 0.5.0 has written the later records
+            earlier = await with_details(missing.pop(), self.blobs)
+            privacy = earlier.details.model_dump(include=set(Privacy._fields))
+            details = details.model_copy(update=privacy)
+        return [newest.model_copy(update={"details": details})]

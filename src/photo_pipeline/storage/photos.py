@@ -268,7 +268,7 @@ class Photos(ScopedPhotos, Protocol):
         """Return the ids of all photos with a similar perceptual hash, including equal files."""
 
     def on_takedown(self, callback: Callable[[Photo], Awaitable[None]]) -> None:
-        """Let ``apply`` await *callback* with the photo, after each change that is a takedown."""
+        """Await *callback* with the photo after each takedown, which includes a private upload."""
 
     def on_change(self, callback: Callable[[str, int], None]) -> None:
         """Call *callback* with the photo's id and revision after each ``apply``."""

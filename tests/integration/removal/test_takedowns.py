@@ -17,8 +17,9 @@ from photo_pipeline.domain.messages import verdict_events
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Erasure, Photo, utc_now
 from photo_pipeline.domain.pictures.edit import PhotoEdit
+from photo_pipeline.domain.privacy import Privacy, privacy_changes, privacy_of
 from photo_pipeline.domain.removal.blocklist import blocklist_entry
-from photo_pipeline.domain.removal.takedowns import decision_time, unblocking_of
+from photo_pipeline.domain.removal.takedowns import decision_time, takedowns_of, unblocking_of
 from photo_pipeline.domain.runs.editing import run_edited, with_edit
 from photo_pipeline.domain.runs.job import ActivePhoto, StoredJob
 from photo_pipeline.domain.status import EventType, PhotoStatus
@@ -49,6 +50,9 @@ from support.stored_photos import finished_photo, small_photo
 pytestmark = pytest.mark.usefixtures("no_detectors")
 
 CROP = PhotoEdit(crop=(0, 0, 0.5, 1))
+PUBLIC = Privacy(private=False, private_by_owner=False)
+HIDDEN = Privacy(private=True, private_by_owner=False)
+HIDDEN_BY_OWNER = Privacy(private=True, private_by_owner=True)
 
 
 @dataclass(frozen=True)
@@ -83,6 +87,11 @@ class Library:
         edited = with_edit(photo, CROP, None, at=at)
         change = run_edited(photo, edited, preset=photo.preset, pipeline=photo.pipeline, at=at)
         assert (await self.stores.photos.apply(photo.id, photo.run, change)).applied
+
+    async def set_privacy(self, photo_id: str, privacy: Privacy) -> None:
+        photo = await self.get(photo_id)
+        switch = privacy_changes(photo, privacy, at=decision_time(photo))
+        assert (await self.stores.photos.apply(photo.id, photo.run, *switch)).applied
 
     async def block(self, photo_id: str) -> None:
         photo = await self.get(photo_id)
@@ -250,6 +259,38 @@ async def test_a_photo_uploaded_just_now_is_recovered_and_owes_a_purge(
     assert (await library.get(photo_id)).status is PhotoStatus.QUEUED
     await library.stores.purges.lead("notify", 1, {})
     assert (await library.stores.purges.backlog()).owed == 1
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [(PUBLIC, HIDDEN_BY_OWNER), (HIDDEN_BY_OWNER, HIDDEN), (HIDDEN, PUBLIC)],
+)
+async def test_privacy_is_repeated_without_a_run(
+    library: Library, before: Privacy, after: Privacy
+) -> None:
+    photo_id = await library.add(**before._asdict())
+    async with library.lost_changes():
+        await library.set_privacy(photo_id, after)
+    photo = await library.get(photo_id)
+    assert (privacy_of(photo), photo.run, photo.public) == (after, 1, not after.private)
+
+
+async def test_a_recreated_photo_is_private_again(library: Library) -> None:
+    async with library.lost_changes():
+        photo_id = await library.add(private=True, taken_down_at=utc_now())
+    assert (await library.get(photo_id)).private
+
+
+async def test_a_later_record_of_release_0_5_does_not_publish(library: Library) -> None:
+    photo_id = await library.add()
+    async with library.lost_changes():
+        await library.set_privacy(photo_id, HIDDEN)
+        photo = await library.get(photo_id)
+        (record,) = takedowns_of(photo)
+        details = record.details.model_copy(update={"private": None})
+        later = record.model_copy(update={"at": decision_time(photo), "details": details})
+        await record_takedowns([later], library.blobs)
+    assert (await library.get(photo_id)).private
 
 
 async def test_an_owner_cannot_lower_the_count_of_their_rejections(library: Library) -> None:

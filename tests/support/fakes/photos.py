@@ -71,6 +71,7 @@ class FakePhotos:
             if photo.id in self._documents:
                 return False
             document = photo.model_dump(mode="python", by_alias=True, exclude={"owed_since"})
+            document["preset"] = photo.preset.document(private=photo.private)
             if not photo.background:
                 document["owed_since"] = photo.created_at
             self._documents[photo.id] = document
@@ -106,7 +107,11 @@ class FakePhotos:
         with self._injector.effect(" + ".join(change.entry.type for change in changes)):
             # A refused change writes nothing, but the changes before it must be undone.
             before = _copy(self._documents.get(photo_id)) if len(changes) > 1 else None
-            applied = all(self._apply(photo_id, run, change) for change in changes)
+            # As in MongoDB, all expectations concern the document before the first change.
+            expects = {path: value for each in changes for path, value in each.expects.items()}
+            first, *others = changes
+            ordered = [replace(first, expects=expects), *(replace(c, expects={}) for c in others)]
+            applied = all(self._apply(photo_id, run, change) for change in ordered)
             if before is not None and not applied:
                 self._documents[photo_id] = before
             if applied:

@@ -199,10 +199,12 @@ def _job_id(request: web.Request) -> int:
 _ID: Final = parts.in_path("id", "The job's id.", parts.EXAMPLES["createJob 202"]["id"])
 
 API_DOCS[create_job] = EndpointDoc(
-    "Create a background job that reprocesses, deletes or restores many photos, copies their "
-    "missing files to the archive (`archive`), or reads the metadata of their originals again "
-    "without making renditions (`read_metadata`). New uploads take priority. The job handles "
-    "each photo that matches at the time of the request, once.\n\n"
+    "Create a background job that reprocesses, deletes or restores many photos, makes them "
+    "private (`hide`) or no longer private (`unhide`), copies their missing files to the archive "
+    "(`archive`), or reads the metadata of their originals again without making renditions "
+    "(`read_metadata`). The job handles each photo that matches at the time of the request, once. "
+    "New uploads take priority over reprocessing, but `hide` needs no worker, and does not "
+    "wait.\n\n"
     "`begins_in_s` lets users undo a deletion: the job exists at once, but does nothing "
     "until `begins_at`. `POST /jobs/{id}` with `stopped` cancels it before any photo changes.\n\n"
     "Photos stay unchanged until the job reprocesses them. Each gets an "
@@ -220,6 +222,7 @@ API_DOCS[create_job] = EndpointDoc(
             "begins_in_s": 30,
         },
         restore_from_the_trash={"action": "restore", "photos": {"deleted_from": "2026-12-24"}},
+        hide_the_photos_of_an_owner={"action": "hide", "photos": {"owner": "ada"}},
         complete_the_archive={"action": "archive", "photos": {}},
         fill_in_dates_and_titles={"action": "read_metadata", "photos": {}},
     ),

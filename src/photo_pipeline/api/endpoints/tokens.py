@@ -30,7 +30,7 @@ DEFAULT_LIFETIME_S: Final = 3600
 MAX_LIFETIME_S: Final = 86_400
 TOKEN_BODY_BYTES: Final = 6 * MAX_OWNER_BYTES + 8 * FIELD_BYTES + BODY_BYTES
 """Room for the owner (a JSON escape turns one byte into up to six), the metadata and the texts."""
-FIXED_FIELDS: Final = {*fixed_fields.FIXED_TEXTS, "batch", "metadata"}
+FIXED_FIELDS: Final = {*fixed_fields.FIXED_TEXTS, "batch", "metadata", "private"}
 
 
 class TokenBody(BaseModel, frozen=True, extra="forbid"):
@@ -57,6 +57,7 @@ class TokenBody(BaseModel, frozen=True, extra="forbid"):
         None,
         description="The whole `metadata` of its uploads. If it is set, the user cannot change it.",
     )
+    private: fixed_fields.FixedPrivate = None
     lifetime_s: Seconds = Field(
         DEFAULT_LIFETIME_S, ge=1, le=MAX_LIFETIME_S, description="How long the token is valid."
     )
@@ -105,8 +106,9 @@ API_DOCS[create_token] = EndpointDoc(
     "token's owner and preset. Other owners' photos return `404`, and administrative endpoints "
     "return `403`. The caller needs the requested scopes itself; `operate` includes `edit`. The "
     "limits of the caller's key also apply to the token.\n\n"
-    "Uploads also get the `creator`, `credit`, `copyright`, `usage_terms`, `batch` and `metadata` "
-    "that you set here. Other values for these fields are ignored, in uploads and in edits.",
+    "Uploads also get the `creator`, `credit`, `copyright`, `usage_terms`, `batch`, `metadata` and "
+    "`private` that you set here. Other values for these fields are ignored, in uploads and in "
+    "edits.",
     body=json_body(
         TokenBody,
         TOKEN_BODY_BYTES,

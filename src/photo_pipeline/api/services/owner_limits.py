@@ -14,6 +14,7 @@ from photo_pipeline.api.services import Services
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.owners import daily_counter
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.privacy import hides
 from photo_pipeline.errors import DailyLimitError, EditLimitError, StoreUnavailableError
 from photo_pipeline.storage.photos import Applied, update_photo
 
@@ -91,7 +92,8 @@ async def update_within_limits(
     async def decide_and_count(photo: Photo) -> Sequence[Change]:
         nonlocal starts_run
         changes = await decide(photo)
-        if daily_run.owner is None or not changes:
+        # No limit may refuse hiding. It cannot be repeated without publishing, which is counted.
+        if daily_run.owner is None or all(map(hides, changes)):
             return changes
         starts_run = any("run" in change.increments for change in changes)
         if photo.user_changes >= MAX_CHANGES_PER_PHOTO:

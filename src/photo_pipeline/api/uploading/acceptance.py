@@ -269,6 +269,7 @@ async def _new_photo(
     written = file.written
     probed = file.probed
     trace_headers = {name: ",".join(request.headers.getall(name, ())) for name in TRACE_HEADERS}
+    is_users_choice = current_end_user() is not None and not form.private_is_fixed
     return new_photo(
         id=photo_id,
         filename=form.filename,
@@ -287,6 +288,8 @@ async def _new_photo(
         owner=form.owner,
         batch=form.batch,
         background=form.background,
+        private=form.private,
+        private_by_owner=form.private and is_users_choice,
         uploaded_by=sender.shown_name,
         original=original_key(photo_id, form.filename, probed.format),
         preset=file.preset,

@@ -19,7 +19,8 @@ from photo_pipeline.text.user_input import find_word
 FIXED_TEXTS: Final = ("creator", "credit", "copyright", "usage_terms")
 MAX_METADATA_BYTES: Final = FIELD_BYTES + BODY_BYTES
 
-_INTERNAL: Final = ("texts", "folder_of_file", "received", "used", "ignored")  # not form fields
+_INTERNAL: Final = ("texts", "folder_of_file", "private_is_fixed", "received", "used", "ignored")
+"""These attributes of a ``Form`` are not fields that a client sends."""
 _FORM_FIELDS: Final = sorted(each.name for each in fields(Form) if each.name not in _INTERNAL)
 
 
@@ -40,6 +41,10 @@ FixedText = Annotated[
     Annotated[str, Field(max_length=MAX_FIELD), AfterValidator(one_line)] | None,
     Field(description='As in `/upload/`. If it is set, even to `""`, the user cannot change it.'),
 ]
+FixedPrivate = Annotated[
+    bool | None,
+    Field(description="As in `/upload/`. If it is set, even to false, the user cannot change it."),
+]
 
 
 def apply_fixed_fields(form: Form, user: EndUser | None) -> None:
@@ -59,9 +64,13 @@ def apply_fixed_fields(form: Form, user: EndUser | None) -> None:
             continue
         default_value = getattr(empty_form, name)
         fixed_value = user.fixed.get(name) or default_value
-        if getattr(form, name) not in (fixed_value, default_value):  # another value was sent
+        value = getattr(form, name)
+        was_sent = value != default_value or name in form.used
+        if was_sent and value != fixed_value:
             form.ignore(name, user.why_ignored(name))
         setattr(form, name, fixed_value)
+    if user.fixed.get("private"):
+        form.private_is_fixed = True
     _apply_fixed_texts(form, user)
 
 

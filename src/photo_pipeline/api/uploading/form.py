@@ -2,7 +2,7 @@
 
 from base64 import b64decode
 from collections.abc import AsyncIterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from typing import Any, Final
 
 from aiohttp import hdrs, web
@@ -31,7 +31,7 @@ _FILE_FIELDS: Final = ("file", "filepond", "files[]")
 STRICT_FIELDS: Final = ("preset", "focal_point", "metadata", "alt_text")
 """These fields reject invalid values, repeated values and misspelled names. New fields must be
 lenient: earlier releases ignored unknown fields, so a client may already use the new name."""
-_LENIENT: Final = ("owner", "folder", "batch", "background", SIDECAR, *SENT)
+_LENIENT: Final = ("owner", "folder", "batch", "background", "private", SIDECAR, *SENT)
 """Fields whose unusable values are ignored, and named in the response."""
 _PATH_FIELDS: Final = ("relativePath", "resumableRelativePath", "flowRelativePath")
 """The path of the file, as Uppy, Resumable.js and Flow.js send it."""
@@ -71,6 +71,8 @@ class Form:
     folder_of_file: str | None = None  # taken from the file path that a browser or widget sends
     batch: str | None = None
     background: bool = False  # low priority
+    private: bool = False
+    private_is_fixed: bool = False  # a token or an upload URL has made the photo private
     received: list[str] = field(default_factory=list)  # names of all parts
     used: set[str] = field(default_factory=set)  # lenient fields that have a value
     ignored: dict[str, str] = field(default_factory=dict)  # reasons by field name
@@ -78,6 +80,13 @@ class Form:
     def ignore(self, name: str, reason: str) -> None:
         # A name may be long, and may hold bytes that are not UTF-8.
         self.ignored[name[:MAX_SHOWN_NAME].encode(errors="replace").decode()] = reason
+
+    def stored(self) -> dict[str, Any]:
+        """Return the values, without the parser's notes on which fields it has seen."""
+        values = asdict(self) | {"received": [], "used": [], "ignored": {}}
+        if not self.private:  # release 0.5.0 cannot finish an upload that has these fields
+            del values["private"], values["private_is_fixed"]
+        return values
 
 
 async def read_form(
@@ -292,6 +301,8 @@ def _parse_lenient(form: Form, name: str, value: str) -> None:
             form.batch = fields.parse_batch(value)
         case "background":
             form.background = fields.parse_switch(name, value)
+        case "private":
+            form.private = fields.parse_switch(name, value)
         case "sidecar":
             form.sidecar, ignored = parse_sidecar(load_sidecar(value))
             for ignored_name, reason in ignored.items():

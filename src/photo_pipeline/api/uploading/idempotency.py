@@ -56,6 +56,8 @@ def fingerprint_of(form: Form, checksum: str) -> str:
         parts.append({"owner": form.owner})
     if form.folder:
         parts.append({"folder": form.folder})
+    if form.private:
+        parts.append({"private": True})
     if texts := {name: text for name, text in form.texts.items() if name not in _ADDED_LATER}:
         parts.append({"texts": texts})
     return sha256(json.dumps(parts, sort_keys=True).encode()).hexdigest()

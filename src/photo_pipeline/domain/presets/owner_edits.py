@@ -25,10 +25,10 @@ def preset_for_owner(own: Preset, current: Preset) -> Preset:
     """
     same_moderation = moderation_parameters(current.stages) == moderation_parameters(own.stages)
     has_new_moderation = current.gate is not Gate.OFF and not same_moderation
-    current_is_stricter = has_new_moderation or _is_stricter_in_some_way(current, own)
+    current_is_stricter = has_new_moderation or is_stricter_in_some_way(current, own)
     if not current_is_stricter:
         return own
-    if not _is_stricter_in_some_way(own, current):
+    if not is_stricter_in_some_way(own, current):
         return current
     fields = own.model_dump() | {
         "gate": max(own.gate, current.gate, key=_GATES.index),
@@ -41,7 +41,7 @@ def preset_for_owner(own: Preset, current: Preset) -> Preset:
     return Preset.model_validate(fields)
 
 
-def _is_stricter_in_some_way(first: Preset, second: Preset) -> bool:
+def is_stricter_in_some_way(first: Preset, second: Preset) -> bool:
     """Return whether *first* has at least one restriction that goes beyond *second*."""
     if _GATES.index(first.gate) > _GATES.index(second.gate):
         return True

@@ -38,6 +38,7 @@ ON_DEMAND: Final = "on_demand"
 OWN_KEYS: Final = (DESCRIPTION, GATE, SERVE, ON_DEMAND)
 """The keys of a preset that are not stages."""
 VERSION: Final = "version"
+_OWN_SERVE: Final = "own_serve"  # see ``Preset.document``
 MAX_DESCRIPTION: Final = 200
 """Short, because each photo stores a copy."""
 
@@ -83,16 +84,27 @@ class Preset(BaseModel, frozen=True):
 
     @model_validator(mode="wrap")
     @classmethod
-    def _keep_version(cls, stored: Any, validate: ModelWrapValidatorHandler[Self]) -> Self:
-        """Use the version in a stored document, because hashing a preset with a logo is slow."""
+    def _from_document(cls, stored: Any, validate: ModelWrapValidatorHandler[Self]) -> Self:
+        """Read the fields that ``document`` adds."""
+        if not isinstance(stored, Mapping):
+            return validate(stored)
+        if _OWN_SERVE in stored:
+            stored = {**stored, SERVE: stored[_OWN_SERVE]}
         preset = validate(stored)
-        if isinstance(stored, Mapping) and VERSION in stored:
+        if VERSION in stored:  # hashing a preset with a logo is slow
             preset.__dict__[VERSION] = stored[VERSION]  # fills the cached property
         return preset
 
-    def document(self) -> dict[str, Any]:
-        """Return the preset as photos store it, including its version for searches."""
-        return {**self.model_dump(mode="python"), VERSION: self.version}
+    def document(self, *, private: bool = False) -> dict[str, Any]:
+        """Return the preset as photos store it, including its version for searches.
+
+        Release 0.5.0 knows no *private* photos. So their stored preset has ``serve = "signed"``,
+        which that release obeys, and keeps the true value in another field.
+        """
+        document = {**self.model_dump(mode="python"), VERSION: self.version}
+        if private:
+            document |= {SERVE: Serve.SIGNED, _OWN_SERVE: self.serve}
+        return document
 
     @property
     def signs(self) -> bool:

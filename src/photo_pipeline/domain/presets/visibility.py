@@ -6,7 +6,7 @@ exempt from its restriction. But every rendition inherits the restrictions that 
 put on its sources.
 
 A preset stores the result by picture name. Other code must ask ``Photo.access``, which also
-considers moderation, edits and ``serve``.
+considers moderation, edits, ``serve`` and whether the photo is private.
 """
 
 from collections.abc import Collection, Iterable, Sequence
@@ -25,7 +25,7 @@ class Access(Enum):
     """
 
     PUBLIC = auto()  #: everybody
-    SIGNED = auto()  #: clients with a signed URL or an API key, as for all pictures of the preset
+    SIGNED = auto()  #: clients with a signed URL or an API key, as for all pictures of the photo
     RESERVED = auto()  #: like SIGNED, but never the source of an on-demand size
     WITHHELD = auto()  #: nobody, whatever the verdict
     HELD = auto()  #: nobody, because moderation has not released what it shows

@@ -34,7 +34,7 @@ class TakedownKind(StrEnum):
 
     DELETED = "deleted"
     RESTORED = "restored"  #: from the trash, or ``recover`` was told to skip its deletion
-    RESTRICTED = "restricted"  #: its preset, and whether it was held, after any takedown
+    RESTRICTED = "restricted"  #: its preset, hold and privacy after any takedown
     ERASED = "erased"
     ERASED_BY_OWNER = "erased-by-owner"  #: only what the owner supplied
     EDITED = "edited"  #: also an edit that restores the original
@@ -81,6 +81,8 @@ class TakedownDetails(BaseModel, frozen=True, extra="ignore"):
     preset: str | None = None
     preset_version: str | None = None
     held_as: Verdict | None = None  # `review` or `blocked`
+    private: bool | None = None  # None in the records of release 0.5.0
+    private_by_owner: bool = False
     photo_ids: tuple[str, ...] = ()
     storage_id: str | None = None
 
@@ -130,6 +132,8 @@ def _restriction_of(photo: Photo, at: datetime) -> Takedown:
         preset=photo.preset.name,
         preset_version=photo.preset.version,
         held_as=verdict if verdict in WAITING else None,
+        private=photo.private,
+        private_by_owner=photo.private_by_owner,
     )
     return Takedown(subject=photo.id, kind=TakedownKind.RESTRICTED, at=at, details=details)
 

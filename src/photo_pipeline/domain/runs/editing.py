@@ -10,7 +10,7 @@ from datetime import datetime
 from typing import Any, Final
 
 from photo_pipeline.domain import verdicts
-from photo_pipeline.domain.changes import Change, PurgeCause, new_picture_fields, same_verdict
+from photo_pipeline.domain.changes import Change, PurgeCause, new_picture_fields
 from photo_pipeline.domain.facts.watermark import WatermarkFacts
 from photo_pipeline.domain.photo import RESIZE, Photo, StageSlot
 from photo_pipeline.domain.pictures.edit import UNEDITED, LastEdit, PhotoEdit, Point
@@ -102,8 +102,7 @@ def run_edited(
 ) -> Change:
     """Return the change from *photo* to *edited*, the result of ``with_edit``, and start a run.
 
-    *outdated* are the keys of more files to delete. The change applies only if the verdict is
-    still the same. Raises the errors of ``rerun``.
+    *outdated* are the keys of more files to delete. Raises the errors of ``rerun``.
     """
     is_new_picture = edited.last_edit != photo.last_edit
     change = rerun(
@@ -126,7 +125,7 @@ def run_edited(
         if new_edit.shows_more_than(photo.edit or UNEDITED, photo.original_size):
             sets |= new_picture_fields(photo)  # a moderator may still be viewing the old picture
         change = replace(change, purge=PurgeCause.TAKEDOWN)
-    return replace(change, sets=sets, expects=same_verdict(photo.moderation))
+    return replace(change, sets=sets)
 
 
 def _without_picture(stage: str, slot: StageSlot) -> dict[str, Any]:

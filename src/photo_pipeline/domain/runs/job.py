@@ -35,8 +35,20 @@ class JobAction(StrEnum):
     ARCHIVE = "archive"  #: copy what the archive lacks
     READ_METADATA = "read_metadata"  #: fill the fields that come from the original's metadata
     RESTORE = "restore"  #: take out of the trash
+    HIDE = "hide"  #: make private
+    UNHIDE = "unhide"  #: no longer private
     ERASE = "erase"  #: delete, and leave only the id
     REJECT_COPIES = "reject_copies"  #: reject the copies of a photo, and report similar photos
+
+
+_NEVER_STOPPED: Final = (
+    JobAction.ERASE,
+    JobAction.RESTORE,
+    JobAction.REJECT_COPIES,
+    JobAction.HIDE,
+)
+"""Failures never stop these actions, because one failure says nothing about other photos. For
+example, a restore fails if that photo's owner has a full quota."""
 
 
 class JobState(StrEnum):
@@ -193,9 +205,7 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
         """Update the failure counters with *ended*, and stop the job if one reaches its limit."""
         if ended.result is Result.SKIPPED or self.state is not JobState.RUNNING:
             return self
-        # These actions never stop the job, because one failure says nothing about other photos.
-        # For example, a restore fails if that photo's owner has a full quota.
-        if self.action in (JobAction.ERASE, JobAction.RESTORE, JobAction.REJECT_COPIES):
+        if self.action in _NEVER_STOPPED:
             return self
         is_failure = ended.result is Result.FAILED
         streak = self.failed_in_a_row + 1 if is_failure else 0

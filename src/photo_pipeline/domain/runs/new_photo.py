@@ -21,6 +21,7 @@ def new_photo(
     alt_text: str | None = None,
     sidecar: Mapping[str, str] | None = None,
     background: bool = False,
+    private: bool = False,
     blocklist_label: str | None = None,
     **upload: Any,
 ) -> Photo:
@@ -45,6 +46,9 @@ def new_photo(
         created_at=now,
         updated_at=now,
         moderation=verdicts.on_upload(preset, blocklist_label, now),
+        private=private,
+        # The takedown's record keeps the photo private if `recover` has to recreate its document.
+        taken_down_at=now if private else None,
         background=background,
         position=None if background else position,
         stages=stages,

@@ -63,7 +63,7 @@ def replacement_requested(photo: Photo, new: Candidate) -> Change:
         "candidate": candidate,
         "replacement": {"status": ReplacementStatus.PENDING, "at": at, "run": photo.run + 1},
     }
-    return replace(start, sets=sets, expects={"revision": photo.revision}, purge=None)
+    return replace(start, sets=sets, purge=None)
 
 
 def with_candidate(photo: Photo, candidate: Candidate | None = None) -> Photo:
@@ -158,7 +158,7 @@ def candidate_swapped(
     sets |= new.model_dump(include=_RESULT_FIELDS)
     replaced_file: OriginalFile = photo  # a Photo has the fields of its original
     sets |= with_former_originals(photo, replaced_file, awaits_archive=awaits_archive)
-    sets["preset"] = new.preset.document()
+    sets["preset"] = new.preset.document(private=photo.private)
     sets["replacement.status"] = ReplacementStatus.DONE
     if new.sha256 == photo.sha256:
         sets["file_since"] = file_since(photo)

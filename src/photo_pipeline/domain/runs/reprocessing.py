@@ -1,6 +1,7 @@
-"""Decide whether and how a finished photo can be reprocessed."""
+"""Decide whether and how a photo can be reprocessed."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 
 from pydantic import BaseModel
@@ -8,9 +9,10 @@ from pydantic import BaseModel
 from photo_pipeline.domain.changes import Change, photo_requeued
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pipeline import PIPELINE
+from photo_pipeline.domain.presets.owner_edits import is_stricter_in_some_way
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.stored import LEGACY_WATERMARK_TEXT, WATERMARK_TEXT
-from photo_pipeline.domain.status import TERMINAL, StageStatus
+from photo_pipeline.domain.status import TERMINAL, UNFINISHED, PhotoStatus, StageStatus
 from photo_pipeline.errors import NotFinishedError, StageNotReusableError, UnknownStageError
 from photo_pipeline.text.user_input import parse_word
 
@@ -88,6 +90,27 @@ def rerun(
         blocklist_label=blocklist_label,
         at=at,
     )
+
+
+def must_replace_run(photo: Photo, preset: Preset) -> bool:
+    """Return whether a run with *preset* must not wait for the end of the current run.
+
+    A stricter preset cannot wait, because the queues may be long. But only the run of a pending
+    replacement can finish that replacement.
+    """
+    is_running = photo.status in UNFINISHED and photo.pending_candidate is None
+    return is_running and is_stricter_in_some_way(preset, photo.preset)
+
+
+def as_finished(photo: Photo) -> Photo:
+    """Return *photo* as ``rerun`` requires it. Pass the resulting change to ``replacing_run``."""
+    return photo.model_copy(update={"status": PhotoStatus.DONE})
+
+
+def replacing_run(photo: Photo, change: Change) -> Change:
+    """Let *change* start its run even if *photo* has one in progress, which then has no outcome."""
+    sets = {**change.sets, "background": False} if photo.background else change.sets
+    return replace(change, sets=sets, replaces_run=True)
 
 
 def _keeping_legacy_text(preset: Preset, own: Preset, stage: str) -> Preset:

@@ -24,14 +24,14 @@ from photo_pipeline.domain.moderation import (
 from photo_pipeline.domain.photo import Candidate, OriginalFile, Photo, Trash, created_at, utc_now
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.privacy import Privacy, privacy_changes, privacy_of, with_privacy
 from photo_pipeline.domain.removal.erasure import ERASED, NO_FILE
 from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind, keeps_in_trash
 from photo_pipeline.domain.removal.trash import photo_restored, photo_trashed
 from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_new_picture
 from photo_pipeline.domain.runs.new_photo import new_photo
 from photo_pipeline.domain.runs.replacing import file_fields, with_candidate, with_former_originals
-from photo_pipeline.domain.runs.reprocessing import PlannedPreset, rerun
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.runs.reprocessing import PlannedPreset, as_finished, replacing_run, rerun
 from photo_pipeline.domain.trace_context import trace_of
 
 MODERATOR: Final = "recover"
@@ -66,7 +66,7 @@ def repeated_edit(
     """
     edit = record.details.edit
     released = record.details.original_released
-    finished = photo.model_copy(update={"status": PhotoStatus.DONE})  # as `run_edited` requires
+    finished = as_finished(photo)
     point = moved_focal_point(photo, edit)
     edited = with_new_picture(finished, edit, point, original_released=released, at=record.at)
     change = run_edited(
@@ -77,16 +77,28 @@ def repeated_edit(
         blocklist_label=blocklist_label,
         at=at,
     )
-    return _replacing_run(photo, change)
+    return replacing_run(photo, change)
 
 
 def repeated_restriction(
     photo: Photo, record: Takedown, planned: PlannedPreset | None, blocklist_label: str | None
-) -> Change | None:
-    """Return the run that gives *photo* the preset and the hold of *record*; None if it has both.
+) -> list[Change]:
+    """Return the changes that give *photo* the privacy, the preset and the hold of *record*.
 
     *planned* is the recorded preset. If that is unknown, the photo keeps its own and is held.
     """
+    privacy = privacy_of(photo)
+    if record.details.private is not None:
+        privacy = Privacy(record.details.private, record.details.private_by_owner)
+    changes = privacy_changes(photo, privacy, at=record.at)
+    run = _restricting_run(with_privacy(photo, privacy), record, planned, blocklist_label)
+    return [*changes, run] if run else changes
+
+
+def _restricting_run(
+    photo: Photo, record: Takedown, planned: PlannedPreset | None, blocklist_label: str | None
+) -> Change | None:
+    """Return the run that gives *photo* the recorded preset and hold; None if it has both."""
     details = record.details
     at = utc_now()
     own = PlannedPreset(preset=photo.preset, pipeline=photo.pipeline)
@@ -104,7 +116,7 @@ def repeated_restriction(
     if same_name and same_version and moderation == photo.moderation:
         return None
     change = rerun(
-        photo.model_copy(update={"status": PhotoStatus.DONE, "moderation": moderation}),
+        as_finished(photo).model_copy(update={"moderation": moderation}),
         preset=planned.preset,
         pipeline=planned.pipeline,
         from_stage=None,
@@ -112,7 +124,7 @@ def repeated_restriction(
         at=at,
     )
     sets = {**change.sets, "taken_down_at": record.at}
-    return _replacing_run(photo, replace(change, sets=sets, purge=PurgeCause.TAKEDOWN))
+    return replacing_run(photo, replace(change, sets=sets, purge=PurgeCause.TAKEDOWN))
 
 
 def repeated_restore(tombstone: Photo, record: Takedown, label: str | None) -> list[Change]:
@@ -137,13 +149,6 @@ def keeping_takedown_time(photo: Photo, change: Change) -> Change:
     been repeated.
     """
     return replace(change, sets={**change.sets, "taken_down_at": photo.taken_down_at})
-
-
-def _replacing_run(photo: Photo, change: Change) -> Change:
-    """Let *change* start its run even if the backup has one in progress."""
-    sets = {**change.sets, "background": False} if photo.background else change.sets
-    # A run normally requires a finished photo. Expecting the photo's real status lifts that rule.
-    return replace(change, sets=sets, expects={"revision": photo.revision, "status": photo.status})
 
 
 def repeated_replacement(

@@ -37,6 +37,8 @@ class PhotoSummary(TolerantModel, frozen=True, extra="ignore"):
     height: int
     preset: str
     preset_version: str = Field(description=document.VERSION_MEANS)
+    private: bool = Field(default=False, description=document.PRIVATE_MEANS)
+    public: bool = Field(default=False, description=document.PUBLIC_MEANS)
     alt_text: str | None = Field(None, description=document.ALT_TEXT_MEANS)
     title: str | None = None
     headline: str | None = None
@@ -96,6 +98,7 @@ def summary(photo: Photo, public_url: PublicUrl = UNKNOWN) -> PhotoSummary:
         "stage": photo.position.stage if photo.position else None,
         "preset": photo.preset.name,
         "preset_version": photo.preset.version,
+        "public": photo.public,
         "labels": [each["name"] for each in detection.labels[:SHOWN_LABELS]],
         "tags": [each["name"] for each in detection.tags],
         "keywords": photo.keywords or (),

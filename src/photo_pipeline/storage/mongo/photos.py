@@ -158,13 +158,16 @@ class MongoPhotos:
 
     async def insert(self, photo: Photo) -> bool:
         document = photo.model_dump(mode="python", by_alias=True)
-        document["preset"] = photo.preset.document()
+        document["preset"] = photo.preset.document(private=photo.private)
         document |= search_fields(document) | stored_moderation(document)
         document["preset"] = await self._long_values.detach(document["preset"])
         del document["owed_since"]
         if not photo.background:  # a background upload gets its first message later
             document["owed_since"] = photo.created_at
-        return await client.insert(self._collection, document)
+        inserted = await client.insert(self._collection, document)
+        if inserted and photo.taken_down_at and self._on_takedown:
+            await self._on_takedown(photo)
+        return inserted
 
     async def remove(self, photo_id: str) -> bool:
         with client.mongo_errors():

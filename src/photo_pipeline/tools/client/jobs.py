@@ -4,7 +4,8 @@ import asyncio
 import re
 import sys
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from datetime import datetime, timedelta
 from functools import partial
 from typing import Final
@@ -30,6 +31,7 @@ POLL_INTERVAL_S: Final = 1.0
 FAILED: Final = 1
 INTERRUPTED: Final = 130
 _DELETE: Final = "delete"
+_REPROCESS: Final = "reprocess"
 _TERMS_ERROR_PREFIX: Final = "invalid request body: photos: "
 _USAGE_ERRORS: Final = ("unknown_preset", "unknown_stage")
 _HOUR_S: Final = 3600
@@ -64,6 +66,8 @@ def run_job(
         body["state"] = "paused"
     trash_s = asyncio.run(_read_trash_s(url, headers)) if action == _DELETE else 0
     job = asyncio.run(_start(url, headers, body))
+    if action == _REPROCESS and presets and not job["total"] and not job["to"]:
+        asyncio.run(_explain_preset_term(url, headers, selection, err))
     if ask and job["total"]:
         if not _confirms(err, _question(job, trash_s)):
             asyncio.run(_change(url, headers, job["id"], "stopped"))
@@ -99,6 +103,8 @@ def _show_until_finished(
 
 def _question(job: Json, trash_s: float) -> str:
     question = f"{job['action']} {_photo_count(job['total'])}?"
+    if job["action"] == "unhide":
+        return f"{question} This also publishes the photos that their owners have hidden."
     if job["action"] != _DELETE:
         return question
     if trash_s:
@@ -133,6 +139,23 @@ async def _warn_of_unknown_presets(
             similar = find_similar(name, known)
             hint = f"did you mean {similar}?" if similar else f"known presets: {', '.join(known)}"
             print_message(console, f"warning: there is no preset {name!r}; {hint}")
+
+
+async def _explain_preset_term(
+    url: str, headers: Headers, terms: Mapping[str, Sequence[str]], console: Console
+) -> None:
+    """Name ``--to`` if only the term ``preset`` has kept a reprocessing job from finding photos."""
+    other_terms = [(name, each) for name in terms.keys() - {"preset"} for each in terms[name]]
+    with suppress(RefusedError):  # the key may lack the scope `read`
+        async with open_service(url, headers) as service:
+            page = await service.call("GET", "photos", query=[*other_terms, ("limit", "1")])
+        if page["items"]:
+            preset = terms["preset"][0]
+            print_message(
+                console,
+                f"--preset selects the photos that have the preset {preset!r}, and none of these "
+                f"photos has it; to give them that preset, write --to {preset}",
+            )
 
 
 async def _start(url: str, headers: Headers, body: Json) -> Json:
@@ -230,8 +253,10 @@ def _photo_count(number: int) -> str:
 
 def _start_message(job: Json, trash_s: float) -> str:
     text = f"job {job['id']}: {_photo_count(job['total'])}"
-    if job["total"] and job["action"] == "reprocess":
+    if job["total"] and job["action"] == _REPROCESS:
         text += "; new uploads go first; each photo gets a new outcome event"
+    if job["total"] and job["to"]:
+        text += "; to make photos private before their turn, use photo-pipeline hide"
     if job["total"] and job["action"] == _DELETE:
         text += "; deleted photos go to the trash" if trash_s else "; the deletion is final"
     return text

@@ -237,8 +237,7 @@ class TakedownRecovery:
             if planned is None and details.preset_version != photo.preset.version:
                 self.unknown_presets[photo.id] = details.preset
             label = await label_to_hold(photo, stores.blocklist)
-            change = restoring.repeated_restriction(photo, record, planned, label)
-            return [change] if change else []
+            return restoring.repeated_restriction(photo, record, planned, label)
 
         result = await update_photo(stores.photos, record.subject, decide)
         if not result.applied:

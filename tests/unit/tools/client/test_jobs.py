@@ -168,3 +168,12 @@ async def test_unconfigured_archive_is_reported(url: str) -> None:
         archive(url=url)
     with pytest.raises(PhotoPipelineError, match="PHOTO_ARCHIVE_URL"):
         await asyncio.to_thread(archive, missing=True, url=url)
+
+
+@pytest.mark.parametrize(("terms", "is_explained"), [((), True), (("--owner", "nobody"), False)])
+async def test_preset_that_selects_nothing_is_explained(
+    url: str, capsys: pytest.CaptureFixture[str], terms: tuple[str, ...], is_explained: bool
+) -> None:
+    words = ("--preset", "private", *terms)
+    assert await asyncio.to_thread(commands.run_job, "reprocess", words, url=url) == 0
+    assert ("write --to private" in capsys.readouterr().err) is is_explained

@@ -17,6 +17,7 @@ WRITABLE: Final = frozenset(
         "filename",
         "folder",
         "background",
+        "private",
         "sidecar",
         "edit",
         "focal_point",
@@ -59,6 +60,8 @@ class EndUser:
     @classmethod
     def of_upload_url(cls, url: StoredUploadUrl) -> Self:
         fixed = {name: getattr(url, name) for name in ("preset", "metadata", "batch", "owner")}
+        if url.private is not None:
+            fixed["private"] = url.private
         return cls(None, {**url.texts, **fixed})
 
     def may_write(self, name: str) -> bool:
@@ -66,7 +69,8 @@ class EndUser:
 
     def why_ignored(self, name: str) -> str:
         credential = "token" if self.owner else "upload URL"
-        return f"the {credential} decides the {name}"
+        subject = "whether the photo is private" if name == "private" else f"the {name}"
+        return f"the {credential} decides {subject}"
 
 
 def writable_part(body: Body, user: EndUser | None) -> tuple[Body, dict[str, str]]:

@@ -23,7 +23,7 @@ _PHOTO: Final = (
     "id status revision filename folder owner batch content_type bytes width height preset "
     "preset_version metadata alt_text title headline caption taken_at origin data_mining "
     "created_at updated_at finished_at renditions srcset srcset_auto placeholder moderation error "
-    "links picture_version focal_point keywords creator copyright restorable_until"
+    "links picture_version focal_point keywords creator copyright restorable_until private public"
 )
 _RENDITION: Final = "name stage width height format content_type bytes sha256 url reserved"
 _CHANGE: Final = "type revision at stage attempt error"

@@ -134,7 +134,7 @@ async def _restart(services: Services, case: CaseFile) -> int | None:
                 return photo.run
             case replay.NotifyAgain(event):
                 body = case.message.body
-                if stored_photo and stored_photo.held:
+                if stored_photo and (stored_photo.held or stored_photo.private):
                     # The old event may show pictures that are now hidden.
                     document = status_document(stored_photo, services.publisher.public_url)
                     body = event.model_copy(update={"photo": document}).encode()

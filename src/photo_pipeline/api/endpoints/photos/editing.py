@@ -1,4 +1,4 @@
-"""Change the texts, the folder and the metadata of a photo, or edit its picture."""
+"""Change the texts, the folder and the metadata of a photo, hide it, or edit its picture."""
 
 import json
 from collections.abc import Mapping, Sequence
@@ -12,7 +12,7 @@ from photo_pipeline import errors
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.end_users.owner_scope import current_end_user
-from photo_pipeline.api.access.end_users.permissions import writable_part
+from photo_pipeline.api.access.end_users.permissions import EndUser, writable_part
 from photo_pipeline.api.access.rules import EDIT, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, IF_MATCH, JSON, NO_CACHE, PHOTOS, json_body
@@ -28,6 +28,13 @@ from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
+from photo_pipeline.domain.privacy import (
+    privacy_changes,
+    privacy_of,
+    requested_privacy,
+    with_privacy,
+)
+from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.texts.fields import EDITABLE_DETAILS, PLAIN
 from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
 from photo_pipeline.http.validation import BODY_BYTES, read_body
@@ -84,6 +91,12 @@ class Edits(picture_edits.PictureEdits, frozen=True, extra="forbid"):
         "Needs `operate`. If the watermark has placeholders or the owner's logo, this starts "
         "another run, so the photo must be `done` or `failed`. A transfer is also refused while a "
         "replacement is pending.",
+    )
+    private: bool = Field(
+        default=False,
+        description="True hides the photo at once, in any status. False publishes it as far as its "
+        "preset and its verdict allow. A token's false is ignored unless a token has hidden the "
+        "photo.",
     )
 
     def merged_into(self, photo: Photo) -> Self:
@@ -149,12 +162,14 @@ async def edit_photo(request: web.Request) -> web.Response:
     body = await read_body(request, Edits, limit=EDITS_BYTES)
     if "owner" in body.model_fields_set and Scope.OPERATE not in caller_of(request).scopes:
         raise errors.MissingScopeError("changing the owner needs the scope operate")
-    body, _ = writable_part(body, current_end_user())
+    user = current_end_user()
+    private = _wanted_private(body, user)
+    body, _ = writable_part(body, user)
     is_merge_patch = request.content_type == MERGE_PATCH
     # The values of a merge patch depend on the stored photo, so decide() computes them.
     sent_values = {} if is_merge_patch else body.values()
     services = request.app[SERVICES]
-    by = caller_of(request).name
+    actor = caller_of(request).actor
     run_start: Change | None = None  # the change that starts another run, if the edits need one
 
     async def decide(photo: Photo) -> list[Change]:
@@ -162,13 +177,19 @@ async def edit_photo(request: web.Request) -> web.Response:
         nonlocal run_start
         require_match(request, photo.existing())
         new_values = body.merged_into(photo).values() if is_merge_patch else sent_values
+        privacy = privacy_of(photo)
+        if private is not None:
+            privacy = requested_privacy(photo, private=private, by_owner=user is not None)
+        switch = privacy_changes(photo, privacy, at=decision_time(photo))
+        changes = [change.made_by(actor) for change in switch]
+        photo = with_privacy(photo, privacy)
         run_start = await picture_edits.picture_change(body, photo, services)
         if run_start is None and "owner" in new_values:
             run_start = await picture_edits.owner_change(body.owner, photo, services)
         if run_start is None and has_edits(photo, new_values):  # the photo already has these values
-            return []
-        field_change = photo_edited(photo, new_values, by=by, at=utc_now())
-        return [field_change, run_start] if run_start else [field_change]
+            return changes
+        changes.append(photo_edited(photo, new_values, by=actor.name, at=utc_now()))
+        return [*changes, run_start] if run_start else changes
 
     result = await update_within_limits(services, request.match_info["id"], decide)
     photo = result.photo
@@ -185,6 +206,18 @@ async def edit_photo(request: web.Request) -> web.Response:
     return changed_response(request, photo)
 
 
+def _wanted_private(body: Edits, user: EndUser | None) -> bool | None:
+    """Return the value of ``private`` to apply, or None to leave the photo as it is.
+
+    A user may send the value that the token fixes, because older photos may have the other value.
+    """
+    if "private" not in body.model_fields_set:
+        return None
+    if user is not None and user.fixed.get("private", body.private) != body.private:
+        return None
+    return body.private
+
+
 _REPLACING: Final = json_body(
     Edits,
     EDITS_BYTES,
@@ -195,6 +228,7 @@ _REPLACING: Final = json_body(
         "focal_point": [0.5, 0.3],
     },
     restore={"edit": None},
+    hide={"private": True},
     remove_a_text={"caption": None},
 )
 _MERGING: Final = json_body(
@@ -208,6 +242,8 @@ API_DOCS[edit_photo] = EndpointDoc(
     "that contain these texts keep the old ones until the next run.\n\n"
     f"`metadata` replaces the whole stored object. With `Content-Type: {MERGE_PATCH}` it is merged "
     "instead (RFC 7396): other keys stay, and `null` removes a key.\n\n"
+    "`private` needs no worker: the next request for a picture obeys it, and caches are purged. No "
+    "limit refuses a request that only hides the photo.\n\n"
     f"{picture_edits.PICTURE_EDITS_MEAN}\n\n"
     "Status streams send `photo.edited`; without a run, no outcome is published. A request is "
     "applied completely or not at all, and one that changes nothing keeps the revision. With "

@@ -1,4 +1,4 @@
-"""Start another run of a photo that is done or failed."""
+"""Start another run of a photo."""
 
 from typing import Final
 
@@ -21,7 +21,12 @@ from photo_pipeline.api.uploading.fields import MAX_ALT_TEXT_LENGTH, parse_alt_t
 from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.runs.reprocessing import rerun
+from photo_pipeline.domain.runs.reprocessing import (
+    as_finished,
+    must_replace_run,
+    replacing_run,
+    rerun,
+)
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.storage.photos import update_photo
 
@@ -52,8 +57,9 @@ async def reprocess_photo(request: web.Request) -> web.Response:
 
     async def decide(photo: Photo) -> list[Change]:
         preset = services.plans.usable(current_preset(services.plans.presets, photo, body.preset))
+        replaces_run = must_replace_run(photo, preset)
         change = rerun(
-            photo,
+            as_finished(photo) if replaces_run else photo,
             preset=preset,
             pipeline=services.plans.stages_of(preset),
             from_stage=body.from_stage,
@@ -61,7 +67,7 @@ async def reprocess_photo(request: web.Request) -> web.Response:
             blocklist_label=await label_to_hold(photo, services.stores.blocklist),
             at=utc_now(),
         )
-        return [change]
+        return [replacing_run(photo, change) if replaces_run else change]
 
     result = await update_photo(services.stores.photos, request.match_info["id"], decide)
     photo = result.photo
@@ -76,8 +82,12 @@ API_DOCS[reprocess_photo] = EndpointDoc(
     "(default: the first of the pipeline); the stages before it must be done, with the same "
     "parameters. `alt_text` replaces the photo's alt text.\n\n"
     "A stage skips its work if its input, version and parameters have not changed. The renditions "
-    "of the previous run are served until a stage replaces them. The run ends with an outcome "
-    "event, as after an upload.",
+    "of the previous run stay until a stage replaces them, but the new preset decides at once who "
+    "gets them. The run ends with an outcome event, as after an upload.\n\n"
+    "A stricter preset is also accepted while the photo is `queued` or `processing`, unless its "
+    "file is being replaced. The run in progress then ends without an outcome. A preset is "
+    "stricter if it has a stronger gate, needs signed URLs, withholds or reserves a further "
+    "picture, or turns on-demand sizes off.",
     parameters=(ID,),
     body=json_body(
         ReprocessBody,

@@ -72,7 +72,7 @@ def _etag(photo: Photo, signer: Signer) -> str:
     Each such part adds a suffix.
     """
     etag = str(photo.revision)
-    if photo.preset.signs:
+    if photo.has_signed_urls:
         etag += f"-{signer.expiry()}"
     if photo.replacement and photo.replacement.status is ReplacementStatus.REFUSED:
         etag += f"-{photo.replacement.at.timestamp():.3f}"

@@ -83,6 +83,11 @@ _FIELDS: Final[Json] = {
         "`GET /photos?batch=…` finds them, and `GET /batches` shows their progress and uploaders. "
         f"At most {MAX_BATCH_LENGTH} characters."
     ),
+    "private": {
+        "type": "boolean",
+        "description": "Hide the photo: its pictures need a signed URL, a key or a token.",
+        "default": False,
+    },
     "background": {
         "type": "boolean",
         "description": "Low priority: the photo is processed only when no other photo is queued.",

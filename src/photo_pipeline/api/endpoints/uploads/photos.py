@@ -70,6 +70,7 @@ API_DOCS[upload_photo] = EndpointDoc(
         "batch",
         "owner",
         "metadata",
+        "private",
         "background",
     ),
     responses={202: Response("Accepted.", Accepted, {**STATUS_LOCATION, **REPLAYED_HEADER})},

@@ -7,7 +7,7 @@ is the one request that is appending bytes at the moment.
 import asyncio
 import re
 from contextlib import suppress
-from dataclasses import asdict, replace
+from dataclasses import replace
 from email.utils import formatdate
 from typing import Final
 from urllib.parse import quote
@@ -121,8 +121,7 @@ async def _new_upload(request: web.Request, length: int, form: Form) -> Resumabl
         holder=_holder(request),
         owner=form.owner,
         length=length,
-        # Store the values of the form, without the parser's notes on which fields it has seen.
-        form=asdict(form) | {"received": [], "used": [], "ignored": {}},
+        form=form.stored(),
         metadata_header=metadata if can_echo else "",
     )
 

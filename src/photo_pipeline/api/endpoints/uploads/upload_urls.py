@@ -77,6 +77,7 @@ class UploadAddressBody(BaseModel, frozen=True, extra="forbid"):
     credit: fixed_fields.FixedText = None
     copyright: fixed_fields.FixedText = None
     usage_terms: fixed_fields.FixedText = None
+    private: fixed_fields.FixedPrivate = None
     max_bytes: Annotated[Bytes, Field(ge=1)] | None = Field(
         None, description="The maximum file size. Defaults to the service's upload limit."
     )
@@ -137,6 +138,7 @@ async def create_upload_address(request: web.Request) -> web.Response:
         metadata=body.metadata,
         batch=body.batch or None,
         owner=body.owner,
+        private=body.private,
         texts=body.model_dump(include=set(fixed_fields.FIXED_TEXTS), exclude_none=True),
         max_bytes=body.max_bytes or largest,
         expires_at=utc_now() + timedelta(seconds=body.lifetime_s),
@@ -239,7 +241,7 @@ API_DOCS[create_upload_address] = EndpointDoc(
 )
 API_DOCS[upload_to_address] = EndpointDoc(
     "Accept the one photo of an upload URL. The URL determines its preset, metadata, batch and "
-    "owner, and any texts that were set when the URL was created. "
+    "owner, and also `private` and any texts that were set when the URL was created. "
     "A refused or interrupted upload does not use up the URL. The URL accepts one upload at a "
     f"time. To be able to repeat an upload whose response was lost, send an `{KEY}`.",
     parameters=(
@@ -247,7 +249,7 @@ API_DOCS[upload_to_address] = EndpointDoc(
         {**in_query(TOKEN, "The token of the upload URL.", TEXT), "required": True},
         IDEMPOTENCY_KEY,
     ),
-    body=form_body("file", "focal_point", "alt_text", *TEXT_FIELDS, "sidecar", "folder"),
+    body=form_body("file", "focal_point", "alt_text", *TEXT_FIELDS, "sidecar", "folder", "private"),
     responses={
         202: Response(
             "Accepted.",

@@ -38,6 +38,7 @@ class StoredUploadUrl(BaseModel, frozen=True, populate_by_name=True):
     key_id: str | None = None  # None if the sender is no key, and in releases up to 0.4.0
     max_per_day: int | None = None  # the daily limit of the sender's key
     owner: str | None = None
+    private: bool | None = None  # None if the upload decides
     texts: Mapping[str, str] = Field(default_factory=dict)  # the upload cannot change these
 
 
