@@ -11,7 +11,7 @@ import shutil
 import subprocess
 import sys
 from collections import deque
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -31,8 +31,12 @@ from support.waiting import until
 from support.webhook_receiver import Receiver, receiving
 
 SECRET = "whsec_c2VjcmV0IG9mIDI0IHJhbmRvbSBieXRl"  # noqa: S105  # of this machine alone
-LISTS = ("/dead", "/counts", "/days", "/labels?prefix=c", "/batches", "/known", "/jobs", "/owners")
+LISTS = (
+    *("/dead", "/counts", "/days", "/labels?prefix=c", "/batches", "/known", "/jobs", "/owners"),
+    *("/photos?restorable=true", "/review/decisions"),
+)
 PERSON = {"by": "an editor"}
+TRASH = {"PHOTO_TRASH_S": "7d"}
 
 
 async def store(source: Path, folder: Path) -> None:
@@ -76,7 +80,7 @@ async def _use(
         "PHOTO_PRESETS_FILE": str(presets),
     }
     fleet.http.headers["Authorization"] = f"Bearer {key['key']}"
-    cat, person, coffee, broken = _make_files(home)
+    cat, person, *_ = files = _make_files(home)
 
     api = await fleet.start_api("all", source=source, environment=environment)
 
@@ -85,22 +89,7 @@ async def _use(
             assert response.ok, await response.text()
             return await response.json() if response.content_type == "application/json" else None
 
-    about = {"alt_text": "A cat looks up.", "focal_point": "0.4,0.3", "metadata": '{"order": 7}'}
-    about |= {"folder": "pets/2024", "batch": "order-7", "caption": "Tom", "creator": "Ann Lee"}
-    ids = {
-        "done": await fleet.upload(api, cat, preset="small", **about),
-        "failed": await fleet.upload(api, broken, preset="small"),
-        "held": await fleet.upload(api, person, preset="held"),
-        "approved": await fleet.upload(api, person, preset="held"),
-        "signed": await fleet.upload(api, cat, preset="signed"),
-        "for_sale": await fleet.upload(api, person, preset="for-sale"),
-        "deleted": await fleet.upload(api, cat, preset="small"),
-        "reprocessed": await fleet.upload(api, cat, preset="signed"),
-        "rejected": await fleet.upload(api, coffee, preset="small", owner="ada"),
-        "cropped": await fleet.upload(api, cat, preset="small", owner="ada"),
-        "erased": await fleet.upload(api, cat, preset="small", owner="bob", caption="Bob's cat"),
-        "replaced": await fleet.upload(api, cat, preset="small", owner="ada", title="First file"),
-    }
+    ids = await _upload(fleet, api, files)
     headers = {"Idempotency-Key": "of-a-release"}
     again = await call("POST", "/upload/", data=_form(cat, preset="small"), headers=headers)
     ids["repeated"] = again["id"]
@@ -109,6 +98,8 @@ async def _use(
     ids["from_page"] = used["id"]
     await fleet.outcomes(api, list(ids.values()))
     await _change(call, ids)
+    with_trash = await fleet.start_api(source=source, environment=environment | TRASH)
+    await _use_trash(fleet, with_trash, ids)
     await call("PUT", f"/photos/{ids['replaced']}/original", data=_form(person))
     await call("GET", f"/photos/{ids['done']}/w160-1x1")
     token = await call("POST", "/tokens", json={"owner": "ada", "scopes": ["upload", "read"]})
@@ -144,7 +135,7 @@ async def _use(
     waiting = await fleet.upload(api, cat, preset="small")
     documents["waiting"] = await call("GET", f"/photos/{waiting}")
     lists = {path: await call("GET", path) for path in LISTS}
-    assert lists["/counts"]["review"] == 1
+    assert lists["/counts"]["review"] == 3  # held, reported, and the appeal
     await api.terminate()
     return {
         "settings": settings,
@@ -159,8 +150,34 @@ async def _use(
     }
 
 
+async def _upload(fleet: Fleet, api: RoleProcess, files: Sequence[Path]) -> dict[str, str]:
+    """Upload the photos; return their ids by the state that each is to get."""
+    cat, person, coffee, astronaut, broken = files
+    about = {"alt_text": "A cat looks up.", "focal_point": "0.4,0.3", "metadata": '{"order": 7}'}
+    about |= {"folder": "pets/2024", "batch": "order-7", "caption": "Tom", "creator": "Ann Lee"}
+    return {
+        "done": await fleet.upload(api, cat, preset="small", **about),
+        "failed": await fleet.upload(api, broken, preset="small"),
+        "held": await fleet.upload(api, person, preset="held"),
+        "approved": await fleet.upload(api, person, preset="held"),
+        "signed": await fleet.upload(api, cat, preset="signed"),
+        "for_sale": await fleet.upload(api, person, preset="for-sale"),
+        "deleted": await fleet.upload(api, cat, preset="small"),
+        "reprocessed": await fleet.upload(api, cat, preset="signed"),
+        "rejected": await fleet.upload(api, coffee, preset="small", owner="ada"),
+        "cropped": await fleet.upload(api, cat, preset="small", owner="ada"),
+        "erased": await fleet.upload(api, cat, preset="small", owner="bob", caption="Bob's cat"),
+        "replaced": await fleet.upload(api, cat, preset="small", owner="ada", title="First file"),
+        "trashed": await fleet.upload(api, cat, preset="small", folder="pets", caption="Kitty"),
+        "restored": await fleet.upload(api, cat, preset="small"),
+        "reported": await fleet.upload(api, cat, preset="small"),
+        "preserved": await fleet.upload(api, astronaut, preset="small"),
+        "copy": await fleet.upload(api, astronaut, preset="small"),
+    }
+
+
 async def _change(call: Callable[..., Awaitable[Any]], ids: dict[str, str]) -> None:
-    """Judge, edit and delete photos, and fill the blocklist."""
+    """Judge, edit, report and delete photos, and fill the blocklist."""
     blocking = {"verdict": "reject", "known": "takedown", **PERSON}
     await call("POST", f"/review/{ids['rejected']}", json=blocking)
     await call("PATCH", f"/photos/{ids['cropped']}", json={"edit": {"crop": [0, 0, 0.8, 0.8]}})
@@ -171,6 +188,34 @@ async def _change(call: Callable[..., Awaitable[Any]], ids: dict[str, str]) -> N
     await call("DELETE", f"/photos/{ids['deleted']}")
     await call("PATCH", f"/photos/{ids['done']}", json={"headline": "A cat", "keywords": ["pet"]})
     await call("POST", "/known", json={"label": "spam", "pictures": [{"sha256": "0" * 64}]})
+    await _handle_incidents(call, ids)
+
+
+async def _handle_incidents(call: Callable[..., Awaitable[Any]], ids: dict[str, str]) -> None:
+    """Report a photo, appeal a rejection, and preserve, reject and delete a photo with a copy."""
+    report = {"reason": "This is my cat", "reference": "ticket-1", "hold": True}
+    await call("POST", f"/photos/{ids['reported']}/reports", json=report)
+    appeal = {"kind": "appeal", "reason": "I took it myself"}
+    await call("POST", f"/photos/{ids['rejected']}/reports", json=appeal)
+    decision = {"verdict": "reject", "copies": True, "preserve_until": "2099-12-31", **PERSON}
+    await call("POST", f"/review/{ids['preserved']}", json=decision)
+
+    async def copy_is_rejected() -> bool:
+        return bool((await call("GET", f"/photos/{ids['copy']}"))["moderation"])
+
+    await until(copy_is_rejected)
+    await call("DELETE", f"/photos/{ids['preserved']}")
+
+
+async def _use_trash(fleet: Fleet, api: RoleProcess, ids: dict[str, str]) -> None:
+    """Put two photos into the trash, start a job that restores one, and stop *api*."""
+    for name in ("trashed", "restored"):
+        async with fleet.http.delete(f"{api.url}/photos/{ids[name]}") as response:
+            assert (await response.json())["restorable_until"]
+    job = {"action": "restore", "photos": {"ids": [ids["restored"]]}}
+    async with fleet.http.post(f"{api.url}/jobs", json=job) as response:
+        assert response.ok, await response.text()
+    await api.terminate()
 
 
 async def _interrupt_an_upload(fleet: Fleet, api: RoleProcess) -> str:
@@ -187,17 +232,22 @@ async def _interrupt_an_upload(fleet: Fleet, api: RoleProcess) -> str:
         return response.headers["Location"]
 
 
-def _make_files(home: Path) -> tuple[Path, Path, Path, Path]:
-    """Write small photos of a cat, a person and a cup of coffee, and a truncated one."""
-    names = ("cat", "person", "coffee", "broken")
-    cat, person, coffee, broken = (home / f"{name}.jpg" for name in names)
-    samples = {"cat-small.jpg": cat, "photographer-gray.jpg": person, "coffee-gps.jpg": coffee}
+def _make_files(home: Path) -> tuple[Path, Path, Path, Path, Path]:
+    """Write small photos of a cat, a person, a cup of coffee, an astronaut, and a truncated one."""
+    names = ("cat", "person", "coffee", "astronaut", "broken")
+    cat, person, coffee, astronaut, broken = (home / f"{name}.jpg" for name in names)
+    samples = {
+        "cat-small.jpg": cat,
+        "photographer-gray.jpg": person,
+        "coffee-gps.jpg": coffee,
+        "astronaut.jpg": astronaut,
+    }
     for sample, path in samples.items():
         with Image.open(SAMPLES / sample) as image:
             image.thumbnail((320, 320))
             image.save(path, quality=80)
     broken.write_bytes(cat.read_bytes()[:5000])
-    return cat, person, coffee, broken
+    return cat, person, coffee, astronaut, broken
 
 
 def _make_key(source: Path) -> dict[str, str]:

@@ -8,7 +8,7 @@ import json
 import re
 import shutil
 from asyncio import gather
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from hashlib import sha256
 from pathlib import Path
@@ -32,6 +32,7 @@ from support.webhook_receiver import Receiver
 
 SIGNATURE = re.compile(r"[?&]exp=\d+&sig=\w+")
 SHORT_LIVED = ("idempotency_keys", "resumable_uploads", "sessions", "tokens", "upload_addresses")
+TRASH_ENDS = datetime.now(UTC).date() + timedelta(days=7)
 CORRECTED = {(release, "for_sale"): ["for_sale.srcset.jpeg"] for release in ("4a95f8c", "69338d9")}
 """These releases offered the blurred copy of a picture without a watermark to everybody."""
 
@@ -42,7 +43,7 @@ class Stored:
     def __init__(self, folder: Path, receiver: Receiver) -> None:
         self.folder = folder
         self.receiver = receiver
-        self.responses = json.loads((folder / "answers.json").read_text())
+        self.responses = json.loads(self._text("answers"))
         self.photos = self.responses["photos"]
         self.settings = {
             **self.responses["settings"],
@@ -54,11 +55,20 @@ class Stored:
 
     def read(self, name: str) -> Any:
         """Read documents or messages, which name receivers by hashes of their URLs."""
-        text = (self.folder / f"{name}.json").read_text()
+        text = self._text(name)
         for old, new in self._calls.items():
             hashes = [sha256(url.encode()).hexdigest() for url in (old, new)]
             text = text.replace(*hashes).replace(*(each[:16] for each in hashes))
         return json_util.loads(text)
+
+    def _text(self, name: str) -> str:
+        """Return a file of the release, in which the trash still lasts for some days."""
+        text = (self.folder / f"{name}.json").read_text()
+        photos = json.loads((self.folder / "answers.json").read_text())["photos"]
+        if trashed := photos.get("trashed"):
+            last_day = datetime.fromisoformat(trashed["restorable_until"]).date()
+            text = text.replace(f'"{last_day}T', f'"{TRASH_ENDS}T')
+        return text
 
     async def restore(self, space: Space, database: Database) -> None:
         """Put files and documents into *space*, as old as if the release had stopped just now."""
@@ -166,9 +176,10 @@ async def test_everything_is_served_as_before(stored: Stored, fleet: Fleet, spac
     decided = [each for each in stored.photos.values() if _verdict(each) in by_people]
     decided.sort(key=lambda each: each["moderation"]["at"], reverse=True)
     decisions = (await _ask(fleet, api, "GET", "/review/decisions"))["items"]
-    assert [each["photo"]["moderation"] for each in decisions] == [
-        each["moderation"] for each in decided
-    ]
+    # The decision on a deleted, preserved photo is listed too; the pinned lists cover that.
+    moderations = [each["photo"]["moderation"] for each in decisions if each["photo"]["id"] in kept]
+    assert moderations == [each["moderation"] for each in decided]
+    assert len(decisions) == len(decided) + ("preserved" in stored.photos)
     path = f"/photos/{stored.photos['done']['id']}/duplicates"
     alike = await _ask(fleet, api, "GET", path)
     assert stored.photos["repeated"]["id"] in {each["id"] for each in alike["exact"]}
@@ -257,6 +268,29 @@ async def test_tokens_work_and_uploads_resume(stored: Stored, fleet: Fleet) -> N
         response = await uploader.patch(path, offset, CAT[offset:])
     photo = await fleet.outcome(api, response.headers["Photo-Id"])
     assert (photo["status"], photo["sha256"]) == ("done", sha256(CAT).hexdigest())
+
+
+@pytest.mark.parametrize("stored", latest_first(since("a18915e")), indirect=True)
+async def test_trash_reports_and_preservation_continue(stored: Stored, fleet: Fleet) -> None:
+    api = await fleet.start_api("api,reconcile", environment=stored.settings)
+    ids = {name: photo["id"] for name, photo in stored.photos.items()}
+
+    restored = await _ask(fleet, api, "POST", f"/photos/{ids['trashed']}/restore")
+    assert (restored["status"], restored["caption"]) == ("done", "Kitty")
+    rendition = restored["renditions"][0]
+    assert await _hash(fleet, api, rendition["url"]) == rendition["sha256"]
+
+    for cause, name in (("report", "reported"), ("appeal", "rejected")):
+        queue = await _ask(fleet, api, "GET", f"/review?cause={cause}")
+        assert [item["id"] for item in queue["items"]] == [ids[name]]
+    verdict = {"verdict": "approve", "by": "an editor"}
+    await _ask(fleet, api, "POST", f"/review/{ids['reported']}", json=verdict)
+    assert (await fleet.status(api, ids["reported"]))["renditions"]
+    assert (await _ask(fleet, api, "GET", "/review?cause=report"))["items"] == []
+
+    await _ask(fleet, api, "DELETE", f"/photos/{ids['preserved']}?erase=true")
+    evidence = await _hash(fleet, api, f"/review/{ids['preserved']}/original")
+    assert evidence == stored.photos["copy"]["sha256"]
 
 
 @pytest.mark.parametrize("stored", older("4f10142"), indirect=True)
