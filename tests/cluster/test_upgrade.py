@@ -49,7 +49,7 @@ async def test_upgrade_and_removal_lose_nothing(tmp_path: Path) -> None:
             return {each["metadata"]["uid"] for each in cluster.get("pvc,secrets")}
 
         before = data()
-        (protect,) = blocks("sh", section(page("operations/upgrade"), "Kubernetes"))
+        (protect,) = blocks("sh", section(page("operations/upgrade-older"), "Kubernetes"))
         cluster.run(cluster.localize(protect))
         cluster.check_out()
         cluster.run(cluster.commands("Upgrade and rollback").replace("my-photos", TRIAL))

@@ -18,7 +18,8 @@ from support.servers.kubernetes_api import kubernetes_api
 
 VERSION_0_3 = "4f10142"
 VERSION_0_4 = "91d38d4"
-(PROTECT,) = blocks("sh", section(page("operations/upgrade"), "Kubernetes"))
+VERSION_0_5 = "a18915e"
+(PROTECT,) = blocks("sh", section(page("operations/upgrade-older"), "Kubernetes"))
 DATA = {"Namespace", "photos", "archive"}
 COPIES = ("namespace.yaml", "volumes.yaml")
 
@@ -117,6 +118,15 @@ def test_upgrade_with_prune_keeps_the_data(cluster: Installation, release: str) 
     cluster.run(prune)
     cluster.run(cluster.commands("Remove"))
     assert _data(cluster) == before
+
+
+def test_upgrade_from_0_5_needs_no_protection(cluster: Installation) -> None:
+    _install(cluster, VERSION_0_5)
+    before = _data(cluster)
+    assert set(before) == DATA
+    _upgrade(cluster)
+    assert _data(cluster) == before
+    assert _trash_s(cluster) == "604800"
 
 
 def test_prune_by_the_operators_own_label_keeps_the_data(cluster: Installation) -> None:

@@ -104,7 +104,7 @@ async def test_versions_replace_a_photo_together(fleet: Fleet, released: Path) -
         assert await Client(other.url).picture(photo_id, "original") == file.read_bytes()
 
 
-@pytest.mark.parametrize("released", latest_first(since("91d38d4")), indirect=True)
+@pytest.mark.parametrize("released", older("91d38d4"), indirect=True)
 async def test_crops_are_corrected_and_an_older_api_still_gets_its_own(
     fleet: Fleet, released: Path, tmp_path: Path
 ) -> None:

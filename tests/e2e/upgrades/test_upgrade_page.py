@@ -12,7 +12,6 @@ from typing import Any
 
 import aiohttp
 import pytest
-import yaml
 from PIL import Image
 
 from photo_pipeline.client import Client
@@ -20,6 +19,7 @@ from photo_pipeline.storage.mongo.client import Database
 from released.releases import LATEST_FIRST, source_of
 from support import manual
 from support.guides import UNDERSTANDING, Reader
+from support.mongosh import run_mongosh
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, Served, Space
 from support.waiting import until
@@ -29,11 +29,14 @@ pytestmark = [
     pytest.mark.parametrize("release", LATEST_FIRST, indirect=True),
 ]
 
-PAGE = manual.page("operations/upgrade")
 OLDER = manual.page("operations/upgrade-older")
 VERSION_0_1 = ("68c151b", "4a95f8c")
 VERSION_0_2 = "69338d9"
 VERSION_0_3 = "4f10142"
+VERSION_0_4 = "91d38d4"
+BEFORE_0_5 = (*VERSION_0_1, VERSION_0_2, VERSION_0_3, VERSION_0_4)
+JOBS_AFTER_ROLLBACK = {VERSION_0_2: 1, VERSION_0_3: 3, VERSION_0_4: 3}
+"""The steps remove the jobs that a release cannot read; later releases keep all four."""
 WORKERS = "resize,watermark,detect,reconcile,monitor"
 CAT, COFFEE, PERSON = (SAMPLES / f"{name}.jpg" for name in ("cat-small", "coffee-gps", "astronaut"))
 BROWSER = {"Accept": "image/avif,image/webp,*/*"}
@@ -142,9 +145,13 @@ async def test_upgrade_keeps_photos_and_adds_features(
     assert await _found(operator, "/photos?outdated=true") == []
     assert await _found(operator, "/review") == [ids["held"]]
 
+    takedowns = {(ids[kind], kind) for kind in ("rejected", "deleted")}
+    if release not in BEFORE_0_5:  # with each takedown, these record the photo's preset
+        takedowns.add((ids["rejected"], "restricted"))
+
     def are_recorded() -> bool:
         records = {(file.name.split(".")[0], file.name.split(".")[2]) for file in space.takedowns()}
-        return records == {(ids[kind], kind) for kind in ("rejected", "deleted")}
+        return records == takedowns
 
     await until(are_recorded)
 
@@ -184,22 +191,7 @@ async def test_rollback_keeps_photos_that_used_new_features(
         "trashed": await fleet.upload(operator, CAT, caption="quokka"),
     }
     await fleet.outcomes(operator, list(ids.values()))
-    await _call(operator, "PATCH", f"/photos/{ids['edited']}", edit={"crop": [0, 0, 0.8, 0.8]})
-    await Client(operator.url).replace(ids["replaced"], COFFEE)
-    assert (await fleet.outcome(operator, ids["replaced"]))["replacement"]["status"] == "done"
-    assert await _until_made(operator, f"/photos/{ids['owned']}/w160-1x1") == ("JPEG", 160)
-    for verdict in ("reject", "undecided"):
-        await _call(operator, "POST", f"/review/{ids['undecided']}", verdict=verdict, by="ada")
-    for name in ("restored", "trashed"):
-        await _call(operator, "DELETE", f"/photos/{ids[name]}")
-    await _call(operator, "POST", "/jobs", action="restore", photos={"ids": [ids["restored"]]})
-    await _call(operator, "DELETE", "/owners/bob")
-
-    async def jobs_are_done() -> bool:
-        return {job["state"] for job in (await operator.get("/jobs"))["items"]} == {"done"}
-
-    await until(jobs_are_done)
-    await operator.run("photo-pipeline read-metadata")
+    await _use_newer_features(fleet, operator, ids)
 
     presets.write_text(PRESETS)
     await operator.start_api(operator.variables)
@@ -221,8 +213,10 @@ async def test_rollback_keeps_photos_that_used_new_features(
 
     # In the wrong order, today's API gets a size from old workers, or falls back to a rendition.
     await workers.terminate()
-    await _mongosh(database, manual.section(PAGE, "Roll back"))
-    assert "quokka" not in str(await database["photos"].find().to_list(None))
+    to_0_4, _, to_0_2, to_0_1 = manual.section(OLDER, "Roll back").split("\n### To ")[1:]
+    if release in BEFORE_0_5:
+        await run_mongosh(database, to_0_4)
+        assert "quokka" not in str(await database["photos"].find().to_list(None))
     await fleet.start(WORKERS, **old)
     size = f"/photos/{ids['owned']}/w256"
     if release not in VERSION_0_1:
@@ -232,21 +226,43 @@ async def test_rollback_keeps_photos_that_used_new_features(
     await operator.close()
 
     api = await fleet.start_api(**old)
-    commands = manual.section(OLDER, "Roll back")
+    if release in {*VERSION_0_1, VERSION_0_2}:
+        await run_mongosh(database, to_0_2)
     if release in VERSION_0_1:
-        await _mongosh(database, commands)
-    elif release == VERSION_0_2:
-        await _mongosh(database, commands.partition("### To 0.1.0")[0])
+        await run_mongosh(database, to_0_1)
     assert await _pictures(api, paths) == pictures
     assert await _found(api, "/photos") == listed
     assert await _found(api, "/review") == [ids["held"]]
     if release not in VERSION_0_1:
-        assert len(await _found(api, "/jobs")) == (1 if release == VERSION_0_2 else 3)
+        assert len(await _found(api, "/jobs")) == JOBS_AFTER_ROLLBACK.get(release, 4)
         assert await _until_made(api, f"/photos/{ids['newer']}/w160") == ("JPEG", 160)
+    if release not in BEFORE_0_5:
+        assert (await _call(api, "POST", f"/photos/{ids['trashed']}/restore"))[
+            "caption"
+        ] == "quokka"
     await _call(api, "POST", f"/photos/{ids['newer']}/reprocess", preset="web")
     photos = await fleet.outcomes(api, [*listed, await fleet.upload(api, CAT)])
     assert {photo["status"] for photo in photos} == {"done"}
     assert await _found(api, "/dead") == []
+
+
+async def _use_newer_features(fleet: Fleet, operator: Reader, ids: dict[str, str]) -> None:
+    await _call(operator, "PATCH", f"/photos/{ids['edited']}", edit={"crop": [0, 0, 0.8, 0.8]})
+    await Client(operator.url).replace(ids["replaced"], COFFEE)
+    assert (await fleet.outcome(operator, ids["replaced"]))["replacement"]["status"] == "done"
+    assert await _until_made(operator, f"/photos/{ids['owned']}/w160-1x1") == ("JPEG", 160)
+    for verdict in ("reject", "undecided"):
+        await _call(operator, "POST", f"/review/{ids['undecided']}", verdict=verdict, by="ada")
+    for name in ("restored", "trashed"):
+        await _call(operator, "DELETE", f"/photos/{ids[name]}")
+    await _call(operator, "POST", "/jobs", action="restore", photos={"ids": [ids["restored"]]})
+    await _call(operator, "DELETE", "/owners/bob")
+
+    async def jobs_are_done() -> bool:
+        return {job["state"] for job in (await operator.get("/jobs"))["items"]} == {"done"}
+
+    await until(jobs_are_done)
+    await operator.run("photo-pipeline read-metadata")
 
 
 def _animation(folder: Path) -> Path:
@@ -254,20 +270,6 @@ def _animation(folder: Path) -> Path:
     first, second = (Image.new("RGB", (64, 64), colour) for colour in ("navy", "teal"))
     first.save(path := folder / "animation.gif", save_all=True, append_images=[second])
     return path
-
-
-async def _mongosh(database: Database, text: str) -> None:
-    """Run the commands in *text* with the driver; YAML reads their keys without quotes."""
-    for name, method, code in re.findall(r"(?ms)^db\.(\w+)\.(\w+)\((.*?)\);", text):
-        arguments = yaml.safe_load(f"[{code}]")
-        if method == "deleteMany":
-            assert (await database[name].delete_many(*arguments)).deleted_count
-        else:
-            wanted, change, *options = arguments
-            filters = options[0]["arrayFilters"] if options else None
-            result = await database[name].update_many(wanted, change, array_filters=filters)
-            assert method == "updateMany"
-            assert result.modified_count
 
 
 async def _call(api: Served, method: str, path: str, **body: Any) -> Any:

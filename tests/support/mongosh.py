@@ -1,0 +1,21 @@
+"""Run the manual's ``mongosh`` commands, without that program."""
+
+import re
+
+import yaml
+
+from photo_pipeline.storage.mongo.client import Database
+
+
+async def run_mongosh(database: Database, text: str) -> None:
+    """Run the commands in *text* with the driver; YAML reads their keys without quotes."""
+    for name, method, code in re.findall(r"(?ms)^db\.(\w+)\.(\w+)\((.*?)\);", text):
+        arguments = yaml.safe_load(f"[{code}]")
+        if method == "deleteMany":
+            assert (await database[name].delete_many(*arguments)).deleted_count
+        else:
+            wanted, change, *options = arguments
+            filters = options[0]["arrayFilters"] if options else None
+            result = await database[name].update_many(wanted, change, array_filters=filters)
+            assert method == "updateMany"
+            assert result.modified_count
