@@ -23,12 +23,9 @@ def preset_for_owner(own: Preset, current: Preset) -> Preset:
     If each preset is stricter in some way, return *own* with the moderation of *current*, and with
     the stricter value of ``gate``, ``serve`` and ``on_demand``.
     """
-    same_moderation = moderation_parameters(current.stages) == moderation_parameters(own.stages)
-    has_new_moderation = current.gate is not Gate.OFF and not same_moderation
-    current_is_stricter = has_new_moderation or is_stricter_in_some_way(current, own)
-    if not current_is_stricter:
+    if not is_stricter(current, own):
         return own
-    if not is_stricter_in_some_way(own, current):
+    if not _is_stricter_in_some_way(own, current):
         return current
     fields = own.model_dump() | {
         "gate": max(own.gate, current.gate, key=_GATES.index),
@@ -41,7 +38,14 @@ def preset_for_owner(own: Preset, current: Preset) -> Preset:
     return Preset.model_validate(fields)
 
 
-def is_stricter_in_some_way(first: Preset, second: Preset) -> bool:
+def is_stricter(new: Preset, old: Preset) -> bool:
+    """Return whether the *new* preset has a further restriction, or a gate with other rules."""
+    same_moderation = moderation_parameters(new.stages) == moderation_parameters(old.stages)
+    has_new_moderation = new.gate is not Gate.OFF and not same_moderation
+    return has_new_moderation or _is_stricter_in_some_way(new, old)
+
+
+def _is_stricter_in_some_way(first: Preset, second: Preset) -> bool:
     """Return whether *first* has at least one restriction that goes beyond *second*."""
     if _GATES.index(first.gate) > _GATES.index(second.gate):
         return True

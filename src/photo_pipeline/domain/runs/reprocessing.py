@@ -9,7 +9,7 @@ from pydantic import BaseModel
 from photo_pipeline.domain.changes import Change, photo_requeued
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.domain.presets.owner_edits import is_stricter_in_some_way
+from photo_pipeline.domain.presets.owner_edits import is_stricter
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.stored import LEGACY_WATERMARK_TEXT, WATERMARK_TEXT
 from photo_pipeline.domain.status import TERMINAL, UNFINISHED, PhotoStatus, StageStatus
@@ -99,7 +99,7 @@ def must_replace_run(photo: Photo, preset: Preset) -> bool:
     replacement can finish that replacement.
     """
     is_running = photo.status in UNFINISHED and photo.pending_candidate is None
-    return is_running and is_stricter_in_some_way(preset, photo.preset)
+    return is_running and is_stricter(preset, photo.preset)
 
 
 def as_finished(photo: Photo) -> Photo:

@@ -86,8 +86,8 @@ API_DOCS[reprocess_photo] = EndpointDoc(
     "gets them. The run ends with an outcome event, as after an upload.\n\n"
     "A stricter preset is also accepted while the photo is `queued` or `processing`, unless its "
     "file is being replaced. The run in progress then ends without an outcome. A preset is "
-    "stricter if it has a stronger gate, needs signed URLs, withholds or reserves a further "
-    "picture, or turns on-demand sizes off.",
+    "stricter if its gate is stronger or has other rules, or if it needs signed URLs, restricts a "
+    "further picture, or turns on-demand sizes off.",
     parameters=(ID,),
     body=json_body(
         ReprocessBody,
