@@ -14,6 +14,7 @@ from typing import Final
 
 import structlog
 
+from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.owners import owner_hash
 from photo_pipeline.domain.photo import Erasure, ErasureScope, Photo
 from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind, removal_of
@@ -45,10 +46,14 @@ class Erase:
 
     stores: Stores
     blobs: Blobs
-    outbox: Outbox
+    publisher: Publisher
     remove_dead_messages: RemoveDeadMessages
     had_archive: Callable[[], Awaitable[bool]]  # whether an archive was ever used
     has_archive: Callable[[], Awaitable[bool]]  # whether the role ``archive`` is running
+
+    @property
+    def _outbox(self) -> Outbox:
+        return Outbox(self.stores.photos, self.blobs, self.publisher, self.stores.dead_letters)
 
     async def __call__(self, job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult | None:
         """Erase the photo, or return the result once the archive has erased it too."""
@@ -99,7 +104,7 @@ class Erase:
         photo = await stores.photos.get(tombstone.id)
         await record_takedowns([removal_of(photo)], self.blobs)
         if photo.owed_since:
-            await self.outbox.publish(photo)
+            await self._outbox.publish(photo)
         log.info("erasure.deferred", photo_id=photo.id, job=job.id)
         return True
 
@@ -113,7 +118,7 @@ class Erase:
         if photo.owed_since:
             # The deletion is unfinished. Finishing it also publishes ``photo.deleted``, which must
             # happen before the erasure removes the photo's owner.
-            why_kept = await self.outbox.publish(photo)
+            why_kept = await self._outbox.publish(photo)
         else:
             why_kept = await remove_deleted(photo, stores.photos, self.blobs)
         erasure = Erasure(

@@ -130,7 +130,7 @@ def _job_runner(
     erase = Erase(
         stores=stores,
         blobs=blobs,
-        outbox=job_outbox,
+        publisher=resources.publisher,
         remove_dead_messages=dead_queues.remove_dead_messages,
         had_archive=had_archive,
         has_archive=partial(subscriber_uses.is_running, "archive"),

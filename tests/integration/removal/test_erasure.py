@@ -16,7 +16,6 @@ from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.runs.job import FAILED_IN_A_ROW, JobAction, JobState, StoredJob
 from photo_pipeline.jobs.erasure import NO_ARCHIVE_ROLE, Erase, erase_from_archive
 from photo_pipeline.jobs.runner import JobRunner
-from photo_pipeline.outbox import Outbox
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.events.purges import MongoPurges
@@ -47,7 +46,7 @@ def erase(database: Database) -> Erase:
     return Erase(
         stores=cast("Stores", stores),
         blobs=world.blobs,
-        outbox=Outbox(stores.photos, world.blobs, world.publisher, stores.dead_letters),
+        publisher=world.publisher,
         remove_dead_messages=AsyncMock(),
         had_archive=AsyncMock(return_value=False),
         has_archive=AsyncMock(return_value=False),

@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from datetime import timedelta
+from functools import partial
 from random import Random
 from unittest.mock import AsyncMock
 
@@ -24,7 +25,6 @@ from photo_pipeline.domain.runs.editing import run_edited, with_edit
 from photo_pipeline.domain.runs.job import ActivePhoto, StoredJob
 from photo_pipeline.domain.status import EventType, PhotoStatus
 from photo_pipeline.jobs.erasure import Erase
-from photo_pipeline.outbox import Outbox
 from photo_pipeline.reconcile import takedowns
 from photo_pipeline.roles.resources import mongo_stores
 from photo_pipeline.roles.storages import storage_identity
@@ -38,13 +38,14 @@ from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.photos import mark_deleted
 from photo_pipeline.storage.stores import Stores
-from photo_pipeline.takedowns import record_takedowns
+from photo_pipeline.takedowns import record_takedowns, record_takedowns_of
 from photo_pipeline.tools.recovery.run import recover
 from photo_pipeline.tools.verify.run import verify
 from photo_pipeline.urls.public_url import UNKNOWN
 from photo_pipeline.worker.events.erasure import WithoutErasedData
+from support.api import PHOTO
 from support.copies import hashed, sample
-from support.pipeline import World
+from support.pipeline import World, make_photo
 from support.stored_photos import finished_photo, small_photo
 
 pytestmark = pytest.mark.usefixtures("no_detectors")
@@ -98,16 +99,12 @@ class Library:
         at = decision_time(photo)
         await self.stores.blocklist.put([blocklist_entry(photo, label="spam", by=None, at=at)])
 
-    @property
-    def outbox(self) -> Outbox:
-        return Outbox(self.stores.photos, self.blobs, World().publisher, self.stores.dead_letters)
-
     async def erase(self, job: StoredJob, photo_id: str) -> None:
         """Do the work of *job* for one photo."""
         erase = Erase(
             stores=self.stores,
             blobs=self.blobs,
-            outbox=self.outbox,
+            publisher=World().publisher,
             remove_dead_messages=AsyncMock(),
             had_archive=AsyncMock(return_value=True),
             has_archive=AsyncMock(return_value=False),
@@ -276,9 +273,14 @@ async def test_privacy_is_repeated_without_a_run(
 
 
 async def test_a_recreated_photo_is_private_again(library: Library) -> None:
-    async with library.lost_changes():
-        photo_id = await library.add(private=True, taken_down_at=utc_now())
-    assert (await library.get(photo_id)).private
+    backup = await library.snapshot()
+    photo = make_photo(private=True, taken_down_at=utc_now())
+    library.stores.photos.on_takedown(partial(record_takedowns_of, blobs=library.blobs))
+    await library.blobs.write(photo.original, PHOTO)
+    await library.stores.photos.insert(photo)
+    await library.restore(backup)
+    await recover(library.settings, preset="default")
+    assert (await library.get(photo.id)).private
 
 
 async def test_a_later_record_of_release_0_5_does_not_publish(library: Library) -> None:
@@ -344,7 +346,7 @@ async def test_an_erasure_that_had_only_begun_is_finished(library: Library) -> N
         erase = Erase(
             stores=stores,
             blobs=library.blobs,
-            outbox=library.outbox,
+            publisher=World().publisher,
             **dict.fromkeys(("remove_dead_messages", "had_archive", "has_archive"), AsyncMock()),
         )
         await erase(job, ActivePhoto(id=spared, run=1), None)
