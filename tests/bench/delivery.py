@@ -43,8 +43,8 @@ from photo_pipeline.tools.embedded.servers import embedded_servers
 
 CASES: Final = ("rendition", "304", "size", "signed", "gated", "list", "pages", "library")
 """``list`` repeats one page, and ``pages`` lists more photos than the API keeps summaries of.
-``pages`` also measures a second API, which gets an owner's token. The last two cases add photos to
-the database."""
+``pages`` also measures a second API, which gets an owner's token. Both cases also measure an API
+that is asked for ``public=true``. The last two cases add photos to the database."""
 
 PHOTOS: Final = 24
 LISTED: Final = 50
@@ -84,12 +84,12 @@ class Library:
             return [View(v.url, b"", {"If-None-Match": f'"{_sha256(v.body)}"'}, 304) for v in views]
         return views
 
-    async def pages(self, api: Role, count: int, token: str = "") -> list[View]:
+    async def pages(self, api: Role, count: int, token: str = "", terms: str = "") -> list[View]:
         """Return the first *count* pages of the list of photos, or of those of a *token*."""
         headers = {"Authorization": f"Bearer {token}"} if token else {}
         views, cursor = [], ""
         for _ in range(count):
-            url = f"{api.url}/photos?limit={LISTED}{cursor}"
+            url = f"{api.url}/photos?limit={LISTED}{terms}{cursor}"
             async with self.http.get(url, headers=headers, raise_for_status=True) as response:
                 views.append(View(url, await response.read(), headers))
             page = json.loads(views[-1].body)
@@ -177,11 +177,11 @@ async def compare(case: str, loads: Mapping[str, Load], requests: int, rounds: i
             f"{each['times_bare']:8.2f} x bare ({min(ratios):.2f} to {max(ratios):.2f})",
             flush=True,
         )
-    if "before" in costs:  # neighbouring turns suffer alike from other load on the machine
-        for name in sorted(costs.keys() & {"ours", "token"}):
-            pairs = zip(costs[name][1:], costs["before"][1:], strict=True)
-            ratio = statistics.median(ours.cpu_ms / before.cpu_ms for ours, before in pairs)
-            print(f"{case:10}{name} / before {ratio:7.3f}", flush=True)
+    for name, base in (("ours", "before"), ("token", "before"), ("public", "ours")):
+        if name in costs and base in costs:  # neighbouring turns suffer alike from other load
+            pairs = zip(costs[name][1:], costs[base][1:], strict=True)
+            ratio = statistics.median(turn.cpu_ms / other.cpu_ms for turn, other in pairs)
+            print(f"{case:10}{name} / {base} {ratio:7.3f}", flush=True)
     return found
 
 
@@ -237,6 +237,10 @@ async def measure(arguments: argparse.Namespace, folder: Path) -> Document:
                 name: Load([api.process.pid], views[case, name], [servers.mongod.pid])
                 for name, api in apis.items()
             }
+            if case in ("list", "pages"):  # another process, as for the token below
+                other = await enter(running("api", space, http))
+                pages = await library.pages(other, len(views[case, "ours"]), terms="&public=true")
+                loads["public"] = Load([other.process.pid], pages, [servers.mongod.pid])
             if case == "pages":  # another process, so that it reuses no summaries of "ours"
                 other = await enter(running("api", space, http))
                 pages = await library.pages(other, PAGED // LISTED, token)

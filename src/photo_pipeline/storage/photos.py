@@ -49,6 +49,7 @@ class Selection:
     colour: str | tuple[str, ...] | None = None
     ai: bool = False  # only photos that are labelled as made with AI
     without_alt_text: bool = False
+    public: bool | None = None  # the value of `Photo.public`
     sha256: tuple[str, ...] | None = None  # of the original
     ids: tuple[str, ...] | None = None
     owners: tuple[str, ...] | None = None

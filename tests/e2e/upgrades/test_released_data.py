@@ -191,6 +191,37 @@ async def test_everything_is_served_as_before(stored: Stored, fleet: Fleet, spac
     assert verified.status == 0, verified
 
 
+async def _served_to(visitor: Caller, document: dict[str, Any]) -> set[str]:
+    """Return the names of the stored renditions that *visitor* gets."""
+    served = set()
+    for slot in document["stages"].values():
+        for rendition in slot["renditions"]:
+            path = f"/photos/{document['_id']}/{rendition['name']}"
+            async with visitor.request("GET", path) as response:
+                if response.status == 200:
+                    served.add(rendition["name"])
+    return served
+
+
+async def test_public_lists_exactly_what_a_visitor_gets(stored: Stored, fleet: Fleet) -> None:
+    api = await fleet.start_api("api", environment=stored.settings)
+    documents = stored.read("documents")["photos"]
+    async with http_session() as http:
+        visitor = Caller(http, api.url)
+        served = {each["_id"]: await _served_to(visitor, each) for each in documents}
+    public = {photo_id: names for photo_id, names in served.items() if names}
+    others = served.keys() - public.keys()
+    assert public
+    assert others
+    path = "/photos?status=queued,processing,done,failed,deleted&count=true&limit=200"
+    page = await _ask(fleet, api, "GET", f"{path}&public=true")
+    listed = {item["id"]: {each["name"] for each in item["renditions"]} for item in page["items"]}
+    assert (listed, page["total"]) == (public, len(public))
+    assert not SIGNATURE.search(json.dumps(page))
+    page = await _ask(fleet, api, "GET", f"{path}&public=false")
+    assert ({item["id"] for item in page["items"]}, page["total"]) == (others, len(others))
+
+
 @pytest.mark.parametrize("stored", LATEST_FIRST, indirect=True)
 async def test_photos_and_messages_resume(stored: Stored, fleet: Fleet, space: Space) -> None:
     api = await fleet.start_api("all", environment=stored.settings)

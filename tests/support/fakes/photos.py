@@ -185,6 +185,7 @@ class FakePhotos:
             and (selection.begin is None or photo.sort_key >= selection.begin)
             and (selection.end is None or photo.sort_key < selection.end)
             and not (selection.without_alt_text and photo.alt_text is not None)
+            and (selection.public is None or photo.public == selection.public)
             and matches(selection.sha256, [photo.sha256])
             and matches(selection.ids, [photo.id])
             and matches(selection.owners, [photo.owner])

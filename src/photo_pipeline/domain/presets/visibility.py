@@ -44,7 +44,9 @@ class Restriction(IntEnum):
     WITHHELD = 2  #: nobody
 
 
-_UNWATERMARKED: Final = {"signed": Restriction.RESERVED, "withheld": Restriction.WITHHELD}
+UNWATERMARKED: Final = {"signed": Restriction.RESERVED, "withheld": Restriction.WITHHELD}
+"""The restriction of pictures without a watermark, by the parameter `unmarked`."""
+WATERMARKED_AND_BLURRED: Final = "-watermarked-blurred"  # the end of such a copy's name
 
 
 @dataclass(slots=True)
@@ -121,6 +123,6 @@ def inherited_by_name(picture: str, stage: str | None, parameters: StoredStages)
     A preset does not list copies that an earlier run made with another preset, and presets stored
     by release 0.2.0 list no copies at all. So the source is inferred from the name of the copy.
     """
-    if stage != "detect" or picture.endswith("-watermarked-blurred"):
+    if stage != "detect" or picture.endswith(WATERMARKED_AND_BLURRED):
         return Restriction.NONE
-    return _UNWATERMARKED.get(unmarked_access(parameters), Restriction.NONE)
+    return UNWATERMARKED.get(unmarked_access(parameters), Restriction.NONE)

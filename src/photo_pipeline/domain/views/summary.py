@@ -89,6 +89,14 @@ class Listed(NamedTuple):
     item: PhotoSummary
 
 
+def without_reserved(item: PhotoSummary) -> PhotoSummary:
+    """Return *item* without its reserved renditions: a public photo has no other signed URLs."""
+    renditions = [rendition for rendition in item.renditions if not rendition.reserved]
+    if len(renditions) == len(item.renditions):
+        return item
+    return item.model_copy(update={"renditions": renditions})
+
+
 def summary(photo: Photo, public_url: PublicUrl = UNKNOWN) -> PhotoSummary:
     renditions = document.rendition_documents(photo, public_url)
     facts = shown_facts(photo.facts(DETECT))

@@ -27,6 +27,7 @@ from photo_pipeline.settings.sections import SearchSettings
 from support.api import Client, api_over
 from support.owners import Caller
 from support.pipeline import World, make_photo
+from support.renditions import slot_with
 from support.vectors import detection, vector
 
 HIDDEN: dict[str, dict[str, Any]] = {
@@ -134,6 +135,40 @@ async def test_tagged_photos_must_be_visible_and_match_the_other_terms(library: 
     assert await library.ids("/photos?about=dogs&owner=ada") == [own]
     for match in ("any", "all"):
         assert await library.ids(f"/photos?about=dogs&label=cat&match={match}") == [with_cat]
+
+
+def _with_renditions(**changes: Any) -> dict[str, Any]:
+    """Return the fields of a photo that has a public and a reserved rendition."""
+    stages = {"detect": slot_with("detect", ["shown", "clean"], **detection())}
+    preset = Preset(name="p", stages={"detect": {}}, withheld=("clean",), reserved=("clean",))
+    return {"stages": stages, "preset": preset, **changes}
+
+
+async def test_public_matches_have_only_public_renditions(library: Library) -> None:
+    private = await library.add(0.4, **_with_renditions(private=True))
+    public = await library.add(0.3, **_with_renditions())
+    without_picture = await library.add(0.2)
+    for path in ("/photos?about=a+dog&", f"/photos/{without_picture}/similar?"):
+        (item,) = (await library.get(f"{path}public=true"))["items"]
+        assert (item["id"], [each["name"] for each in item["renditions"]]) == (public, ["shown"])
+    assert (await library.get("/photos?about=a+dog&public=true&count=true"))["total"] == 1
+    assert await library.ids("/photos?about=a+dog&public=false") == [private, without_picture]
+
+
+async def test_photo_that_is_hidden_during_a_public_search_is_left_out(
+    library: Library, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    photos = library.world.photos
+    photo = await photos.get(await library.add(0.3, **_with_renditions()))
+    get_all = photos.get_all
+
+    async def hide_first(ids: list[str]) -> Any:
+        await photos.become(photo.model_copy(update={"private": True}))
+        return await get_all(ids)
+
+    assert await library.ids("/photos?about=a+dog&public=true") == [photo.id]
+    monkeypatch.setattr(photos, "get_all", hide_first)
+    assert await library.ids("/photos?about=a+dog&public=true") == []
 
 
 async def test_demeaning_name_of_a_tag_finds_no_people(library: Library) -> None:

@@ -110,7 +110,9 @@ async def list_days(request: web.Request) -> web.Response:
     _check_cursor(query)
     step = _choose_step(query, services)
     cache_key = ("days", request.query_string)
-    page = await services.recent.get(cache_key, lambda: _fill_page(query, step))
+    # A photo that was just hidden must not count as public, so that search is never cached.
+    read = services.recent.get if query.public is None else services.recent.share
+    page = await read(cache_key, lambda: _fill_page(query, step))
     return page_response(request, "/days", page, page.next_cursor)
 
 

@@ -75,7 +75,9 @@ async def list_labels(request: web.Request) -> web.Response:
     selection = selection_of(query, services) if query.has_terms else None
     language_tag = query.language.lower().replace("_", "-")
     language, _, _ = language_tag.partition("-")  # es_MX becomes es
-    photo_counts = await services.recent.get(
+    # A photo that was just hidden must not count as public, so that search is never cached.
+    read = services.recent.get if query.public is None else services.recent.share
+    photo_counts = await read(
         ("labels", request.query_string),
         lambda: _count_by_label(services, query.prefix, language, selection),
     )

@@ -21,7 +21,7 @@ from photo_pipeline.api.services.search.ordered_pages import INCOMPLETE, TAKEN, 
 from photo_pipeline.api.services.search.photo_query import PhotoTerms, selection_of
 from photo_pipeline.domain.search.messages import SearchRequest
 from photo_pipeline.domain.search.taken_order import TakenKey
-from photo_pipeline.domain.views.summary import Listed, PhotoSummary
+from photo_pipeline.domain.views.summary import Listed, PhotoSummary, without_reserved
 from photo_pipeline.errors import InvalidQueryError, SearchUnavailableError
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.validation import OneOf, read_query
@@ -103,6 +103,8 @@ async def list_photos(request: web.Request) -> web.Response:
         after_taken=after_taken,
     )
     page = await _search(photos, selection, query, request.app[PUBLIC_URL])
+    if query.public:
+        page.items = [without_reserved(item) for item in page.items]
     page.withheld_labels = query.withheld()
     if query.count:
         page.total = await photos.counts.selected(selection)

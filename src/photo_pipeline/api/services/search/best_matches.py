@@ -38,7 +38,7 @@ from photo_pipeline.domain.search.messages import (
 )
 from photo_pipeline.domain.search.vectors import is_searchable
 from photo_pipeline.domain.status import NOT_DELETED
-from photo_pipeline.domain.views.summary import PhotoSummary, summary
+from photo_pipeline.domain.views.summary import PhotoSummary, summary, without_reserved
 from photo_pipeline.errors import InvalidQueryError, SearchUnavailableError
 from photo_pipeline.storage.photos import Selection
 from photo_pipeline.text.user_input import clean
@@ -125,6 +125,8 @@ class BestMatches:
         for match in found.matches[:limit]:
             score = max(match.score, 0.0)  # a photo that only its tag has found may be below 0
             items.append(summary(match.photo, public_url).model_copy(update={"score": score}))
+        if self.selection.public:
+            items = [without_reserved(item) for item in items]
         if len(found.matches) > limit:
             next_page_after: Hit | None = found.matches[limit - 1].hit
         else:
@@ -290,6 +292,9 @@ class BestMatches:
 
     def _may_show(self, photo: Photo, *, demeaning: bool) -> bool:
         """Return whether *photo* may be listed; *demeaning* says that the search text insults."""
+        # The photo may have been hidden since the terms selected its id. Its URLs are then signed.
+        if self.selection.public is not None and photo.public != self.selection.public:
+            return False
         facts = photo.facts(DETECT)
         if demeaning and shows_person(facts):
             return False

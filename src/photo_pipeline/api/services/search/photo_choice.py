@@ -130,6 +130,11 @@ def _refuse_risky_terms(query: PhotoTerms, *, deleting: bool) -> None:
         raise _invalid("outdated: must be true or left out")
     if "restorable" in query.model_fields_set and not query.restorable:
         raise _invalid("restorable: must be true or left out")
+    if deleting and query.public is False:
+        raise _invalid(
+            "public: must be true or left out in a deletion, because false also selects uploads "
+            f"that have no rendition yet; list the photos, and send their {_IDS}"
+        )
     if query.model_fields_set == {"match"}:
         raise _invalid("match: needs a label or a color")
     words, excluded = query.words()

@@ -210,6 +210,12 @@ class PhotoTerms(BaseModel, extra="forbid"):
     status: validation.Several[Annotated[str, validation.OneOf(PhotoStatus)]] = Field(
         (), description="Only photos with this status."
     )
+    public: bool | None = Field(
+        None,
+        description="`true`: only photos of which a visitor gets at least one rendition, without a "
+        "key or a signed URL. Items then omit reserved renditions, so the response has no signed "
+        "URL. `false`: all other photos, including uploads that have no rendition yet.",
+    )
     stage: validation.Several[str] = Field(
         (),
         description="Only photos that wait for this stage, are in it, or failed in it.",
@@ -316,6 +322,7 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
         colours=all_colours,
         ai=bool(query.source),
         without_alt_text=bool(query.alt_text),
+        public=query.public,
         sha256=tuple(map(str.lower, query.sha256)) or None,
         ids=tuple(map(str.lower, query.id)) or None,
         error=tuple(clean(code).lower().replace("-", "_") for code in query.error) or None,

@@ -18,6 +18,7 @@ from photo_pipeline.domain.texts.fields import TAKEN_AT
 from photo_pipeline.storage.mongo.client import Collection, Document, one_or_any
 from photo_pipeline.storage.mongo.queries.distinct_keys import distinct_keys
 from photo_pipeline.storage.mongo.queries.photo_indexes import KEYS, MADE_WITH_AI, WITHOUT_ALT_TEXT
+from photo_pipeline.storage.mongo.queries.public_photos import public_condition
 from photo_pipeline.storage.photos import Selection
 
 MAX_COMPLETIONS: Final = 20
@@ -62,6 +63,8 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
         conditions.append({KEYS: await _outdated(selection.outdated, photos)})
     if selection.ids is not None:  # in $and, because paging also filters by _id
         conditions.append({"_id": one_or_any(selection.ids)})
+    if selection.public is not None:
+        conditions.append(public_condition(public=selection.public))
     if conditions:
         matching["$and"] = conditions
     if selection.excluded:

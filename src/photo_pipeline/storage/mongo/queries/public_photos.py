@@ -1,0 +1,74 @@
+"""The condition for photos of which a visitor gets at least one rendition.
+
+This is ``Photo.public`` as a query; ``tests/integration/queries/test_public.py`` compares the two.
+The result is not stored in the status document, because processes of earlier releases would not
+update it. No index serves the condition, so MongoDB checks each photo that the other terms select.
+"""
+
+from typing import Final
+
+from photo_pipeline.domain.moderation import RELEASED
+from photo_pipeline.domain.photo import DETECT, RESIZE
+from photo_pipeline.domain.presets.preset import Serve
+from photo_pipeline.domain.presets.visibility import UNWATERMARKED, WATERMARKED_AND_BLURRED
+from photo_pipeline.domain.stage import EDITED
+from photo_pipeline.storage.mongo.client import Document
+
+
+def _list(path: str) -> Document:
+    """Return the expression for a list that may be missing. A null would fail the whole query."""
+    return {"$ifNull": [path, []]}
+
+
+# A preset lists its reserved pictures and stages among the withheld ones too.
+_UNRESTRICTED_STAGES: Final[Document] = {
+    "$setDifference": [_list("$pipeline"), _list("$preset.withheld_stages")]
+}
+_UNRESTRICTED_NAMES: Final[Document] = {
+    "$setDifference": [_list("$$stage.v.renditions.name"), _list("$preset.withheld")]
+}
+
+# The next two expressions are the rule of ``inherited_by_name``.
+_NEEDS_WATERMARK: Final[Document] = {
+    "$and": [
+        {"$eq": ["$$stage.k", DETECT]},
+        {"$in": ["$preset.stages.watermark.unmarked", list(UNWATERMARKED)]},
+    ]
+}
+_HAS_WATERMARK: Final[Document] = {
+    "$regexMatch": {"input": "$$this", "regex": f"{WATERMARKED_AND_BLURRED}$"}
+}
+
+_IS_PUBLIC_NAME: Final[Document] = {"$cond": [_NEEDS_WATERMARK, _HAS_WATERMARK, True]}
+_IS_PUBLIC_STAGE: Final[Document] = {
+    "$and": [
+        {"$in": ["$$stage.k", _UNRESTRICTED_STAGES]},
+        {"$anyElementTrue": [{"$map": {"input": _UNRESTRICTED_NAMES, "in": _IS_PUBLIC_NAME}}]},
+    ]
+}
+_STAGES: Final[Document] = {"$objectToArray": "$stages"}  # `k` is the name, and `v` the results
+_HAS_PUBLIC_STAGE: Final[Document] = {
+    "$anyElementTrue": [{"$map": {"input": _STAGES, "as": "stage", "in": _IS_PUBLIC_STAGE}}]
+}
+
+# The preset of a private photo is stored as signed, with its true value in `own_serve`.
+_IS_SIGNED: Final[Document] = {
+    "preset.serve": Serve.SIGNED,
+    "preset.own_serve": {"$ne": Serve.PUBLIC},
+}
+_IGNORES_EDIT: Final[Document] = {
+    "edit": {"$ne": None},
+    f"stages.{RESIZE}.facts.width": {"$exists": True},
+    f"stages.{RESIZE}.facts.{EDITED}": {"$exists": False},
+}
+
+_IS_PUBLIC: Final[Document] = {
+    "moderation.verdict": {"$in": [None, *sorted(RELEASED)]},
+    "$nor": [{"private": True}, _IS_SIGNED, _IGNORES_EDIT],
+    "$expr": _HAS_PUBLIC_STAGE,
+}
+
+
+def public_condition(*, public: bool) -> Document:
+    """Return the condition for the photos that are public, or for all others."""
+    return _IS_PUBLIC if public else {"$nor": [_IS_PUBLIC]}
