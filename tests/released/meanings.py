@@ -1,4 +1,4 @@
-"""Observe which photos requests select, and what receivers of webhooks and purges get.
+"""Observe which photos requests select, which texts a replacement keeps, and what receivers get.
 
 ``pin.py`` calls ``meanings.py SOURCE FILE``. The package of the release is in SOURCE.
 ``e2e/upgrades/test_released_meanings.py`` compares today's processes with these files. After adding
@@ -6,6 +6,7 @@ a case, pin every release again.
 """
 
 import asyncio
+import io
 import json
 import sys
 from collections.abc import Iterator, Mapping, Sequence
@@ -15,6 +16,7 @@ from typing import Any
 from urllib.parse import parse_qsl
 
 from aiohttp import ClientSession, FormData
+from PIL import Image
 
 from photo_pipeline.tools.embedded.servers import embedded_servers
 from support.owners import Caller
@@ -33,12 +35,16 @@ PHOTOS = {
     "IMG-2041.jpg": {"caption": "Regatta, red boat", "keywords": "Favourites"},
     "IMG-2042.jpg": {"caption": "Regatta, red sails", "creator": "Ann Lee"},
     "IMG-2043.jpg": {"caption": "Regatta", "batch": "70"},
+    "harbour 4k.jpg": {"caption": "Harbour in 3D, 2019-07"},
+    "harbour.jpg": {"caption": "Harbour on 35mm film, 1970s"},
 }
 SEARCHES = (
     *("q=regatta", "q=REGAT red", "q=IMG-2041", "q=041", "q=ete", "q=regatta - red"),
     *("q=Party -1.jpg", 'q="Party -1.jpg"', "q=Lake at -20 degrees", "q=pond -5°C"),
     *('q="Party -final.jpg"', "q=regatta -favourite", 'q=regatta -"red boat"'),
     *('q=regatta -"2041"', 'q=regatta "-favourite"', "q=regatta -2041"),
+    *("q=harbour -4k", "q=harbour -35mm", "q=harbour -3d", "q=harbour -1970s"),
+    *("q=harbour -2019-07", 'q=harbour -"4k"'),
     *("folder=2019", "folder=2019/Été", "batch=7", "metadata.order=7", "creator=ann lee"),
     *("owner=ada&status=done", "owner=Ada", "preset=default&q=pond", "preset=defualt"),
 )
@@ -46,6 +52,20 @@ REFUSED = "refused"
 CONSTANT_FIELDS = ("type", "owner", "status", "preset", "filename", "caption", "folder")
 """These fields of an event are compared by value, and all others by their type."""
 PURGE_PATH = "/slow-purge"  # the receiver responds only after all photos are deleted
+XMP = b"""<x:xmpmeta xmlns:x="adobe:ns:meta/">
+<rdf:RDF xmlns:rdf="http://www.w3.org/1999/02/22-rdf-syntax-ns#">
+<rdf:Description xmlns:dc="http://purl.org/dc/elements/1.1/"
+ xmlns:Iptc4xmpExt="http://iptc.org/std/Iptc4xmpExt/2008-02-29/"
+ xmlns:photoshop="http://ns.adobe.com/photoshop/1.0/" photoshop:DateCreated="2019-07-14T10:30:00">
+<dc:description><rdf:Alt><rdf:li xml:lang="x-default">At the lake</rdf:li></rdf:Alt>
+</dc:description>
+<dc:creator><rdf:Seq><rdf:li>Ann Lee</rdf:li></rdf:Seq></dc:creator>
+<dc:rights><rdf:Alt><rdf:li xml:lang="x-default">(c) Ann Lee</rdf:li></rdf:Alt></dc:rights>
+<Iptc4xmpExt:PersonInImage><rdf:Bag><rdf:li>Bo Example</rdf:li></rdf:Bag>
+</Iptc4xmpExt:PersonInImage>
+</rdf:Description></rdf:RDF></x:xmpmeta>"""
+TEXTS = ("title", "caption", "creator", "copyright", "taken_at", "details")
+"""The title comes from the upload's form, and all others from the file that is replaced."""
 
 
 async def observe(fleet: Fleet, source: Path, folder: Path) -> dict[str, Any]:
@@ -71,7 +91,8 @@ async def observe(fleet: Fleet, source: Path, folder: Path) -> dict[str, Any]:
             terms = dict(parse_qsl(search))
             results[f"list {search}"] = await _listed(api, terms)
             results[f"delete {search}"] = await _to_delete(api, terms, ids)
-        return results | await _received(api, receiver, list(ids.values()))
+        results |= await _received(api, receiver, list(ids.values()))
+        return results | await _replaced(api)
 
 
 async def _upload(api: Caller, name: str) -> str:
@@ -122,6 +143,35 @@ async def _received(api: Caller, receiver: Receiver, ids: Sequence[str]) -> dict
         if json.loads(call.body)["photo_id"] == ids[0]:
             results.update(_webhook_parts(call))
     return results
+
+
+async def _replaced(api: Caller) -> dict[str, Any]:
+    """Replace a file that has texts by one without any; return the texts before and afterwards."""
+    form = _picture_form("teal", XMP)
+    form.add_field("title", "From the form")
+    photo_id = (await api.json("/upload/", "POST", 202, data=form))["id"]
+
+    async def finished(other_than: str = "") -> dict[str, Any] | None:
+        photo = await api.json(f"/status/{photo_id}")
+        return photo if photo["status"] == "done" and photo["sha256"] != other_than else None
+
+    before = await until(finished)
+    status = await api.status(f"/photos/{photo_id}/original", "PUT", data=_picture_form("navy"))
+    if status in (404, 405):  # release 0.3.0 cannot replace a file
+        return {}
+    after = await until(lambda: finished(other_than=before["sha256"]))
+    return {
+        **{f"before a replacement: {name}": before[name] for name in TEXTS},
+        **{f"after a replacement: {name}": after[name] for name in TEXTS},
+    }
+
+
+def _picture_form(colour: str, xmp: bytes = b"") -> FormData:
+    file = io.BytesIO()
+    Image.new("RGB", (200, 100), colour).save(file, "JPEG", xmp=xmp)
+    form = FormData()
+    form.add_field("file", file.getvalue(), filename="lake.jpg")
+    return form
 
 
 def _webhook_parts(call: Call) -> Iterator[tuple[str, Any]]:

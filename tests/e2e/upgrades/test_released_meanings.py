@@ -8,7 +8,9 @@ from released.releases import FOLDER, since
 from support.paths import ROOT
 from support.servers.processes import Fleet
 
-V0_3, V0_4 = "4f10142", "91d38d4"
+V0_3, V0_4, V0_5 = "4f10142", "91d38d4", "a18915e"
+
+DASHED_DIGITS = ("-4k", "-35mm", "-3d", "-1970s", "-2019-07")
 
 FOLLOWS = {
     "purge: each request has one id": V0_3,
@@ -16,6 +18,8 @@ FOLLOWS = {
     'list q="Party -final.jpg"': V0_3,
     **dict.fromkeys(('list q="Party -1.jpg"', 'delete q="Party -1.jpg"'), V0_3),
     **dict.fromkeys(("list q=pond -5°C", "delete q=pond -5°C"), V0_3),
+    **{f"list q=harbour {word}": V0_3 for word in DASHED_DIGITS},
+    **dict.fromkeys(('list q=harbour -"4k"', 'delete q=harbour -"4k"'), V0_4),
     **{
         f"{action} q=regatta {exclusion}": V0_4
         for action in ("list", "delete")
@@ -27,8 +31,15 @@ FOLLOWS = {
 AMBIGUOUS = (
     *("delete q=Party -1.jpg", "delete q=Lake at -20 degrees"),
     'delete q="Party -final.jpg"',
+    *(f"delete q=harbour {word}" for word in DASHED_DIGITS),
 )
 """0.3.0 and 0.4.0 delete opposite photos, so either meaning would destroy somebody's photos."""
+
+INHERITED = tuple(
+    f"after a replacement: {name}"
+    for name in ("caption", "creator", "copyright", "taken_at", "details")
+)
+"""0.4.0 drops the texts of a replaced file. 0.5.0 keeps them, and its meaning holds."""
 
 
 def _pinned(release: str) -> dict[str, object]:
@@ -43,9 +54,17 @@ async def test_requests_and_messages_keep_their_meaning(fleet: Fleet, tmp_path: 
         expected = _pinned(release.name)
         if release.name in (V0_3, V0_4):
             expected |= settled
+        if release.name == V0_4:
+            expected |= {case: _pinned(V0_5)[case] for case in INHERITED}
         assert {case: today.get(case) for case in expected} == expected, release.name
 
 
 def test_only_contradictions_between_releases_are_exempt() -> None:
     older, newer = _pinned(V0_3), _pinned(V0_4)
     assert {case for case in older if older[case] != newer[case]} == {*FOLLOWS, *AMBIGUOUS}
+
+
+def test_only_inherited_texts_differ_after_a_replacement() -> None:
+    older, newer = _pinned(V0_4), _pinned(V0_5)
+    cases = [case for case in older if "replacement" in case]
+    assert {case for case in cases if older[case] != newer[case]} == set(INHERITED)
