@@ -39,6 +39,7 @@ class Page(TolerantModel, Generic[T], frozen=True):
     items: list[T]
     next_cursor: str | None = None
     total: int | None = None
+    ambiguous_words: tuple[str, ...] = ()  # words of `q`, such as -4k, that were not excluded
 
 
 class UploadUrl(TolerantModel, frozen=True):
@@ -107,6 +108,7 @@ class Job(TolerantModel, frozen=True):
     finished_at: datetime | None
     reason: str | None
     last_error: str | None
+    ambiguous_words: tuple[str, ...] = ()  # as in a `Page`
 
 
 def parse(model: type[M], content: object) -> M:

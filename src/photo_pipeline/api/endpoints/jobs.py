@@ -21,8 +21,10 @@ from photo_pipeline.api.services.job_document import JobDocument
 from photo_pipeline.api.services.search.photo_choice import (
     MAX_IDS,
     SELECTION_BYTES,
+    ambiguous_words,
     choose_photos,
     choose_trashed,
+    refuse_ambiguous_words,
 )
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.plans import Plans
@@ -37,6 +39,9 @@ log = structlog.get_logger()
 MAX_DELAY_S: Final = 3600  # the delay lets users undo a job, and is not meant for scheduling
 _NUMBER: Final = "[0-9]{1,9}"
 _INDIRECT: Final = (JobAction.ERASE, JobAction.REJECT_COPIES)  # other endpoints create these jobs
+_REFUSE_AMBIGUOUS_WORDS: Final = (JobAction.HIDE, JobAction.UNHIDE)
+"""These refuse a search such as ``-4k``, as a deletion does. Releases have accepted it for the
+other actions, which therefore only name the word."""
 
 
 class JobBody(BaseModel, frozen=True, extra="forbid"):
@@ -106,11 +111,15 @@ async def create_job(request: web.Request) -> web.Response:
         shown_terms, photo_ids = choose_trashed(body.photos, services)
     else:
         shown_terms, photo_ids = choose_photos(body.photos, services, deleting=deleting)
+    words = ambiguous_words(body.photos, services)
+    if body.action in _REFUSE_AMBIGUOUS_WORDS:
+        refuse_ambiguous_words(words, f"a job that {body.action}s")
     plan, from_stage = _plan_and_first_stage(body, services.plans)
     job = StoredJob(
         id=0,  # the store assigns the id
         action=JobAction(body.action),
         photos=shown_terms,
+        ambiguous_words=tuple(words),
         to=plan.to.preset.name if plan.to else None,
         from_stage=from_stage,
         trash_s=services.settings.store.trash_s if deleting else 0,

@@ -36,6 +36,7 @@ EXPOSED_HEADERS: Final = (
     REQUEST_ID,
     "Ignored-Parameters",
     "Reserved-Rendition",
+    "Ambiguous-Word",
     *TAG_HEADERS,
     "Tus-Resumable",
     "Tus-Version",

@@ -6,6 +6,7 @@ from typing import Any, Self
 from pydantic import BaseModel, Field
 
 from photo_pipeline.api.services.search.photo_choice import SHOWN_IDS
+from photo_pipeline.api.services.search.photo_query import ambiguous_words_field
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.runs.job import JobAction, JobState, StoredJob
 
@@ -18,6 +19,7 @@ class JobDocument(BaseModel):
     photos: dict[str, Any] = Field(
         description=f"As in the request, with at most {SHOWN_IDS} of the ids."
     )
+    ambiguous_words: list[str] = ambiguous_words_field()
     to: str | None = Field(description="The preset to reprocess with.")
     from_stage: str | None = Field(description="The first stage to repeat.")
     state: JobState

@@ -102,6 +102,8 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     revision: int = 1
     action: JobAction
     photos: Mapping[str, Any]  # the search terms; a list of `ids` is cut to the first few
+    # The words that the terms ask for, although their dash may be meant to exclude them.
+    ambiguous_words: tuple[str, ...] = Field((), exclude_if=lambda words: not words)
     owner_hash: str | None = None  # identifies the owner that the job erases
     by_owner: bool = False  # the owner has asked for this erasure of one photo
     to: str | None = None  # the preset to reprocess with

@@ -112,16 +112,15 @@ def split_exclusions(query: str) -> tuple[str, list[str]]:
     return remaining_query, _unique(excluded)
 
 
-def find_ambiguous_word(query: str) -> str | None:
-    """Return a word that *query* asks for, although its dash may be meant to exclude it.
+def find_ambiguous_words(query: str) -> list[str]:
+    """Return the words that *query* asks for, although their dash may be meant to exclude them.
 
     Release 0.4.0 excluded the last word of ``regatta -7`` and of ``"regatta -favourite"``.
     A measurement is not ambiguous, and neither is a number inside quotes: ``"Party -1.jpg"``.
     """
     remaining_query, _ = split_exclusions(query)
     without_quoted_signs = _QUOTED.sub(lambda quoted: _SIGN.sub("", quoted[0]), remaining_query)
-    found = _DASHED_WORD.search(without_quoted_signs)
-    return found[0] if found else None
+    return _unique(found[0] for found in _DASHED_WORD.finditer(without_quoted_signs))
 
 
 def count_words(text: str) -> int:

@@ -68,6 +68,9 @@ def run_job(
     job = asyncio.run(_start(url, headers, body))
     if action == _REPROCESS and presets and not job["total"] and not job["to"]:
         asyncio.run(_explain_preset_term(url, headers, selection, err))
+    for word in job.get("ambiguous_words", ()):
+        remedy = 'write -"word" to exclude a word'
+        print_message(err, f"warning: --q searches for {word!r} instead of excluding it; {remedy}")
     if ask and job["total"]:
         if not _confirms(err, _question(job, trash_s)):
             asyncio.run(_change(url, headers, job["id"], "stopped"))

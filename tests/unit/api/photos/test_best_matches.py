@@ -137,6 +137,12 @@ async def test_tagged_photos_must_be_visible_and_match_the_other_terms(library: 
         assert await library.ids(f"/photos?about=dogs&label=cat&match={match}") == [with_cat]
 
 
+async def test_best_matches_name_an_ambiguous_word(library: Library) -> None:
+    photo_id = await library.add(0.3)
+    for path in ("/photos?about=a+dog&", f"/photos/{photo_id}/similar?"):
+        assert (await library.get(f"{path}q=-4k"))["ambiguous_words"] == ["-4k"]
+
+
 def _with_renditions(**changes: Any) -> dict[str, Any]:
     """Return the fields of a photo that has a public and a reserved rendition."""
     stages = {"detect": slot_with("detect", ["shown", "clean"], **detection())}

@@ -94,6 +94,15 @@ async def test_the_result_has_the_numbers_and_the_last_error(
     assert capsys.readouterr().out == "0 done, 0 failed, 0 skipped, 0 left\n"
 
 
+async def test_word_that_was_not_excluded_gets_a_warning(
+    url: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    await asyncio.to_thread(commands.run_job, "reprocess", ["--q", "photo -4k"], url=url)
+    warning, start = capsys.readouterr().err.splitlines()
+    assert warning.startswith("warning: --q searches for '-4k' instead of excluding it")
+    assert start == "job 1: 0 photos"
+
+
 @pytest.mark.parametrize("answer", ["y", "Yes ", "", "n"])
 async def test_a_deletion_asks_with_the_number(
     url: str,

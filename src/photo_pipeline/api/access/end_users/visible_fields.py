@@ -54,15 +54,15 @@ FIELDS: Final[Mapping[str, str]] = {
     "Snapshot": "type photo_id revision photo",
     "SnapshotOfAll": "type at photos",
     # Lists
-    "PhotoPage": "items next_cursor incomplete withheld_labels total",
-    "SimilarPhotos": "items next_cursor incomplete",
+    "PhotoPage": "items next_cursor incomplete withheld_labels ambiguous_words total",
+    "SimilarPhotos": "items next_cursor incomplete ambiguous_words",
     "Duplicates": "id exact exact_count near incomplete",
     "Duplicate": "id filename created_at links",
     "NearDuplicate": "id filename created_at links distance",
-    "DayPage": "items next_cursor incomplete undated",
+    "DayPage": "items next_cursor incomplete ambiguous_words undated",
     "Day": "day photos cursor",
     "Undated": "photos cursor",
-    "Labels": "labels",
+    "Labels": "labels ambiguous_words",
     "Label": "name text photos estimated",
     "BatchPage": "items next_cursor",
     "BatchDocument": "id created_at photos estimated",
@@ -76,7 +76,7 @@ FIELDS: Final[Mapping[str, str]] = {
     "IgnoredField": "field reason",
     "UploadTextsResult": "changed kept renditions_outdated ignored",
     "Deleted": "id status restorable_until job ignored",
-    "DownloadDocument": "url photos expires_at",
+    "DownloadDocument": "url photos expires_at ambiguous_words",
     "CallerDocument": "name scopes owner fixed trash_s search_by_description",
 }
 """The visible fields of each model. Models are named by strings to avoid import cycles."""

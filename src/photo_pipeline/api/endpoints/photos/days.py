@@ -26,7 +26,11 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.paging import page_response
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.search.ordered_pages import INCOMPLETE, TAKEN, OrderedPageQuery
-from photo_pipeline.api.services.search.photo_query import PhotoTerms, selection_of
+from photo_pipeline.api.services.search.photo_query import (
+    PhotoTerms,
+    ambiguous_words_field,
+    selection_of,
+)
 from photo_pipeline.domain.photo import created_at, first_id
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.texts.capture_time import local_time
@@ -92,6 +96,7 @@ class DayPage(BaseModel):
     items: list[Day] = Field(description="The days that have photos.")
     next_cursor: str | None = Field(description="Null on the last page.")
     incomplete: bool = optional_flag(INCOMPLETE)
+    ambiguous_words: list[str] = ambiguous_words_field()
     undated: Undated | None = Field(
         None,
         exclude_if=lambda undated: undated is None,
@@ -142,6 +147,7 @@ async def _fill_page(query: DayQuery, step: _Step) -> DayPage:
         rest = {"cursor": page.next_cursor, "limit": query.limit - len(page.items)}
         more = await step(query.model_copy(update=rest))
         page = more.model_copy(update={"items": [*page.items, *more.items]})
+    page.ambiguous_words = query.ambiguous_words()
     return page
 
 

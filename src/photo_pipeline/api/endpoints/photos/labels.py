@@ -15,7 +15,11 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.paging import PageQuery
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.languages import label_names
-from photo_pipeline.api.services.search.photo_query import PhotoTerms, selection_of
+from photo_pipeline.api.services.search.photo_query import (
+    PhotoTerms,
+    ambiguous_words_field,
+    selection_of,
+)
 from photo_pipeline.domain.search.terms import Tag
 from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.http.problems import json_response
@@ -64,7 +68,8 @@ class Label(BaseModel):
 class Labels(BaseModel):
     """Labels, the most frequent first."""
 
-    labels: list[Label]
+    labels: list[Label] = Field(description="The labels that begin with `prefix`.")
+    ambiguous_words: list[str] = ambiguous_words_field()
 
 
 @Endpoint("GET /labels", for_owners(READ), PHOTOS)
@@ -91,7 +96,7 @@ async def list_labels(request: web.Request) -> web.Response:
         )
         for name in most_frequent_first
     ]
-    result = Labels(labels=labels[: query.limit])
+    result = Labels(labels=labels[: query.limit], ambiguous_words=query.ambiguous_words())
     return json_response(result, headers={hdrs.CACHE_CONTROL: "no-cache"})
 
 

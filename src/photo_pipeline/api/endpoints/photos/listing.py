@@ -18,7 +18,11 @@ from photo_pipeline.api.http.paging import page_response
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.search.best_matches import BestMatches, Description
 from photo_pipeline.api.services.search.ordered_pages import INCOMPLETE, TAKEN, OrderedPageQuery
-from photo_pipeline.api.services.search.photo_query import PhotoTerms, selection_of
+from photo_pipeline.api.services.search.photo_query import (
+    PhotoTerms,
+    ambiguous_words_field,
+    selection_of,
+)
 from photo_pipeline.domain.search.messages import SearchRequest
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.views.summary import Listed, PhotoSummary, without_reserved
@@ -77,6 +81,7 @@ class PhotoPage(BaseModel):
         description="The labels in `label` or `q` that match no photo because they are withheld; "
         "see `PHOTO_ALLOWED_LABELS`. Missing if there are none.",
     )
+    ambiguous_words: list[str] = ambiguous_words_field()
     total: int | SkipJsonSchema[Literal[_Total.NOT_REQUESTED]] | None = Field(
         default_factory=lambda: _Total.NOT_REQUESTED,
         exclude_if=lambda total: total is _Total.NOT_REQUESTED,
@@ -106,6 +111,7 @@ async def list_photos(request: web.Request) -> web.Response:
     if query.public:
         page.items = [without_reserved(item) for item in page.items]
     page.withheld_labels = query.withheld()
+    page.ambiguous_words = query.ambiguous_words()
     if query.count:
         page.total = await photos.counts.selected(selection)
     return page_response(request, "/photos", page, page.next_cursor)
@@ -155,6 +161,7 @@ async def _list_best_matches(request: web.Request, query: ListQuery) -> web.Resp
         items=match_page.items, next_cursor=match_page.next_cursor, incomplete=match_page.incomplete
     )
     page.withheld_labels = query.withheld()
+    page.ambiguous_words = query.ambiguous_words()
     if query.count:
         page.total = await search.count()
     return page_response(request, "/photos", page, page.next_cursor)

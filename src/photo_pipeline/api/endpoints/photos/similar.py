@@ -14,7 +14,11 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.paging import CURSOR, PageQuery, page_response
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.search.best_matches import INCOMPLETE, BestMatches
-from photo_pipeline.api.services.search.photo_query import PhotoTerms, selection_of
+from photo_pipeline.api.services.search.photo_query import (
+    PhotoTerms,
+    ambiguous_words_field,
+    selection_of,
+)
 from photo_pipeline.domain.search.messages import SearchRequest
 from photo_pipeline.domain.search.vectors import is_searchable
 from photo_pipeline.domain.views.summary import PhotoSummary
@@ -38,6 +42,7 @@ class SimilarPhotos(BaseModel):
         description="Pass it as `cursor` to get the next page. Null on the last page."
     )
     incomplete: bool = optional_flag(INCOMPLETE)
+    ambiguous_words: list[str] = ambiguous_words_field()
 
 
 @Endpoint("GET /photos/{id}/similar", for_owners(READ), PHOTOS)
@@ -55,7 +60,10 @@ async def list_similar_photos(request: web.Request) -> web.Response:
     search = BestMatches(services, selection, SearchRequest(similar_to=photo.id))
     match_page = await search.page(query.cursor, query.limit, request.app[PUBLIC_URL])
     page = SimilarPhotos(
-        items=match_page.items, next_cursor=match_page.next_cursor, incomplete=match_page.incomplete
+        items=match_page.items,
+        next_cursor=match_page.next_cursor,
+        incomplete=match_page.incomplete,
+        ambiguous_words=query.ambiguous_words(),
     )
     return page_response(request, f"/photos/{photo.id}/similar", page, page.next_cursor)
 

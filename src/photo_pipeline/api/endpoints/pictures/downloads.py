@@ -7,9 +7,11 @@ selection, and then navigates to the URL in the response.
 import asyncio
 from collections.abc import Awaitable, Sequence
 from contextlib import aclosing
+from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
 from typing import Any, Final
+from urllib.parse import quote
 
 from aiohttp import hdrs, web
 from pydantic import BaseModel, Field
@@ -28,8 +30,15 @@ from photo_pipeline.api.endpoints.pictures.sizing import next_step
 from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile
 from photo_pipeline.api.endpoints.pictures.zipping.contents import Zip
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.api.services.search.photo_choice import MAX_IDS, SELECTION_BYTES, choose_ids
+from photo_pipeline.api.services.search.photo_choice import (
+    MAX_IDS,
+    SELECTION_BYTES,
+    ambiguous_words,
+    choose_ids,
+)
+from photo_pipeline.api.services.search.photo_query import ambiguous_words_field
 from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.search.words import MAX_WORD_LENGTH
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
@@ -41,6 +50,7 @@ MAX_STALL_S: Final = 120.0
 """The time limit for each chunk (up to 1 MiB). A stalled client holds buffers and an open file."""
 
 _ZIP: Final = "application/zip"
+_AMBIGUOUS_WORD: Final = "Ambiguous-Word"
 
 
 class DownloadBody(BaseModel, frozen=True, extra="forbid"):
@@ -64,28 +74,33 @@ class DownloadDocument(BaseModel):
     url: str = Field(description="Where to get the ZIP file.")
     photos: int = Field(description="The number of selected photos.")
     expires_at: datetime = Field(description="When the URL expires.")
+    ambiguous_words: list[str] = ambiguous_words_field()
 
 
 @Endpoint("POST /photos/download", for_owners(READ), PHOTOS)
 async def download_photos(request: web.Request) -> web.StreamResponse:
     """Download many photos as a ZIP file."""
     body = await read_body(request, DownloadBody, limit=SELECTION_BYTES)
-    zip_file = await _checked_zip(request, body)
-    return await _send(request, zip_file)
+    words = ambiguous_words(body.photos, request.app[SERVICES])
+    zip_file = await _checked_zip(request, body, words)
+    return await _send(request, zip_file, words)
 
 
 @Endpoint("POST /downloads", for_owners(READ), PHOTOS)
 async def prepare_download(request: web.Request) -> web.Response:
     """Prepare a download for a browser."""
     body = await read_body(request, DownloadBody, limit=SELECTION_BYTES)
-    zip_file = await _checked_zip(request, body)
+    words = ambiguous_words(body.photos, request.app[SERVICES])
+    zip_file = await _checked_zip(request, body, words)
     token, _ = make_token()
     photos = tuple(zip_file.photo_ids)
     expires_at = utc_now() + LIFETIME
     download = Download(id=token, photos=photos, picture=body.picture, expires_at=expires_at)
     await request.app[SERVICES].stores.downloads.add(download)
     url = request.app[PUBLIC_URL].http(f"/downloads/{token}")
-    document = DownloadDocument(url=url, photos=len(photos), expires_at=expires_at)
+    document = DownloadDocument(
+        url=url, photos=len(photos), expires_at=expires_at, ambiguous_words=words
+    )
     headers = {hdrs.LOCATION: document.url}
     return json_response(document, status=201, headers=headers)
 
@@ -99,11 +114,12 @@ async def fetch_download(request: web.Request) -> web.StreamResponse:
     return await _send(request, _zip(request, download.photos, download.picture))
 
 
-async def _checked_zip(request: web.Request, body: DownloadBody) -> Zip:
+async def _checked_zip(request: web.Request, body: DownloadBody, ambiguous: Sequence[str]) -> Zip:
     """Return the requested ZIP. If no photo has the picture, raise the first photo's error."""
     photo_ids = await choose_ids(body.photos, request.app[SERVICES])
     if not photo_ids:
-        raise errors.UnknownPhotoError("no photo matches")
+        notice = f"; {ambiguous[0]!r} was searched for, not excluded" if ambiguous else ""
+        raise errors.UnknownPhotoError(f"no photo matches{notice}")
     zip_file = _zip(request, photo_ids, body.picture)
     await zip_file.check()
     return zip_file
@@ -129,12 +145,16 @@ async def _find(request: web.Request, picture: str, photo: Photo) -> StoredFile:
     return await find_picture(PictureRequest(request, name, check_credentials), photo)
 
 
-async def _send(request: web.Request, zip_file: Zip) -> web.StreamResponse:
+async def _send(
+    request: web.Request, zip_file: Zip, ambiguous: Sequence[str] = ()
+) -> web.StreamResponse:
     headers = {
         hdrs.CONTENT_TYPE: _ZIP,
         hdrs.CONTENT_DISPOSITION: f'attachment; filename="photos-{utc_now():%Y-%m-%d}.zip"',
         "X-Accel-Buffering": "no",  # otherwise nginx buffers up to a gigabyte on its disk
     }
+    if ambiguous:  # only one short word, because proxies refuse long headers
+        headers[_AMBIGUOUS_WORD] = quote(ambiguous[0][:MAX_WORD_LENGTH], safe="")
     response = web.StreamResponse(headers=headers)
     async with aclosing(zip_file.stream()) as chunks:
         first = await anext(chunks)  # before the headers, so that an error can still set the status
@@ -172,6 +192,18 @@ _ZIP_RESPONSE: Final = Response(
         **NO_STORE,
     },
 )
+_SEARCH_RESPONSE: Final = replace(
+    _ZIP_RESPONSE,
+    headers={
+        **_ZIP_RESPONSE.headers,
+        _AMBIGUOUS_WORD: header(
+            "The first word in `q` that was searched for although it starts with `-`, "
+            "percent-encoded. Missing if there is none.",
+            "-4k",
+            required=False,
+        ),
+    },
+)
 _ERRORS: Final = (
     errors.UnknownPhotoError,
     errors.PhotoDeletedError,
@@ -191,7 +223,7 @@ API_DOCS[download_photos] = EndpointDoc(
     "in the ZIP lists the omitted photos with the reasons; if all are missing, the response is the "
     "first photo's error.",
     body=_BODY,
-    responses={200: _ZIP_RESPONSE},
+    responses={200: _SEARCH_RESPONSE},
     errors=_ERRORS,
 )
 API_DOCS[prepare_download] = EndpointDoc(

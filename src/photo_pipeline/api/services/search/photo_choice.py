@@ -9,7 +9,6 @@ from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.search.photo_query import PhotoTerms, selection_of
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.search.index_keys import folder_key
-from photo_pipeline.domain.search.words import find_ambiguous_word
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.errors import InvalidQueryError, InvalidRequestError
 from photo_pipeline.http.validation import parse_query
@@ -88,6 +87,21 @@ async def choose_ids(terms: Terms, services: Services) -> list[str]:
     return photo_ids
 
 
+def ambiguous_words(terms: Terms, services: Services) -> list[str]:
+    """Return the words that *terms* ask for, although their dash may be meant to exclude them."""
+    if _IDS in terms:
+        return []
+    query, _ = _parse_terms(terms, services)
+    return query.ambiguous_words()
+
+
+def refuse_ambiguous_words(words: Sequence[str], job: str) -> None:
+    """Raise InvalidRequestError if there are such *words*. The message names the kind of *job*."""
+    if words:
+        remedy = 'remove the dash to find the word, or write -"word" to exclude it'
+        raise _invalid(f"q: {words[0]!r} is ambiguous in {job}; {remedy}")
+
+
 def _chosen_ids(terms: Terms) -> list[str]:
     ids = terms[_IDS]
     if len(terms) > 1:
@@ -142,10 +156,8 @@ def _refuse_risky_terms(query: PhotoTerms, *, deleting: bool) -> None:
     # the user wants to leave out.
     if not all(excluded):
         raise _invalid("q: a word that starts with - must have a letter or a digit")
-    ambiguous = find_ambiguous_word("\n".join(query.q)) if deleting else None
-    if ambiguous:
-        remedy = 'remove the dash to find the word, or write -"word" to exclude it'
-        raise _invalid(f"q: {ambiguous!r} is ambiguous in a deletion; {remedy}")
+    if deleting:
+        refuse_ambiguous_words(query.ambiguous_words(), "a deletion")
     q_is_only_term = query.model_fields_set - {"match"} == {"q"}
     if q_is_only_term and not words:
         raise _invalid("q: only excludes; add a word or another term, such as folder")

@@ -3,7 +3,8 @@
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from itertools import chain
-from typing import Annotated, Final, TypeVar
+from operator import not_
+from typing import Annotated, Any, Final, TypeVar
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, Field, WithJsonSchema
 
@@ -17,7 +18,12 @@ from photo_pipeline.domain.search.label_rules import withheld_labels
 from photo_pipeline.domain.search.plurals import other_numbers
 from photo_pipeline.domain.search.taken_order import parse_period
 from photo_pipeline.domain.search.terms import COLOUR_NAMES, Tag
-from photo_pipeline.domain.search.words import count_words, split_exclusions, split_words
+from photo_pipeline.domain.search.words import (
+    count_words,
+    find_ambiguous_words,
+    split_exclusions,
+    split_words,
+)
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.domain.uploads.batch import parse_batch
 from photo_pipeline.domain.uploads.file_names import plain_folder
@@ -132,7 +138,8 @@ class PhotoTerms(BaseModel, extra="forbid"):
         "(except in a job that deletes). Labels are also found in other "
         "languages: `gato` finds cats. Letter case, accents, separators and English plurals make "
         "no difference. A word that starts with `-` excludes the photos that it would find, unless "
-        "it is inside double quotes, or the `-` is a sign, as in `-5°C`. `-2019` excludes.",
+        "it is inside double quotes, or the `-` is a sign, as in `-5°C`. `-2019` excludes, but "
+        "`-4k` does not: the response then names the word in `ambiguous_words`.",
         examples=["harbour 2041"],
     )
     preset: validation.Several[str] = Field(
@@ -279,6 +286,10 @@ class PhotoTerms(BaseModel, extra="forbid"):
         wanted, excluded = split_exclusions("\n".join(self.q))
         return tuple(split_words(wanted)), [tuple(split_words(each)) for each in excluded]
 
+    def ambiguous_words(self) -> list[str]:
+        """Return the words that ``q`` asks for, although they start with a dash."""
+        return find_ambiguous_words("\n".join(self.q))
+
     def withheld(self) -> list[str]:
         """Return the withheld labels that ``label`` or ``q`` names, in English or Spanish."""
         words, _ = self.words()
@@ -286,6 +297,16 @@ class PhotoTerms(BaseModel, extra="forbid"):
         whole_phrase = " ".join(words)
         names = (*self.label, whole_phrase, *words, *singulars_and_plurals)
         return withheld_labels(tag for name in names for tag in label_names().meant_by(name))
+
+
+def ambiguous_words_field() -> Any:
+    """Return the field of a response for the result of ``PhotoTerms.ambiguous_words``."""
+    return Field(
+        default_factory=list,
+        exclude_if=not_,
+        description="The words in `q` that were searched for although they start with `-`, such as "
+        '`-4k`. Write `-"4k"` to exclude such a word. Missing if there are none.',
+    )
 
 
 def selection_of(query: PhotoTerms, services: Services) -> Selection:
