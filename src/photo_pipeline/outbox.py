@@ -52,15 +52,17 @@ class Outbox:
         Without *sends_work*, the outbox of a running photo stays pending, because it may also hold
         the first message of the run.
         """
-        if photo.status is PhotoStatus.DELETED:
-            return await self._finish_deletion(photo)
+        why_kept = None
+        if photo.status is PhotoStatus.DELETED and _deletion_is_pending(photo):
+            why_kept = await self._finish_deletion(photo)
         await _publish_review_events(photo, self.publisher)
         if is_running(photo):
             if sends_work:
                 await dispatch(photo, self.photos, self.publisher)
         elif photo.owed_since:
-            await self._clear(photo)
-        return None
+            # After another change, such as a verdict or a restore, the outbox stays pending.
+            await self.photos.clear_outbox(photo.id, photo.run, photo.revision)
+        return why_kept
 
     async def _finish_deletion(self, photo: Photo) -> str | None:
         """Remove the dead letters, and the files unless the trash keeps them; publish the event."""
@@ -68,13 +70,15 @@ class Outbox:
         why_kept = await remove_deleted(photo, self.photos, self.blobs)
         event = messages.deletion_event(photo, self.publisher.public_url)
         await self.publisher.outcome(event, trace=photo.trace)
-        await self._clear(photo)
         log.info("photo.erased", photo_id=photo.id)
         return why_kept
 
-    async def _clear(self, photo: Photo) -> None:
-        # After another change, such as a verdict or a restore, the outbox stays pending.
-        await self.photos.clear_outbox(photo.id, photo.run, photo.revision)
+
+def _deletion_is_pending(tombstone: Photo) -> bool:
+    """Return whether the outbox has the deletion itself, and not only changes in the trash."""
+    if tombstone.deletion is tombstone.timeline[-1]:
+        return True
+    return tombstone.owed_since is not None and tombstone.owed_since <= tombstone.deletion.at
 
 
 async def dispatch(photo: Photo, photos: Photos, publisher: Publisher) -> None:
@@ -138,5 +142,7 @@ async def _publish_review_events(photo: Photo, publisher: Publisher) -> None:
     if photo.owed_since is None:
         return
     for event in messages.verdict_events(photo, publisher.public_url, since=photo.owed_since):
+        if photo.status is PhotoStatus.DELETED and event.revision < photo.deletion_revision:
+            continue  # the deletion has made it obsolete
         await publisher.outcome(event, trace=photo.trace)
         log.info("verdict.published", photo_id=photo.id, event_id=event.event_id)

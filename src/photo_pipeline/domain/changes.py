@@ -17,7 +17,7 @@ from functools import partial
 from typing import Any, Final, Self
 
 from photo_pipeline.domain import verdicts
-from photo_pipeline.domain.actor import NOBODY, Actor
+from photo_pipeline.domain.actor import Actor
 from photo_pipeline.domain.facts.detect import TEXT
 from photo_pipeline.domain.facts.watermark import WatermarkFacts
 from photo_pipeline.domain.moderation import (
@@ -33,7 +33,6 @@ from photo_pipeline.domain.photo import (
     PhotoError,
     Position,
     Rendition,
-    Report,
     StageError,
     StageSlot,
     TimelineEntry,
@@ -41,7 +40,7 @@ from photo_pipeline.domain.photo import (
 from photo_pipeline.domain.pictures.personal_watermark import shows_more
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.stored import rendition_names, stores_text
-from photo_pipeline.domain.reports import Reports, closed_reports
+from photo_pipeline.domain.reports import Reports
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.stage import ALT_TEXT, KEYWORDS
 from photo_pipeline.domain.status import (
@@ -65,11 +64,6 @@ from photo_pipeline.domain.texts.fields import (
 )
 
 NO_TEXTS: Final[Mapping[str, Any]] = {**TextLayers().shown, **TextLayers().stored, EMBEDDED: None}
-
-_VERDICT_EVENT: Final[Mapping[Verdict, EventType]] = {
-    Verdict.APPROVED: EventType.PHOTO_APPROVED,
-    Verdict.REJECTED: EventType.PHOTO_REJECTED,
-}
 
 
 class PurgeCause(Enum):
@@ -211,7 +205,7 @@ def stage_done(
             new_moderation = verdicts.on_detection(
                 moderation, facts, blocklist_label, moves=moves, first_run=first_run, at=at
             )
-            sets["moderation"] = _dump(new_moderation)
+            sets["moderation"] = dump_moderation(new_moderation)
             expects = same_verdict(moderation)
             if verdicts.detection_takes_down(moderation, new_moderation, first_run=first_run):
                 purge = PurgeCause.TAKEDOWN
@@ -245,7 +239,7 @@ def with_new_watermark(done: Change, photo: Photo, earlier_facts: Mapping[str, A
     if not shows_more(WatermarkFacts(earlier_facts), photo.watermarking, trusts_logo=trusts_logo):
         return done
     after = verdicts.on_new_watermark(before, done.entry.at)
-    sets = {**done.sets, "moderation": _dump(after)}
+    sets = {**done.sets, "moderation": dump_moderation(after)}
     if photo.run > 1:
         sets |= new_picture_fields(photo)
     return replace(
@@ -266,7 +260,7 @@ def new_picture_fields(photo: Photo) -> dict[str, int]:
     return {"swapped_after": photo.revision} if is_under_review else {}
 
 
-def _dump(moderation: Moderation | None) -> dict[str, Any] | None:
+def dump_moderation(moderation: Moderation | None) -> dict[str, Any] | None:
     return moderation.model_dump(mode="python") if moderation else None
 
 
@@ -375,7 +369,7 @@ def photo_requeued(
             "stages": {name: slot.model_dump(mode="python") for name, slot in slots.items()},
             "finished_at": None,
             "error": None,
-            "moderation": _dump(moderation),
+            "moderation": dump_moderation(moderation),
             **search_terms,
             **_alt_text_fields(photo, alt_text),
             **_position(from_stage, StageStatus.PENDING, at),
@@ -449,6 +443,8 @@ def photo_deleted(photo: Photo, *, at: datetime) -> Change:
         cleared_fields["former_originals"] = []
     if photo.background:
         cleared_fields["background"] = False
+    if photo.before_hold:
+        cleared_fields["before_hold"] = None
     return Change(
         photo_status=PhotoStatus.DELETED,
         sets={
@@ -471,76 +467,6 @@ def photo_deleted(photo: Photo, *, at: datetime) -> Change:
         usage=usage_changes(photo.bytes, photo.owner, None),
         purge=PurgeCause.TAKEDOWN,
         entry=TimelineEntry(at=at, type=EventType.PHOTO_DELETED),
-    )
-
-
-def photo_reported(
-    photo: Photo, report: Report, *, reason: str | None, actor: Actor = NOBODY, at: datetime
-) -> Change:
-    """Open a review of *photo*, in any status; the event is pending in the outbox."""
-    sets: dict[str, Any] = {"report_kinds": sorted({*photo.report_kinds, report.kind})}
-    moderation = verdicts.on_report(photo.moderation, report, at)
-    is_takedown = moderation != photo.moderation
-    if moderation and is_takedown:
-        sets["moderation"] = moderation.model_dump(mode="python")
-    change = Change(
-        photo_status=photo.status,
-        sets=sets,
-        increments={"report_count": 1},
-        expects={"revision": photo.revision},
-        fills_outbox=True,
-        purge=PurgeCause.TAKEDOWN if is_takedown else None,
-        entry=TimelineEntry(at=at, type=EventType.PHOTO_REPORTED, reason=reason, report=report),
-    )
-    return change.made_by(actor)
-
-
-def photo_judged(photo: Photo, moderation: Moderation, *, at: datetime) -> Change:
-    """Record a moderator's decision, in any status, and close the open reports.
-
-    Its event is pending in the outbox.
-
-    The change requires the revision of *photo*, so the first of two concurrent decisions wins.
-    """
-    entry = TimelineEntry(
-        at=at,
-        type=_VERDICT_EVENT[moderation.verdict],
-        by=moderation.by,
-        reason=moderation.reason,
-        statement=moderation.statement,
-    )
-    judged_version = moderation.model_copy(update={"version": photo.version})
-    return _verdict_changed(photo, judged_version, entry, Reports())
-
-
-def decision_withdrawn(
-    photo: Photo, *, by: str, reason: str | None, blocklist_label: str | None = None, at: datetime
-) -> Change:
-    """Withdraw the moderators' decision, so that the verdict of detection applies again.
-
-    *blocklist_label* is the label of a matching blocklist entry. Like a decision, the change
-    requires the revision of *photo* and publishes an event.
-
-    If the photo has open reports, the change closes them. Otherwise it reopens the reports that the
-    withdrawn decision had closed.
-    """
-    reopened_reports = Reports() if photo.report_count else closed_reports(photo.timeline)
-    moderation = verdicts.on_withdrawal(photo, reopened_reports, blocklist_label, at)
-    entry = TimelineEntry(at=at, type=EventType.PHOTO_UNDECIDED, by=by, reason=reason)
-    return _verdict_changed(photo, moderation, entry, reopened_reports)
-
-
-def _verdict_changed(
-    photo: Photo, moderation: Moderation, entry: TimelineEntry, still_open: Reports
-) -> Change:
-    entry = entry.model_copy(update={"closed_reports": photo.report_count or None})
-    return Change(
-        photo_status=photo.status,
-        sets={"moderation": moderation.model_dump(mode="python"), **still_open.stored},
-        expects={"revision": photo.revision},
-        fills_outbox=True,
-        purge=None if entry.type is EventType.PHOTO_APPROVED else PurgeCause.TAKEDOWN,
-        entry=entry,
     )
 
 

@@ -219,7 +219,9 @@ def after_detection(
         return _held_by_blocklist(without_blocklist or before, known, at)
     after = judged(before, facts, at, moves=moves, known=known)
     passed_or_unscored = after.released or after.band is None
-    if before.verdict in WAITING and known is None and passed_or_unscored:
+    # Without a gate, findings hold no photo, even if a report happens to hold it.
+    ignores_findings = before.gate is Gate.OFF and before.held_by_report
+    if before.verdict in WAITING and known is None and (passed_or_unscored or ignores_findings):
         # Keep holding the photo: this run may have missed the blocklist only because its hash
         # differs. Drop the label, or `awaiting` would conclude that the entry was removed.
         if blocklist_label_of(before):
@@ -332,6 +334,12 @@ def blocklist_label_of(moderation: Moderation | None) -> str | None:
             return None
         label = moderation.reason.removeprefix(prefix)
     return DoubtfulLabel(label) if is_doubtful else label
+
+
+def mentioned_label(moderation: Moderation) -> DoubtfulLabel | None:
+    """Return the label of an entry that the photo resembles, while it waits for another reason."""
+    _, separator, label = (moderation.reason or "").partition(f"; {_SIMILAR}")
+    return DoubtfulLabel(label) if separator else None
 
 
 def has_left_blocklist(moderation: Moderation, matching_label: str | None) -> bool:

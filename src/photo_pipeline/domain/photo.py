@@ -349,6 +349,8 @@ class Photo(OriginalFile):
     finished_at: datetime | None = None
     position: Position | None = None
     moderation: Moderation | None = None
+    before_hold: Moderation | None = Field(None, exclude_if=_is_none)
+    """The verdict that the hold of an open report has replaced. A dismissal may bring it back."""
     swapped_after: int | None = Field(None, exclude_if=lambda revision: revision is None)
     """The last revision before the held photo got a picture that shows something new."""
     file_since: int | None = Field(None, exclude_if=_is_none)
@@ -401,6 +403,18 @@ class Photo(OriginalFile):
         if not self.trash.fields:
             return Removal.EMPTYING
         return Removal.RESTORABLE if self.trash.until > utc_now() else Removal.RETAINED
+
+    @property
+    def deletion_revision(self) -> int:
+        """The revision of a tombstone's deletion. Changes in the trash may have followed it."""
+        entries = enumerate(self.timeline, start=1)
+        deletions = (number for number, entry in entries if entry.type is EventType.PHOTO_DELETED)
+        return max(deletions, default=len(self.timeline))
+
+    @property
+    def deletion(self) -> TimelineEntry:
+        """The timeline entry of a tombstone's deletion."""
+        return self.timeline[self.deletion_revision - 1]
 
     @property
     def restorable_until(self) -> datetime | None:

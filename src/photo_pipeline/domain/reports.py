@@ -11,10 +11,19 @@ from hashlib import sha256
 from typing import Any, Final, NamedTuple
 
 from photo_pipeline.domain.moderation import WAITING
-from photo_pipeline.domain.photo import Photo, TimelineEntry
-from photo_pipeline.domain.status import VERDICT_EVENTS, EventType
+from photo_pipeline.domain.photo import Photo, Report, TimelineEntry
+from photo_pipeline.domain.status import VERDICT_EVENTS, EventType, ReportKind
 
 MAX_LISTED: Final = 20
+"""Further open reports are only counted."""
+
+MAX_LISTED_EVER: Final = 100
+MAX_HOLDS_EVER: Final = 500
+"""A timeline cannot drop entries, and must always have room for a takedown. So once it has
+MAX_LISTED_EVER reports, only a hold adds another, without its reason. Even that ends with
+MAX_HOLDS_EVER."""
+
+CLOSING_EVENTS: Final = VERDICT_EVENTS | {EventType.PHOTO_DISMISSED}
 
 MAX_COUNTED_REFERENCES: Final = 100
 """A status document keeps the references (the clients' ids) of this many unlisted reports. So one
@@ -37,6 +46,9 @@ class Reports:
     entries: tuple[TimelineEntry, ...] = ()
     count: int = 0
 
+    def __add__(self, later: "Reports") -> "Reports":
+        return Reports(self.entries + later.entries, self.count + later.count)
+
     @property
     def ask_to_hold(self) -> bool:
         return any(entry.report and entry.report.hold for entry in self.entries)
@@ -45,47 +57,69 @@ class Reports:
     def stored(self) -> dict[str, Any]:
         """The fields to store in the status document if these reports are open."""
         kinds = {entry.report.kind for entry in self.entries if entry.report}
+        if self.count and not kinds:  # all were only counted, and their kinds are not known
+            kinds = {ReportKind.REPORT}
         return {"report_count": self.count, "report_kinds": sorted(kinds)}
 
 
-class _OpenAndClosed(NamedTuple):
-    still_open: tuple[TimelineEntry, ...]
-    closed: Reports  # by the latest decision
+class _History(NamedTuple):
+    """What has become of the reports in a timeline."""
+
+    still_open: tuple[TimelineEntry, ...] = ()
+    last_closed: Reports = Reports()  # by the latest decision or dismissal
+    decided: Reports = Reports()  # by the decision that is in force
 
 
 def open_reports(photo: Photo) -> Reports:
     if not photo.report_count:
         return Reports()
-    still_open = _open_and_closed(photo.timeline).still_open
-    return Reports(still_open, photo.report_count)
+    return Reports(_history(photo.timeline).still_open, photo.report_count)
 
 
 def closed_reports(timeline: Sequence[TimelineEntry]) -> Reports:
-    """Return the reports that the latest decision in *timeline* has closed."""
-    return _open_and_closed(timeline).closed
+    """Return the reports that the latest decision or dismissal in *timeline* has closed."""
+    return _history(timeline).last_closed
 
 
-def _open_and_closed(timeline: Sequence[TimelineEntry]) -> _OpenAndClosed:
+def reports_after_withdrawal(photo: Photo) -> Reports:
+    """Return the open reports of *photo*, and those that its moderators' decision has closed."""
+    return _history(photo.timeline).decided + open_reports(photo)
+
+
+def _history(timeline: Sequence[TimelineEntry]) -> _History:
     still_open: tuple[TimelineEntry, ...] = ()
-    closed = Reports()
+    last_closed = Reports()
+    decided = Reports()
+    last_decision = None
     for entry in timeline:
         if entry.report is not None:
             still_open += (entry,)
-        elif entry.type is EventType.PHOTO_UNDECIDED and not still_open:
-            # Withdrawing a decision reopens the reports that it has closed.
-            still_open = closed.entries  # see ``decision_withdrawn``
-            closed = Reports()
-        elif entry.type in VERDICT_EVENTS:
-            closed = Reports(still_open, entry.closed_reports or 0)
+        # A withdrawal by release 0.5.0 has closed the open reports, if there were any.
+        elif entry.type is EventType.PHOTO_UNDECIDED and not entry.closed_reports:
+            still_open = decided.entries + still_open
+            decided = Reports()
+        elif entry.type in CLOSING_EVENTS:
+            last_closed = Reports(still_open, entry.closed_reports or 0)
             still_open = ()
-    return _OpenAndClosed(still_open, closed)
+            if entry.type in VERDICT_EVENTS:
+                # A repeated rejection must not end the hold of a report that the first has closed.
+                is_repeated = entry.type is last_decision is EventType.PHOTO_REJECTED
+                decided = decided + last_closed if is_repeated else last_closed
+                last_decision = entry.type
+    return _History(still_open, last_closed, decided)
+
+
+def listed_count(photo: Photo) -> int:
+    """Return how many reports the timeline of *photo* has, open or closed."""
+    return sum(entry.report is not None for entry in photo.timeline)
 
 
 def causes_of(photo: Photo) -> list[ReviewCause]:
     """Return why *photo* waits for a moderator; nothing if it does not."""
     causes = [ReviewCause(kind) for kind in photo.report_kinds]
     moderation = photo.moderation
-    if moderation is None or moderation.verdict not in WAITING:
+    # A held photo in the trash needs no moderator, because a restore leaves it held.
+    if moderation is None or moderation.verdict not in WAITING or photo.trash:
         return causes
     if moderation.held_by_report and moderation.blocklist_label is None:
         return causes
@@ -96,7 +130,7 @@ def hash_reference(reference: str) -> str:
     return sha256(reference.encode()).hexdigest()[:24]
 
 
-def has_reference(photo: Photo, reference: str) -> bool:
-    """Return whether the status document shows that a report had this *reference*."""
-    listed = (entry.report.reference for entry in photo.timeline if entry.report)
-    return reference in listed or hash_reference(reference) in photo.counted_references
+def listed_report(photo: Photo, reference: str) -> Report | None:
+    """Return the report with this *reference* in the timeline of *photo*, if there is one."""
+    reports = (entry.report for entry in photo.timeline if entry.report)
+    return next((report for report in reports if report.reference == reference), None)

@@ -57,6 +57,7 @@ class EventType(StrEnum):
     PHOTO_APPROVED = "photo.approved"  #: A moderator approved the photo.
     PHOTO_REJECTED = "photo.rejected"  #: A moderator rejected the photo.
     PHOTO_UNDECIDED = "photo.undecided"  #: A moderator withdrew the decision.
+    PHOTO_DISMISSED = "photo.dismissed"  #: A moderator closed the reports without a decision.
     PHOTO_EDITED = "photo.edited"  #: A text, the metadata, `private` or the file changed.
 
 
@@ -98,7 +99,10 @@ VERDICT_EVENTS: Final = frozenset(
 )
 """Decisions of moderators, about photos in any status."""
 
-REVIEW_EVENTS: Final = VERDICT_EVENTS | {EventType.PHOTO_REPORTED}
+REPORT_EVENTS: Final = frozenset({EventType.PHOTO_REPORTED, EventType.PHOTO_DISMISSED})
+"""Events that open and close reports. End users must not learn of them."""
+
+REVIEW_EVENTS: Final = VERDICT_EVENTS | REPORT_EVENTS
 
 OUTBOX_EVENTS: Final = REVIEW_EVENTS | {EventType.PHOTO_RESTORED}
 """Events for subscribers that may occur during a run, and wait in the photo's outbox."""

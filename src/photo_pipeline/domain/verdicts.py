@@ -26,6 +26,7 @@ from photo_pipeline.domain.moderation import (
     for_review,
     has_left_blocklist,
     judged,
+    mentioned_label,
 )
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Report
 from photo_pipeline.domain.presets.preset import Preset
@@ -132,6 +133,46 @@ def on_report(before: Moderation | None, report: Report, at: datetime) -> Modera
     return after_hold(before, at) if report.hold else before
 
 
+def on_dismissal(photo: Photo, at: datetime) -> Moderation | None:
+    """Return the verdict that *photo* would have if its open reports had never asked for a hold."""
+    held = photo.moderation
+    earlier = photo.before_hold
+    if held is None or held.verdict not in WAITING:
+        return held
+    if earlier and earlier.verdict is Verdict.APPROVED and not _has_new_picture(photo, earlier):
+        return awaiting(photo.preset.gate, earlier)
+    if not held.held_by_report:  # detection holds it
+        return held
+    if blocklist_label_of(held):
+        return held.model_copy(update={"held_by_report": False})
+    if earlier and earlier.verdict is Verdict.APPROVED:
+        return on_edit(earlier, at)
+    unheld = photo.model_copy(update={"moderation": _without_report(photo, held.gate, at)})
+    return _with_blocklist(unheld, mentioned_label(held), at)
+
+
+def _without_report(photo: Photo, gate: Gate, at: datetime) -> Moderation | None:
+    """Return the verdict of a photo without an approval, which only a report holds."""
+    earlier = photo.before_hold
+    pending = Moderation(gate=gate)
+    if gate is Gate.OFF:
+        return earlier
+    if photo.preset.gate is Gate.OFF:  # the photo has lost its gate while it was held
+        return awaiting(Gate.OFF, earlier or pending, at=at)
+    if _awaits_detection(photo):
+        return pending
+    detected = judged(pending, photo.facts(DETECT), at, moves=photo.moves)
+    is_unchanged = earlier is not None and detected == earlier.model_copy(update={"at": at})
+    return earlier if is_unchanged else detected
+
+
+def _has_new_picture(photo: Photo, verdict: Moderation) -> bool:
+    """Return whether an edit, a new file or a new watermark has followed the *verdict*."""
+    if photo.last_edit and verdict.at and photo.last_edit.at > verdict.at:
+        return True
+    return verdict.version not in (None, photo.version)
+
+
 def on_decision(
     before: Moderation | None,
     *,
@@ -190,6 +231,10 @@ def _awaits_detection(photo: Photo) -> bool:
 
 def on_restore(photo: Photo, blocklist_label: str | None, at: datetime) -> Moderation | None:
     """Return the verdict of *photo* when it leaves the trash. Only the blocklist changes it."""
+    return _with_blocklist(photo, blocklist_label, at)
+
+
+def _with_blocklist(photo: Photo, blocklist_label: str | None, at: datetime) -> Moderation | None:
     if blocklist_label is None:
         return photo.moderation
     initial = awaiting(photo.preset.gate, photo.moderation, known=blocklist_label, at=at)
@@ -217,6 +262,11 @@ def _stays_held(moderation: Moderation | None, blocklist_label: str | None) -> b
     if moderation is None or moderation.verdict not in (*WAITING, Verdict.REJECTED):
         return False
     return not has_left_blocklist(moderation, blocklist_label)  # the run would release it
+
+
+def without_hold(photo: Photo, at: datetime) -> Photo:
+    """Return *photo* with the verdict that a dismissal of its reports would give it."""
+    return photo.model_copy(update={"moderation": on_dismissal(photo, at)})
 
 
 def begins_to_hold(before: Moderation | None, after: Moderation | None) -> bool:

@@ -20,7 +20,7 @@ from photo_pipeline.domain.privacy import privacy_changes, requested_privacy
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.removal.trash import new_trash
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
-from photo_pipeline.domain.runs.reprocessing import RerunPlan, rerun
+from photo_pipeline.domain.runs.reprocessing import RerunPlan, rerun, restriction_in_trash
 from photo_pipeline.domain.status import TERMINAL, EventType, PhotoStatus
 from photo_pipeline.errors import (
     PermanentError,
@@ -34,7 +34,13 @@ from photo_pipeline.restoring import restoring_changes
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.jobs import MongoJobs
-from photo_pipeline.storage.photos import Photos, find_photo, mark_deleted, update_photo
+from photo_pipeline.storage.photos import (
+    Photos,
+    find_photo,
+    mark_deleted,
+    update_even_in_trash,
+    update_photo,
+)
 
 log = structlog.get_logger()
 
@@ -85,7 +91,8 @@ class Reprocess:
 
     async def _start(self, job: StoredJob, photo: Photo) -> PhotoResult | None:
         if photo.status is PhotoStatus.DELETED:
-            return SKIPPED
+            is_still_deleted = await self._restrict_in_trash(job, photo)
+            return SKIPPED if is_still_deleted else None
         if photo.status not in TERMINAL:  # another run has just started
             return None
         job_plan = await self._plan_of(job)
@@ -110,6 +117,23 @@ class Reprocess:
             log.info("photo.requeued", photo_id=photo.id, run=result.photo.run, job=job.id)
             await self._outbox.publish(result.photo)
         return None
+
+    async def _restrict_in_trash(self, job: StoredJob, tombstone: Photo) -> bool:
+        """Give a restorable photo a stricter preset; return whether it is still deleted."""
+        job_plan = await self._plan_of(job)
+
+        async def decide(photo: Photo) -> list[Change]:
+            if photo.status is PhotoStatus.DELETED or photo.trash is None:
+                return []
+            label = await label_to_hold(photo, self._blocklist)
+            planned = job_plan.for_photo(photo)
+            changes = restriction_in_trash(photo, planned, label, at=decision_time(photo))
+            return [change.made_by(job.actor) for change in changes]
+
+        result = await update_even_in_trash(self._photos, tombstone.id, decide)
+        if result.applied:
+            await self._outbox.publish(result.photo)
+        return result.photo.status is PhotoStatus.DELETED
 
     async def _plan_of(self, job: StoredJob) -> RerunPlan:
         key = job.id, job.created_at  # ids repeat after a restore of the database
@@ -174,7 +198,7 @@ def set_private(photos: Photos, outbox: Outbox, *, private: bool) -> Action:
 
     async def switch(job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
         try:
-            result = await update_photo(photos, active.id, partial(decide, job))
+            result = await update_even_in_trash(photos, active.id, partial(decide, job))
         except (UnknownPhotoError, PhotoDeletedError):
             return SKIPPED
         if result.applied:

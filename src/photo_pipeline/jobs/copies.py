@@ -9,10 +9,12 @@ from functools import partial
 import structlog
 
 from photo_pipeline.domain import verdicts
-from photo_pipeline.domain.changes import Change, photo_judged
+from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.photo import Photo, Report
 from photo_pipeline.domain.removal.takedowns import decision_time
+from photo_pipeline.domain.removal.trash import as_if_restored
+from photo_pipeline.domain.review_changes import photo_judged
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Rejection, StoredJob
 from photo_pipeline.domain.search.terms import MAX_DUPLICATE_DISTANCE, hamming
 from photo_pipeline.domain.status import VERDICT_EVENTS, PhotoStatus
@@ -20,7 +22,7 @@ from photo_pipeline.errors import PhotoDeletedError, UnknownPhotoError
 from photo_pipeline.jobs.actions import DONE, SKIPPED
 from photo_pipeline.outbox import Outbox
 from photo_pipeline.reporting import add_report
-from photo_pipeline.storage.photos import Applied, Photos, update_photo
+from photo_pipeline.storage.photos import Applied, Photos, update_even_in_trash
 
 log = structlog.get_logger()
 
@@ -47,11 +49,11 @@ class RejectCopies:
         return DONE if changed_by_job else SKIPPED
 
     async def _reject_or_report(self, job: StoredJob, rejection: Rejection, id_: str) -> Applied:
-        result = await update_photo(self.photos, id_, partial(_rejection_changes, job, rejection))
-        photo = result.photo
+        result = await update_even_in_trash(
+            self.photos, id_, partial(_rejection_changes, job, rejection)
+        )
+        photo = as_if_restored(result.photo)
         if photo.sha256 == rejection.sha256:
-            if photo.trash:  # the copy is deleted already, so keep its owner from restoring it
-                await self.photos.retention.withdraw_from_owner(photo)
             return result
         if not _is_undecided(photo, job) or not _is_similar(photo, rejection):
             return result

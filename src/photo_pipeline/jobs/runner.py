@@ -203,5 +203,9 @@ class JobRunner:
             raise LookupError(f"photo {job.begun} of {job.total} is missing in the list of the job")
         states = await self.photos.runs(ids)
         runs = {photo_id: run for photo_id, (run, _) in states.items()}
-        photos = (ActivePhoto(id=each, run=runs.get(each, 0)) for each in ids)
+        first_in_trash = job.total - job.in_trash
+        photos = (
+            ActivePhoto(id=each, run=runs.get(each, 0), in_trash=index >= first_in_trash)
+            for index, each in enumerate(ids, start=job.begun)
+        )
         return await self.jobs.save(job.begin(tuple(photos)))

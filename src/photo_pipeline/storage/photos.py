@@ -12,9 +12,9 @@ from typing import Final, Protocol
 from photo_pipeline.domain.actor import NOBODY, Actor
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.moderation import BY_A_PERSON, Verdict
-from photo_pipeline.domain.photo import Photo, Replacement, Trash
+from photo_pipeline.domain.photo import Photo, Removal, Replacement, Trash
 from photo_pipeline.domain.removal.takedowns import decision_time
-from photo_pipeline.domain.removal.trash import photo_trashed
+from photo_pipeline.domain.removal.trash import change_in_trash, photo_trashed, undeleted
 from photo_pipeline.domain.reports import ReviewCause
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.status import PhotoStatus, StageStatus
@@ -265,6 +265,13 @@ class Photos(ScopedPhotos, Protocol):
     def counted_reports(self) -> CountedReports:
         """The reports beyond those that a status document lists."""
 
+    def trashed_ids(self, selection: Selection, since: datetime) -> AsyncIterator[list[str]]:
+        """Yield the ids of the restorable photos that *selection* would match after a restore.
+
+        This includes the photos that were restored *since* that time. So after a call of ``ids``
+        that began then, no photo can have escaped both lists.
+        """
+
     async def similar_ids(self, photo: Photo) -> list[str]:
         """Return the ids of all photos with a similar perceptual hash, including equal files."""
 
@@ -318,13 +325,15 @@ class Photos(ScopedPhotos, Protocol):
     ) -> list[Photo]:
         """Return at most *limit* photos that wait for a moderator for these *causes*, oldest first.
 
-        *after* is the id of the last photo of the previous page.
+        *after* is the id of the last photo of the previous page. A reported photo is included while
+        it can be restored, as ``undeleted`` returns it.
         """
 
     async def decided(self, selection: DecisionSelection, limit: int) -> list[Photo]:
         """Return at most *limit* photos with a moderator's decision, the latest decision first.
 
-        A deleted photo is included while it is preserved, as ``undeleted`` returns it.
+        A deleted photo is included while it is restorable or preserved,
+        as ``undeleted`` returns it.
         """
 
     async def note_refusal(self, photo: Photo, refusal: Replacement) -> None:
@@ -379,6 +388,22 @@ async def update_photo(
             break
         result = await photos.apply(photo_id, result.photo.run, *changes)
     return result
+
+
+async def update_even_in_trash(
+    photos: ScopedPhotos, photo_id: str, decide: Callable[[Photo], Awaitable[Sequence[Change]]]
+) -> Applied:
+    """Like ``update_photo``, but also change a photo in the trash, while it can be restored.
+
+    *decide* then gets the result of ``undeleted``, which still has its ``trash``.
+    """
+
+    async def decide_for_stored(photo: Photo) -> Sequence[Change]:
+        if photo.removal is not Removal.RESTORABLE:
+            return await decide(photo)
+        return [change_in_trash(photo, each) for each in await decide(undeleted(photo))]
+
+    return await update_photo(photos, photo_id, decide_for_stored)
 
 
 async def find_readable(photos: Photos, photo_id: str) -> Photo | None:

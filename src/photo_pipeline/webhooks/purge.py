@@ -13,7 +13,7 @@ from pydantic import SecretStr
 from photo_pipeline.domain.messages import OUTCOMES, OutcomeEvent
 from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.status import EventType
+from photo_pipeline.domain.status import REPORT_EVENTS, EventType
 from photo_pipeline.webhooks.receiver import Receiver
 from photo_pipeline.webhooks.sender import HttpSender, place
 
@@ -89,7 +89,7 @@ def outdates_pictures(event: OutcomeEvent) -> bool:
     """
     if event.type not in OUTCOMES:
         # A report needs no purge here: if it holds the photo for review, it schedules one itself.
-        return event.type not in (EventType.PHOTO_APPROVED, EventType.PHOTO_REPORTED)
+        return event.type not in (EventType.PHOTO_APPROVED, *REPORT_EVENTS)
     moderation = event.photo.moderation
     runs = sum(entry.type is EventType.PHOTO_QUEUED for entry in event.photo.timeline)
     is_held_without_gate = moderation and moderation.gate is Gate.OFF and not moderation.released

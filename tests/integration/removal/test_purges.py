@@ -15,6 +15,7 @@ from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Erasure, Photo, StageError, utc_now
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.presets.preset import Serve
+from photo_pipeline.domain.review_changes import photo_judged
 from photo_pipeline.domain.runs.editing import run_edited, with_edit
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.status import PhotoStatus
@@ -107,7 +108,7 @@ async def owed(stores: Stores) -> int:
 
 def _judged(verdict: Verdict):
     moderation = Moderation(gate=Gate.OFF, verdict=verdict, by="ada")
-    return lambda photo: changes.photo_judged(photo, moderation, at=utc_now())
+    return lambda photo: photo_judged(photo, moderation, at=utc_now())
 
 
 def _rerun(photo: Photo, **preset: object) -> changes.Change:

@@ -12,7 +12,6 @@ from unittest.mock import AsyncMock
 import pytest
 
 from photo_pipeline.api.services.erasure import start_owner_erasure, start_photo_erasure
-from photo_pipeline.domain import changes
 from photo_pipeline.domain.actor import NOBODY, Actor
 from photo_pipeline.domain.messages import verdict_events
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
@@ -21,6 +20,7 @@ from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.privacy import Privacy, privacy_changes, privacy_of
 from photo_pipeline.domain.removal.blocklist import blocklist_entry
 from photo_pipeline.domain.removal.takedowns import decision_time, takedowns_of, unblocking_of
+from photo_pipeline.domain.review_changes import photo_judged
 from photo_pipeline.domain.runs.editing import run_edited, with_edit
 from photo_pipeline.domain.runs.job import ActivePhoto, StoredJob
 from photo_pipeline.domain.status import EventType, PhotoStatus
@@ -78,9 +78,7 @@ class Library:
         photo = await self.get(photo_id)
         at = decision_time(photo)
         moderation = Moderation(gate=Gate.OFF, verdict=verdict, by="ada", at=at)
-        await self.stores.photos.apply(
-            photo.id, photo.run, changes.photo_judged(photo, moderation, at=at)
-        )
+        await self.stores.photos.apply(photo.id, photo.run, photo_judged(photo, moderation, at=at))
 
     async def crop(self, photo_id: str) -> None:
         photo = await self.get(photo_id)
@@ -308,7 +306,7 @@ async def test_a_decision_follows_one_from_a_clock_that_is_ahead(library: Librar
     photo = await library.get(await library.add())
     ahead = utc_now() + timedelta(hours=1)
     rejected = Moderation(gate=Gate.OFF, verdict=Verdict.REJECTED, by="ada", at=ahead)
-    change = changes.photo_judged(photo, rejected, at=ahead)
+    change = photo_judged(photo, rejected, at=ahead)
     assert decision_time((await library.stores.photos.apply(photo.id, 1, change)).photo) > ahead
 
 

@@ -10,6 +10,7 @@ from photo_pipeline.domain import changes
 from photo_pipeline.domain.moderation import Gate, Moderation, decided
 from photo_pipeline.domain.photo import Photo, Position, Rendition, StageError, utc_now
 from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.review_changes import photo_judged
 from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
 from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
 from photo_pipeline.storage.mongo.client import Database, check, open_database
@@ -221,7 +222,7 @@ async def test_the_outbox_is_pending_until_cleared(photos: Photos, photo: Photo)
 def _rejection(photo: Photo) -> changes.Change:
     before = photo.moderation or Moderation(gate=Gate.OFF)
     verdict = decided(before, approve=False, by="ada", reason=None, at=utc_now())
-    return changes.photo_judged(photo, verdict, at=utc_now())
+    return photo_judged(photo, verdict, at=utc_now())
 
 
 async def test_outbox_stays_pending_for_an_unseen_decision(photos: Photos, photo: Photo) -> None:

@@ -24,10 +24,18 @@ class FakeJobs:
         return None
 
     async def add(
-        self, job: StoredJob, photo_ids: AsyncIterator[Sequence[str]], plan: RerunPlan
+        self,
+        job: StoredJob,
+        photo_ids: AsyncIterator[Sequence[str]],
+        plan: RerunPlan,
+        trashed_ids: AsyncIterator[Sequence[str]] | None = None,
     ) -> StoredJob:
         job_id = len(self._jobs) + 1
         self._photos[job_id] = [photo_id async for some in photo_ids for photo_id in some]
+        if trashed_ids is not None:
+            trashed = [photo_id async for some in trashed_ids for photo_id in some]
+            self._photos[job_id] += trashed
+            job = job.changed(in_trash=len(trashed))
         self._plans[job_id] = plan
         job = job.model_copy(update={"id": job_id, "total": len(self._photos[job_id])})
         self._jobs[job_id] = job if job.total else job.end({}, job.created_at)

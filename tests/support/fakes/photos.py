@@ -10,7 +10,8 @@ from typing import Any
 
 from photo_pipeline.domain.changes import Change, PurgeCause
 from photo_pipeline.domain.moderation import Verdict
-from photo_pipeline.domain.photo import Photo, Position, Replacement, utc_now
+from photo_pipeline.domain.photo import Photo, Position, Removal, Replacement, utc_now
+from photo_pipeline.domain.removal.trash import as_if_restored, undeleted
 from photo_pipeline.domain.reports import ReviewCause, causes_of
 from photo_pipeline.domain.search.index_keys import keys_of, picture_key
 from photo_pipeline.domain.search.taken_order import TakenKey
@@ -35,6 +36,7 @@ from photo_pipeline.storage.photos import (
 )
 from photo_pipeline.urls.public_url import PublicUrl
 from support.fakes.faults import FaultInjector
+from support.fakes.reports import FakeCountedReports
 from support.fakes.retention import FakeRetention
 from support.fakes.vectors import FakeVectors
 
@@ -52,6 +54,7 @@ class FakePhotos:
         self.vectors = FakeVectors()
         self._on_takedown: Callable[[Photo], Awaitable[None]] | None = None
         self.retention = FakeRetention(self._documents)
+        self.counted_reports = FakeCountedReports(self._documents)
         self.purges: list[
             tuple[str, PurgeCause]
         ] = []  # what applied changes asked for, by photo id
@@ -206,6 +209,19 @@ class FakePhotos:
         if found:
             yield [photo.id for photo in found]
 
+    async def trashed_ids(self, selection: Selection, since: datetime) -> AsyncIterator[list[str]]:
+        restored = FakePhotos()
+        for photo in await self._all():
+            if photo.removal is Removal.RESTORABLE:
+                await restored.insert(undeleted(photo))
+        if PhotoStatus.DELETED in selection.statuses:
+            selection = replace(selection, statuses=NOT_DELETED)
+        async for ids in restored.ids(selection):
+            yield ids
+
+    async def similar_ids(self, photo: Photo) -> list[str]:
+        return [each.id for each in await self.near_duplicates(photo, len(self._documents))]
+
     async def runs(self, photo_ids: Sequence[str]) -> Mapping[str, tuple[int, PhotoStatus]]:
         return {photo.id: (photo.run, photo.status) for photo in await self.get_all(photo_ids)}
 
@@ -296,7 +312,7 @@ class FakePhotos:
     ) -> list[Photo]:
         waiting = [
             photo
-            for photo in reversed(await self._all())
+            for photo in map(as_if_restored, reversed(await self._all()))
             if set(causes_of(photo)) & set(causes) and (after is None or photo.id > after)
         ]
         return waiting[:limit]
@@ -304,7 +320,7 @@ class FakePhotos:
     async def decided(self, selection: DecisionSelection, limit: int) -> list[Photo]:
         found = [
             (photo.moderation.at, photo.id, photo)
-            for photo in await self._all()
+            for photo in map(as_if_restored, await self._all())
             if photo.moderation is not None
             and photo.moderation.at is not None
             and photo.moderation.verdict in selection.verdicts
@@ -428,7 +444,8 @@ class FakePhotoCounts:
     async def of_owner(self, owner: str) -> Mapping[Verdict, int]:
         photos = [photo for photo in await self._photos._all() if photo.owner == owner]
         deleted = Counter(Verdict.REJECTED for photo in photos if photo.was_rejected)
-        return deleted + Counter(photo.moderation.verdict for photo in photos if photo.moderation)
+        counts = deleted + Counter(photo.moderation.verdict for photo in photos if photo.moderation)
+        return {verdict: counts[verdict] for verdict in Verdict}
 
     async def ended(self, begin: datetime, end: datetime) -> Ended:
         ended = [

@@ -4,9 +4,7 @@ from datetime import timedelta
 
 from photo_pipeline.domain.changes import (
     Change,
-    decision_withdrawn,
     photo_done,
-    photo_judged,
     stage_done,
     stage_started,
 )
@@ -19,6 +17,7 @@ from photo_pipeline.domain.document import (
 from photo_pipeline.domain.messages import latest_event, outcome_of_run
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo, StageSlot, TimelineEntry, utc_now
+from photo_pipeline.domain.review_changes import decision_withdrawn, photo_judged
 from photo_pipeline.domain.status import VERDICT_EVENTS, EventType
 from support.pipeline import make_photo
 

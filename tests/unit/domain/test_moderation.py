@@ -12,6 +12,7 @@ from photo_pipeline.domain.moderation import Gate, Moderation, Verdict, awaiting
 from photo_pipeline.domain.photo import DETECT, Photo, Report, StageSlot, utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
+from photo_pipeline.domain.review_changes import decision_withdrawn, photo_judged, photo_reported
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.stage import ORIGINAL, PLACEHOLDER
 from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
@@ -175,7 +176,7 @@ class Service:
         assert photo.moderation is not None
         now = max(utc_now(), photo.timeline[-1].at + timedelta(milliseconds=1))
         verdict = decided(photo.moderation, approve=approve, by=ADA, reason="why", at=now)
-        change = changes.photo_judged(photo, verdict, at=now)
+        change = photo_judged(photo, verdict, at=now)
         result = await self.photos.apply(photo.id, photo.run, change)
         assert result.applied
         await self.outbox.flush(result.photo, sends_work=False)
@@ -239,7 +240,7 @@ async def test_a_withdrawn_decision_leaves_the_verdict_of_detection(
     await made.decide(approve=approve)
     photo = await made.photos.get(made.photo_id)
     later = photo.updated_at + timedelta(milliseconds=1)
-    change = changes.decision_withdrawn(photo, by=ADA, reason="a slip", at=later)
+    change = decision_withdrawn(photo, by=ADA, reason="a slip", at=later)
     photo = (await made.photos.apply(photo.id, photo.run, change)).photo
     assert photo.moderation is not None
     assert photo.moderation.verdict is verdict
@@ -310,7 +311,7 @@ async def test_first_of_two_concurrent_decisions_wins() -> None:
     assert photo.moderation is not None
     for approve, applied in ((True, True), (False, False)):
         verdict = decided(photo.moderation, approve=approve, by=ADA, reason=None, at=utc_now())
-        change = changes.photo_judged(photo, verdict, at=utc_now())
+        change = photo_judged(photo, verdict, at=utc_now())
         assert (await made.photos.apply(photo.id, photo.run, change)).applied is applied
 
 
@@ -333,7 +334,7 @@ async def test_hold_on_a_flagged_photo_outlasts_a_blocklist_entry(hold, verdict)
     photos = FakePhotos()
     photo = held(Verdict.REVIEW)
     await photos.insert(photo)
-    report = changes.photo_reported(photo, Report(hold=hold), reason=None, at=utc_now())
+    report = photo_reported(photo, Report(hold=hold), reason=None, at=utc_now())
     photo = (await photos.apply(photo.id, photo.run, report)).photo
     for blocklist_label in ("spam", None):  # the entry is added, and removed again
         change = changes.photo_requeued(

@@ -36,6 +36,10 @@ replacement, unsafe          | none     blocked  blocked  blocked  blocked  bloc
 replacement, on the blocklist| blocked  blocked  blocked  blocked  blocked  blocked  rejected
 report                       | none     pending  passed   review   blocked  approved rejected
 report with hold             | review   review   review   review   blocked  review   rejected
+hold, dismissal              | none     passed   passed   review   blocked  approved rejected
+hold, edit, dismissal        | none     passed   passed   review   blocked  review   rejected
+hold, unsafe, dismissal      | none     blocked  blocked  blocked  blocked  approved rejected
+hold, near entry, dismissal  | review   review   review   review   blocked  approved rejected
 approval                     | approved approved approved approved approved approved approved
 rejection                    | rejected rejected rejected rejected rejected rejected rejected
 withdrawal, clean            | .        .        .        .        .        passed   passed
@@ -103,6 +107,20 @@ def withdrawal(before, facts, label=None, report=None):
     return verdicts.on_withdrawal(photo, Reports((entry,), 1), label, NOW)
 
 
+def dismissal(before, facts=CLEAN, label=None, *, edited=False):
+    """Dismiss a report with `hold`, after an optional edit and a run that has found *facts*."""
+    earlier = before if before and before.released else None
+    photo = photo_with(before, facts)
+    if earlier and earlier.verdict is Verdict.APPROVED:
+        version = "another picture" if edited else photo.version
+        earlier = earlier.model_copy(update={"version": version})
+    held = verdicts.on_report(before, HOLD, NOW)
+    if edited:
+        held = verdicts.on_edit(held, NOW)
+    fields = {"moderation": detection(held, facts, label), "before_hold": earlier}
+    return verdicts.on_dismissal(photo.model_copy(update=fields), NOW)
+
+
 def upload(gate, label=None):
     return verdicts.on_upload(Preset(name="p", stages=STAGES, gate=gate), label, NOW)
 
@@ -132,6 +150,10 @@ EVENTS = {
     "replacement, on the blocklist": lambda before: replacement(before, CLEAN, KNOWN),
     "report": lambda before: verdicts.on_report(before, Report(), NOW),
     "report with hold": lambda before: verdicts.on_report(before, HOLD, NOW),
+    "hold, dismissal": dismissal,
+    "hold, edit, dismissal": lambda before: dismissal(before, edited=True),
+    "hold, unsafe, dismissal": lambda before: dismissal(before, UNSAFE),
+    "hold, near entry, dismissal": lambda before: dismissal(before, CLEAN, SIMILAR),
     "approval": lambda before: decision(before, approve=True),
     "rejection": lambda before: decision(before, approve=False),
     "withdrawal, clean": lambda before: withdrawal(before, CLEAN),

@@ -21,6 +21,7 @@ from photo_pipeline.api.services.job_document import JobDocument
 from photo_pipeline.api.services.search.photo_choice import (
     MAX_IDS,
     SELECTION_BYTES,
+    also_in_trash,
     ambiguous_words,
     choose_photos,
     choose_trashed,
@@ -39,6 +40,7 @@ log = structlog.get_logger()
 MAX_DELAY_S: Final = 3600  # the delay lets users undo a job, and is not meant for scheduling
 _NUMBER: Final = "[0-9]{1,9}"
 _INDIRECT: Final = (JobAction.ERASE, JobAction.REJECT_COPIES)  # other endpoints create these jobs
+_REACH_THE_TRASH: Final = (JobAction.DELETE, JobAction.HIDE, JobAction.UNHIDE, JobAction.REPROCESS)
 _REFUSE_AMBIGUOUS_WORDS: Final = (JobAction.HIDE, JobAction.UNHIDE)
 """These refuse a search such as ``-4k``, as a deletion does. Releases have accepted it for the
 other actions, which therefore only name the word."""
@@ -111,6 +113,9 @@ async def create_job(request: web.Request) -> web.Response:
         shown_terms, photo_ids = choose_trashed(body.photos, services)
     else:
         shown_terms, photo_ids = choose_photos(body.photos, services, deleting=deleting)
+    trashed_ids = None
+    if body.action in _REACH_THE_TRASH:
+        trashed_ids = also_in_trash(body.photos, services, deleting=deleting, since=now)
     words = ambiguous_words(body.photos, services)
     if body.action in _REFUSE_AMBIGUOUS_WORDS:
         refuse_ambiguous_words(words, f"a job that {body.action}s")
@@ -132,7 +137,7 @@ async def create_job(request: web.Request) -> web.Response:
         by=caller_of(request).name,
         key_id=caller_of(request).key_id,
     )
-    job = await services.stores.jobs.add(job, photo_ids, plan)
+    job = await services.stores.jobs.add(job, photo_ids, plan, trashed_ids)
     log.info("job.created", job=job.id, action=job.action, photos=job.total, by=job.by)
     return json_response(JobDocument.of(job), status=202)
 
@@ -214,6 +219,9 @@ API_DOCS[create_job] = EndpointDoc(
     "(`read_metadata`). The job handles each photo that matches at the time of the request, once. "
     "New uploads take priority over reprocessing, but `hide` needs no worker, and does not "
     "wait.\n\n"
+    "A job also reaches the matching photos in the trash, and counts them in `in_trash`. A "
+    "deletion keeps their owners from restoring them. `hide`, `unhide` and a stricter preset apply "
+    "when they are restored.\n\n"
     "`begins_in_s` lets users undo a deletion: the job exists at once, but does nothing "
     "until `begins_at`. `POST /jobs/{id}` with `stopped` cancels it before any photo changes.\n\n"
     "Photos stay unchanged until the job reprocesses them. Each gets an "

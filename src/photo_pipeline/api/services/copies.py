@@ -37,17 +37,26 @@ async def start_rejecting_copies(photo: Photo, stores: Stores, actor: Actor, by:
         by=actor.name,
         key_id=actor.key_id,
     )
-    job = await stores.jobs.add(job, _copies(photo, stores.photos), RerunPlan())
+    same_file = Selection(statuses=NOT_DELETED, sha256=(photo.sha256,))
+    copies = _copies(photo, same_file, stores.photos)
+    trashed_copies = _others(photo, stores.photos.trashed_ids(same_file, since=now))
+    job = await stores.jobs.add(job, copies, RerunPlan(), trashed_copies)
     log.info("job.created", job=job.id, action=job.action, photos=job.total, by=job.by)
     return job
 
 
-async def _copies(photo: Photo, photos: Photos) -> AsyncIterator[Sequence[str]]:
+async def _copies(
+    photo: Photo, same_file: Selection, photos: Photos
+) -> AsyncIterator[Sequence[str]]:
     """Yield the ids of the other photos with the same file, and then those of similar photos."""
     listed = {photo.id}
-    same_file = Selection(statuses=NOT_DELETED, sha256=(photo.sha256,))
     async for ids in photos.ids(same_file):
         yield [each for each in ids if each not in listed]
         listed.update(ids)
     similar_ids = await photos.similar_ids(photo)
     yield [each for each in similar_ids if each not in listed]
+
+
+async def _others(photo: Photo, batches: AsyncIterator[list[str]]) -> AsyncIterator[list[str]]:
+    async for ids in batches:
+        yield [each for each in ids if each != photo.id]

@@ -27,6 +27,11 @@ class JobDocument(BaseModel):
     done: int = Field(description="Photos for which the action succeeded.")
     failed: int = Field(description="Photos for which the action failed.")
     skipped: int = Field(description="Photos that needed no action, such as deleted ones.")
+    in_trash: int = Field(
+        0,
+        description="The selected photos in the trash, which the other numbers leave out. A "
+        "deletion, `hide`, `unhide`, a stricter preset and `reject_copies` also apply to them.",
+    )
     preserved: int = Field(
         0,
         description="The skipped photos that an erasure has only hidden, because a moderator has "
@@ -61,11 +66,13 @@ class JobDocument(BaseModel):
 
     @classmethod
     def of(cls, job: StoredJob) -> Self:
-        stored = job.model_dump(include=set(cls.model_fields) - {"id"})
+        stored = job.model_dump(include=set(cls.model_fields) - {"id", "total", "skipped"})
         return cls(
             **stored,
             id=str(job.id),
-            left=job.left,
+            total=job.total - job.in_trash,
+            skipped=job.skipped - job.ended_in_trash,
+            left=job.left - (job.in_trash - job.ended_in_trash),
             ends_at=job.ends_at(utc_now()),
             search_owed=not job.left and job.search_owed_since is not None,
         )

@@ -16,7 +16,7 @@ from photo_pipeline.domain.owners import daily_counter
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.privacy import hides
 from photo_pipeline.errors import DailyLimitError, EditLimitError, StoreUnavailableError
-from photo_pipeline.storage.photos import Applied, update_photo
+from photo_pipeline.storage.photos import Applied, update_even_in_trash, update_photo
 
 MAX_CHANGES_PER_PHOTO: Final = 500
 """Each change adds an entry to the photo's timeline. Old entries cannot be dropped, because the
@@ -80,7 +80,11 @@ def _used_up(limit: int) -> DailyLimitError:
 
 
 async def update_within_limits(
-    services: Services, photo_id: str, decide: Callable[[Photo], Awaitable[Sequence[Change]]]
+    services: Services,
+    photo_id: str,
+    decide: Callable[[Photo], Awaitable[Sequence[Change]]],
+    *,
+    even_in_trash: bool = False,
 ) -> Applied:
     """Call ``update_photo``, and count the changes of a token against its owner's limits.
 
@@ -114,7 +118,8 @@ async def update_within_limits(
         with_counts = replace(first_change, sets={**first_change.sets, **counts}, expects=expects)
         return [with_counts, *other_changes]
 
+    update = update_even_in_trash if even_in_trash else update_photo
     async with daily_run:
-        result = await update_photo(services.stores.photos, photo_id, decide_and_count)
+        result = await update(services.stores.photos, photo_id, decide_and_count)
         daily_run.started = result.applied and starts_run
     return result

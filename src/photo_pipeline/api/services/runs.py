@@ -1,12 +1,12 @@
 """Choose the preset of a run, and respond to the requests that create or change photos."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Annotated
 
 from aiohttp import ETag, hdrs, web
 from pydantic import BaseModel, Field
 
-from photo_pipeline.domain.document import LinksDocument, links, status_document
+from photo_pipeline.domain.document import LinksDocument, StatusDocument, links, status_document
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.preset import Preset, Presets
 from photo_pipeline.domain.status import PhotoStatus
@@ -51,10 +51,15 @@ def current_preset(presets: Presets, photo: Photo, name: str | None = None) -> P
         return photo.preset  # the operator has removed it: use the copy in the status document
 
 
-def accepted_response(request: web.Request, photo: Photo, ignored: Ignored = ()) -> web.Response:
+def accepted_response(
+    request: web.Request,
+    photo: Photo,
+    ignored: Ignored = (),
+    status: PhotoStatus = PhotoStatus.QUEUED,
+) -> web.Response:
     accepted = Accepted(
         id=photo.id,
-        status=PhotoStatus.QUEUED,
+        status=status,
         filename=photo.filename,
         links=links(photo, request.app[PUBLIC_URL]),
         ignored=ignored,
@@ -62,8 +67,17 @@ def accepted_response(request: web.Request, photo: Photo, ignored: Ignored = ())
     return json_response(accepted, status=202, headers={hdrs.LOCATION: accepted.links.self})
 
 
-def changed_response(request: web.Request, photo: Photo) -> web.Response:
+def ignored_fields(reasons: Mapping[str, str]) -> list[IgnoredField]:
+    return [IgnoredField(field=name, reason=reason) for name, reason in reasons.items()]
+
+
+def changed_response(
+    request: web.Request, photo: Photo, model: type[StatusDocument] | None = None, **more: object
+) -> web.Response:
+    """Respond with the status document of *photo*, or with a *model* that has *more* fields."""
     document = status_document(photo, request.app[PUBLIC_URL])
+    if model:
+        document = model.model_validate(dict(document) | more)
     response = json_response(document, headers={hdrs.CACHE_CONTROL: "no-cache"})
     response.etag = ETag(str(photo.revision))
     return response

@@ -28,7 +28,7 @@ from photo_pipeline.api.access.end_users.owner_scope import current_end_user
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.owner_limits import DailyRun
 from photo_pipeline.api.services.picture_edits import preset_for_new_picture
-from photo_pipeline.api.services.runs import Ignored, IgnoredField
+from photo_pipeline.api.services.runs import Ignored, ignored_fields
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.api.uploading.fixed_fields import apply_fixed_fields
 from photo_pipeline.api.uploading.form import FileLimits, Form, read_form
@@ -107,7 +107,7 @@ async def accept(
     form = Form()
     with counting_refusals(request):
         received = await receive(request, form, sender, url)
-    ignored = [IgnoredField(field=name, reason=reason) for name, reason in form.ignored.items()]
+    ignored = ignored_fields(form.ignored)
     photo = _announce(request, received)
     response = respond(photo, ignored)
     if isinstance(received, AlreadyAccepted):

@@ -21,11 +21,13 @@ from photo_pipeline.domain.photo import (
     ErasureScope,
     Photo,
     Preservation,
+    Removal,
     TimelineEntry,
     utc_now,
 )
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry
+from photo_pipeline.domain.removal.trash import as_if_restored, undeleted
 from photo_pipeline.domain.status import VERDICT_EVENTS, EventType, PhotoStatus
 
 
@@ -111,6 +113,10 @@ def takedowns_of(photo: Photo, entry: BlocklistEntry | None = None) -> Iterator[
         yield Takedown(subject=photo.id, kind=kind, at=preservation.at, details=details)
     if photo.status is PhotoStatus.DELETED:
         yield removal_of(photo)
+        at = photo.taken_down_at
+        # The deletion's own record says nothing of what a restore would publish.
+        if at and photo.removal is Removal.RESTORABLE and (photo.private or at > photo.deletion.at):
+            yield _restriction_of(undeleted(photo), at)
         return
     if restored_at := _last_time(photo, EventType.PHOTO_RESTORED):
         yield Takedown(subject=photo.id, kind=TakedownKind.RESTORED, at=restored_at)
@@ -151,7 +157,7 @@ def removal_of(tombstone: Photo, kind: TakedownKind | None = None) -> Takedown:
     is_full = tombstone.fully_erased or deferred_erasure is ErasureScope.ALL
     kind = kind or removal_kind(erased=erased, by_owner=not is_full)
     details = TakedownDetails(restorable_until=tombstone.restorable_until)
-    return Takedown(subject=tombstone.id, kind=kind, at=tombstone.timeline[-1].at, details=details)
+    return Takedown(subject=tombstone.id, kind=kind, at=tombstone.deletion.at, details=details)
 
 
 def blocking_of(entry: BlocklistEntry) -> Takedown:
@@ -200,13 +206,13 @@ def lacks_removal(photo: Photo | None, record: Takedown) -> bool:
 
 def lacks_restore(photo: Photo, record: Takedown) -> bool:
     """Return whether *photo* is still in the trash, although *record* has restored it since."""
-    return photo.restorable_until is not None and photo.timeline[-1].at < record.at
+    return photo.restorable_until is not None and photo.deletion.at < record.at
 
 
 def lacks_restriction(photo: Photo, record: Takedown) -> bool:
     """Return whether *record* is later than every takedown that *photo* has."""
     is_later = photo.taken_down_at is None or photo.taken_down_at < record.at
-    return is_later and photo.status is not PhotoStatus.DELETED
+    return is_later and photo.removal in (Removal.NONE, Removal.RESTORABLE)
 
 
 def preservation_of(record: Takedown) -> Preservation:
@@ -244,6 +250,8 @@ def lacks_change(photo: Photo, record: Takedown) -> bool:
 
     An approval is reapplied only to undo a rejection, and only if no edit has followed it.
     """
+    if record.kind in VERDICTS:
+        photo = as_if_restored(photo)
     if photo.status is PhotoStatus.DELETED:
         return False
     follows_edit = photo.last_edit is None or photo.last_edit.at < record.at

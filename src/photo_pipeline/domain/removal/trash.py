@@ -3,11 +3,14 @@
 A photo in the trash is an ordinary tombstone, so nothing can serve or find it by mistake. Its field
 ``trash`` has the values that the deletion has removed. A preserved photo keeps that field and its
 files even if it cannot be restored.
+
+While a photo can be restored, it is still a photo for whoever restricts it. Such a change is
+computed as for any photo, and ``change_in_trash`` stores it with those values.
 """
 
 from dataclasses import replace
 from datetime import datetime, timedelta
-from typing import Final
+from typing import Any, Final
 
 from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.changes import (
@@ -17,6 +20,7 @@ from photo_pipeline.domain.changes import (
     photo_requeued,
     same_preservation,
 )
+from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.owners import usage_changes
 from photo_pipeline.domain.photo import CLOSED, Photo, Removal, TimelineEntry, Trash, utc_now
 from photo_pipeline.domain.runs.replacing import replacement_requested
@@ -24,6 +28,9 @@ from photo_pipeline.domain.status import TERMINAL, EventType, PhotoStatus, Stage
 from photo_pipeline.errors import PhotoDeletedError
 
 _STATUS: Final = "status"
+SAVED_FIELDS: Final = "trash.fields"
+_OF_TOMBSTONE: Final = ("private", "private_by_owner", "taken_down_at", "user_changes", "user_runs")
+"""A change in the trash sets these fields in the tombstone itself."""
 
 
 def new_trash(trash_s: float, *, by_owner: bool = False) -> Trash | None:
@@ -64,6 +71,44 @@ def undeleted(tombstone: Photo) -> Photo:
     if tombstone.trash is None:
         return tombstone
     return Photo(**{**vars(tombstone), **tombstone.trash.fields})
+
+
+def as_if_restored(photo: Photo) -> Photo:
+    """Return a photo that can be restored as it would be then, and any other photo as it is."""
+    return undeleted(photo) if photo.removal is Removal.RESTORABLE else photo
+
+
+def change_in_trash(tombstone: Photo, change: Change) -> Change:
+    """Redirect a *change* of ``undeleted(tombstone)`` to the values that a restore brings back.
+
+    A run that the change starts waits for the restore, which resumes every unfinished photo.
+    """
+    sets: dict[str, Any] = {_STATUS: change.photo_status, **change.sets}
+    increments = dict(change.increments)
+    entry = change.entry
+    fills_outbox = change.fills_outbox
+    if increments.pop("run", None):
+        sets["candidate"] = None  # an interrupted replacement would bring back the old preset
+        entry = entry.model_copy(update={"type": EventType.PHOTO_EDITED})
+        fills_outbox = False
+    stored_sets = {_path_in_trash(path): value for path, value in sets.items()}
+    if "moderation" in sets:
+        moderation = sets["moderation"]
+        stored_sets["was_rejected"] = bool(moderation) and moderation["verdict"] == Verdict.REJECTED
+    return Change(
+        photo_status=PhotoStatus.DELETED,
+        sets=stored_sets,
+        increments={_path_in_trash(path): count for path, count in increments.items()},
+        # Emptying the trash keeps the revision, but changes the date.
+        expects={"revision": tombstone.revision, "trash.until": tombstone.restorable_until},
+        fills_outbox=fills_outbox,
+        purge=change.purge,
+        entry=entry,
+    )
+
+
+def _path_in_trash(path: str) -> str:
+    return path if path in _OF_TOMBSTONE else f"{SAVED_FIELDS}.{path}"
 
 
 def require_restorable(tombstone: Photo, *, by_owner: bool) -> None:

@@ -41,9 +41,10 @@ def with_edit(
     photo: Photo, edit: PhotoEdit | None, focal_point: Point | None, *, at: datetime
 ) -> Photo:
     """Return *photo* with *edit* and *focal_point*, and with the resulting verdict."""
-    if edit == photo.edit and not _may_reveal_more(photo):
+    unreported = verdicts.without_hold(photo, at)  # its reports may yet be dismissed
+    if edit == photo.edit and not _may_reveal_more(unreported):
         return photo.model_copy(update={"focal_point": focal_point})
-    released = photo.moderated and not photo.holds(ORIGINAL)
+    released = unreported.moderated and not unreported.holds(ORIGINAL)
     return with_new_picture(photo, edit, focal_point, original_released=released, at=at)
 
 

@@ -93,6 +93,7 @@ class ActivePhoto(BaseModel, frozen=True):
 
     id: str
     run: int
+    in_trash: bool = False  # when the job was created
 
 
 class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
@@ -117,6 +118,10 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     failed: int = 0
     skipped: int = 0
     preserved: int = 0  # part of `skipped`
+    # The list ends with the photos that were in the trash. They are part of `total`, and then of
+    # `skipped` whatever their result, but the API shows them apart.
+    in_trash: int = 0
+    ended_in_trash: int = 0
     purges_owed: int = 0  # an erasure is not done while purges are pending
     # An erasure is not done until pgvector has all changes that were made before this time.
     search_owed_since: datetime | None = None
@@ -185,15 +190,18 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
 
         The job is done after the last photo and purge, and stops after many failures.
         """
-        results = [ended[photo.id] for photo in self.active if photo.id in ended]
+        photos = [photo for photo in self.active if photo.id in ended]
+        results = [ended[photo.id] for photo in photos if not photo.in_trash]
+        in_trash = len(photos) - len(results)
         counts = Counter(each.result for each in results)
-        errors = [each.error for each in results if each.error]
+        errors = [ended[photo.id].error for photo in photos if ended[photo.id].error]
         job = self.changed(
             active=tuple(photo for photo in self.active if photo.id not in ended),
             last_error=errors[-1] if errors else self.last_error,
             done=self.done + counts[Result.DONE],
             failed=self.failed + counts[Result.FAILED],
-            skipped=self.skipped + counts[Result.SKIPPED],
+            skipped=self.skipped + counts[Result.SKIPPED] + in_trash,
+            ended_in_trash=self.ended_in_trash + in_trash,
             preserved=self.preserved + sum(each.preserved for each in results),
         )
         is_finished = not job.left and not job.waits_for_copies

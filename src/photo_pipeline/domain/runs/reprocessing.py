@@ -6,12 +6,16 @@ from datetime import datetime
 
 from pydantic import BaseModel
 
-from photo_pipeline.domain.changes import Change, photo_requeued
+from photo_pipeline.domain.changes import Change, PurgeCause, photo_requeued
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.owner_edits import is_stricter
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.presets.stored import LEGACY_WATERMARK_TEXT, WATERMARK_TEXT
+from photo_pipeline.domain.presets.stored import (
+    LEGACY_WATERMARK_TEXT,
+    WATERMARK_TEXT,
+    rendition_names,
+)
 from photo_pipeline.domain.status import TERMINAL, UNFINISHED, PhotoStatus, StageStatus
 from photo_pipeline.errors import NotFinishedError, StageNotReusableError, UnknownStageError
 from photo_pipeline.text.user_input import parse_word
@@ -100,6 +104,25 @@ def must_replace_run(photo: Photo, preset: Preset) -> bool:
     """
     is_running = photo.status in UNFINISHED and photo.pending_candidate is None
     return is_running and is_stricter(preset, photo.preset)
+
+
+def restriction_in_trash(
+    photo: Photo, planned: PlannedPreset, blocklist_label: str | None, *, at: datetime
+) -> list[Change]:
+    """Return the run that a photo from ``undeleted`` needs; none unless the preset restricts it."""
+    preset = planned.preset
+    keeps_renditions = rendition_names(photo.preset.stages) <= rendition_names(preset.stages)
+    if keeps_renditions and not is_stricter(preset, photo.preset):
+        return []
+    change = rerun(
+        as_finished(photo),
+        preset=preset,
+        pipeline=planned.pipeline,
+        from_stage=None,
+        blocklist_label=blocklist_label,
+        at=at,
+    )
+    return [replace(replacing_run(photo, change), purge=PurgeCause.TAKEDOWN)]
 
 
 def as_finished(photo: Photo) -> Photo:

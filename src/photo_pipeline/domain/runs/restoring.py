@@ -14,8 +14,6 @@ from photo_pipeline.domain.actor import Actor
 from photo_pipeline.domain.changes import (
     Change,
     PurgeCause,
-    decision_withdrawn,
-    photo_judged,
 )
 from photo_pipeline.domain.moderation import (
     Verdict,
@@ -28,6 +26,7 @@ from photo_pipeline.domain.privacy import Privacy, privacy_changes, privacy_of, 
 from photo_pipeline.domain.removal.erasure import ERASED, NO_FILE
 from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind, keeps_in_trash
 from photo_pipeline.domain.removal.trash import photo_restored, photo_trashed
+from photo_pipeline.domain.review_changes import decision_withdrawn, photo_judged
 from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_new_picture
 from photo_pipeline.domain.runs.new_photo import new_photo
 from photo_pipeline.domain.runs.replacing import file_fields, with_candidate, with_former_originals
@@ -139,7 +138,10 @@ def repeated_deletion(photo: Photo, record: Takedown) -> Change:
     """
     until = record.details.restorable_until
     trash = Trash(until=until) if until and keeps_in_trash(record) else None
-    return photo_trashed(photo, trash, at=record.at).made_by(Actor(name=MODERATOR))
+    deletion = photo_trashed(photo, trash, at=record.at).made_by(Actor(name=MODERATOR))
+    # The changes that the photo got in the trash are repeated before its deletion.
+    has_later_takedown = photo.taken_down_at is not None and photo.taken_down_at > record.at
+    return keeping_takedown_time(photo, deletion) if has_later_takedown else deletion
 
 
 def keeping_takedown_time(photo: Photo, change: Change) -> Change:

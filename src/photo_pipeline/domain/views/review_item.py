@@ -95,7 +95,12 @@ class ReviewItem(TolerantModel, extra="ignore"):
     replaced_at: datetime | None = Field(
         None, description="When the file was last replaced. Earlier decisions were about another."
     )
-    deleted_at: datetime | None = Field(None, description="When this preserved photo was deleted.")
+    deleted_at: datetime | None = Field(
+        None, description="When the photo was deleted. It is then in the trash, or preserved."
+    )
+    restorable_until: datetime | None = Field(
+        None, description="Null unless the photo is in the trash, where it can still be judged."
+    )
     preserve_until: datetime | None = Field(None, description="Null unless it is preserved.")
     moderation: Moderation = Field(description="A photo that has no verdict is shown as `passed`.")
     causes: list[ReviewCause] = Field(
@@ -167,10 +172,11 @@ def review_item(
     fields = {
         **dict(photo),
         "preset": photo.preset.name,
-        "deleted_at": photo.timeline[-1].at if photo.trash else None,
+        "deleted_at": photo.deletion.at if photo.trash else None,
+        "restorable_until": photo.restorable_until,
         "preserve_until": photo.preserve_until,
         "moderation": moderation,
-        "causes": [] if photo.trash else causes_of(photo),
+        "causes": [] if photo.trash and not photo.restorable_until else causes_of(photo),
         "reports": report_documents(open_reports(photo).entries),
         "thresholds": _thresholds(detection),
         "pictures": {name: public_url.http(f"/review/{photo.id}/{name}") for name in names},

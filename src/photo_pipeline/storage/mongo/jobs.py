@@ -62,14 +62,29 @@ class MongoJobs:
         await client.create_indexes(self._jobs, _INDEXES)
 
     async def add(
-        self, job: StoredJob, photo_ids: AsyncIterator[Sequence[str]], plan: RerunPlan
+        self,
+        job: StoredJob,
+        photo_ids: AsyncIterator[Sequence[str]],
+        plan: RerunPlan,
+        trashed_ids: AsyncIterator[Sequence[str]] | None = None,
     ) -> StoredJob:
-        """Store a new job with its photos; return it with its id and total."""
+        """Store a new job with its photos; return it with its id and its numbers of photos."""
+        in_trash = 0
+
+        async def all_ids() -> AsyncIterator[Sequence[str]]:
+            nonlocal in_trash
+            async for batch in photo_ids:
+                yield batch
+            if trashed_ids is not None:
+                async for batch in trashed_ids:
+                    in_trash += len(batch)
+                    yield batch
+
         counter = await client.upsert(self._state, _LATEST, {"$inc": {"job": 1}})
         job_id: int = counter["job"]
         field = _PHOTOS_FOR_LATER if job.waiting else _PHOTOS
-        total = await self._store_lists(job_id, photo_ids, field)
-        job = job.model_copy(update={"id": job_id, "total": total})
+        total = await self._store_lists(job_id, all_ids(), field)
+        job = job.model_copy(update={"id": job_id, "total": total, "in_trash": in_trash})
         if not total:
             job = job.end({}, job.created_at)
         document = {

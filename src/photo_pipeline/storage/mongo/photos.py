@@ -272,6 +272,9 @@ class MongoPhotos:
     def ids(self, selection: Selection) -> AsyncIterator[list[str]]:
         return self._ids.select(selection)
 
+    def trashed_ids(self, selection: Selection, since: datetime) -> AsyncIterator[list[str]]:
+        return self._ids.select_trashed(selection, since)
+
     async def runs(self, photo_ids: Sequence[str]) -> Mapping[str, tuple[int, PhotoStatus]]:
         fields = {"run": True, "status": True}
         found = await client.find_all(self._collection, {"_id": {"$in": list(photo_ids)}}, fields)
@@ -393,6 +396,8 @@ class MongoPhotos:
         for cause in causes:  # one by one, so that each query follows the order of an index
             photos = await self._find(review.waiting_for(cause) | following, _OLDEST, limit)
             by_id |= {photo.id: photo for photo in photos}
+        tombstones = await self._find(review.reported_in_trash(causes) | following, _OLDEST, limit)
+        by_id |= {tombstone.id: undeleted(tombstone) for tombstone in tombstones}
         return [by_id[photo_id] for photo_id in sorted(by_id)[:limit]]
 
     async def decided(self, selection: DecisionSelection, limit: int) -> list[Photo]:

@@ -7,10 +7,12 @@ from typing import Final
 
 from pymongo import IndexModel
 
-from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.reports import MAX_COUNTED_REFERENCES, hash_reference
+from photo_pipeline.domain.photo import Photo, Report
+from photo_pipeline.domain.removal.trash import SAVED_FIELDS
+from photo_pipeline.domain.reports import MAX_COUNTED_REFERENCES, Reports, hash_reference
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.client import Database, Document
+from photo_pipeline.storage.mongo.retention import UNTIL
 
 REFERENCES: Final = "report_references"
 
@@ -25,10 +27,13 @@ class MongoCountedReports:
     async def ensure_indexes(self) -> None:
         await client.create_indexes(self._references, [IndexModel("photo_id")])
 
-    async def add(self, photo: Photo, reference: str | None) -> bool:
-        """Count a report; return False if *photo* has changed, or already has this *reference*."""
-        unchanged: Document = {"_id": photo.id, "revision": photo.revision}
-        update: Document = {"$inc": {"report_count": 1}}
+    async def add(self, photo: Photo, report: Report) -> bool:
+        unchanged = _unchanged(photo)
+        update: Document = {
+            "$inc": {_path(photo, "report_count"): 1},
+            "$addToSet": {_path(photo, "report_kinds"): report.kind},
+        }
+        reference = report.reference
         if reference is None:
             return await client.update_one(self._photos, unchanged, update)
         hashed = hash_reference(reference)
@@ -43,9 +48,22 @@ class MongoCountedReports:
         await client.insert(self._references, document)
         return True
 
+    async def close(self, photo: Photo) -> bool:
+        fields = {_path(photo, name): value for name, value in Reports().stored.items()}
+        return await client.update_one(self._photos, _unchanged(photo), {"$set": fields})
+
     async def has_reference(self, photo_id: str, reference: str) -> bool:
         found = await client.find_one(self._references, {"_id": _id(photo_id, reference)})
         return found is not None
+
+
+def _unchanged(photo: Photo) -> Document:
+    # Emptying the trash keeps the revision, but changes the date.
+    return {"_id": photo.id, "revision": photo.revision, UNTIL: photo.restorable_until}
+
+
+def _path(photo: Photo, name: str) -> str:
+    return f"{SAVED_FIELDS}.{name}" if photo.trash else name
 
 
 def _id(photo_id: str, reference: str) -> str:

@@ -12,6 +12,7 @@ from typing import Final
 from pymongo import ASCENDING, IndexModel
 
 from photo_pipeline.domain.photo import CLOSED, ErasureScope, Photo, Preservation, utc_now
+from photo_pipeline.domain.removal.trash import SAVED_FIELDS
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.client import Database, Document
@@ -24,12 +25,16 @@ WITHDRAW_FROM_OWNER: Final[Document] = {"$set": {"trash.by_owner": False}}
 _EMPTIED: Final = "trash_emptied"
 _AWAITS_ARCHIVE: Final = "former_originals.awaits_archive"
 PRESERVED_UNTIL: Final = "preservation.until"
+REPORTED_IN_TRASH: Final[Document] = {f"{SAVED_FIELDS}.report_count": {"$gt": 0}}
+_DECIDED_IN_TRASH: Final[Document] = {f"{SAVED_FIELDS}.moderation.by": {"$gt": ""}}
 _RETAIN: Final[Document] = {"$set": {UNTIL: CLOSED, "trash.by_owner": False}}
 
 _INDEXES: Final = (
     IndexModel([UNTIL, "_id"], partialFilterExpression={UNTIL: {"$exists": True}}),
     IndexModel(["owner", UNTIL, "bytes"], partialFilterExpression=BY_OWNER),
     IndexModel(PRESERVED_UNTIL, partialFilterExpression={PRESERVED_UNTIL: {"$exists": True}}),
+    IndexModel([f"{SAVED_FIELDS}.report_kinds", "_id"], partialFilterExpression=REPORTED_IN_TRASH),
+    IndexModel([f"{SAVED_FIELDS}.moderation.at", "_id"], partialFilterExpression=_DECIDED_IN_TRASH),
     IndexModel([_EMPTIED, "_id"], partialFilterExpression={_EMPTIED: True}),
     IndexModel(
         [_AWAITS_ARCHIVE, "_id"], partialFilterExpression={_AWAITS_ARCHIVE: {"$exists": True}}

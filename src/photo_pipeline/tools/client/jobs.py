@@ -71,7 +71,7 @@ def run_job(
     for word in job.get("ambiguous_words", ()):
         remedy = 'write -"word" to exclude a word'
         print_message(err, f"warning: --q searches for {word!r} instead of excluding it; {remedy}")
-    if ask and job["total"]:
+    if ask and not job["finished_at"]:
         if not _confirms(err, _question(job, trash_s)):
             asyncio.run(_change(url, headers, job["id"], "stopped"))
             print_message(err, "nothing was changed")
@@ -105,7 +105,7 @@ def _show_until_finished(
 
 
 def _question(job: Json, trash_s: float) -> str:
-    question = f"{job['action']} {_photo_count(job['total'])}?"
+    question = f"{job['action']} {_selected_photos(job)}?"
     if job["action"] == "unhide":
         return f"{question} This also publishes the photos that their owners have hidden."
     if job["action"] != _DELETE:
@@ -254,8 +254,15 @@ def _photo_count(number: int) -> str:
     return f"{number:,} photo{'' if number == 1 else 's'}"
 
 
+def _selected_photos(job: Json) -> str:
+    text = _photo_count(job["total"])
+    if in_trash := job.get("in_trash"):
+        text += f", and {in_trash:,} in the trash"
+    return text
+
+
 def _start_message(job: Json, trash_s: float) -> str:
-    text = f"job {job['id']}: {_photo_count(job['total'])}"
+    text = f"job {job['id']}: {_selected_photos(job)}"
     if job["total"] and job["action"] == _REPROCESS:
         text += "; new uploads go first; each photo gets a new outcome event"
     if job["total"] and job["to"]:

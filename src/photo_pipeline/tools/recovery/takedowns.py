@@ -32,7 +32,7 @@ from photo_pipeline.storage.blobs import SHARDS, Blobs, archived_originals, phot
 from photo_pipeline.storage.inventory import is_photo_id
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
-from photo_pipeline.storage.photos import Selection, find_photo, update_photo
+from photo_pipeline.storage.photos import Selection, find_photo, update_even_in_trash, update_photo
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.storage.takedown_files import list_takedowns, with_details
 from photo_pipeline.takedowns import record_takedowns
@@ -161,9 +161,9 @@ class TakedownRecovery:
             elif record.kind in takedowns.BLOCKINGS:
                 await self._change_blocklist(record)
             else:
-                await update_photo(
-                    self.stores.photos, record.subject, partial(self._changes, record)
-                )
+                is_verdict = record.kind in takedowns.VERDICTS
+                update = update_even_in_trash if is_verdict else update_photo
+                await update(self.stores.photos, record.subject, partial(self._changes, record))
         return len(records)
 
     async def _awaits_document(self, record: Takedown) -> bool:
@@ -239,7 +239,7 @@ class TakedownRecovery:
             label = await label_to_hold(photo, stores.blocklist)
             return restoring.repeated_restriction(photo, record, planned, label)
 
-        result = await update_photo(stores.photos, record.subject, decide)
+        result = await update_even_in_trash(stores.photos, record.subject, decide)
         if not result.applied:
             await stores.purges.owe(record.subject, record.at)
             await self.sources.note_takedown(record.subject, record.at)

@@ -12,12 +12,12 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.streaming.hints import HintRouter
 from photo_pipeline.api.streaming.one_photo import stream_photo
 from photo_pipeline.blocklist_matching import label_to_hold
-from photo_pipeline.domain.changes import photo_judged
 from photo_pipeline.domain.messages import outcome_event
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict, awaiting, decided
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.removal.blocklist import listed_picture
+from photo_pipeline.domain.review_changes import photo_judged
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
 from photo_pipeline.domain.status import EventType, PhotoStatus

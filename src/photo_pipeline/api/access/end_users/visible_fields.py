@@ -17,7 +17,7 @@ from photo_pipeline import errors
 from photo_pipeline.api.access.end_users.permissions import EndUser
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.photo import PhotoError, StageError
-from photo_pipeline.domain.status import EventType
+from photo_pipeline.domain.status import REPORT_EVENTS, EventType
 
 _PHOTO: Final = (
     "id status revision filename folder owner batch content_type bytes width height preset "
@@ -136,7 +136,7 @@ def visible(value: Any, user: EndUser) -> Any:
         visible_part = visible(fields[name], user)
         if visible_part is not fields[name]:
             update[name] = visible_part
-    if fields.get("type") is EventType.PHOTO_REPORTED:
+    if fields.get("type") in REPORT_EVENTS:
         update["type"] = EventType.PHOTO_EDITED  # a stream cannot leave out a revision
     if isinstance(value, _ERROR_MODELS):  # the message may name servers and files
         error = errors.error_class(value.code)

@@ -6,13 +6,12 @@ and *preserve* the photo. A preserved photo keeps its files as evidence, even if
 
 from collections.abc import Collection, Mapping
 from dataclasses import replace
-from datetime import datetime, timedelta
 from functools import partial
 from typing import Annotated, Final
 
 import structlog
-from aiohttp import ETag, hdrs, web
-from pydantic import BaseModel, BeforeValidator, Field, StringConstraints
+from aiohttp import web
+from pydantic import BaseModel, Field, StringConstraints
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.caller import Caller
@@ -24,27 +23,27 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.revisions import names_revision, require_match
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.copies import start_rejecting_copies
-from photo_pipeline.api.services.preserving import preserve
-from photo_pipeline.api.services.runs import Ignored, IgnoredField
+from photo_pipeline.api.services.preserving import PreserveUntil, preserve
+from photo_pipeline.api.services.runs import Ignored, changed_response, ignored_fields
 from photo_pipeline.blocklist_matching import find_label
 from photo_pipeline.domain import verdicts
-from photo_pipeline.domain.changes import Change, decision_withdrawn, photo_judged
-from photo_pipeline.domain.document import StatusDocument, status_document
+from photo_pipeline.domain.changes import Change
+from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.moderation import BY_A_PERSON, Gate, Moderation, Verdict
-from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.removal.blocklist import Label, blocklist_entry
+from photo_pipeline.domain.photo import Photo, Removal
+from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Label, blocklist_entry
 from photo_pipeline.domain.removal.takedowns import blocking_of, decision_time, takedowns_of
+from photo_pipeline.domain.removal.trash import as_if_restored
+from photo_pipeline.domain.reports import open_reports
+from photo_pipeline.domain.review_changes import decision_withdrawn, photo_judged, reports_dismissed
 from photo_pipeline.domain.runs.editing import awaits_pictures
 from photo_pipeline.domain.runs.job import StoredJob
 from photo_pipeline.domain.runs.replacing import file_since
 from photo_pipeline.domain.status import VERDICT_EVENTS, EventType, PhotoStatus
-from photo_pipeline.http.path_prefix import PUBLIC_URL
-from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import OneOf, read_body
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
-from photo_pipeline.storage.photos import update_photo
+from photo_pipeline.storage.photos import update_even_in_trash
 from photo_pipeline.takedowns import try_to_record
-from photo_pipeline.text.user_input import parse_times
 
 log = structlog.get_logger()
 
@@ -56,25 +55,16 @@ BODY_BYTES: Final = 32_000  # JSON may need 12 bytes for a character
 
 UNDECIDED: Final = "undecided"
 """The verdict that withdraws an approval or a rejection."""
+DISMISS: Final = "dismiss"
+"""The verdict that closes the reports, and decides nothing about the photo."""
 
 _UNSEEN_FILE: Final = "the file was replaced after the revision in If-Match; look at the new one"
-
-
-def _parse_future(text: object) -> datetime:
-    """Return the time that *text* names, or the end of its day."""
-    begin, end = parse_times(str(text))
-    is_whole_day = end - begin == timedelta(days=1)
-    until = end if is_whole_day else begin
-    if until <= utc_now():
-        raise ValueError("must be in the future; null ends a preservation")
-    milliseconds = until.microsecond // 1000  # MongoDB stores times only to the millisecond
-    return until.replace(microsecond=milliseconds * 1000)
 
 
 class ReviewBody(BaseModel, frozen=True, extra="forbid"):
     """A verdict, who gives it, and why."""
 
-    verdict: Annotated[str, OneOf(("approve", "reject", UNDECIDED))] | None = Field(
+    verdict: Annotated[str, OneOf(("approve", "reject", DISMISS, UNDECIDED))] | None = Field(
         None, description="Required, unless the request only changes `preserve_until`."
     )
     by: (
@@ -97,7 +87,7 @@ class ReviewBody(BaseModel, frozen=True, extra="forbid"):
         description="With `reject`: a job also rejects all photos with the same SHA-256, with this "
         "reason and statement, and reports similar photos.",
     )
-    preserve_until: Annotated[datetime, BeforeValidator(_parse_future)] | None = Field(
+    preserve_until: PreserveUntil | None = Field(
         None,
         description="Keep the original until this time, or until the end of this day in UTC. Null "
         "ends a preservation. Without this field, it stays as it is.",
@@ -107,6 +97,11 @@ class ReviewBody(BaseModel, frozen=True, extra="forbid"):
     def preserves(self) -> bool:
         """Whether the request begins, changes or ends a preservation."""
         return "preserve_until" in self.model_fields_set
+
+    @property
+    def ends_rejection(self) -> bool:
+        """Whether the verdict ends a rejection, so that the picture leaves the blocklist."""
+        return self.verdict in ("approve", UNDECIDED)
 
     def given(self, *names: str) -> list[str]:
         """Return the fields among *names* that have a value."""
@@ -143,78 +138,86 @@ async def review_photo(request: web.Request) -> web.Response:
     caller = caller_of(request)
     by = _reviewer(caller, body.by)
     photo = await services.stores.photos.get(request.match_info["id"])
-    # A photo in the trash cannot get a verdict. Preserve it anyway instead of refusing the request,
-    # because its owner may have deleted it to destroy the evidence.
-    if body.preserves and (body.verdict is None or photo.trash):
-        photo = await preserve(photo, body.preserve_until, by, services)
+    # A photo that cannot be restored takes no verdict. Preserve it anyway instead of refusing the
+    # request, because its owner may have deleted it to destroy the evidence.
+    if body.preserves and (body.verdict is None or photo.removal is Removal.RETAINED):
+        photo = await _preserve_seen_file(request, photo, body, by)
         unused = body.given("verdict", "statement", "known", "copies")
-        return _response(request, photo, ignored=dict.fromkeys(unused, "the photo was deleted"))
-    photo = await _give_verdict(request, body, by)
+        ignored = _unseen(request, photo, body) | dict.fromkeys(unused, "the photo was deleted")
+        return _response(request, photo, ignored=ignored)
+    stored_photo = await _give_verdict(request, body, by)
+    photo = as_if_restored(stored_photo)
     # Handle the blocklist and the copies after the verdict, so that a refused request changes
     # neither. Do so even for a repeated verdict: the earlier request may have failed halfway.
-    # But ignore both options if the file was replaced after the moderator had looked at it.
-    ignored_options = [] if _has_seen_file(request, photo) else body.given("known", "copies")
-    await _update_blocklist(photo, body, by, services, may_add=not ignored_options)
+    ignored = _unseen(request, photo, body)
+    entry = await _update_blocklist(photo, body, by, services, may_add="known" not in ignored)
+    await try_to_record(takedowns_of(stored_photo, entry), services.blobs)
     job = None
-    if body.copies and not ignored_options:
+    if body.copies and "copies" not in ignored:
         job = await start_rejecting_copies(photo, services.all_stores, caller.actor, by)
-    return _response(request, photo, job=job, ignored=dict.fromkeys(ignored_options, _UNSEEN_FILE))
+    return _response(request, stored_photo, job=job, ignored=ignored)
+
+
+def _unseen(request: web.Request, photo: Photo, body: ReviewBody) -> dict[str, str]:
+    """Return the options to ignore because the file was replaced after the moderator saw it."""
+    if _has_seen_file(request, photo):
+        return {}
+    return dict.fromkeys(body.given("known", "copies", "preserve_until"), _UNSEEN_FILE)
+
+
+async def _preserve_seen_file(
+    request: web.Request, photo: Photo, body: ReviewBody, by: str
+) -> Photo:
+    if not body.preserves or "preserve_until" in _unseen(request, photo, body):
+        return photo
+    return await preserve(photo, body.preserve_until, by, request.app[SERVICES])
 
 
 async def _give_verdict(request: web.Request, body: ReviewBody, by: str) -> Photo:
     services = request.app[SERVICES]
+    photos = services.all_stores.photos
     photo_id = request.match_info["id"]
     actor = replace(caller_of(request).actor, name=by)
 
     async def decide(photo: Photo) -> list[Change]:
         _require_current_revision(request, photo.existing(), body)
         adds_to_blocklist = body.known and _has_seen_file(request, photo)
-        removes_from_blocklist = body.verdict != "reject"
-        if photo.replaced_at and (adds_to_blocklist or removes_from_blocklist):
+        if photo.replaced_at and (adds_to_blocklist or body.ends_rejection):
             await _detach_old_entry(photo, services)
         change = await _verdict_change(photo, body, by, services.stores.blocklist)
         # Preserve before the verdict is stored, because the owner may then erase the photo at once.
-        if body.preserves:
-            await preserve(photo, body.preserve_until, by, services)
+        await _preserve_seen_file(request, photo, body, by)
+        if change is None and body.verdict != UNDECIDED and photo.report_count:
+            await photos.counted_reports.close(photo)
         return [change.made_by(actor)] if change else []
 
-    result = await update_photo(services.stores.photos, photo_id, decide)
-    photo = result.photo
-    if not result.applied:  # read the photo again, because preserve() may have changed it
-        return await services.stores.photos.get(photo_id)
-    log.info(
-        "photo.judged",
-        photo_id=photo_id,
-        verdict=photo.moderation and photo.moderation.verdict,
-        by=by,
-    )
-    services.publish(photo)
-    return photo
+    result = await update_even_in_trash(photos, photo_id, decide)
+    if not result.applied:  # read the photo again, because decide() may have changed it
+        return await photos.get(photo_id)
+    moderation = as_if_restored(result.photo).moderation
+    log.info("photo.judged", photo_id=photo_id, verdict=moderation and moderation.verdict, by=by)
+    services.publish(result.photo)
+    return result.photo
 
 
 async def _update_blocklist(
     photo: Photo, body: ReviewBody, by: str, services: Services, *, may_add: bool
-) -> None:
+) -> BlocklistEntry | None:
+    """Add the picture to the blocklist, or remove it; return the entry that was added."""
     entry = None
     if body.known and may_add:
         entry = blocklist_entry(photo, label=body.known, by=by, at=decision_time(photo))
         await services.stores.blocklist.put([entry])
-    elif body.verdict != "reject":  # without a rejection, the picture leaves the blocklist
+    elif body.ends_rejection:
         await services.stores.blocklist.remove(photo.id)
-    await try_to_record(takedowns_of(photo, entry), services.blobs)
+    return entry
 
 
 def _response(
     request: web.Request, photo: Photo, *, job: StoredJob | None = None, ignored: Mapping[str, str]
 ) -> web.Response:
-    document = Reviewed(
-        **dict(status_document(photo, request.app[PUBLIC_URL])),
-        job=str(job.id) if job else None,
-        ignored=[IgnoredField(field=name, reason=reason) for name, reason in ignored.items()],
-    )
-    response = json_response(document, headers={hdrs.CACHE_CONTROL: "no-cache"})
-    response.etag = ETag(str(photo.revision))
-    return response
+    job_id = str(job.id) if job else None
+    return changed_response(request, photo, Reviewed, job=job_id, ignored=ignored_fields(ignored))
 
 
 async def _detach_old_entry(photo: Photo, services: Services) -> None:
@@ -238,11 +241,16 @@ async def _detach_old_entry(photo: Photo, services: Services) -> None:
 async def _verdict_change(
     photo: Photo, body: ReviewBody, by: str, blocklist: MongoBlocklist
 ) -> Change | None:
-    """Return the change that applies the verdict in *body*, or None if nothing would change."""
-    if body.verdict != "reject":
+    """Return the change for the verdict in *body*, or None if it needs no timeline entry."""
+    at = decision_time(photo)
+    # Reports that were only counted are also closed without an entry, which bounds the timeline.
+    has_listed_reports = bool(open_reports(photo).entries)
+    if body.verdict == DISMISS:
+        dismissal = reports_dismissed(photo, by=by, reason=body.reason, at=at)
+        return dismissal if has_listed_reports else None
+    if body.ends_rejection:
         _require_verdict(photo)
     moderation = photo.moderation or Moderation(gate=Gate.OFF)
-    at = decision_time(photo)
     if body.verdict == UNDECIDED:
         if moderation.verdict not in BY_A_PERSON:
             return None
@@ -254,7 +262,7 @@ async def _verdict_change(
     )
     same_verdict = decision.verdict == moderation.verdict
     same_statement = decision.statement == moderation.statement
-    if same_verdict and same_statement and not photo.report_count:
+    if same_verdict and same_statement and not has_listed_reports:
         return None
     return photo_judged(photo, decision, at=at)
 
@@ -314,22 +322,29 @@ API_DOCS[review_photo] = EndpointDoc(
     "is processed or after it has failed; from then on only its status document is served. A photo "
     "with a verdict or a report can be approved, and is then served. The verdict applies to the "
     "current run and later ones, and can be changed at any time; `undecided` withdraws it, and the "
-    "verdict of detection applies again.\n\n"
+    "verdict of detection applies again. It closes no report, and reopens those that the decision "
+    "has closed.\n\n"
+    "`dismiss` closes the open reports and appeals, lifts their hold, and changes nothing else. "
+    "Use it for a false report, because an approval also exempts the photo from the blocklist.\n\n"
+    "A photo in the trash takes every verdict, which applies when it is restored.\n\n"
     "With `If-Match`, the verdict is only given if the photo still has that revision. A rejection "
     "is only refused if another moderator has decided since. If the photo has another file by "
-    "then, it is rejected too, but `known` and `copies` are listed in `ignored`. "
+    "then, it is rejected too, but `known`, `copies` and `preserve_until` are listed in "
+    "`ignored`. "
     "An approval needs `If-Match` if the held photo got a picture that shows something "
     "new: another file, a wider crop, or another text or logo in its watermark.\n\n"
     "A picture that is rejected with a label in `known` is added to the blocklist: copies get "
     "the verdict `blocked` and the reason `known picture: …`, and similar photos `review`, until "
     "the rejection is withdrawn or the rejected photo is approved.\n\n"
     "The timeline records who decided and why. A changed verdict is published as an outcome "
-    "event: `photo.approved`, `photo.rejected` or `photo.undecided`. A decision closes the open "
-    "reports, and its event lists them. Repeating a verdict changes nothing and publishes nothing, "
+    "event: `photo.approved`, `photo.rejected`, `photo.undecided` or `photo.dismissed`. An "
+    "approval, a rejection and a dismissal close the open reports, and the event lists them. "
+    "Repeating a verdict changes nothing and publishes nothing, "
     "unless it closes reports or has a new `statement`.\n\n"
     "Until `preserve_until`, the file cannot be replaced. A deletion or an erasure hides the "
-    "photo, but `GET /review/{id}/original` still returns it. A photo in the trash can be "
-    "preserved too; all other fields are then listed in `ignored`.",
+    "photo, but `GET /review/{id}/original` still returns it. A deleted photo can be "
+    "preserved while it has its files. If it cannot be restored, all other fields are listed in "
+    "`ignored`.",
     parameters=(parts.ID, parts.IF_MATCH),
     body=parts.json_body(
         ReviewBody,
@@ -344,6 +359,7 @@ API_DOCS[review_photo] = EndpointDoc(
             "preserve_until": "2099-12-31T00:00:00Z",
             "by": "ada",
         },
+        dismiss_the_reports={"verdict": "dismiss", "by": "ada"},
         undo={"verdict": "undecided", "by": "ada"},
     ),
     responses={

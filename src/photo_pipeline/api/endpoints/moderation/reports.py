@@ -13,13 +13,15 @@ from photo_pipeline.api.contract import parts
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.api.services.runs import changed_response
+from photo_pipeline.api.services.preserving import PreserveUntil, preserve
+from photo_pipeline.api.services.runs import Ignored, changed_response, ignored_fields
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.photo import Report
-from photo_pipeline.domain.reports import MAX_LISTED
+from photo_pipeline.domain.removal.trash import as_if_restored
+from photo_pipeline.domain.reports import MAX_HOLDS_EVER, MAX_LISTED, MAX_LISTED_EVER
 from photo_pipeline.domain.status import ReportKind
 from photo_pipeline.http.validation import OneOf, read_body
-from photo_pipeline.reporting import add_report
+from photo_pipeline.reporting import add_report, ineffective_fields
 
 log = structlog.get_logger()
 
@@ -42,11 +44,23 @@ class ReportBody(BaseModel, frozen=True, extra="forbid"):
         max_length=MAX_REFERENCE,
         coerce_numbers_to_str=True,
         description="Your id for the report, such as a ticket number. If the photo has ever had a "
-        "report with this reference, nothing changes.",
+        "report with this reference, no report is added.",
     )
     hold: bool = Field(
         default=False, description="`true`: do not serve the photo until a moderator has decided."
     )
+    preserve_until: PreserveUntil | None = Field(
+        None,
+        description="Keep the reported file until this time, or until the end of this day in UTC, "
+        "even if its owner deletes the photo. It cannot be replaced meanwhile. A longer "
+        "preservation stays.",
+    )
+
+
+class Reported(StatusDocument):
+    """The status document after a report."""
+
+    ignored: Ignored = ()
 
 
 @Endpoint("POST /photos/{id}/reports", Rule(REVIEW.scopes | OPERATE.scopes), parts.PHOTOS)
@@ -62,16 +76,28 @@ async def report_photo(request: web.Request) -> web.Response:
     if result.applied:
         log.info("photo.reported", photo_id=photo_id, kind=report.kind, hold=report.hold)
         services.publish(result.photo)
-    return changed_response(request, result.photo)
+    photo = result.photo
+    ignored = ineffective_fields(as_if_restored(photo), report)
+    until = body.preserve_until
+    if until and (photo.preserve_until is None or photo.preserve_until < until):
+        photo = await preserve(photo, until, actor.name, services)
+        if photo.sha256 != result.photo.sha256:
+            ignored["preserve_until"] = "the reported file was replaced; the new one is preserved"
+    return changed_response(request, photo, Reported, ignored=ignored_fields(ignored))
 
 
 API_DOCS[report_photo] = EndpointDoc(
     "Put a photo into the review queue. Your back end calls this for a visitor's report or an "
     "owner's appeal. The photo stays as public as it is, unless `hold` gives it the verdict "
-    "`review`. The next decision closes all its reports.\n\n"
+    "`review`. The next approval, rejection or dismissal closes all its reports. A photo in the "
+    "trash can be reported too.\n\n"
     f"Each of the first {MAX_LISTED} open reports is listed in `reports`, and published as the "
     "event `photo.reported`. Further ones only increase `report_count`, with two exceptions that "
-    "also have an event: the first open appeal, and a report whose `hold` takes the photo down.",
+    "also have an event: the first open appeal, and the first open report with `hold`. Once a "
+    f"photo has had {MAX_LISTED_EVER} listed reports, only that `hold` is listed, without its "
+    f"reason, and after {MAX_HOLDS_EVER} it is ignored.\n\n"
+    "`ignored` names a `hold` or a `kind` that had no effect, for example because the `reference` "
+    "was used before.",
     parameters=(parts.ID,),
     body=parts.json_body(
         ReportBody,
@@ -80,6 +106,6 @@ API_DOCS[report_photo] = EndpointDoc(
         report_and_hold={"reason": "Shows a passport", "hold": True},
         appeal={"kind": "appeal", "reason": "It is a statue"},
     ),
-    responses={200: Response("The status document.", StatusDocument, parts.NO_CACHE)},
+    responses={200: Response("The status document.", Reported, parts.NO_CACHE)},
     errors=(errors.PhotoDeletedError, errors.NotAppealableError),
 )

@@ -164,6 +164,7 @@ async def edit_photo(request: web.Request) -> web.Response:
         raise errors.MissingScopeError("changing the owner needs the scope operate")
     user = current_end_user()
     private = _wanted_private(body, user)
+    only_switches = body.model_fields_set == {"private"}
     body, _ = writable_part(body, user)
     is_merge_patch = request.content_type == MERGE_PATCH
     # The values of a merge patch depend on the stored photo, so decide() computes them.
@@ -191,7 +192,8 @@ async def edit_photo(request: web.Request) -> web.Response:
         changes.append(photo_edited(photo, new_values, by=actor.name, at=utc_now()))
         return [*changes, run_start] if run_start else changes
 
-    result = await update_within_limits(services, request.match_info["id"], decide)
+    photo_id = request.match_info["id"]
+    result = await update_within_limits(services, photo_id, decide, even_in_trash=only_switches)
     photo = result.photo
     if result.applied:
         log.info("photo.edited", photo_id=photo.id, fields=sorted(body.model_fields_set))
@@ -243,7 +245,8 @@ API_DOCS[edit_photo] = EndpointDoc(
     f"`metadata` replaces the whole stored object. With `Content-Type: {MERGE_PATCH}` it is merged "
     "instead (RFC 7396): other keys stay, and `null` removes a key.\n\n"
     "`private` needs no worker: the next request for a picture obeys it, and caches are purged. No "
-    "limit refuses a request that only hides the photo.\n\n"
+    "limit refuses a request that only hides the photo. A photo in the trash takes a request with "
+    "no other field.\n\n"
     f"{picture_edits.PICTURE_EDITS_MEAN}\n\n"
     "Status streams send `photo.edited`; without a run, no outcome is published. A request is "
     "applied completely or not at all, and one that changes nothing keeps the revision. With "

@@ -21,14 +21,18 @@ from photo_pipeline.api.uploading.fields import MAX_ALT_TEXT_LENGTH, parse_alt_t
 from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.runs.reprocessing import (
+    PlannedPreset,
     as_finished,
     must_replace_run,
     replacing_run,
     rerun,
+    restriction_in_trash,
 )
+from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.validation import BODY_BYTES, read_body
-from photo_pipeline.storage.photos import update_photo
+from photo_pipeline.storage.photos import update_even_in_trash
 
 log = structlog.get_logger()
 
@@ -57,23 +61,38 @@ async def reprocess_photo(request: web.Request) -> web.Response:
 
     async def decide(photo: Photo) -> list[Change]:
         preset = services.plans.usable(current_preset(services.plans.presets, photo, body.preset))
+        pipeline = services.plans.stages_of(preset)
+        label = await label_to_hold(photo, services.stores.blocklist)
+        if photo.trash and photo.status is not PhotoStatus.DELETED:
+            planned = PlannedPreset(preset=preset, pipeline=pipeline)
+            return _restriction(photo, planned, label)
         replaces_run = must_replace_run(photo, preset)
         change = rerun(
             as_finished(photo) if replaces_run else photo,
             preset=preset,
-            pipeline=services.plans.stages_of(preset),
+            pipeline=pipeline,
             from_stage=body.from_stage,
             alt_text=parse_alt_text(body.alt_text or ""),
-            blocklist_label=await label_to_hold(photo, services.stores.blocklist),
+            blocklist_label=label,
             at=utc_now(),
         )
         return [replacing_run(photo, change) if replaces_run else change]
 
-    result = await update_photo(services.stores.photos, request.match_info["id"], decide)
+    result = await update_even_in_trash(services.stores.photos, request.match_info["id"], decide)
     photo = result.photo
     log.info("photo.requeued", photo_id=photo.id, run=photo.run, preset=photo.preset.name)
     services.publish(photo)
-    return accepted_response(request, photo)
+    return accepted_response(request, photo, status=photo.status)
+
+
+def _restriction(photo: Photo, planned: PlannedPreset, label: str | None) -> list[Change]:
+    """Return the changes for a photo in the trash, which takes only a stricter preset."""
+    changes = restriction_in_trash(photo, planned, label, at=decision_time(photo))
+    if not changes:
+        raise errors.PhotoDeletedError(
+            f"photo {photo.id} was deleted; in the trash, it takes only a stricter preset"
+        )
+    return changes
 
 
 API_DOCS[reprocess_photo] = EndpointDoc(
@@ -87,7 +106,9 @@ API_DOCS[reprocess_photo] = EndpointDoc(
     "A stricter preset is also accepted while the photo is `queued` or `processing`, unless its "
     "file is being replaced. The run in progress then ends without an outcome. A preset is "
     "stricter if its gate is stronger or has other rules, or if it needs signed URLs, restricts a "
-    "further picture, or turns on-demand sizes off.",
+    "further picture, or turns on-demand sizes off.\n\n"
+    "A photo in the trash takes only a preset that is stricter or drops a rendition. Its run "
+    "starts when it is restored.",
     parameters=(ID,),
     body=json_body(
         ReprocessBody,

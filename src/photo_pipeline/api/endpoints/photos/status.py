@@ -18,7 +18,8 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.streaming.one_photo import next_hint
 from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.reports import MAX_LISTED
+from photo_pipeline.domain.removal.trash import as_if_restored
+from photo_pipeline.domain.reports import open_reports
 from photo_pipeline.domain.status import TERMINAL, ReplacementStatus
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
@@ -77,8 +78,9 @@ def _etag(photo: Photo, signer: Signer) -> str:
     if photo.replacement and photo.replacement.status is ReplacementStatus.REFUSED:
         etag += f"-{photo.replacement.at.timestamp():.3f}"
     if current_end_user() is None:  # end users must not learn of reports or of a preservation
-        if photo.report_count > MAX_LISTED:
-            etag += f"-{photo.report_count}"
+        reports = open_reports(as_if_restored(photo))
+        if reports.count > len(reports.entries):
+            etag += f"-{reports.count}"
         if photo.preserve_until:
             etag += f"-{photo.preserve_until.timestamp():.3f}"
     return etag

@@ -44,6 +44,7 @@ from photo_pipeline.api.http.origins import allow_any_origin
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.pictures.served_photos import NEEDS_PRIMARY, Served
 from photo_pipeline.domain.document import VERSION
+from photo_pipeline.domain.photo import Removal
 from photo_pipeline.domain.pictures.content_credentials import CONTENT_TYPE
 from photo_pipeline.domain.pictures.on_demand import WIDTHS
 from photo_pipeline.domain.removal.trash import undeleted
@@ -169,10 +170,9 @@ async def _find_picture(request: web.Request, served: Served, lookup: Lookup) ->
 async def _find_reviewed(request: web.Request, served: Served, _: Lookup) -> StoredFile:
     photo = served.photo
     name = request.match_info["rendition"]
-    if photo.trash and photo.preserve_until:
-        # The photo was deleted, but is kept as evidence. Show it as it was before the deletion.
-        preserved = await request.app[SERVICES].stores.photos.get(photo.id)
-        photo = undeleted(preserved)
+    if photo.removal is Removal.RESTORABLE or (photo.trash and photo.preserve_until):
+        tombstone = await request.app[SERVICES].stores.photos.get(photo.id)
+        photo = undeleted(tombstone)
     if not (photo.existing().moderation or photo.report_count or photo.preserve_until):
         raise errors.NotModeratedError(f"preset {photo.preset.name!r} of the photo has no gate")
     if name == ORIGINAL:

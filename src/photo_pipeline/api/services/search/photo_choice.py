@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
 from dataclasses import replace
+from datetime import datetime
 from typing import Any, Final
 
 from photo_pipeline.api.services import Services
@@ -44,12 +45,26 @@ def choose_photos(
     """Return the terms to show in a job, and the ids of the existing photos that they select."""
     if _IDS not in photos:
         selection = _selection(photos, services, deleting=deleting)
-        # A deletion does not search the text that was read in the pictures. A street sign in the
-        # background, or a misread word, must not get a photo deleted.
-        selection = replace(selection, picture_text=not deleting)
         return photos, _matching_ids(selection, services.stores.photos, deleting=deleting)
     photo_ids = _chosen_ids(photos)
     return {_IDS: photo_ids[:SHOWN_IDS]}, _existing_ids(photo_ids, services.stores.photos)
+
+
+async def also_in_trash(
+    terms: Terms, services: Services, *, deleting: bool, since: datetime
+) -> AsyncIterator[Sequence[str]]:
+    """Yield the ids in the trash that ``choose_photos`` would select after their restore.
+
+    *since* is a time before that function began to select.
+    """
+    photos = services.all_stores.photos
+    if _IDS in terms:
+        selection = Selection(statuses=NOT_DELETED, ids=tuple(_chosen_ids(terms)))
+    else:
+        selection = _selection(terms, services, deleting=deleting)
+        selection = await _with_spellings(selection, photos, deleting=deleting)
+    async for chunk in photos.trashed_ids(selection, since):
+        yield chunk
 
 
 def choose_trashed(terms: Terms, services: Services) -> tuple[Terms, AsyncIterator[Sequence[str]]]:
@@ -114,10 +129,10 @@ def _chosen_ids(terms: Terms) -> list[str]:
 
 
 def _selection(terms: Terms, services: Services, *, deleting: bool = False) -> Selection:
-    """Return the selection of *terms*, without deleted photos."""
     query, selection = _parse_terms(terms, services, deleting=deleting)
-    statuses = tuple(each for each in selection.statuses if each is not PhotoStatus.DELETED)
-    return replace(selection, statuses=statuses, folders=query.folder)
+    # A deletion does not search the text that was read in the pictures. A street sign in the
+    # background, or a misread word, must not get a photo deleted.
+    return replace(selection, folders=query.folder, picture_text=not deleting)
 
 
 def _parse_terms(
@@ -166,7 +181,17 @@ def _refuse_risky_terms(query: PhotoTerms, *, deleting: bool) -> None:
 async def _matching_ids(
     selection: Selection, photos: ScopedPhotos, *, deleting: bool = False
 ) -> AsyncIterator[Sequence[str]]:
-    """Yield the ids of *selection*.
+    """Yield the ids of *selection*, without deleted photos."""
+    selection = await _with_spellings(selection, photos, deleting=deleting)
+    statuses = tuple(each for each in selection.statuses if each is not PhotoStatus.DELETED)
+    async for chunk in photos.ids(replace(selection, statuses=statuses)):
+        yield chunk
+
+
+async def _with_spellings(
+    selection: Selection, photos: ScopedPhotos, *, deleting: bool
+) -> Selection:
+    """Return *selection* with the spellings that its folders have.
 
     Folder names normally match exactly. If a requested folder exists only in another spelling,
     case and accents are ignored for all requested folders.
@@ -183,8 +208,7 @@ async def _matching_ids(
         if spelling.casefold() != folder.casefold():
             raise _invalid(f"folder: no photo is in {folder!r}; did you mean {spelling!r}?")
         spellings.append(spelling)
-    async for chunk in photos.ids(replace(selection, folders=(*selection.folders, *spellings))):
-        yield chunk
+    return replace(selection, folders=(*selection.folders, *spellings))
 
 
 async def _other_spellings(

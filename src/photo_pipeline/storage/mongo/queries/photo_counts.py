@@ -12,6 +12,7 @@ from pymongo import DESCENDING
 from pymongo.errors import OperationFailure, PyMongoError
 
 from photo_pipeline.domain.moderation import WAITING, Verdict
+from photo_pipeline.domain.reports import ReviewCause
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.domain.views.review_item import MAX_COUNTED
 from photo_pipeline.errors import StoreUnavailableError
@@ -27,7 +28,7 @@ from photo_pipeline.storage.mongo.queries.photo_selection import (
     page_bounds,
     query_for,
 )
-from photo_pipeline.storage.mongo.queries.review import HELD, ONLY_REPORTED
+from photo_pipeline.storage.mongo.queries.review import HELD, ONLY_REPORTED, reported_in_trash
 from photo_pipeline.storage.mongo.queries.sharding import count_stages, for_counting
 from photo_pipeline.storage.mongo.queries.upload_order import UploadOrder
 from photo_pipeline.storage.photos import MAX_TAGS, Ended, Selection
@@ -185,7 +186,9 @@ class MongoPhotoCounts:
             owners=None,
             matched_by=lambda photo: ["waiting"] if photo.get("verdict") in WAITING else [],
         )
-        total = sum(counts.values())
+        with mongo_errors():
+            in_trash = await self._collection.count_documents(reported_in_trash(tuple(ReviewCause)))
+        total = sum(counts.values()) + in_trash
         is_estimated = any(isinstance(count, Estimate) for count in counts.values())
         return Estimate(total) if is_estimated else total
 

@@ -6,11 +6,14 @@ come from, such as the caption.
 
 from collections.abc import AsyncIterator, Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
+from datetime import datetime
 from itertools import accumulate
 from typing import Final
 
-from pymongo import DESCENDING
+from pymongo import ASCENDING, DESCENDING
 
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.removal.trash import SAVED_FIELDS
 from photo_pipeline.domain.search.index_keys import (
     MAX_KEYS,
     PRESET,
@@ -21,15 +24,17 @@ from photo_pipeline.domain.search.index_keys import (
     source_of,
 )
 from photo_pipeline.domain.search.words import has_word
+from photo_pipeline.domain.status import NOT_DELETED, EventType, PhotoStatus
 from photo_pipeline.errors import StoreUnavailableError
-from photo_pipeline.storage.mongo.client import Database, Document, find_all
+from photo_pipeline.storage.mongo.client import Database, Document, find_all, mongo_errors
 from photo_pipeline.storage.mongo.queries.changing_photos import find_photos
 from photo_pipeline.storage.mongo.queries.horizon import up_to, upload_horizon
 from photo_pipeline.storage.mongo.queries.library import Library
 from photo_pipeline.storage.mongo.queries.paging import PAGE_SIZE, read_pages
 from photo_pipeline.storage.mongo.queries.photo_indexes import KEYS
-from photo_pipeline.storage.mongo.queries.photo_selection import page_bounds, query_for
+from photo_pipeline.storage.mongo.queries.photo_selection import owned_by, page_bounds, query_for
 from photo_pipeline.storage.mongo.queries.upload_order import UploadOrder
+from photo_pipeline.storage.mongo.retention import UNTIL
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 from photo_pipeline.storage.photos import Selection
 
@@ -64,9 +69,48 @@ class MongoPhotoIds:
             if not await self._is_indexed(sources):
                 raise StoreUnavailableError("an older process has just changed photos; try again")
             return
-        without_key_terms = replace(selection, words=(), excluded=(), keys=(), outdated=None)
-        async for page in self._pages(without_key_terms, sorted(sources), PAGE_SIZE):
+        async for page in self._pages(_without_key_terms(selection), sorted(sources), PAGE_SIZE):
             yield await self._matching(selection, page)
+
+    async def select_trashed(
+        self, selection: Selection, since: datetime
+    ) -> AsyncIterator[list[str]]:
+        """Yield the ids for ``Photos.trashed_ids``.
+
+        No index has the values that a deletion has saved, so this reads the whole trash, or that of
+        the selection's owners.
+        """
+        in_trash = {UNTIL: {"$gt": utc_now()}}
+        restore = {"type": EventType.PHOTO_RESTORED, "at": {"$gte": since}}
+        restored = {"updated_at": {"$gte": since}, "timeline": {"$elemMatch": restore}}
+        scope = owned_by(selection.owners)
+        if selection.ids is not None:
+            scope["$and"] = [{"_id": {"$in": list(selection.ids)}}]
+        for query, field in ((in_trash, UNTIL), (restored, "updated_at")):
+            order = [(field, ASCENDING)]
+            async for page in read_pages(
+                self._collection, query | scope, order, [], size=PAGE_SIZE
+            ):
+                ids = [document["_id"] for document in page]
+                yield await self._matching_if_restored(selection, ids)
+
+    async def _matching_if_restored(self, selection: Selection, ids: list[str]) -> list[str]:
+        """Return the *ids* of the photos that match *selection* with their saved values."""
+        if PhotoStatus.DELETED in selection.statuses:
+            selection = replace(selection, statuses=NOT_DELETED)
+        matching = await query_for(_without_key_terms(selection), self._collection)
+        if bounds := page_bounds(selection):
+            matching["$or"] = [query for query, _ in UploadOrder.queries({}, bounds)]
+        deletion_time = {"finished_at": "$finished_at"}  # the terms about deletions need it
+        pipeline: list[Document] = [
+            {"$match": {"_id": {"$in": ids}}},
+            {"$replaceWith": {"$mergeObjects": ["$$ROOT", f"${SAVED_FIELDS}", deletion_time]}},
+            {"$match": matching},
+            {"$project": dict.fromkeys(("_id", *_sources(selection)), True)},
+        ]
+        with mongo_errors():
+            documents = await self._collection.aggregate(pipeline).to_list(None)
+        return await self._matching(selection, documents)
 
     async def _matching(self, selection: Selection, documents: list[Document]) -> list[str]:
         """Return the ids of the *documents* whose texts match *selection*."""
@@ -130,6 +174,10 @@ class MongoPhotoIds:
             yield up_to(bounds, until, oldest_first=False)
             bounds = {**bounds, "$lt": until}
         yield bounds
+
+
+def _without_key_terms(selection: Selection) -> Selection:
+    return replace(selection, words=(), excluded=(), keys=(), outdated=None)
 
 
 def _is_in(document: Document, folders: frozenset[str]) -> bool:

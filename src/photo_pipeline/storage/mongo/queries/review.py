@@ -1,14 +1,16 @@
 """The queries for the review queue, and for the list of decisions."""
 
+from collections.abc import Sequence
 from typing import Final
 
 from photo_pipeline.domain.moderation import WAITING
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.removal.trash import SAVED_FIELDS
 from photo_pipeline.domain.reports import ReviewCause
 from photo_pipeline.domain.status import ReportKind
 from photo_pipeline.storage.mongo.client import Document
 from photo_pipeline.storage.mongo.queries.photo_indexes import REPORTED
-from photo_pipeline.storage.mongo.retention import PRESERVED_UNTIL
+from photo_pipeline.storage.mongo.retention import PRESERVED_UNTIL, REPORTED_IN_TRASH, UNTIL
 from photo_pipeline.storage.photos import DecisionSelection
 
 HELD: Final[Document] = {"moderation.verdict": {"$in": list(WAITING)}}
@@ -30,17 +32,27 @@ def waiting_for(cause: ReviewCause) -> Document:
     return {**HELD, "$nor": [only_by_report]}
 
 
+def reported_in_trash(causes: Sequence[ReviewCause]) -> Document:
+    """Return the query for the restorable photos that have an open report with these *causes*."""
+    return {
+        **REPORTED_IN_TRASH,
+        f"{SAVED_FIELDS}.report_kinds": {"$in": list(causes)},
+        UNTIL: {"$gt": utc_now()},
+    }
+
+
 def decisions(selection: DecisionSelection, field: str) -> Document:
     """Return the query for moderators' decisions in *field*: MODERATION or MODERATION_IN_TRASH.
 
-    A photo in the trash matches only while it is preserved as evidence.
+    A deleted photo matches only while it can be restored, or is preserved as evidence.
     """
     matching: Document = {
         f"{field}.verdict": {"$in": list(selection.verdicts)},
         f"{field}.by": selection.by or {"$gt": ""},  # by default, any moderator
     }
     if field == MODERATION_IN_TRASH:
-        matching[PRESERVED_UNTIL] = {"$gt": utc_now()}
+        in_future = {"$gt": utc_now()}
+        matching["$and"] = [{"$or": [{UNTIL: in_future}, {PRESERVED_UNTIL: in_future}]}]
     if selection.owner is not None:
         matching["owner"] = selection.owner
     if selection.photo_id is not None:

@@ -1,0 +1,116 @@
+"""An API with a trash and one photo, on fake stores."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from dataclasses import dataclass
+from datetime import timedelta
+from functools import partial
+from typing import Any
+
+import aiohttp
+import pytest
+from aiohttp.test_utils import TestServer
+
+from photo_pipeline.api.services import SERVICES, Services
+from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.presets.plans import Plans
+from photo_pipeline.domain.presets.preset import make_presets
+from photo_pipeline.domain.runs.job import JobAction
+from photo_pipeline.jobs.actions import Reprocess, delete_photos, set_private
+from photo_pipeline.jobs.copies import RejectCopies
+from photo_pipeline.jobs.runner import JobRunner
+from photo_pipeline.reconcile.retained_files import empty_expired
+from photo_pipeline.settings import read_settings
+from photo_pipeline.takedowns import record_takedowns_of
+from support.api import api_over
+from support.fakes.outbox import outbox_of
+from support.owners import Caller
+from support.pipeline import STAGES, World, make_photo
+
+PRESETS = {"signed": {"serve": "signed"}, "other": {"first": {"suffix": "x"}}}
+WITH_TRASH = read_settings({"PHOTO_TRASH_S": "3600"})
+WITHOUT_TRASH = read_settings({"PHOTO_TRASH_S": "0"})
+
+
+@dataclass
+class FakeSite:
+    """An API with one finished photo. The API has no keys, so anybody is its operator."""
+
+    world: World
+    services: Services
+    operator: Caller
+    owner: Caller
+    photo: Photo
+
+    async def send(self, caller: Caller, method: str, path: str, **more: Any) -> int:
+        """Return the status of the response, after the work that the request has started."""
+        status = await caller.status(path.format(self.photo.id), method, **more)
+        await self.services.background.drain(60)
+        return status
+
+    async def delete(self, caller: Caller, query: str = "") -> None:
+        assert await self.send(caller, "DELETE", "/photos/{}" + query) == 202
+
+    async def restore(self, caller: Caller) -> int:
+        return await self.send(caller, "POST", "/photos/{}/restore")
+
+    async def review(self, **body: Any) -> None:
+        assert await self.send(self.operator, "POST", "/review/{}", json=body | {"by": "x"}) == 200
+
+    async def report(self, **body: Any) -> int:
+        return await self.send(self.operator, "POST", "/photos/{}/reports", json=body)
+
+    async def is_served(self) -> bool:
+        return await self.send(self.operator, "GET", "/photos/{}/one") == 200
+
+    async def json(self, method: str, path: str, status: int = 200, **more: Any) -> Any:
+        """Return the body of the response to the operator."""
+        body = await self.operator.json(path.format(self.photo.id), method, status, **more)
+        await self.services.background.drain(60)
+        return body
+
+    async def run_job(self, action: str, photos: dict[str, Any], **fields: str) -> Any:
+        """Return a new job after it has ended."""
+        body = {"action": action, "photos": photos, **fields}
+        return await self.finish_job((await self.json("POST", "/jobs", 202, json=body))["id"])
+
+    async def finish_job(self, job_id: str) -> Any:
+        world = self.world
+        jobs = self.services.all_stores.jobs
+        outbox = outbox_of(world)
+        actions = {
+            JobAction.REPROCESS: Reprocess(jobs, world.photos, world.blocklist, outbox),
+            JobAction.DELETE: delete_photos(world.photos, outbox),
+            JobAction.HIDE: set_private(world.photos, outbox, private=True),
+            JobAction.REJECT_COPIES: RejectCopies(world.photos, outbox),
+        }
+        runner = JobRunner(jobs=jobs, photos=world.photos, actions=actions, process="test")
+        while (job := await jobs.get(int(job_id))).finished_at is None:
+            await runner.advance(job, 10)
+            await world.run()
+        return await self.json("GET", f"/jobs/{job_id}")
+
+    async def empty_expired(self) -> None:
+        await empty_expired(self.services.all_stores, self.world.blobs, asyncio.Event())
+
+    def end_time_in_trash(self) -> None:
+        trash = self.world.photos._documents[self.photo.id]["trash"]
+        trash["until"] = utc_now() - timedelta(seconds=1)
+
+    @property
+    def has_original(self) -> bool:
+        return self.photo.original in self.world.blobs.data
+
+
+@pytest.fixture(name="site")
+async def fake_site(world: World, request: pytest.FixtureRequest) -> AsyncIterator[FakeSite]:
+    world.photos.on_takedown(partial(record_takedowns_of, blobs=world.blobs))
+    photo = make_photo(owner="ada")
+    await world.blobs.write(photo.original, b"photo")
+    await world.accept(photo)
+    await world.run()
+    plans = Plans(make_presets(PRESETS, STAGES), STAGES)
+    app = api_over(world, plans=plans, settings=getattr(request, "param", WITH_TRASH))
+    async with TestServer(app) as server, aiohttp.ClientSession() as http:
+        operator = Caller(http, str(server.make_url("")))
+        yield FakeSite(world, app[SERVICES], operator, await operator.token("ada"), photo)

@@ -1,0 +1,144 @@
+"""What is decided about a photo in the trash applies when it is restored."""
+
+import aiohttp
+import pytest
+
+from photo_pipeline.domain.removal.takedowns import TakedownKind, takedowns_of
+from photo_pipeline.domain.status import EventType
+from support.api import PHOTO
+from support.fakes.site import FakeSite, fake_site  # noqa: F401
+from support.pipeline import make_photo
+
+OWNER = {"owner": "ada"}
+
+RESTRICTIONS = {
+    "rejection": lambda site: site.review(verdict="reject"),
+    "hold": lambda site: site.json("POST", "/photos/{}/reports", json={"hold": True}),
+    "private": lambda site: site.json("PATCH", "/photos/{}", json={"private": True}),
+    "preset": lambda site: site.json(
+        "POST", "/photos/{}/reprocess", 202, json={"preset": "signed"}
+    ),
+    "job that hides": lambda site: site.run_job("hide", OWNER),
+    "job with a preset": lambda site: site.run_job("reprocess", OWNER, to="signed"),
+    "job with ids": lambda site: site.run_job("hide", {"ids": [site.photo.id]}),
+}
+
+
+@pytest.fixture(autouse=True)
+async def deleted_by_owner(site: FakeSite) -> None:
+    await site.delete(site.owner)
+
+
+def outcomes(site: FakeSite) -> list[EventType]:
+    return [event.type for event in site.world.publisher.outcomes]
+
+
+@pytest.mark.parametrize("restriction", RESTRICTIONS)
+async def test_restriction_applies_after_the_restore(site: FakeSite, restriction: str) -> None:
+    await RESTRICTIONS[restriction](site)
+
+    assert await site.send(site.operator, "GET", "/photos/{}/one") == 410
+    assert (await site.json("GET", "/photos/{}"))["status"] == "deleted"
+    assert outcomes(site).count(EventType.PHOTO_DELETED) == 1
+    assert await site.restore(site.owner) == 202
+    assert not await site.is_served()
+    await site.world.run()
+    assert not await site.is_served()
+    assert (await site.json("GET", "/photos/{}"))["status"] == "done"
+
+
+@pytest.mark.parametrize("restriction", RESTRICTIONS)
+async def test_restriction_is_recorded_after_the_deletion(site: FakeSite, restriction: str) -> None:
+    deleted_at = (await site.world.photos.get(site.photo.id)).updated_at
+
+    await RESTRICTIONS[restriction](site)
+
+    photo = await site.world.photos.get(site.photo.id)
+    times = {record.kind: record.at for record in takedowns_of(photo)}
+    assert times[TakedownKind.DELETED] == deleted_at < times[TakedownKind.RESTRICTED]
+    assert photo.owed_since is None
+
+
+async def test_other_changes_skip_the_trash(site: FakeSite) -> None:
+    job = await site.run_job("reprocess", OWNER, to="other")
+
+    await site.json("POST", "/photos/{}/reprocess", 410, json={"preset": "other"})
+    await site.json("PATCH", "/photos/{}", 410, json={"private": True, "title": "T"})
+    await site.restore(site.owner)
+    assert job["state"] == "done"
+    assert (await site.json("GET", "/photos/{}"))["preset"] == "default"
+
+
+@pytest.mark.parametrize(
+    ("method", "path", "body"),
+    [
+        ("POST", "/review/{}", {"verdict": "reject", "by": "x"}),
+        ("POST", "/photos/{}/reports", {"hold": True}),
+        ("PATCH", "/photos/{}", {"private": True}),
+    ],
+)
+async def test_photo_past_its_time_takes_no_change(site: FakeSite, method, path, body) -> None:
+    site.end_time_in_trash()
+
+    await site.json(method, path, 410, json=body)
+
+
+async def test_deletion_job_takes_the_photo_out_of_its_owners_reach(site: FakeSite) -> None:
+    await site.world.photos.become(make_photo(owner="ada"))
+    until = (await site.json("GET", "/photos/{}"))["restorable_until"]
+
+    job = await site.run_job("delete", OWNER)
+
+    counts = [job[name] for name in ("total", "done", "skipped", "left", "in_trash")]
+    assert counts == [1, 1, 0, 0, 1]
+    assert await site.restore(site.owner) == 410
+    assert (await site.json("GET", "/photos/{}"))["restorable_until"] == until
+
+
+async def test_job_leaves_the_trash_of_others_alone(site: FakeSite) -> None:
+    job = await site.run_job("delete", {"owner": "bob"})
+
+    assert job["in_trash"] == 0
+    assert await site.restore(site.owner) == 202
+
+
+async def test_stricter_preset_drops_an_interrupted_replacement(site: FakeSite) -> None:
+    await site.restore(site.owner)
+    form = aiohttp.FormData()
+    form.add_field("file", PHOTO, filename="new.jpg")
+    await site.json("PUT", "/photos/{}/original", 202, data=form)
+    await site.delete(site.owner)
+
+    await RESTRICTIONS["preset"](site)
+    await site.restore(site.owner)
+    await site.world.run()
+
+    assert not await site.is_served()
+    assert (await site.json("GET", "/photos/{}"))["replacement"]["status"] == "failed"
+
+
+async def test_copy_in_the_trash_is_rejected(site: FakeSite) -> None:
+    other = make_photo(sha256=site.photo.sha256)
+    await site.world.photos.become(other)
+
+    body = {"verdict": "reject", "copies": True, "by": "x"}
+    job = await site.finish_job((await site.json("POST", f"/review/{other.id}", json=body))["job"])
+
+    assert (job["total"], job["in_trash"]) == (0, 1)
+    await site.restore(site.owner)
+    assert not await site.is_served()
+
+
+async def test_moderator_sees_and_judges_a_reported_photo(site: FakeSite) -> None:
+    assert await site.report(reason="spam") == 200
+
+    (item,) = (await site.json("GET", "/review"))["items"]
+    assert (item["causes"], item["reports"][0]["reason"]) == (["report"], "spam")
+    assert item["deleted_at"] < item["reports"][0]["at"] < item["restorable_until"]
+    assert await site.send(site.operator, "GET", "/review/{}/original") == 200
+    body = {"verdict": "reject", "known": "spam", "by": "x"}
+    decided = await site.json("POST", "/review/{}", json=body)
+    assert (decided["moderation"]["verdict"], decided["report_count"]) == ("rejected", 0)
+    assert (await site.json("GET", "/review"))["items"] == []
+    assert len((await site.json("GET", "/known"))["items"]) == 1
+    assert outcomes(site)[-2:] == [EventType.PHOTO_REPORTED, EventType.PHOTO_REJECTED]
