@@ -67,6 +67,12 @@ def test_minifying_keeps_literals(code: str) -> None:
     assert minify_script(f"  /**\n   * It's `a`.\n   */\n  {code} // it's {{\n\n") == f"{code}\n"
 
 
+def test_lists_are_joined_except_in_literals() -> None:
+    assert (
+        minify_script("f(\n  [\n    a,\n  ],\n  `(\n,\n`,\n  {});\n") == "f([a, ], `(\n,\n`, {});\n"
+    )
+
+
 def test_inline_comments_still_separate_tokens() -> None:
     assert minify_script("typeof/* a */b /* c\n */d; /* e */\n") == "typeof b \nd;  \n"
     assert minify_script("/* a */ b(); /* c */\n") == "  b();  \n"

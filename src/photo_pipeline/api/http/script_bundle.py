@@ -44,7 +44,7 @@ def minify_style(text: str) -> str:
 
 
 def minify_script(text: str) -> str:
-    """Remove comments and indentation from JavaScript; literals stay as they are."""
+    """Remove comments, indentation and some line breaks from JavaScript; literals stay."""
     output = []
     position = 0
     open_braces: list[bool] = []  # a stack: True for the "${" of a placeholder, False for "{"
@@ -64,11 +64,17 @@ def minify_script(text: str) -> str:
             if template_text.endswith("{"):
                 open_braces.append(True)
         is_dropped = token["redundant"] or token["comment"]
-        end = token.start() if is_dropped else position
-        output.append(text[start:end])
+        output.append(_join_lists(text[start : token.start()]))
+        if not is_dropped:
+            output.append(text[token.start() : position])
         if token["comment"]:  # a comment separates tokens, and its line break may end a statement
             output.append("\n" if "\n" in lexeme else " ")
     return "".join(output) + text[position:]
+
+
+def _join_lists(code: str) -> str:
+    """Remove the line breaks within lists and calls; *code* has no literal or comment."""
+    return code.replace(",\n", ", ").replace("(\n", "(").replace("[\n", "[")
 
 
 def _template_text(script: str, start: int) -> str:
