@@ -18,6 +18,7 @@ import { reportBatch } from "./uploads/batches.js";
 import { acceptDrops, choose, openMenu } from "./uploads/choose.js";
 import { showDock } from "./uploads/dock.js";
 import { resumeUploads } from "./uploads/missing.js";
+import { showUploadButton } from "./uploads/privacy.js";
 import { sending } from "./uploads/queue.js";
 import { GalleryView } from "./views/gallery/gallery.js";
 import { readFilters } from "./views/gallery/terms.js";
@@ -65,6 +66,7 @@ function route() {
   const isNextPhoto = name === "photo" && before.name === "photo" && id !== before.id;
   if (!isNextPhoto) render(null, content);
   document.body.dataset.view = name;
+  showUploadButton(); // the language or the user may have changed
   for (const link of document.querySelectorAll(".places a")) {
     if (link.getAttribute("data-place") === section) link.setAttribute("aria-current", "page");
     else link.removeAttribute("aria-current");
@@ -133,6 +135,7 @@ async function start() {
     showCounts();
     reportBatch();
   });
+  showUploadButton();
   handleKeys();
   document.getElementById("upload").addEventListener("click", () => choose());
   more.addEventListener("click", () => openMenu(more));

@@ -18,6 +18,8 @@ type KeptField =
   | "taken_at"
   | "placeholder"
   | "moderation"
+  | "private"
+  | "public"
   | "error";
 
 type Rendition = Pick<Api.RenditionDocument, "name" | "stage" | "width" | "height" | "format" | "url" | "reserved">;

@@ -1,8 +1,10 @@
 // A toast with a progress bar, which stays in every view until its work has ended.
 
+import { followJob, stopJob } from "../service/jobs.js";
 import { h, render } from "./preact.js";
 import { t } from "./text.js";
 import { button } from "./ui.js";
+
 export class ProgressToast {
   #container = document.createElement("p");
   #label;
@@ -34,5 +36,17 @@ export class ProgressToast {
 
   remove() {
     this.#container.remove();
+  }
+}
+
+/** Show the progress of a job, with a button that stops it. Return the job when it has ended. */
+export async function followWithProgress({ id, total }, label) {
+  const progress = new ProgressToast(label, total, () => stopJob(id).catch(() => {}));
+  const show = ({ left }) => progress.show(total - left, t("operations.progress", { done: total - left, n: total }));
+  show({ left: total });
+  try {
+    return await followJob(id, show);
+  } finally {
+    progress.remove();
   }
 }

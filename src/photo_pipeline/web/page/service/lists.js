@@ -24,6 +24,8 @@ function parameter({ kind, value }) {
   return [kind, begin.toISOString()];
 }
 
+const isVisibility = ({ kind, value }) => kind === "public" && ["true", "false"].includes(value);
+
 const SEVERAL = ["label", "color"]; // a photo has several of these, and one of everything else
 
 /** Convert *filters* to a query. Every label and every colour narrows it. */
@@ -78,6 +80,7 @@ export class List {
   #excluded = new WeakMap(); // photo: the revision in which it had such a word
   #oldestFirst;
   #everything; // whether all photos are listed
+  #isLocal; // whether the list needs no request to decide if a photo belongs to it
 
   constructor(query, filters) {
     this.#query = query;
@@ -85,6 +88,7 @@ export class List {
     this.#oldestFirst = query.get("order") === "oldest";
     this.byTaken = query.get("order") === "taken";
     this.#everything = filters.every(({ kind }) => kind === "order");
+    this.#isLocal = filters.every((filter) => filter.kind === "order" || isVisibility(filter));
     if (this.#everything && !this.#oldestFirst) this.add([...unsent]);
   }
 
@@ -228,8 +232,15 @@ export class List {
     const back = [...changed].filter((photo) => photo.status !== "deleted" && this.#deleted.delete(photo));
     this.add(back.filter((photo) => this.#matches(photo)));
     if (this.#query.getAll("q").some(excludes)) this.#checkLater([...changed].filter((photo) => this.has(photo)));
-    if (this.#everything) this.add([...changed].filter((photo) => this.covers(photo)));
-    else if (this === currentList() && [...changed].some((photo) => !this.#listed.has(photo))) this.#readAgain();
+    const unlisted = [...changed].filter((photo) => !this.#listed.has(photo));
+    if (this.#isLocal) this.add(unlisted.filter((photo) => this.covers(photo) && this.#matches(photo)));
+    else if (this === currentList() && unlisted.length) this.#readAgain();
+    else if (this.#filters.some(isVisibility) && unlisted.some((photo) => this.#matches(photo))) this.#uncache();
+  }
+
+  /** Let the next view of this search read it again. */
+  #uncache() {
+    lists.delete(this.#query.toString());
   }
 
   /** A new photo matches "-dog" until detection has run, so ask the service again when photos change. */
@@ -275,10 +286,11 @@ export class List {
     if (next && !(next <= last)) this.gaps = [{ above: last, below: null }]; // more than a page at once
   }
 
-  /** Whether a photo still matches by status and stage; the service matches all other filters. */
+  /** Whether a photo still matches by status, stage and visibility; the service matches all other filters. */
   #matches(photo) {
     if (this.isExcluded(photo)) return false;
     return this.#filters.every(({ kind, value }) => {
+      if (isVisibility({ kind, value })) return String(photo.public) === value;
       if (kind === "status") return value === "work" ? inProgress(photo) : photo.status === value;
       return kind !== "stage" || (photo.stage === value && photo.status !== "done");
     });

@@ -86,6 +86,8 @@ const KEPT = [
   "taken_at",
   "placeholder",
   "moderation",
+  "private",
+  "public",
   "error",
 ];
 
@@ -103,7 +105,9 @@ function sortKey({ id, created_at }) {
 export function merge(data) {
   /** @type {Photo} */
   const photo = photos.get(data.id) ?? leaving.get(data.id) ?? forgotten.get(data.id) ?? { order: sortKey(data) };
-  if (photo.read >= data.revision) return photo;
+  // A list of public photos omits the reserved renditions, so the same revision may come again with more.
+  const hasMore = photo.read === data.revision && data.renditions.length > photo.renditions.length;
+  if (photo.read >= data.revision && !hasMore) return photo;
   if (photo.revision > data.revision) {
     // the stream was faster: read once more
     photo.stale = true;

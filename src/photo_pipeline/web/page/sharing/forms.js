@@ -1,11 +1,10 @@
 // Link formats: URLs of pictures as lines, Markdown, HTML or CSV.
 
 import { publicUrl } from "../service/api.js";
+import { isSigned } from "../service/visibility.js";
 
 /** The variant of a rendition, without its size: "1280-watermarked" and "640-watermarked" are of one kind. */
 const kind = ({ name }) => name.match(/(-watermarked)?(-blurred)?$/)[0];
-
-export const isSigned = (url) => url.includes("sig=");
 
 const plain = (text) => (text ?? "").replace(/\s+/g, " ").trim();
 const html = (text) => plain(text).replace(/[&<>"]/g, (sign) => `&#${sign.charCodeAt(0)};`);

@@ -5,6 +5,7 @@ import { t } from "../parts/text.js";
 import { clock, day } from "../parts/ui.js";
 import { now } from "../service/clock.js";
 import { held } from "../service/photos.js";
+import { isSigned } from "../service/visibility.js";
 
 /** The label of a rendition: "1280, with watermark". */
 export function pictureName(name) {
@@ -69,12 +70,17 @@ export function pictureOf(photo, name) {
     .sort((a, b) => apart(a) - apart(b))[0];
 }
 
-/** Warnings about the links to *pairs* of a photo and its picture: that they are reserved, and when they expire. */
+/** Warnings about the links to *pairs* of a photo and its picture: that they are not public, and when they expire. */
 export function linkWarnings(pairs) {
   const reserved = pairs.filter(([, picture]) => picture.reserved).length;
+  const hidden = pairs.filter(([photo]) => photo.public === false);
+  const secret = hidden.filter(([, { url }]) => isSigned(url)).length;
+  const dead = hidden.length - secret;
   const times = pairs.map(([, { url }]) => Number(url.match(/[?&]exp=(\d+)/)?.[1])).filter(Boolean);
   const at = times.reduce((a, b) => Math.min(a, b), Infinity) * 1000;
   return [
+    dead > 0 && t("sharing.deadLinks", { n: dead }),
+    secret > 0 && t("sharing.secretLinks", { n: secret }),
     reserved > 0 && t("sharing.reservedLinks", { n: reserved }),
     times.length > 0 && t("sharing.expires", { time: `${day(at, now()).name}, ${clock(at)}` }),
   ].filter(Boolean);

@@ -6,6 +6,7 @@ import { button, go, linkButton, openDialog, toast } from "../parts/ui.js";
 import { presets } from "../service/presets.js";
 import { newBatch } from "./batches.js";
 import { recall } from "./missing.js";
+import { privacyOption, uploadsPrivately } from "./privacy.js";
 import { enqueue, folderOf, setPath } from "./queue.js";
 
 /** The extensions of the supported formats; other files in a folder are skipped. */
@@ -71,7 +72,7 @@ async function accept(files) {
   const chosen = files.filter((file) => !isHidden(file));
   if (!chosen.length) return;
   let latest = null;
-  for (const [batch, uploads] of await recall(chosen, preset())) {
+  for (const [batch, uploads] of await recall(chosen, preset(), uploadsPrivately())) {
     latest = batch ?? newBatch(uploads.length);
     enqueue(latest, uploads);
   }
@@ -80,7 +81,7 @@ async function accept(files) {
   window.scrollTo(0, 0);
 }
 
-/* The menu beside the upload button: folder upload and preset. */
+/* The menu beside the upload button: folder upload, privacy and preset. */
 
 export function openMenu(near) {
   const option = ({ name, description }) =>
@@ -114,6 +115,7 @@ export function openMenu(near) {
     button(t("uploads.choosePhotos"), { kind: "quiet wide", onClick: act(false) }, "upload"),
     button(t("uploads.chooseFolder"), { kind: "quiet wide", onClick: act(true) }, "folder"),
     linkButton(t("uploads.latest"), "#/uploads", { class: "button quiet wide", onClick: () => menu.close() }, "photos"),
+    privacyOption(),
     h("fieldset", {}, h("legend", {}, t("uploads.preset")), presets().map(option)),
   );
   near.setAttribute("aria-expanded", "true");
@@ -124,7 +126,8 @@ export function openMenu(near) {
 /** The hint that covers the page while *n* files are dragged over it. */
 function dropHint(n) {
   const text = t("uploads.drop", { n });
-  const hint = t("uploads.withPreset", { name: preset() });
+  const withPreset = t("uploads.withPreset", { name: preset() });
+  const hint = uploadsPrivately() ? `${t("visibility.private")} · ${withPreset}` : withPreset;
   return h("section", { class: "drop", "aria-label": text }, h("p", {}, h("b", {}, text), h("span", {}, hint)));
 }
 

@@ -78,11 +78,20 @@ export function leaveOut(batch) {
   reportBatch();
 }
 
+/** The fields and the key with which to send a missing file. It is private if it was, or if uploads *are* now. */
+function fieldsOfMissing({ preset, folder = "", key, isPrivate: wasPrivate }, arePrivate) {
+  if (wasPrivate || !arePrivate) return { preset, folder, key, isPrivate: wasPrivate };
+  // A repeated Idempotency-Key must come with the same fields, so this is a new upload.
+  finish(key);
+  terminate(key);
+  return { preset, folder, isPrivate: true };
+}
+
 /**
  * Find missing files among those that the user has chosen, and leave out others from before the reload. Return a map of
  * uploads to what belongs to them; what is new belongs to null.
  */
-export async function recall(files, preset) {
+export async function recall(files, preset, isPrivate) {
   await known;
   const byName = Map.groupBy(earlier, ({ name, size }) => `${size} ${name}`);
   const found = new Map();
@@ -93,10 +102,9 @@ export async function recall(files, preset) {
     const same = ({ modified }) => modified === file.lastModified;
     // Phones may give a photo a new time whenever it is chosen.
     const one = alike.find((each) => isMissing(each) && same(each)) ?? alike.find(same) ?? alike.find(isMissing);
-    if (!one) add(null, { file, preset });
+    if (!one) add(null, { file, preset, isPrivate });
     else if (isMissing(one)) {
-      // A repeated Idempotency-Key must come with the same fields.
-      add(batchOf(one.batch), { file, preset: one.preset, folder: one.folder ?? "", key: one.key });
+      add(batchOf(one.batch), { file, ...fieldsOfMissing(one, isPrivate) });
       one.file = file;
     } else others += 1;
   }

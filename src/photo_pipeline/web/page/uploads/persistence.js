@@ -71,9 +71,10 @@ const write = async (entries) =>
  * the transaction that has begun, but drops those that wait for it.
  */
 export async function remember(uploads) {
-  const entries = uploads.map(({ key, file, preset, folder, batch }, n) => {
+  const entries = uploads.map(({ key, file, preset, isPrivate, folder, batch }, n) => {
     const { name, size, lastModified: modified } = file;
-    return { key, batch: batch.id, owner: tokenOwner(), preset, folder, tab, at: Date.now(), n, name, size, modified };
+    const fields = { batch: batch.id, preset, isPrivate, folder };
+    return { key, ...fields, owner: tokenOwner(), tab, at: Date.now(), n, name, size, modified };
   });
   const withBytes = (from, to) =>
     entries.slice(from, to).map((entry, n) => ({ ...entry, file: uploads[from + n].file }));

@@ -36,14 +36,15 @@ export const folderOf = (file) =>
   (pathsOfDropped.get(file) ?? file.webkitRelativePath).split("/").slice(0, -1).filter(Boolean).join("/");
 
 /**
- * Begin to upload files, {file, preset}, that belong to *batch*; after a reload with the `key` that was used before,
- * and `kept` if the browser still has their bytes.
+ * Begin to upload files, {file, preset, isPrivate}, that belong to *batch*; after a reload with the `key` that was used
+ * before, and `kept` if the browser still has their bytes.
  */
 export async function enqueue(batch, chosen) {
-  const uploads = withoutTooLarge(batch, chosen).map(({ file, preset, folder, key, kept }) => ({
+  const uploads = withoutTooLarge(batch, chosen).map(({ file, preset, isPrivate, folder, key, kept }) => ({
     batch,
     file,
     preset,
+    isPrivate,
     folder: folder ?? folderOf(file),
     key: key ?? newKey(),
     kept,
@@ -93,7 +94,7 @@ function orderOf(moment) {
 }
 
 /** @returns {Photo} A placeholder to show before the service knows the photo. */
-const photoOf = ({ batch, file, preset }, order) => ({
+const photoOf = ({ batch, file, preset, isPrivate }, order) => ({
   id: null,
   batch: batch.id,
   order,
@@ -103,6 +104,7 @@ const photoOf = ({ batch, file, preset }, order) => ({
   width: 3,
   height: 2,
   preset,
+  private: isPrivate,
   status: "queued",
   revision: 0,
   sending: null,
@@ -153,8 +155,8 @@ async function run(upload) {
 }
 
 async function send(upload) {
-  const { batch, file, preset, folder, key, photo } = upload;
-  const fields = { preset, ...(folder && { folder }), batch: batch.id };
+  const { batch, file, preset, isPrivate, folder, key, photo } = upload;
+  const fields = { preset, ...(isPrivate && { private: "true" }), ...(folder && { folder }), batch: batch.id };
   const onProgress = (sent, total) => {
     photo.sending = sent / total;
     report(photo);

@@ -28,7 +28,7 @@ export const swatch = ({ kind, value }) =>
 const KINDS = [
   ...["q", "folder", "from", "to", "preset", "outdated", "status", "stage", "faces", "color", "label", "source"],
   ...["alt_text", "batch", "error", "fingerprint", "id", "order", "cursor"],
-  ...["owner", "creator", "taken_from", "taken_to"],
+  ...["owner", "creator", "taken_from", "taken_to", "public"],
 ];
 const METADATA = "metadata.";
 const FACES = 3; // more are rare
@@ -55,6 +55,10 @@ export const commonFilters = () => ({
     { kind: "status", value: "failed", text: t("search.failed") },
     { kind: "status", value: "done", text: t("search.done") },
     ...stages().map((value) => ({ kind: "stage", value, text: textOf("stage", value) })),
+  ],
+  visibility: [
+    { kind: "public", value: "true", text: t("visibility.public") },
+    { kind: "public", value: "false", text: t("visibility.notPublic") },
   ],
   uploaded: [
     { kind: "from", value: today(), text: t("common.today") },

@@ -5,9 +5,9 @@ import { failure, stageName } from "../../parts/messages.js";
 import { h, useRef, useState } from "../../parts/preact.js";
 import { labelName, t } from "../../parts/text.js";
 import { count, icon } from "../../parts/ui.js";
-import { apiUrl } from "../../service/api.js";
 import { detectedNames, held, inProgress, isRejected, rendition } from "../../service/photos.js";
 import { cannotRead } from "../../service/session.js";
+import { pictureUrl, whyNotPublic } from "../../service/visibility.js";
 
 /** @param {Photo} photo */
 const isMoving = (photo) => photo.sending !== undefined || inProgress(photo);
@@ -37,6 +37,7 @@ export function Tile({ photo, width, isSelected = false }) {
       { class: `tile ${state}`, href: photo.id ? `#/photos/${photo.id}` : null, tabindex: 0 },
       isSelected && h("span", { class: "unseen chosen" }, t("gallery.isSelected")),
       ...inside,
+      badge(photo, state),
     );
   if (photo.status === "failed")
     return link("failed", icon("alert"), h("b", {}, failure(photo.error?.code).title), name);
@@ -52,6 +53,17 @@ export function Tile({ photo, width, isSelected = false }) {
     h("span", { key: "caption", class: "caption" }, photo.filename, photo.origin?.ai && ` · ${t("gallery.ai")}`),
     wasMoving.current && h(Arrival, { photo }),
   );
+}
+
+/**
+ * The mark of a photo that is not public. A tile in the state `held` names its own reason.
+ * @param {Photo} photo
+ */
+function badge(photo, state) {
+  const reason = whyNotPublic(photo);
+  if (!reason || (reason === "held" && state === "held")) return null;
+  const title = t("visibility.because", { reason: t(`visibility.reasons.${reason}`) });
+  return h("span", { key: "badge", class: "badge", title }, icon("lock"), word(t(`visibility.badges.${reason}`)));
 }
 
 /** The finished progress of a photo, which fades out. */
@@ -70,7 +82,7 @@ function Arrival({ photo }) {
 /** @param {{photo: Photo, width: number}} props */
 function Thumbnail({ photo, width }) {
   const found = photo.renditions.length > 0 && !held(photo) && rendition(photo, width * Math.min(2, devicePixelRatio));
-  const src = found ? apiUrl(found.url) : photo.preview;
+  const src = found ? pictureUrl(photo, found) : photo.preview;
   const { isBroken, props } = useImage(src, photo);
   // Formats that this browser cannot show, such as HEIC, leave the name visible.
   if (!src || isBroken) return null;

@@ -71,8 +71,9 @@ function askAndReject(photo) {
 }
 
 /** Reprocess the photo; its current preset is preselected. Unchanged stages are skipped. */
-const reprocess = (photo) =>
-  openPresetDialog(t("photo.againTitle", { name: photo.filename }), photo.preset, async (preset) => {
+function reprocess(photo) {
+  const title = t("photo.againTitle", { name: photo.filename });
+  openPresetDialog({ title, present: photo.preset, photos: [photo] }, async (preset) => {
     try {
       await post(`/photos/${photo.id}/reprocess`, preset ? { preset } : {});
       toast(t("photo.begunAgain", { name: photo.filename }));
@@ -80,3 +81,4 @@ const reprocess = (photo) =>
       toast(t("photo.notAgain", { name: photo.filename, reason: error.message }));
     }
   });
+}

@@ -17,6 +17,7 @@ import { replacement } from "./replace.js";
 import { similarNode } from "./similar.js";
 import { metadataSection, plainTexts, textSections } from "./texts.js";
 import { timeline } from "./timeline.js";
+import { visibility } from "./visibility.js";
 
 /**
  * Until the status document arrives, the column shows what the lists know about the photo.
@@ -71,6 +72,7 @@ function heading(photo, saved) {
 function notices(state) {
   const photo = state.document;
   return [
+    visibility(photo),
     photo.status === "failed" && broken(photo, state.letter),
     replacement(photo),
     held(photo) && waiting(state),

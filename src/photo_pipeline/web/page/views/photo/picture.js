@@ -6,6 +6,7 @@ import { labelName, t } from "../../parts/text.js";
 import { classes, icon, linkButton, listed, outline } from "../../parts/ui.js";
 import { apiUrl } from "../../service/api.js";
 import { detectedNames, held, isRejected, photos, rendition } from "../../service/photos.js";
+import { isLockedOut, pictureUrl } from "../../service/visibility.js";
 import { reviewedUrl } from "../review/viewer.js";
 import { NEWER, OLDER } from "./state.js";
 import { useSwipes } from "./swipe.js";
@@ -45,10 +46,10 @@ function sourceOf(state) {
   }
   if (held(photo)) return {};
   const shown = state.shownOf(photo);
+  if (shown) return { url: pictureUrl(photo, shown), shown: isLockedOut(photo) ? undefined : shown };
   // A failed photo shows its original, as far as the browser can decode it.
   const original = photo.status === "failed" && photo.links?.original;
-  const path = shown?.url ?? original;
-  return { url: path ? apiUrl(path) : photos.get(photo.id)?.preview, shown };
+  return { url: original ? apiUrl(original) : photos.get(photo.id)?.preview };
 }
 
 function Picture({ state, style }) {

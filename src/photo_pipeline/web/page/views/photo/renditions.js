@@ -5,7 +5,7 @@ import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { button, copy, count, size } from "../../parts/ui.js";
 import { publicUrl } from "../../service/api.js";
-import { pictureName } from "../../sharing/pictures.js";
+import { linkWarnings, pictureName } from "../../sharing/pictures.js";
 
 /** @param {Api.StatusDocument} photo */
 export function renditions(photo, shown, choose) {
@@ -45,6 +45,7 @@ export function renditions(photo, shown, choose) {
     { name: "renditions", class: "collapsible renditions" },
     h("summary", {}, h("h2", {}, t("photo.renditions"))),
     h("ul", {}, photo.renditions.map(row)),
+    photo.public === false && linkWarnings([[photo, shown]]).map((text) => h("p", { class: "soft" }, text)),
     srcset && button(t("photo.copySrcset"), { kind: "plain", onClick: () => copy(srcset, "srcset") }),
   );
 }

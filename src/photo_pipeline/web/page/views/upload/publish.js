@@ -21,7 +21,8 @@ function pairsOf(batch) {
 
 export function Publish({ batch, ready }) {
   const redraw = useRedraw();
-  const { name, pairs } = useMemo(() => pairsOf(batch), [ready, picked]);
+  const revisions = ready.reduce((sum, { read = 0 }) => sum + read, 0); // hiding a photo changes its URLs
+  const { name, pairs } = useMemo(() => pairsOf(batch), [ready, picked, revisions]);
   const options = useMemo(() => pictureOptions(ready), [ready]);
   const warnings = useMemo(() => linkWarnings(pairs), [pairs]);
   const n = pairs.length;
@@ -52,7 +53,7 @@ export function Publish({ batch, ready }) {
     h(
       "header",
       {},
-      h("h2", {}, t("uploads.publish", { n })),
+      h("h2", {}, t(ready.some((photo) => photo.public === false) ? "sharing.title" : "uploads.publish", { n })),
       h("select", { "aria-label": t("uploads.picture"), value: name, onChange: choose }, options),
     ),
     h(

@@ -7,6 +7,7 @@ import { problemNode } from "../../parts/problem.js";
 import { t } from "../../parts/text.js";
 import { useTitle } from "../../parts/title.js";
 import { button, emptyView, go, linkButton } from "../../parts/ui.js";
+import { maySetPrivate, openVisibilityDialog } from "../../parts/visibility.js";
 import { fetchJson } from "../../service/api.js";
 import { galleryUrl, listOf } from "../../service/lists.js";
 import { listen } from "../../service/photos.js";
@@ -139,6 +140,7 @@ function actionsNode({ id }, finished) {
     "p",
     { class: "row next" },
     mayEdit() && button(t("gallery.credit.title", { n }), credit),
+    maySetPrivate() && button(t("gallery.actions.visibility"), { onClick: () => openVisibilityDialog(finished, n) }),
     !isFixed("batch") && linkButton(t("uploads.inGallery"), gallery),
   );
 }

@@ -3,8 +3,10 @@
 import { confirmDeletion } from "../../../parts/confirm-deletion.js";
 import { t } from "../../../parts/text.js";
 import { toast } from "../../../parts/ui.js";
-import { countChosen } from "../../../service/chosen.js";
+import { maySetPrivate, openVisibilityDialog } from "../../../parts/visibility.js";
+import { countChosen, readChosen } from "../../../service/chosen.js";
 import { deletePhotos } from "../../../service/deletion.js";
+import { MAX_IDS } from "../../../service/jobs.js";
 import { may, mayEdit } from "../../../service/session.js";
 import { openDownload } from "../../../sharing/download.js";
 import { openLinks } from "../../../sharing/links.js";
@@ -25,6 +27,7 @@ export const ACTIONS = {
   compare: { key: "c", icon: "photos", second: true },
   credit: { key: "k", icon: "tag", allowed: mayEdit, second: true },
   altText: { key: "t", icon: "code", allowed: mayEdit, second: true },
+  visibility: { key: "v", icon: "lock", allowed: maySetPrivate, second: true },
   again: { key: "p", icon: "again", allowed: () => may("operate"), second: true },
   reject: { key: "r", icon: "hidden", allowed: () => may("review") },
   remove: { key: "Delete", icon: "trash", allowed: mayEdit },
@@ -43,6 +46,19 @@ const hasFocus = () => Boolean(document.activeElement.closest(".gallery, .select
 export function actionRunner(controller, grid) {
   const { list, selection } = controller;
   const loaded = (photos) => (selection.isEmpty ? photos : selection.known);
+
+  /** Return a function that gets the errors by photo, and leaves only those of the *photos* selected. */
+  function keepFailed(photos) {
+    const { version } = selection;
+    const last = loaded(photos).at(-1);
+    return (errors) => {
+      const focused = hasFocus(); // the bar disappears with the selection
+      controller.keep([...errors.keys()], (photo) => errors.get(photo).message, version);
+      const next = list.has(last) ? last : list.photos[0];
+      if (focused && next && selection.isEmpty) grid.focus(next);
+    };
+  }
+
   const handlers = {
     links: openLinks,
     download: (photos, n) => openDownload(photos, loaded(photos), n),
@@ -59,19 +75,16 @@ export function actionRunner(controller, grid) {
     altText: writeAltTexts,
     again(photos, n) {
       const { version } = selection;
-      reprocess(photos, n, (failed, reasonOf) => controller.keep(failed, reasonOf, version));
+      reprocess(photos, loaded(photos), n, (failed, reasonOf) => controller.keep(failed, reasonOf, version));
     },
-    reject(photos, n) {
-      const { version } = selection;
-      const last = loaded(photos).at(-1);
-      return rejectChosen(photos, n, (errors) => {
-        const focused = hasFocus(); // the bar disappears with the selection
-        controller.keep([...errors.keys()], (photo) => errors.get(photo).message, version);
-        if (focused && last && selection.isEmpty) grid.focus(last);
-      });
-    },
-    async remove(photos) {
-      const known = loaded(photos);
+    visibility: (photos, n) => openVisibilityDialog(photos, n, keepFailed(photos)),
+    reject: (photos, n) => rejectChosen(photos, n, keepFailed(photos)),
+    async remove(selected) {
+      const known = loaded(selected);
+      // A deletion job refuses the term `public=false`, which also finds unfinished uploads. So name the photos.
+      const needsIds = selected.public === "false";
+      const photos = needsIds ? await readChosen(selected, { limit: MAX_IDS + 1 }) : selected;
+      if (photos.length > MAX_IDS) return toast(t("visibility.deleteLimit", { limit: MAX_IDS }));
       const at = list.photos.indexOf(known.at(-1));
       const next = list.photos[at + 1] ?? list.photos.findLast((photo) => !known.includes(photo));
       const focused = hasFocus();

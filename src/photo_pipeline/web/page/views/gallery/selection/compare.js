@@ -3,8 +3,8 @@
 import { createRef, h, useImperativeHandle, useRef, useState } from "../../../parts/preact.js";
 import { t } from "../../../parts/text.js";
 import { button, openDialog } from "../../../parts/ui.js";
-import { apiUrl } from "../../../service/api.js";
 import { held, rendition } from "../../../service/photos.js";
+import { pictureUrl } from "../../../service/visibility.js";
 import { described } from "../tile.js";
 
 export const MAX_COMPARED = 4;
@@ -50,7 +50,7 @@ function Comparison({ photos, drop, shortcuts, close }) {
     return h(
       "figure",
       { key: photo.id },
-      h("div", {}, found && h("img", { src: apiUrl(found.url), alt: described(photo), draggable: false })),
+      h("div", {}, found && h("img", { src: pictureUrl(photo, found), alt: described(photo), draggable: false })),
       h(
         "figcaption",
         {},

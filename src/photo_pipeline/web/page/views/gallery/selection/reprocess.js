@@ -2,38 +2,33 @@
 
 import { failure } from "../../../parts/messages.js";
 import { openPresetDialog } from "../../../parts/preset-dialog.js";
-import { ProgressToast } from "../../../parts/progress-toast.js";
+import { followWithProgress } from "../../../parts/progress-toast.js";
 import { t } from "../../../parts/text.js";
 import { toast } from "../../../parts/ui.js";
 import { asTerms } from "../../../service/chosen.js";
-import { beginJob, followJob, stopJob } from "../../../service/jobs.js";
+import { beginJob } from "../../../service/jobs.js";
 import { photos, refresh } from "../../../service/photos.js";
 
 const MAX_REFRESHED = 200; // photos, to learn which have failed
 
-/** Ask for the preset and start. *keep* gets the failed photos, and a function that returns the reason. */
-export const reprocess = (chosen, n, keep) =>
-  openPresetDialog(n === null ? t("gallery.againAll") : t("gallery.againTitle", { n }), "", async (to) => {
+/**
+ * Ask for the preset and start. *known* are the loaded photos, *n* counts all. *keep* gets the failed photos, and a
+ * function that returns the reason.
+ */
+export function reprocess(chosen, known, n, keep) {
+  const title = n === null ? t("gallery.againAll") : t("gallery.againTitle", { n });
+  openPresetDialog({ title, present: "", photos: known, hasMore: known.length !== n }, async (to) => {
     try {
-      follow(await beginJob("reprocess", chosen, to ? { to } : {}), asTerms(chosen).ids, keep);
+      const begun = await beginJob("reprocess", chosen, to ? { to } : {});
+      const job = await followWithProgress(begun, t("gallery.actions.again"));
+      await showResult(job, asTerms(chosen).ids, keep);
     } catch (error) {
       toast(t("gallery.againRefused", { reason: error.message }));
     }
   });
+}
 
-/** Show the job's progress in every view until it has ended. */
-async function follow({ id, total }, ids, keep) {
-  const progress = new ProgressToast(t("gallery.actions.again"), total, () => stopJob(id).catch(() => {}));
-  const show = ({ left }) => progress.show(total - left, t("operations.progress", { done: total - left, n: total }));
-  show({ left: total });
-  let job;
-  try {
-    job = await followJob(id, show);
-  } catch (error) {
-    return toast(t("gallery.againRefused", { reason: error.message }));
-  } finally {
-    progress.remove();
-  }
+async function showResult(job, ids, keep) {
   const known = () => (ids ?? []).map((one) => photos.get(one)).filter((photo) => photo?.status === "failed");
   // The stream of changes may be slower.
   if (job.failed > known().length) await Promise.allSettled((ids ?? []).slice(0, MAX_REFRESHED).map(refresh));

@@ -1,0 +1,93 @@
+// Make photos private or publish them, and report the result.
+
+import { fetchJson } from "../service/api.js";
+import { asTerms, readChosen } from "../service/chosen.js";
+import { beginJob } from "../service/jobs.js";
+import { merge } from "../service/photos.js";
+import { isFixed, may, mayEdit, tokenOwner } from "../service/session.js";
+import { whyNotPublic } from "../service/visibility.js";
+import { h } from "./preact.js";
+import { followWithProgress } from "./progress-toast.js";
+import { sendEach } from "./send-each.js";
+import { t } from "./text.js";
+import { button, openDialog, toast } from "./ui.js";
+
+const MAX_REQUESTS = 200; // photos; more get a job, which continues after the tab is closed
+
+export const maySetPrivate = () => mayEdit() && !isFixed("private");
+
+/** Ask whether to hide or to publish *n* chosen photos (null if unknown). *done* gets the errors by photo. */
+export function openVisibilityDialog(chosen, n, done = (_errors) => {}) {
+  const choose = (isPrivate) => async () => {
+    dialog.close();
+    const errors = await setPrivate(chosen, isPrivate);
+    if (errors) done(errors);
+  };
+  const dialog = openDialog(
+    { class: "ask", "aria-labelledby": "visibility-title", "aria-describedby": "visibility-help" },
+    h("h2", { id: "visibility-title" }, n === null ? t("visibility.titleAll") : t("visibility.title", { n })),
+    h(
+      "div",
+      { id: "visibility-help" },
+      h("p", {}, t("visibility.help")),
+      !tokenOwner() && h("p", { class: "warning" }, t("visibility.drafts")),
+    ),
+    h(
+      "p",
+      { class: "row" },
+      button(t("editor.cancel"), { onClick: () => dialog.close() }),
+      button(t("visibility.hide"), { onClick: choose(true) }, "lock"),
+      button(t("visibility.publish"), { onClick: choose(false) }, "review"),
+    ),
+  );
+}
+
+/** Set `private` of the chosen photos. Resolve to the errors by photo, or to null if the work is incomplete. */
+export async function setPrivate(chosen, isPrivate) {
+  const { ids } = asTerms(chosen);
+  const usesJob = may("operate") && (!ids || ids.length > MAX_REQUESTS);
+  try {
+    return await (usesJob ? runJob(chosen, isPrivate) : sendRequests(chosen, isPrivate));
+  } catch (error) {
+    toast(t("operations.didNotWork", { reason: error.message }));
+    return null;
+  }
+}
+
+async function runJob(chosen, isPrivate) {
+  const begun = await beginJob(isPrivate ? "hide" : "unhide", chosen);
+  const job = await followWithProgress(begun, t("gallery.credit.progress"));
+  const n = job.done + job.skipped; // the skipped photos had this value already
+  const result = isPrivate ? t("visibility.hidden", { n }) : t("visibility.unhidden", { n });
+  showResult([result], job.failed, job.reason ?? job.last_error, job.left);
+  return job.failed || job.left ? null : new Map();
+}
+
+async function sendRequests(chosen, isPrivate) {
+  async function send({ id }) {
+    const document = await fetchJson(`/photos/${id}`, { method: "PATCH", body: { private: isPrivate } });
+    merge(document);
+    // The API ignores a token's request to publish what a key has hidden.
+    if (document.private !== isPrivate) throw new Error(t("visibility.refused"));
+    return document;
+  }
+  const { done, errors, skipped } = await sendEach(await readChosen(chosen), t("gallery.credit.progress"), send);
+  const reasons = isPrivate ? [] : done.map(whyNotPublic).filter(Boolean);
+  const n = done.length - reasons.length;
+  const results = [...Map.groupBy(reasons, (reason) => reason)].map(([reason, { length }]) =>
+    t("visibility.stillHidden", { n: length, reason: t(`visibility.reasons.${reason}`) }),
+  );
+  if (n) results.unshift(isPrivate ? t("visibility.hidden", { n }) : t("visibility.published", { n }));
+  const [error] = errors.values();
+  showResult(results, errors.size, error?.message, skipped.length);
+  return skipped.length ? null : errors;
+}
+
+function showResult(results, failed, reason, skipped) {
+  const sentences = [
+    ...results,
+    failed > 0 && t("gallery.credit.failed", { n: failed, reason }),
+    skipped > 0 && t("gallery.credit.skipped", { n: skipped }),
+  ];
+  toast(sentences.filter(Boolean).join(" "));
+}

@@ -1,0 +1,53 @@
+// Who may see a photo: why it is not public, and what a change of its preset does about that.
+
+import { apiUrl } from "./api.js";
+import { held, inProgress } from "./photos.js";
+import { presets } from "./presets.js";
+import { tokenOwner, userName } from "./session.js";
+
+export const isSigned = (url) => url.includes("sig=");
+
+/**
+ * The reason why visitors get no picture of a photo, as a key of the texts `visibility.reasons`; null if they get one.
+ * @param {Partial<Photo> | Api.StatusDocument} photo
+ */
+export function whyNotPublic(photo) {
+  if (photo.private) return "private";
+  if (photo.public !== false) return null; // unknown while it is uploading
+  if (held(photo)) return "held";
+  if (!photo.renditions.length) return inProgress(photo) ? "waiting" : "empty";
+  return photo.renditions.every((one) => one.reserved) ? "reserved" : "signed";
+}
+
+/** Whether the API refuses this browser the renditions of a photo: it has neither a key nor a signed URL. */
+export const isLockedOut = (photo) =>
+  Boolean(photo.private) && !userName() && !tokenOwner() && photo.renditions.some(({ url }) => !isSigned(url));
+
+/** The URL from which this browser loads a *rendition*. Without access control, the original needs no signature. */
+export const pictureUrl = (photo, rendition) =>
+  apiUrl(isLockedOut(photo) ? `/photos/${photo.id}/original` : rendition.url);
+
+const presetNamed = (name) => presets().find((preset) => preset.name === name);
+
+/**
+ * Whether reprocessing `hides` or `publishes` any of the *photos*.
+ * @param {string} name The new preset; "" keeps that of each photo, whose definition may have changed.
+ * @param {boolean} hasMore Whether further photos are not loaded, so that they may have any preset.
+ */
+export function presetEffects(name, photos, hasMore) {
+  const servedNext = (photo) => presetNamed(name || photo.preset)?.serve;
+  function isHiddenByPreset(photo) {
+    const reason = whyNotPublic(photo);
+    if (reason === "reserved") return Boolean(name) && name !== photo.preset;
+    return reason === "signed" || (reason !== null && presetNamed(photo.preset)?.serve === "signed");
+  }
+  const affected = photos.filter((photo) => !photo.private);
+  const serve = hasMore && presetNamed(name)?.serve;
+  const someSign = presets().some((preset) => preset.serve === "signed" || preset.reserved?.length);
+  return {
+    hides: serve === "signed" || affected.some((photo) => servedNext(photo) === "signed" && !isHiddenByPreset(photo)),
+    publishes:
+      (serve === "public" && someSign) ||
+      affected.some((photo) => servedNext(photo) === "public" && isHiddenByPreset(photo)),
+  };
+}
