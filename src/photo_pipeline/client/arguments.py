@@ -34,6 +34,7 @@ class TrashTerms(TypedDict, total=False):
     to: date | str
     deleted_from: date | str
     deleted_to: date | str
+    deleted_by_job: str
 
 
 class Terms(TrashTerms, total=False):

@@ -234,6 +234,13 @@ class Trash(_Facts):
     erasure: ErasureScope | None = Field(None, exclude_if=_is_none)  # waits for a preservation
 
 
+class DeletionJob(_Facts):
+    """The job that has deleted a photo. Its time tells it from a lost job with the same id."""
+
+    id: int
+    created_at: datetime
+
+
 class Erasure(_Facts):
     """The state of a photo's erasure."""
 
@@ -349,6 +356,10 @@ class Photo(OriginalFile):
     finished_at: datetime | None = None
     position: Position | None = None
     moderation: Moderation | None = None
+    deletion_job: DeletionJob | None = Field(None, exclude_if=_is_none)
+    """The job that has made this tombstone. Release 0.5.0 names it only in the timeline."""
+    deleted_again_at: datetime | None = Field(None, exclude_if=_is_none)
+    """When somebody else first repeated the deletion of ``deletion_job``."""
     before_hold: Moderation | None = Field(None, exclude_if=_is_none)
     """The verdict that the hold of an open report has replaced. A dismissal may bring it back."""
     swapped_after: int | None = Field(None, exclude_if=lambda revision: revision is None)
@@ -415,6 +426,11 @@ class Photo(OriginalFile):
     def deletion(self) -> TimelineEntry:
         """The timeline entry of a tombstone's deletion."""
         return self.timeline[self.deletion_revision - 1]
+
+    @property
+    def deleted_by_job(self) -> DeletionJob | None:
+        """The job that has deleted the photo, unless somebody else has deleted it too."""
+        return None if self.deleted_again_at else self.deletion_job
 
     @property
     def restorable_until(self) -> datetime | None:

@@ -154,8 +154,9 @@ def _end_of_run(photo: Photo, run: int) -> PhotoResult:
 
 def delete_photos(photos: Photos, outbox: Outbox) -> Action:
     async def delete(job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
+        trash = new_trash(job.trash_s)
         try:
-            result = await mark_deleted(photos, active.id, new_trash(job.trash_s), job.actor)
+            result = await mark_deleted(photos, active.id, trash, job.actor, job.as_deletion_job)
         except UnknownPhotoError:
             return SKIPPED
         if result.applied:
@@ -172,10 +173,15 @@ def delete_photos(photos: Photos, outbox: Outbox) -> Action:
 def restore_photos(
     photos: Photos, blobs: Blobs, blocklist: MongoBlocklist, outbox: Outbox
 ) -> Action:
+    async def decide(job: StoredJob, photo: Photo) -> list[Change]:
+        deleter = photo.deleted_by_job
+        if job.deleted_by_job not in (None, deleter and deleter.id):
+            return []
+        return await restoring_changes(photo, blobs=blobs, blocklist=blocklist, actor=job.actor)
+
     async def restore(job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
-        decide = partial(restoring_changes, blobs=blobs, blocklist=blocklist, actor=job.actor)
         try:
-            result = await update_photo(photos, active.id, decide)
+            result = await update_photo(photos, active.id, partial(decide, job))
         except UnknownPhotoError:
             return SKIPPED
         except (PhotoDeletedError, QuotaExceededError) as error:
@@ -183,6 +189,8 @@ def restore_photos(
         if result.applied:
             log.info("photo.restored", photo_id=active.id, job=job.id)
             await outbox.publish(result.photo)
+        elif result.photo.status is PhotoStatus.DELETED:  # somebody else has deleted it too
+            return SKIPPED
         return DONE
 
     return restore

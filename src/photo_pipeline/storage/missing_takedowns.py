@@ -103,9 +103,10 @@ class MissingTakedowns:
             if photo and takedowns.lacks_preservation(photo, preservation):
                 missing.append(preservation)  # first, so that a removal keeps preserved files
                 is_preserved = is_active
-        return missing + await self._lacking_changes_and_removal(
+        missing += await self._lacking_changes_and_removal(
             records, photo, is_preserved=is_preserved
         )
+        return missing + _lacking_repetition(records, photo, latest(missing, TakedownKind.DELETED))
 
     async def _lacking_blocklist_change(
         self, records: Sequence[Takedown], entry: BlocklistEntry | None
@@ -193,3 +194,18 @@ class MissingTakedowns:
             privacy = earlier.details.model_dump(include=set(Privacy._fields))
             details = details.model_copy(update=privacy)
         return [newest.model_copy(update={"details": details})]
+
+
+def _lacking_repetition(
+    records: Sequence[Takedown], photo: Photo | None, missing_deletion: Takedown | None
+) -> list[Takedown]:
+    """Return the record that somebody else has repeated the deletion of a job, if it is missing."""
+    deletion = takedowns.standing_deletion(records)
+    repetition = takedowns.repetition_of(deletion, records) if deletion else None
+    if photo is None or repetition is None:
+        return []
+    if missing_deletion:
+        is_missing = missing_deletion.details.job is not None
+    else:
+        is_missing = takedowns.lacks_repetition(photo, repetition)
+    return [repetition] if is_missing else []

@@ -12,7 +12,7 @@ from typing import Final, Protocol
 from photo_pipeline.domain.actor import NOBODY, Actor
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.moderation import BY_A_PERSON, Verdict
-from photo_pipeline.domain.photo import Photo, Removal, Replacement, Trash
+from photo_pipeline.domain.photo import DeletionJob, Photo, Removal, Replacement, Trash
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.removal.trash import change_in_trash, photo_trashed, undeleted
 from photo_pipeline.domain.reports import ReviewCause
@@ -77,6 +77,7 @@ class Selection:
     deleted_from: datetime | None = None
     deleted_before: datetime | None = None
     restorable_after: datetime | None = None  # only photos that stay in the trash beyond this time
+    deleted_by_job: int | None = None  # the id of `Photo.deleted_by_job`
     deleted_by_owner: bool = False  # only photos in the trash that their owner has deleted
     until: Horizon | None = None  # where the page ends; must come from `Photos.horizon`
 
@@ -199,6 +200,12 @@ class ScopedPhotos(Protocol):
 
     async def get_all(self, photo_ids: Sequence[str]) -> list[Photo]:
         """Return the photos with these ids, in any order. Unknown ids are omitted."""
+
+    async def note_deleted_again(self, tombstone: Photo, at: datetime) -> None:
+        """Set ``deleted_again_at``, which is a takedown without a new revision.
+
+        Do nothing if the photo has since been restored, or has lost its ``deleted_by_job``.
+        """
 
     async def apply(self, photo_id: str, run: int, *changes: Change) -> Applied:
         """Apply all *changes* in order, or none if the state machine forbids one.
@@ -413,17 +420,27 @@ async def find_readable(photos: Photos, photo_id: str) -> Photo | None:
 
 
 async def mark_deleted(
-    photos: ScopedPhotos, photo_id: str, trash: Trash | None = None, actor: Actor = NOBODY
+    photos: ScopedPhotos,
+    photo_id: str,
+    trash: Trash | None = None,
+    actor: Actor = NOBODY,
+    job: DeletionJob | None = None,
 ) -> Applied:
     """Mark a photo as deleted, unless it already is, or raise UnknownPhotoError. Its files stay.
 
-    With *trash*, the photo can be restored.
+    With *trash*, the photo can be restored. A deletion job names itself as *job*. If another job
+    has deleted the photo before, undoing that job will no longer bring the photo back.
     """
 
     async def decide(photo: Photo) -> list[Change]:
         if photo.status is PhotoStatus.DELETED:
             return []
-        deletion = photo_trashed(photo, trash, at=decision_time(photo))
+        deletion = photo_trashed(photo, trash, at=decision_time(photo), job=job)
         return [deletion.made_by(actor)]
 
-    return await update_photo(photos, photo_id, decide)
+    while True:  # read the photo again, because it may be restored between the two steps
+        result = await update_photo(photos, photo_id, decide)
+        tombstone = result.photo
+        if tombstone.deleted_by_job in (None, job):
+            return result
+        await photos.note_deleted_again(tombstone, decision_time(tombstone))

@@ -154,6 +154,13 @@ class FakePhotos:
         document["timeline"] = [*document["timeline"], change.entry.model_dump()]
         return True
 
+    async def note_deleted_again(self, tombstone: Photo, at: datetime) -> None:
+        photo = await self.get(tombstone.id)
+        if photo.run == tombstone.run and photo.deleted_by_job:
+            self._documents[photo.id] |= {"deleted_again_at": at, "updated_at": at}
+            if self._on_takedown:
+                await self._on_takedown(await self.get(photo.id))
+
     async def note_refusal(self, photo: Photo, refusal: Replacement) -> None:
         document = self._documents[photo.id]
         if document["run"] == photo.run and document["status"] in ("done", "failed"):
@@ -190,6 +197,9 @@ class FakePhotos:
             and not (selection.without_alt_text and photo.alt_text is not None)
             and (selection.public is None or photo.public == selection.public)
             and matches(selection.sha256, [photo.sha256])
+            and matches(
+                selection.deleted_by_job, [photo.deleted_by_job and photo.deleted_by_job.id]
+            )
             and matches(selection.ids, [photo.id])
             and matches(selection.owners, [photo.owner])
             and matches(selection.error, [photo.error.code] if photo.error else [])

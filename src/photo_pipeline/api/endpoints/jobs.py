@@ -25,6 +25,7 @@ from photo_pipeline.api.services.search.photo_choice import (
     ambiguous_words,
     choose_photos,
     choose_trashed,
+    deletion_job_in,
     refuse_ambiguous_words,
 )
 from photo_pipeline.domain.photo import utc_now
@@ -128,6 +129,7 @@ async def create_job(request: web.Request) -> web.Response:
         to=plan.to.preset.name if plan.to else None,
         from_stage=from_stage,
         trash_s=services.settings.store.trash_s if deleting else 0,
+        deleted_by_job=deletion_job_in(body.photos, services),
         state=JobState(body.state),
         total=0,
         created_at=now,
@@ -239,6 +241,7 @@ API_DOCS[create_job] = EndpointDoc(
             "begins_in_s": 30,
         },
         restore_from_the_trash={"action": "restore", "photos": {"deleted_from": "2026-12-24"}},
+        undo_a_deletion_job={"action": "restore", "photos": {"deleted_by_job": "12"}},
         hide_the_photos_of_an_owner={"action": "hide", "photos": {"owner": "ada"}},
         complete_the_archive={"action": "archive", "photos": {}},
         fill_in_dates_and_titles={"action": "read_metadata", "photos": {}},

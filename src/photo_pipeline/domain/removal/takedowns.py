@@ -8,7 +8,7 @@ The ``lacks_`` functions compare a restored database with a record. They return 
 takedown is missing from the database, and must be repeated.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final
@@ -18,6 +18,7 @@ from pydantic import BaseModel
 from photo_pipeline.domain.moderation import BY_A_PERSON, WAITING, Verdict
 from photo_pipeline.domain.photo import (
     WITH_FILES,
+    DeletionJob,
     ErasureScope,
     Photo,
     Preservation,
@@ -35,6 +36,7 @@ class TakedownKind(StrEnum):
     """What happened to a photo, or to an owner."""
 
     DELETED = "deleted"
+    DELETED_AGAIN = "deleted-again"  #: after a job, so that undoing the job must leave it deleted
     RESTORED = "restored"  #: from the trash, or ``recover`` was told to skip its deletion
     RESTRICTED = "restricted"  #: its preset, hold and privacy after any takedown
     ERASED = "erased"
@@ -79,6 +81,7 @@ class TakedownDetails(BaseModel, frozen=True, extra="ignore"):
     fingerprint: str | None = None
     unedited_fingerprint: str | None = None
     restorable_until: datetime | None = None
+    job: DeletionJob | None = None  # None in the records of release 0.5.0
     preserve_until: datetime | None = None
     preset: str | None = None
     preset_version: str | None = None
@@ -112,11 +115,7 @@ def takedowns_of(photo: Photo, entry: BlocklistEntry | None = None) -> Iterator[
         kind = TakedownKind.PRESERVED
         yield Takedown(subject=photo.id, kind=kind, at=preservation.at, details=details)
     if photo.status is PhotoStatus.DELETED:
-        yield removal_of(photo)
-        at = photo.taken_down_at
-        # The deletion's own record says nothing of what a restore would publish.
-        if at and photo.removal is Removal.RESTORABLE and (photo.private or at > photo.deletion.at):
-            yield _restriction_of(undeleted(photo), at)
+        yield from _takedowns_of_tombstone(photo)
         return
     if restored_at := _last_time(photo, EventType.PHOTO_RESTORED):
         yield Takedown(subject=photo.id, kind=TakedownKind.RESTORED, at=restored_at)
@@ -130,6 +129,16 @@ def takedowns_of(photo: Photo, entry: BlocklistEntry | None = None) -> Iterator[
     if (last_edit := photo.last_edit) and last_edit.at != photo.replaced_at:
         details = TakedownDetails(edit=photo.edit, original_released=last_edit.original_released)
         yield Takedown(subject=photo.id, kind=TakedownKind.EDITED, at=last_edit.at, details=details)
+
+
+def _takedowns_of_tombstone(photo: Photo) -> Iterator[Takedown]:
+    yield removal_of(photo)
+    if again_at := photo.deleted_again_at:
+        yield Takedown(subject=photo.id, kind=TakedownKind.DELETED_AGAIN, at=again_at)
+    at = photo.taken_down_at
+    # The deletion's own record says nothing of what a restore would publish.
+    if at and photo.removal is Removal.RESTORABLE and (photo.private or at > photo.deletion.at):
+        yield _restriction_of(undeleted(photo), at)
 
 
 def _restriction_of(photo: Photo, at: datetime) -> Takedown:
@@ -156,7 +165,9 @@ def removal_of(tombstone: Photo, kind: TakedownKind | None = None) -> Takedown:
     erased = bool(tombstone.erasure or deferred_erasure)
     is_full = tombstone.fully_erased or deferred_erasure is ErasureScope.ALL
     kind = kind or removal_kind(erased=erased, by_owner=not is_full)
-    details = TakedownDetails(restorable_until=tombstone.restorable_until)
+    details = TakedownDetails(
+        restorable_until=tombstone.restorable_until, job=tombstone.deleted_by_job
+    )
     return Takedown(subject=tombstone.id, kind=kind, at=tombstone.deletion.at, details=details)
 
 
@@ -181,6 +192,8 @@ def decision_time(photo: Photo) -> datetime:
         earlier.append(photo.last_edit.at)
     if photo.taken_down_at:
         earlier.append(photo.taken_down_at)
+    if photo.deleted_again_at:
+        earlier.append(photo.deleted_again_at)
     if photo.preservation:
         earlier.append(photo.preservation.at)
     just_after = [at + timedelta(milliseconds=1) for at in earlier]
@@ -202,6 +215,11 @@ def lacks_removal(photo: Photo | None, record: Takedown) -> bool:
         return record.kind is not TakedownKind.DELETED or not is_undone
     applied = removal_of(photo).kind
     return REMOVALS.index(record.kind) < REMOVALS.index(applied)  # the record's kind is stronger
+
+
+def lacks_repetition(photo: Photo, record: Takedown) -> bool:
+    """Return whether *photo* counts as deleted only by a job, although *record* has followed."""
+    return photo.deleted_by_job is not None and photo.deletion.at < record.at
 
 
 def lacks_restore(photo: Photo, record: Takedown) -> bool:
@@ -234,6 +252,20 @@ def standing_deletion(records: Iterable[Takedown]) -> Takedown | None:
     """Return the latest deletion among the *records* of a photo, unless a restore has followed."""
     last = latest(records, TakedownKind.DELETED, TakedownKind.RESTORED)
     return last if last and last.kind is TakedownKind.DELETED else None
+
+
+def repetition_of(deletion: Takedown, records: Iterable[Takedown]) -> Takedown | None:
+    """Return the record that says that somebody else has repeated a job's *deletion*."""
+    repetition = latest(records, TakedownKind.DELETED_AGAIN)
+    return repetition if repetition and repetition.at > deletion.at else None
+
+
+def undone_deletions(records: Sequence[Takedown]) -> list[Takedown]:
+    """Return the deletions among the *records* of a photo that a restore has followed."""
+    restore = latest(records, TakedownKind.RESTORED)
+    if restore is None:
+        return []
+    return [each for each in records if each.kind is TakedownKind.DELETED and each.at < restore.at]
 
 
 def keeps_in_trash(deletion: Takedown) -> bool:

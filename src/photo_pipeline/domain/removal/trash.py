@@ -22,7 +22,15 @@ from photo_pipeline.domain.changes import (
 )
 from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.owners import usage_changes
-from photo_pipeline.domain.photo import CLOSED, Photo, Removal, TimelineEntry, Trash, utc_now
+from photo_pipeline.domain.photo import (
+    CLOSED,
+    DeletionJob,
+    Photo,
+    Removal,
+    TimelineEntry,
+    Trash,
+    utc_now,
+)
 from photo_pipeline.domain.runs.replacing import replacement_requested
 from photo_pipeline.domain.status import TERMINAL, EventType, PhotoStatus, StageStatus
 from photo_pipeline.errors import PhotoDeletedError
@@ -41,12 +49,18 @@ def new_trash(trash_s: float, *, by_owner: bool = False) -> Trash | None:
     return Trash(until=until, by_owner=by_owner)
 
 
-def photo_trashed(photo: Photo, trash: Trash | None, *, at: datetime) -> Change:
+def photo_trashed(
+    photo: Photo, trash: Trash | None, *, at: datetime, job: DeletionJob | None = None
+) -> Change:
     """Delete *photo*, and keep in *trash* every field that the deletion changes.
 
-    Without *trash*, the deletion is final.
+    Without *trash*, the deletion is final. *job* is the deletion job that deletes the photo.
     """
     deletion = photo_deleted(photo, at=at)
+    if job is not None:
+        # The trash saves the empty values of these fields, so even a restore by 0.5.0 clears them.
+        of_job = {"deletion_job": job.model_dump(), "deleted_again_at": None}
+        deletion = replace(deletion, sets={**deletion.sets, **of_job})
     if trash is None:
         if photo.preserve_until is None:
             return deletion
@@ -138,7 +152,11 @@ def photo_restored(tombstone: Photo, blocklist_label: str | None, *, at: datetim
         fills_outbox=True,
         # Emptying the trash changes `trash.until` before it removes any file. So expecting the
         # same date ensures that the files still exist.
-        expects={"revision": photo.revision, "trash.until": tombstone.restorable_until},
+        expects={
+            "revision": photo.revision,
+            "trash.until": tombstone.restorable_until,
+            "deleted_again_at": tombstone.deleted_again_at,  # this keeps the revision too
+        },
         usage=usage_changes(photo.bytes, None, photo.owner),
         purge=PurgeCause.TAKEDOWN,  # the blocklist may hold it, and caches may have kept a 410
         entry=TimelineEntry(at=at, type=EventType.PHOTO_RESTORED),

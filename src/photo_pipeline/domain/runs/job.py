@@ -15,6 +15,7 @@ from typing import Any, Final, Self
 from pydantic import BaseModel, Field
 
 from photo_pipeline.domain.actor import Actor
+from photo_pipeline.domain.photo import DeletionJob
 from photo_pipeline.errors import JobEndedError
 
 FAILED_IN_A_ROW: Final = 20
@@ -110,6 +111,8 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     to: str | None = None  # the preset to reprocess with
     from_stage: str | None = None
     trash_s: float = 0  # how long the photos that the job deletes can be restored
+    # A restore with this term checks it again for each photo, because anybody may delete it anew.
+    deleted_by_job: int | None = Field(None, exclude_if=lambda job_id: job_id is None)
     # The job drops its rejection when it ends, because erasing the photo does not clear this copy.
     rejection: Rejection | None = None
     state: JobState = JobState.RUNNING
@@ -144,6 +147,10 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     @property
     def actor(self) -> Actor:
         return Actor(name=self.by, key_id=self.key_id, by_owner=self.by_owner, job=self.id)
+
+    @property
+    def as_deletion_job(self) -> DeletionJob:
+        return DeletionJob(id=self.id, created_at=self.created_at)
 
     @property
     def ended(self) -> int:

@@ -138,7 +138,8 @@ def repeated_deletion(photo: Photo, record: Takedown) -> Change:
     """
     until = record.details.restorable_until
     trash = Trash(until=until) if until and keeps_in_trash(record) else None
-    deletion = photo_trashed(photo, trash, at=record.at).made_by(Actor(name=MODERATOR))
+    deletion = photo_trashed(photo, trash, at=record.at, job=record.details.job)
+    deletion = deletion.made_by(Actor(name=MODERATOR))
     # The changes that the photo got in the trash are repeated before its deletion.
     has_later_takedown = photo.taken_down_at is not None and photo.taken_down_at > record.at
     return keeping_takedown_time(photo, deletion) if has_later_takedown else deletion

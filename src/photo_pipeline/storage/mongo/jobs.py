@@ -98,6 +98,10 @@ class MongoJobs:
             await self._jobs.insert_one(document)
         return job
 
+    async def reserve_ids(self, highest_id: int) -> None:
+        """Give new jobs higher ids than *highest_id*."""
+        await client.upsert(self._state, _LATEST, {"$max": {"job": highest_id}})
+
     async def _store_lists(
         self, job_id: int, photo_ids: AsyncIterator[Sequence[str]], field: str
     ) -> int:

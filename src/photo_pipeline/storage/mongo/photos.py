@@ -408,6 +408,17 @@ class MongoPhotos:
         latest = sorted(map(undeleted, found), key=_decision_order, reverse=True)
         return latest[:limit]
 
+    async def note_deleted_again(self, tombstone: Photo, at: datetime) -> None:
+        # Each deletion has a run of its own, and a restore or an erasure clears the job.
+        same_deletion = {"_id": tombstone.id, "run": tombstone.run, "deletion_job": {"$ne": None}}
+        update = {
+            "$set": {"deleted_again_at": at},
+            "$max": {"updated_at": at},  # so that ``reconcile`` checks its record
+        }
+        matching = same_deletion | {"deleted_again_at": None}
+        if await client.update_one(self._collection, matching, update) and self._on_takedown:
+            await self._on_takedown(tombstone.model_copy(update={"deleted_again_at": at}))
+
     async def note_refusal(self, photo: Photo, refusal: Replacement) -> None:
         idle = {"_id": photo.id, "run": photo.run, "status": {"$nin": list(UNFINISHED)}}
         update = {"$set": {"replacement": refusal.model_dump()}}

@@ -275,10 +275,9 @@ def _start_message(job: Json, trash_s: float) -> str:
 def _restore_hint(job: Json, trash_s: float) -> str:
     """Return until when all photos of a finished deletion can be restored, and the command."""
     until = datetime.fromisoformat(job["created_at"]) + timedelta(seconds=trash_s)
-    period = f"--deleted-from {job['created_at']} --deleted-to {job['finished_at']}"
     return (
         f"restorable until {minute(until.isoformat())} UTC; "
-        f"to restore everything that was deleted during this job: photo-pipeline restore {period}"
+        f"to undo this job: photo-pipeline restore --deleted-by-job {job['id']}"
     )
 
 

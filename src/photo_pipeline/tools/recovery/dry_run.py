@@ -1,6 +1,6 @@
 """Say what ``recover`` would do, and change nothing."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import timedelta
 from typing import Final
@@ -9,6 +9,7 @@ from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind, keep
 from photo_pipeline.storage.inventory import unknown_photos
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.tools.recovery.files import deleted_with_files, incomplete_photos
+from photo_pipeline.tools.recovery.skipping import format_time
 
 MAX_PAUSE: Final = timedelta(minutes=1)  # deletions that are closer together share a line
 
@@ -29,10 +30,13 @@ async def describe_recovery(missing: MissingTakedowns) -> list[str]:
     unknown = [id_ async for id_, _ in unknown_photos(photos, blobs, any_age=True)]
     counts["stored photos without a status document"] = len(unknown)
 
-    lines = [f"{what}: {count}" for what, count in counts.items() if count]
+    lines = [f"{photo_id}: would be brought back" for photo_id in missing.assumed]
+    lines += [f"{what}: {count}" for what, count in counts.items() if count]
     if deletions := [each for each in records if each.kind is TakedownKind.DELETED]:
         lines.append("deletions by period, for --skip-deletions:")
         lines += map(_describe, _bursts(deletions))
+        if jobs := list(_describe_jobs(deletions, records)):
+            lines += ["deletions by job, for --skip-job:", *jobs]
     return [*(lines or ["nothing to recover"]), "nothing was changed"]
 
 
@@ -48,7 +52,23 @@ def _bursts(deletions: Sequence[Takedown]) -> Iterator[list[Takedown]]:
 
 
 def _describe(burst: Sequence[Takedown]) -> str:
-    ends = (burst[0].at, burst[-1].at)
-    period = "..".join(at.isoformat(timespec="milliseconds").replace("+00:00", "Z") for at in ends)
-    trashed = sum(map(keeps_in_trash, burst))
-    return f"  {period}  for good: {len(burst) - trashed}, to the trash: {trashed}"
+    return f"  {format_time(burst[0].at)}..{format_time(burst[-1].at)}  {_outcomes(burst)}"
+
+
+def _describe_jobs(deletions: Sequence[Takedown], records: Sequence[Takedown]) -> Iterator[str]:
+    """Yield a line for each job that has made some of the *deletions*, the oldest job first."""
+    deleted_again = {each.subject for each in records if each.kind is TakedownKind.DELETED_AGAIN}
+    by_job = defaultdict(list)
+    for deletion in deletions:
+        if job := deletion.details.job:
+            by_job[job].append(deletion)
+    for job in sorted(by_job, key=lambda each: each.created_at):
+        line = f"  job {job.id}, created {format_time(job.created_at)}  {_outcomes(by_job[job])}"
+        if count := sum(each.subject in deleted_again for each in by_job[job]):
+            line += f", of these deleted again by others: {count}"
+        yield line
+
+
+def _outcomes(deletions: Sequence[Takedown]) -> str:
+    trashed = sum(map(keeps_in_trash, deletions))
+    return f"for good: {len(deletions) - trashed}, to the trash: {trashed}"

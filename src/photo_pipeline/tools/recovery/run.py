@@ -32,7 +32,12 @@ from photo_pipeline.tools.recovery.files import (
     replace_files,
     replace_vectors,
 )
-from photo_pipeline.tools.recovery.skipping import Period, stop_deleting_jobs, undoing_records
+from photo_pipeline.tools.recovery.skipping import (
+    Period,
+    Skipped,
+    stop_deleting_jobs,
+    undoing_records,
+)
 from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
 
 
@@ -43,6 +48,7 @@ async def recover(
     yes: bool = False,
     dry_run: bool = False,
     skip_deletions: Period | None = None,
+    skip_jobs: Sequence[int] = (),
 ) -> int:
     """Repeat takedowns, replace missing files and documents, and return the exit status.
 
@@ -57,8 +63,9 @@ async def recover(
         if not yes:
             other_dbs = await other_databases(blobs, await MongoStorageRecords(database).find())
         missing = MissingTakedowns(mongo_stores(database), blobs, shared=bool(other_dbs))
+        skipped = Skipped(skip_deletions, skip_jobs)
         # To skip a deletion, add a later takedown record that restores the photo.
-        restore_records = await undoing_records(missing, skip_deletions) if skip_deletions else []
+        restore_records = await undoing_records(missing, skipped)
         if dry_run:
             assumed = {record.subject: record for record in restore_records}
             lines = await describe_recovery(replace(missing, assumed=assumed))
@@ -66,8 +73,9 @@ async def recover(
             return 0
         # Store the records, so that no later recovery repeats the skipped deletions.
         await record_takedowns(restore_records, blobs)
-        if skip_deletions:
-            await stop_deleting_jobs(missing.stores.jobs, skip_deletions)
+        for record in restore_records:  # now, because a second recovery would not find them
+            print(f"{record.subject}: brought back")  # noqa: T201
+        await stop_deleting_jobs(missing.stores.jobs, skipped)
         takedowns = await _takedown_recovery(settings, database, missing)
         return await _repair(
             settings, database, takedowns, preset, other_dbs, skipped=len(restore_records)

@@ -1,17 +1,20 @@
-"""Leave out the deletions of a period: ``recover --skip-deletions``."""
+"""Leave out deletions: ``recover --skip-job`` and ``--skip-deletions``."""
 
 import sys
+from collections.abc import AsyncIterator, Collection
+from dataclasses import dataclass
 from datetime import datetime
 from typing import NamedTuple
 
-from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.photo import DeletionJob, Photo, utc_now
 from photo_pipeline.domain.removal.takedowns import (
     Takedown,
     TakedownKind,
     latest,
+    repetition_of,
     standing_deletion,
 )
-from photo_pipeline.domain.runs.job import JobAction, JobState
+from photo_pipeline.domain.runs.job import JobAction, JobState, StoredJob
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.storage.blobs import SHARDS, Blobs
@@ -19,7 +22,7 @@ from photo_pipeline.storage.inventory import PAGE
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.photos import find_photo
-from photo_pipeline.storage.takedown_files import list_takedowns
+from photo_pipeline.storage.takedown_files import list_takedowns, with_details
 from photo_pipeline.text.user_input import parse_times
 from photo_pipeline.tools.recovery.files import has_original
 
@@ -29,6 +32,9 @@ class Period(NamedTuple):
 
     begin: datetime
     end: datetime
+
+    def has(self, at: datetime) -> bool:
+        return self.begin <= at < self.end
 
 
 def parse_period(text: str) -> Period:
@@ -47,39 +53,110 @@ def parse_period(text: str) -> Period:
     return Period(begin, end)
 
 
-async def undoing_records(missing: MissingTakedowns, period: Period) -> list[Takedown]:
-    """Return the records that undo the deletions in *period*. No erasure is undone."""
-    begin, end = period
+@dataclass(frozen=True, slots=True)
+class Skipped:
+    """The deletions to leave out: all of a *period*, and those that only one of the jobs made."""
+
+    period: Period | None = None
+    job_ids: Collection[int] = ()
+
+
+async def undoing_records(missing: MissingTakedowns, skipped: Skipped) -> list[Takedown]:
+    """Return the records that undo the *skipped* deletions. No erasure is undone.
+
+    Raises SettingsError if one of the ids has been used by several deletion jobs.
+    """
+    if skipped.period is None and not skipped.job_ids:
+        return []
     undoing = []
-    for shard in SHARDS:
-        records_by_photo = await list_takedowns(shard, missing.blobs)
-        for photo_id, records in records_by_photo.items():
-            deletion = standing_deletion(records)
-            erasure = latest(records, TakedownKind.ERASED, TakedownKind.ERASED_BY_OWNER)
-            is_skipped = deletion and begin <= deletion.at < end and not erasure
-            if not is_skipped:
-                continue
-            photo = await find_photo(missing.stores.photos, photo_id)
-            if photo is None and missing.shared:
-                continue  # the storage is shared, so the photo may belong to another installation
-            if await _is_restorable(photo_id, photo, missing.blobs):
-                undoing.append(Takedown(subject=photo_id, kind=TakedownKind.RESTORED, at=utc_now()))
-            else:
-                _warn(f"{photo_id}: stays deleted, because the backup does not have this photo")
-    if not undoing:
+    jobs = {job.as_deletion_job async for job in _deletion_jobs(missing.stores.jobs)}
+    async for deletion, history in _standing_deletions(missing.blobs):
+        is_in_period = skipped.period is not None and skipped.period.has(deletion.at)
+        job = await _job_among(skipped.job_ids, deletion, missing.blobs)
+        if not is_in_period and job is None:
+            continue
+        photo_id = deletion.subject
+        photo = await find_photo(missing.stores.photos, photo_id)
+        if photo is None and missing.shared:
+            continue  # the storage is shared, so the photo may belong to another installation
+        if job is not None:
+            jobs.add(job)
+        if not is_in_period and _is_deleted_again(deletion, history, photo):
+            _warn(f"{photo_id}: stays deleted, because somebody else has deleted it too")
+        elif await _is_restorable(photo_id, photo, missing.blobs):
+            undoing.append(Takedown(subject=photo_id, kind=TakedownKind.RESTORED, at=utc_now()))
+        else:
+            _warn(f"{photo_id}: stays deleted, because the backup does not have this photo")
+    _refuse_reused_ids(skipped.job_ids, jobs)
+    if not undoing and skipped.period:
         _warn("--skip-deletions: this period has no deletion that can be left out")
+    if not undoing and skipped.job_ids:
+        _warn("--skip-job: this job has no deletion that can be left out")
     return undoing
 
 
-async def stop_deleting_jobs(jobs: MongoJobs, period: Period) -> None:
+async def _standing_deletions(blobs: Blobs) -> AsyncIterator[tuple[Takedown, list[Takedown]]]:
+    """Yield each deletion that no restore or erasure has followed, with its photo's records."""
+    for shard in SHARDS:
+        for history in (await list_takedowns(shard, blobs)).values():
+            deletion = standing_deletion(history)
+            erasure = latest(history, TakedownKind.ERASED, TakedownKind.ERASED_BY_OWNER)
+            if deletion and not erasure:
+                yield deletion, history
+
+
+async def _job_among(
+    job_ids: Collection[int], deletion: Takedown, blobs: Blobs
+) -> DeletionJob | None:
+    """Return the job that has made *deletion*, if it has one of *job_ids*."""
+    if not job_ids:  # this saves reading the record
+        return None
+    job = (await with_details(deletion, blobs)).details.job
+    return job if job and job.id in job_ids else None
+
+
+def _is_deleted_again(deletion: Takedown, history: list[Takedown], photo: Photo | None) -> bool:
+    # Ask the database too, because the storage may have been unavailable at that time.
+    again_at = photo.deleted_again_at if photo else None
+    return bool(repetition_of(deletion, history) or (again_at and again_at > deletion.at))
+
+
+def _refuse_reused_ids(job_ids: Collection[int], jobs: set[DeletionJob]) -> None:
+    """Raise SettingsError if several *jobs* have one of *job_ids*.
+
+    ``recover`` prevents that, unless a job is created before it runs, or it is that of 0.5.0.
+    """
+    for job_id in job_ids:
+        times = sorted(job.created_at for job in jobs if job.id == job_id)
+        if len(times) > 1:
+            created = " and ".join(map(format_time, times))
+            raise SettingsError(
+                f"--skip-job: several jobs have had the id {job_id}, created at {created}; "
+                "use --skip-deletions"
+            )
+
+
+def format_time(at: datetime) -> str:
+    """Return *at* as an end of a period."""
+    return at.isoformat(timespec="milliseconds").replace("+00:00", "Z")
+
+
+async def stop_deleting_jobs(jobs: MongoJobs, skipped: Skipped) -> None:
     """Stop the backup's unfinished deletion jobs, which would delete the restored photos again."""
+    period = skipped.period
+    async for job in _deletion_jobs(jobs):
+        is_skipped = job.id in skipped.job_ids or (period and job.created_at < period.end)
+        if is_skipped and job.finished_at is None:
+            stopped = job.change_state(JobState.STOPPED, utc_now())
+            await jobs.save(stopped.changed(active=()))
+
+
+async def _deletion_jobs(jobs: MongoJobs) -> AsyncIterator[StoredJob]:
     before = None
     while page := await jobs.page(before, PAGE):
         for job in page:
-            is_deleting = job.action is JobAction.DELETE and job.finished_at is None
-            if is_deleting and job.created_at < period.end:
-                stopped = job.change_state(JobState.STOPPED, utc_now())
-                await jobs.save(stopped.changed(active=()))
+            if job.action is JobAction.DELETE:
+                yield job
         before = page[-1].id
 
 

@@ -8,7 +8,7 @@ idempotent.
 
 import sys
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
@@ -17,7 +17,14 @@ from typing import Final
 
 from photo_pipeline.blocklist_matching import find_label, label_to_hold
 from photo_pipeline.domain.changes import Change, photo_edited
-from photo_pipeline.domain.photo import Erasure, ErasureScope, OriginalFile, Photo, utc_now
+from photo_pipeline.domain.photo import (
+    DeletionJob,
+    Erasure,
+    ErasureScope,
+    OriginalFile,
+    Photo,
+    utc_now,
+)
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.removal import takedowns
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Likeness
@@ -26,7 +33,7 @@ from photo_pipeline.domain.removal.trash import undeleted
 from photo_pipeline.domain.runs import restoring
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, rerun
 from photo_pipeline.domain.status import NOT_DELETED, TERMINAL, PhotoStatus
-from photo_pipeline.errors import BadInputError
+from photo_pipeline.errors import BadInputError, UnknownJobError
 from photo_pipeline.file_removal import empty_trash
 from photo_pipeline.storage.blobs import SHARDS, Blobs, archived_originals, photo_prefixes, shard_of
 from photo_pipeline.storage.inventory import is_photo_id
@@ -134,9 +141,13 @@ class TakedownRecovery:
     async def repeat_all(self) -> int:
         """Repeat the missing takedowns of all photos; return how many."""
         repeated = 0
+        # A dump reads collections one by one, so its tombstones may name a job that it lacks.
+        await self.stores.jobs.reserve_ids(await self.sources.highest_deletion_job())
         for shard in SHARDS:
             records = await list_takedowns(shard, self.blobs)
-            repeated += await self.repeat(await self.missing.among(records))
+            missing = await self.missing.among(records)
+            await self._reserve_job_ids(missing, records.values())
+            repeated += await self.repeat(missing)
             for history in records.values():
                 # Schedule a cache purge even if no verdict was missing: the backup may have an
                 # equal but older verdict, and so lack the purge for the latest one.
@@ -144,6 +155,17 @@ class TakedownRecovery:
                 if verdict:
                     await self.stores.purges.owe(verdict.subject, verdict.at)
         return repeated
+
+    async def _reserve_job_ids(
+        self, missing: Sequence[Takedown], histories: Iterable[Sequence[Takedown]]
+    ) -> None:
+        """Keep new jobs from getting the id of a lost deletion job, even of one that was undone."""
+        records = list(missing)
+        for history in histories:
+            undone = takedowns.undone_deletions(history)
+            records += [await with_details(each, self.blobs) for each in undone]
+        if job_ids := [each.details.job.id for each in records if each.details.job]:
+            await self.stores.jobs.reserve_ids(max(job_ids))
 
     async def repeat(self, records: Sequence[Takedown]) -> int:
         """Repeat the takedowns of photos in *records*, in order; return how many."""
@@ -153,6 +175,9 @@ class TakedownRecovery:
         for record in records:
             if record.kind in takedowns.REMOVALS:
                 await self._remove(record)
+            elif record.kind is TakedownKind.DELETED_AGAIN:
+                tombstone = await self.stores.photos.get(record.subject)
+                await self.stores.photos.note_deleted_again(tombstone, record.at)
             elif record.kind is TakedownKind.PRESERVED:
                 preservation = takedowns.preservation_of(record)
                 await self.stores.photos.retention.preserve(record.subject, preservation)
@@ -184,6 +209,9 @@ class TakedownRecovery:
         # nothing to restore, so drop the record's details, which could keep it in the trash.
         if await stores.photos.insert(restoring.placeholder(record.subject)):
             record = record.model_copy(update={"details": TakedownDetails()})
+        elif record.details.job and await self._is_id_reused(record.details.job):
+            details = record.details.model_copy(update={"job": None})
+            record = record.model_copy(update={"details": details})
 
         async def decide(photo: Photo) -> list[Change]:
             is_deleted = photo.status is PhotoStatus.DELETED
@@ -192,6 +220,13 @@ class TakedownRecovery:
         photo = (await update_photo(stores.photos, record.subject, decide)).photo
         if record.kind is not TakedownKind.DELETED:
             await self._erase(photo, record)
+
+    async def _is_id_reused(self, job: DeletionJob) -> bool:
+        """Return whether the restored database has given the id of *job* to another job."""
+        try:
+            return (await self.stores.jobs.get(job.id)).as_deletion_job != job
+        except UnknownJobError:
+            return False
 
     async def _erase(self, photo: Photo, record: Takedown) -> None:
         """Remove the personal data of the deleted *photo*, as the erasure *record* requires."""

@@ -23,6 +23,7 @@ _IDS: Final = "ids"
 _IDS_PER_QUERY: Final = 1000
 _CONCURRENT_FOLDERS: Final = 8
 _TRASH_TERMS: Final = (
+    "deleted_by_job",
     "deleted_from",
     "deleted_to",
     "owner",
@@ -85,6 +86,14 @@ def choose_trashed(terms: Terms, services: Services) -> tuple[Terms, AsyncIterat
             raise _invalid("status: must be deleted or left out")
     trashed = replace(selection, statuses=(PhotoStatus.DELETED,), restorable_after=utc_now())
     return shown_terms, services.stores.photos.ids(trashed)
+
+
+def deletion_job_in(terms: Terms, services: Services) -> int | None:
+    """Return the value of the term ``deleted_by_job``."""
+    if _IDS in terms:
+        return None
+    _, selection = _parse_terms(terms, services)
+    return selection.deleted_by_job
 
 
 async def choose_ids(terms: Terms, services: Services) -> list[str]:

@@ -46,6 +46,7 @@ MAX_EXACT_VALUES: Final = 10_000
 _ID: Final = validation.matching(
     "[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}", "the id of a photo"
 )
+_JOB_ID: Final = validation.matching("[0-9]{1,9}", "the id of a job")
 _CODE: Final = validation.matching(r"[\w-]{1,100}", "an error code, such as unreadable_image")
 _FINGERPRINT: Final = validation.matching("[0-9A-Fa-f]{16}", "16 hexadecimal digits")
 
@@ -171,6 +172,12 @@ class PhotoTerms(BaseModel, extra="forbid"):
         description="Only photos deleted on this day or earlier, or until this time.",
         examples=["2026-12-24"],
     )
+    deleted_by_job: Annotated[str | None, _JOB_ID] = Field(
+        None,
+        description="Only photos that the job with this id has deleted, and that nobody else has "
+        "deleted before or since. Not with an owner's token.",
+        examples=["12"],
+    )
     restorable: bool = Field(
         default=False,
         description="`true`: only the deleted photos that can be restored. `status=deleted` also "
@@ -275,7 +282,7 @@ class PhotoTerms(BaseModel, extra="forbid"):
     def statuses(self) -> tuple[PhotoStatus, ...]:
         """Return the statuses to select. Terms about deletions select only deleted photos."""
         given = tuple(map(PhotoStatus, self.status))
-        if not (self.deleted_from or self.deleted_to or self.restorable):
+        if not (self.deleted_from or self.deleted_to or self.deleted_by_job or self.restorable):
             return given or NOT_DELETED
         if given and PhotoStatus.DELETED not in given:
             return ()
@@ -317,6 +324,8 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
         raise InvalidQueryError(f"stage: {error}") from None
     if query.match == ALL and not (query.label or query.color):  # this would select all photos
         raise InvalidQueryError("match: needs a label or a color")
+    if query.deleted_by_job and current_owner() is not None:  # end users learn nothing of jobs
+        raise InvalidQueryError("deleted_by_job: not with an owner's token")
     match_any = query.match == ANY
     # Each label stands for a group of alternative tags.
     tag_groups = tuple(map(label_names().meant_by, query.label))
@@ -359,6 +368,7 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
         taken_to=query.taken_to,
         deleted_from=_begin_of(query.deleted_from) if query.deleted_from else None,
         deleted_before=_end_of(query.deleted_to) if query.deleted_to else None,
+        deleted_by_job=int(query.deleted_by_job) if query.deleted_by_job else None,
         restorable_after=utc_now() if query.restorable else None,
         deleted_by_owner=query.restorable and current_owner() is not None,
     )

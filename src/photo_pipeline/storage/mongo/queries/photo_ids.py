@@ -43,6 +43,9 @@ IDS_PER_PAGE: Final = 1000
 PAGE_TIMEOUT_S: Final = 60.0
 """If each term matches many photos but few match all terms, one page reads many documents."""
 
+_DELETION_FIELDS: Final = ("finished_at", "deletion_job", "deleted_again_at")
+"""The terms about deletions need the tombstone's own values of these fields."""
+
 
 class MongoPhotoIds:
     """Reads the ids of all photos of a selection."""
@@ -101,10 +104,10 @@ class MongoPhotoIds:
         matching = await query_for(_without_key_terms(selection), self._collection)
         if bounds := page_bounds(selection):
             matching["$or"] = [query for query, _ in UploadOrder.queries({}, bounds)]
-        deletion_time = {"finished_at": "$finished_at"}  # the terms about deletions need it
+        of_deletion = {name: f"${name}" for name in _DELETION_FIELDS}
         pipeline: list[Document] = [
             {"$match": {"_id": {"$in": ids}}},
-            {"$replaceWith": {"$mergeObjects": ["$$ROOT", f"${SAVED_FIELDS}", deletion_time]}},
+            {"$replaceWith": {"$mergeObjects": ["$$ROOT", f"${SAVED_FIELDS}", of_deletion]}},
             {"$match": matching},
             {"$project": dict.fromkeys(("_id", *_sources(selection)), True)},
         ]

@@ -21,6 +21,7 @@ WAS_REJECTED: Final[Document] = {"was_rejected": True}
 REPORTED: Final[Document] = {"report_count": {"$gt": 0}}
 WITHOUT_ALT_TEXT: Final[Document] = {"alt_text": None}  # also matches a missing field
 
+DELETION_JOB: Final = "deletion_job.id"
 KEYS: Final = "found_by.keys"
 """Words and exact values by which a photo is found; ``found_by`` has a list per source field."""
 
@@ -91,6 +92,7 @@ INDEXES: Final[Sequence[IndexModel]] = (
     *_newest_first("position.stage", "status", only=_AT_A_STAGE),
     *_newest_first("error.code", only=_with("error.code")),
     *_newest_first("error.fingerprint", only=_with("error.fingerprint")),
+    *_newest_first(DELETION_JOB, only=_with(DELETION_JOB)),
     IndexModel(  # covers the counts of recently finished photos
         ["status", ("finished_at", DESCENDING), "run", "created_at"],
         name=BY_END,

@@ -17,7 +17,12 @@ from photo_pipeline.domain.search.words import split_words
 from photo_pipeline.domain.texts.fields import TAKEN_AT
 from photo_pipeline.storage.mongo.client import Collection, Document, one_or_any
 from photo_pipeline.storage.mongo.queries.distinct_keys import distinct_keys
-from photo_pipeline.storage.mongo.queries.photo_indexes import KEYS, MADE_WITH_AI, WITHOUT_ALT_TEXT
+from photo_pipeline.storage.mongo.queries.photo_indexes import (
+    DELETION_JOB,
+    KEYS,
+    MADE_WITH_AI,
+    WITHOUT_ALT_TEXT,
+)
 from photo_pipeline.storage.mongo.queries.public_photos import public_condition
 from photo_pipeline.storage.photos import Selection
 
@@ -83,13 +88,15 @@ def _taken(selection: Selection) -> Document:
 
 
 def _deleted(selection: Selection) -> Document:
-    """Return the conditions on the time of the deletion, and on the trash."""
+    """Return the conditions on the time and the job of the deletion, and on the trash."""
     matching: Document = {}
     bounds = {"$gte": selection.deleted_from, "$lt": selection.deleted_before}
     if period := {condition: at for condition, at in bounds.items() if at is not None}:
         matching["finished_at"] = period
     if selection.restorable_after is not None:
         matching["trash.until"] = {"$gt": selection.restorable_after}
+    if selection.deleted_by_job is not None:
+        matching |= {DELETION_JOB: selection.deleted_by_job, "deleted_again_at": None}
     if selection.deleted_by_owner:
         matching["trash.by_owner"] = True
     return matching
