@@ -78,6 +78,18 @@ async def test_false_lists_all_other_photos_with_their_urls(client: Client) -> N
     assert others == {"signed": ["640", "640-watermarked"], "rejected": [], "waiting": []}
 
 
+async def test_token_lists_only_its_owners_public_photos(client: Client, world: World) -> None:
+    await world.photos.insert(_photo("own 4k", owner="ada", preset=FOR_SALE))
+    await world.photos.insert(_photo("draft 4k", owner="ada", private=True))
+    async with client.post("/tokens", json={"owner": "ada", "scopes": ["read"]}) as response:
+        client.session.headers["Authorization"] = f"Bearer {(await response.json())['token']}"
+    assert await _renditions(client, "/photos?public=true") == {"own 4k": ["640-watermarked"]}
+    assert list(await _renditions(client, "/photos?public=false")) == ["draft 4k"]
+    page = await _get(client, "/photos?public=true&q=-4k")
+    assert "sig=" not in json.dumps(page)
+    assert page["ambiguous_words"] == ["-4k"]
+
+
 @pytest.mark.parametrize("value", ["", "maybe", "null"])
 async def test_unusable_value_is_refused(client: Client, value: str) -> None:
     async with client.get(f"/photos?public={value}") as response:
