@@ -96,7 +96,40 @@ class Checks:
     def _unfinished(self, photo: Photo) -> dict[str, Any]:
         document = self.service.call(BACK_END, "GET", f"/status/{photo.id}")
         assert document["status"] in ("queued", "processing"), f"{photo} has skipped detection"
+        photo.observe(private=document["private"])
+        if photo.needs_key:
+            assert not self._served([photo]), f"a visitor gets {photo} during its run"
+            self.cache()
         return document
+
+    def _served(self, photos: list[Photo]) -> set[str]:
+        """Return the ids of those *photos* of which a visitor gets a rendition."""
+        pictures = [(photo.id, name) for photo in photos for name in (CLEAN, WATERMARKED)]
+        responses = self.service.get_all(
+            (VISITOR, f"/photos/{id_}/{name}") for id_, name in pictures
+        )
+        pairs = zip(pictures, responses, strict=True)
+        return {photo_id for (photo_id, _), response in pairs if response.status == 200}
+
+    def public_list(self) -> None:
+        """Check that ``public=true`` lists exactly the photos that a visitor gets."""
+        if any(photo.running for photo in self.library.living):
+            self.service.eventually(self._public_list)  # a stage may end between two requests
+        else:
+            self._public_list()
+
+    def _public_list(self) -> None:
+        library = self.library
+        served = self._served([photo for photo in library.photos if not photo.gone])
+        for photo in library.living:
+            is_known = not photo.running or photo.needs_key
+            assert not is_known or (photo.id in served) == photo.public, f"{served}: {photo}"
+        urls = (f"/photos?public={value}&limit=100" for value in ("true", "false"))
+        public, others = self.service.get_all((BACK_END, url) for url in urls)
+        assert _listed(public) == dict.fromkeys(served, True), f"visitors get {served}"
+        not_served = {photo.id for photo in library.living} - served
+        assert _listed(others) == dict.fromkeys(not_served, False), f"visitors get {served}"
+        assert b"sig=" not in public.body, f"a visitor's list has a signed URL: {public.body!r}"
 
     def awaits_detection(self, photo: Photo) -> None:
         """Check that a new picture is not served while its run waits for detection."""
@@ -176,12 +209,14 @@ class Checks:
                 folder=document["folder"],
                 copyright=document["copyright"],
                 preset=document["preset"],
+                private=document["private"],
                 creator=document["creator"],
                 drawn=_drawn_creator(document),
                 edit=_name_edit(document["edit"]),
                 reports=_read_reports(photo, document),
                 verdict=(document["moderation"] or {}).get("verdict"),
             )
+        assert document["public"] == photo.public, f"{photo}: {document}"
         return document
 
     def _trash(self, photo: Photo, document: dict[str, Any]) -> None:
@@ -205,7 +240,7 @@ class Checks:
             url: photo
             for url, response in self.service.cache.entries.items()
             if (photo := photos[url.split("/")[2]])
-            and (photo.deleted or not photo.running)  # the model has the outcome already
+            and _is_decided(photo, url)
             and self.excused.get(url) != photo.takedowns
             and _find_fault(photo, VISITOR, url, response)
         }
@@ -400,11 +435,22 @@ class Checks:
         for photo in self.library.preserved:
             self.evidence(photo)
         self.review_queue()
+        self.public_list()
         self.accounts()
         self.tokens()
         self.blocklist()
         self.webhooks()
         self.log()
+
+
+def _is_decided(photo: Photo, url: str) -> bool:
+    """Return whether the model knows what *url* has now. Of a run, it has only the outcome."""
+    return photo.deleted or not photo.running or (photo.needs_key and "sig=" not in url)
+
+
+def _listed(response: Response) -> dict[str, bool]:
+    """Return the field ``public`` of each photo in a list, by id."""
+    return {item["id"]: item["public"] for item in response.json()["items"]}
 
 
 def _find_fault(photo: Photo, caller: str, url: str, response: Response) -> str | None:

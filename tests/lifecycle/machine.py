@@ -20,6 +20,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, pr
 from lifecycle.checks import COMPLAINT, REASON, STATEMENT, Checks
 from lifecycle.model import (
     BACK_END,
+    CLEAN,
     COPIED,
     CREATORS,
     EDITS,
@@ -53,7 +54,9 @@ presets = st.sampled_from([name for name in PRESETS if name != STRICTEST])
 creators = st.sampled_from(CREATORS)
 good_files = st.sampled_from(("new", "new", "new", "same", "spam", "lookalike", "copied"))
 bad_files = st.sampled_from(("truncated", "truncated", "text", "padded"))
+sizes = st.sampled_from((0, 100))
 rarely = st.sampled_from((False, False, True))
+stricter_presets = st.sampled_from(("signed", "proofs", STRICTEST))
 report_kinds = st.sampled_from(("report", "report", "appeal"))
 FAR_FUTURE = "2099-01-01T00:00:00Z"
 ROLES = ("detect", "archive", "reconcile")  # those that can be paused
@@ -100,6 +103,7 @@ class PhotoLife(RuleBasedStateMachine):
         self.check = Checks(service, self.library, self.owners)
         self.erasing: set[str] = set()  # the words of unfinished erasures
         self.fixed: set[str] = set()  # the owners whose tokens fix the creator
+        self.confined: set[str] = set()  # the owners whose tokens fix ``private``
         self.job: Job | None = None  # it waits for ``reconcile``
         self.steps, self.finished = 0, False
         self.next_steps: dict[object, int] = {}  # see ``at_most_every``
@@ -169,27 +173,37 @@ class PhotoLife(RuleBasedStateMachine):
     def after_each_step(self) -> None:
         self.steps += 1
         self.check.originals_exist()
+        self.check.public_list()
         self.check.webhooks()
         self.check.log()
 
     # The back end and the owners
 
-    def sign_in(self, owner: str, **fixed: str) -> None:
+    def sign_in(self, owner: str, **fixed: object) -> None:
         quota = {"max_photos": MAX_PHOTOS, "max_bytes": MAX_BYTES}
         self.service.call(OPERATOR, "PUT", f"/owners/{owner}", json=quota)
         wanted = {"owner": owner, "scopes": ["upload", "read", "edit"], **fixed}
         created = self.service.call(BACK_END, "POST", "/tokens", json=wanted)
         self.service.keys[owner] = created["token"]
-        self.fixed = self.fixed | {owner} if fixed else self.fixed - {owner}
+        self.fixed = self.fixed | {owner} if "creator" in fixed else self.fixed - {owner}
+        self.confined = self.confined | {owner} if "private" in fixed else self.confined - {owner}
 
     @rule(owner=owners)
     @at_most_every(20)
     def fix_creator(self, owner: int) -> None:
         self.sign_in(self.owners[owner], creator=FIXED_CREATOR)
 
-    @rule(owner=owners, with_token=st.booleans(), preset=presets, copied=rarely)
-    def upload(self, owner: int, with_token: bool, preset: str, copied: bool = False) -> None:
-        caller, texts, fields = self.describe_upload(owner, with_token, preset)
+    @rule(owner=owners, confines=st.booleans())
+    @at_most_every(20)
+    def renew_token(self, owner: int, confines: bool) -> None:
+        """Give the owner a token that fixes nothing, or one that *confines* to private uploads."""
+        self.sign_in(self.owners[owner], **({"private": True} if confines else {}))
+
+    @rule(owner=owners, with_token=st.booleans(), preset=presets, copied=rarely, private=rarely)
+    def upload(
+        self, owner: int, with_token: bool, preset: str, copied: bool = False, private: bool = False
+    ) -> None:
+        caller, texts, fields = self.describe_upload(owner, with_token, preset, private)
         if copied:
             fields["file"] = COPIED
         form = aiohttp.FormData(texts)
@@ -201,7 +215,7 @@ class PhotoLife(RuleBasedStateMachine):
         self.check.accounts()
 
     def describe_upload(
-        self, owner: int, with_token: bool, preset: str
+        self, owner: int, with_token: bool, preset: str, private: bool
     ) -> tuple[str, dict[str, str], dict[str, Any]]:
         """Return the caller, the form that it sends, and the fields of the photo in the model."""
         word, name = new_word("photo"), self.owners[owner]
@@ -209,7 +223,10 @@ class PhotoLife(RuleBasedStateMachine):
         form = {"owner": name, "preset": preset, "caption": f"{word} as uploaded"}
         creator = FIXED_CREATOR if caller in self.fixed else CREATORS[0]
         fields = form | {"creator": creator, "word": word, "file": self.library.new_file()}
-        return caller, form | {"creator": CREATORS[0]}, fields
+        fields["hidden_by"] = caller if private else None
+        if caller in self.confined:
+            fields["hidden_by"] = BACK_END
+        return caller, form | {"creator": CREATORS[0], "private": str(private).lower()}, fields
 
     def add_photo(self, photo_id: str, fields: dict[str, Any]) -> Photo:
         photo = self.library.add(id=photo_id, **fields)
@@ -219,11 +236,14 @@ class PhotoLife(RuleBasedStateMachine):
         return photo
 
     @has_photos
-    @rule(number=photos, caller=callers, edit=st.sampled_from(list(EDITS)))
-    def edit(self, number: int, caller: str, edit: str) -> None:
+    @rule(number=photos, caller=callers, edit=st.sampled_from(list(EDITS)), hides=rarely)
+    def edit(self, number: int, caller: str, edit: str, hides: bool = False) -> None:
         photo = self.pick(number)
         caller = self.name_caller(caller, photo)
-        if self.send(caller, "PATCH", "/photos/{}", photo, edit=EDITS[edit].request):
+        switch = {"private": True} if hides else {}
+        if self.send(caller, "PATCH", "/photos/{}", photo, edit=EDITS[edit].request, **switch):
+            if hides:
+                photo.hide(by_owner=caller != BACK_END)
             photo.change_edit(edit)
         self.check.photo(photo)
         self.check.awaits_detection(photo)
@@ -332,6 +352,33 @@ class PhotoLife(RuleBasedStateMachine):
         self.check.blocklist()
         assert has_reason() == had_reason, "the owner has erased the moderator's reason"
 
+    # Private photos
+
+    @has_photos
+    @rule(number=photos, caller=callers)
+    @at_most_every(3)
+    def hide(self, number: int, caller: str) -> None:
+        photo = self.pick(number, may_run=True)
+        caller = self.name_caller(caller, photo)
+        if self.send(caller, "PATCH", "/photos/{}", photo, private=True):
+            photo.hide(by_owner=caller != BACK_END)
+        self.check.photo(photo)
+
+    @has_photos
+    @rule(number=photos, caller=callers)
+    def publish(self, number: int, caller: str) -> None:
+        photo = self.pick_private(number)
+        caller = self.name_caller(caller, photo)
+        is_accepted = self.send(caller, "PATCH", "/photos/{}", photo, private=False)
+        if is_accepted and caller not in self.confined:
+            photo.publish(by_owner=caller != BACK_END)
+        self.check.photo(photo)
+
+    def pick_private(self, number: int) -> Photo:
+        """Return a private photo, or else any that is not deleted."""
+        candidates = [each for each in self.library.living if each.private] or self.library.living
+        return candidates[number % len(candidates)]
+
     # The trash
 
     @has_photos
@@ -410,11 +457,13 @@ class PhotoLife(RuleBasedStateMachine):
 
     # Resumable uploads
 
-    @rule(owner=owners, with_token=st.booleans(), preset=presets, size=st.sampled_from((0, 100)))
+    @rule(owner=owners, with_token=st.booleans(), preset=presets, size=sizes, private=rarely)
     @at_most_every(4)
-    def begin_upload(self, owner: int, with_token: bool, preset: str, size: int) -> None:
+    def begin_upload(
+        self, owner: int, with_token: bool, preset: str, size: int, private: bool = False
+    ) -> None:
         """Create a resumable upload, with the first *size* bytes."""
-        caller, form, fields = self.describe_upload(owner, with_token, preset)
+        caller, form, fields = self.describe_upload(owner, with_token, preset, private)
         data = fields["file"].data
         headers = VERSION | BYTES | {"Upload-Length": str(len(data))}
         headers["Upload-Metadata"] = metadata(filename=file_name(fields["word"]), **form)
@@ -455,6 +504,8 @@ class PhotoLife(RuleBasedStateMachine):
         if finishes and not refused:
             if upload.holder in self.fixed:  # the token of the last byte decides
                 upload.fields = upload.fields | {"creator": FIXED_CREATOR}
+            if upload.holder in self.confined:
+                upload.fields = upload.fields | {"hidden_by": BACK_END}
             upload.photo = self.add_photo(response.headers["Photo-Id"], upload.fields)
             assert self.append(upload.holder, upload, end).status == 409  # an impatient client
         upload.offset, upload.ended = end, refused
@@ -621,6 +672,31 @@ class PhotoLife(RuleBasedStateMachine):
         photo = self.pick(number)
         if self.send(OPERATOR, "POST", "/photos/{}/reprocess", photo, preset=preset):
             photo.reprocess(preset)
+        self.check.photo(photo)
+
+    @has_photos
+    @rule(number=photos, preset=stricter_presets)
+    @at_most_every(10)
+    def reprocess_during_run(self, number: int, preset: str) -> None:
+        """Ask for *preset* while the photo waits for detection. Only a stricter one is accepted."""
+        photo = self.pick(number % 5, may_run=True)
+        if not photo.running:
+            if "detect" not in self.service.paused:
+                self.service.pause("detect")
+            self.reprocess(number % 5, "screened")
+
+        def waits_for_detection() -> dict[str, Any]:
+            document = self.service.call(BACK_END, "GET", f"/status/{photo.id}")
+            others = [each for each in document["stages"] if each["name"] != "detect"]
+            assert photo.run_replaces or all(each["status"] == "done" for each in others), document
+            return document
+
+        moderation = self.service.eventually(waits_for_detection)["moderation"] or {}
+        outcome = 202 if photo.is_restricted_by(preset) and not photo.run_replaces else 409
+        if self.send(OPERATOR, "POST", "/photos/{}/reprocess", photo, outcome, preset=preset):
+            photo.replace_run(preset, is_undetected=moderation.get("verdict") == "pending")
+            response = self.service.request(VISITOR, "GET", f"/photos/{photo.id}/{CLEAN}")
+            assert response.status != 200, f"{photo} is public until its run"
         self.check.photo(photo)
 
     @has_photos
@@ -793,6 +869,15 @@ class PhotoLife(RuleBasedStateMachine):
     @at_most_every(5)
     def undelete_by_job(self, number: int) -> None:
         self.create_job("restore", self.pick_trashed(number))
+        self.follow_job()
+
+    @precondition(lambda self: self.library.living and not self.job)
+    @rule(number=photos, action=st.sampled_from(("hide", "unhide")))
+    @at_most_every(6)
+    def switch_by_job(self, number: int, action: str) -> None:
+        hides = action == "hide"
+        photo = self.pick(number % 5, may_run=True) if hides else self.pick_private(number)
+        self.create_job(action, photo)
         self.follow_job()
 
     def create_job(self, action: str, photo: Photo, preset: str = "") -> Job:

@@ -99,6 +99,8 @@ class Photo:
     drawn: str | None = None  # the creator that the watermark shows
     embedded: Credits | None = None  # in the metadata of the renditions; None if unknown
     edit: str = "none"
+    private: bool = False  # the last accepted switch has hidden it; no other action changes that
+    owner_may_publish: bool = False  # only a token has hidden it
     verdict: str | None = None
     blocklisted: frozenset[File] = frozenset()  # the files that its rejections have added
     former_files: tuple[File, ...] = ()  # one for each replacement
@@ -201,6 +203,15 @@ class Photo:
         is_visible = self.file.has_sign and not self.cropped and not self.deleted
         return is_visible and self.rules.reads_text
 
+    @property
+    def needs_key(self) -> bool:
+        """Whether all its pictures need a key, its owner's token or a signed URL."""
+        return self.private or self.rules.signed
+
+    @property
+    def public(self) -> bool:
+        return any(self.shows(VISITOR, name) for name in self.renditions)
+
     def shows_status(self, caller: str) -> bool:
         return caller in (BACK_END, OPERATOR, self.owner)
 
@@ -213,7 +224,7 @@ class Photo:
         if self.deleted:
             return False
         withheld = self.rules.watermarked and picture in (ORIGINAL, CLEAN)
-        needs_key = self.rules.signed or picture == ORIGINAL
+        needs_key = self.needs_key or picture == ORIGINAL
         has_key = signed_url or self.shows_status(caller)
         if self.verdict not in RELEASED or withheld or (needs_key and not has_key):
             return False
@@ -322,6 +333,33 @@ class Photo:
         self.verdict, swapped = self.rules.detected, self.swapped
         self.run()
         self.swapped = swapped  # it enters the review queue with its new pictures
+
+    def is_restricted_by(self, preset: str) -> bool:
+        """Return whether *preset* keeps a picture from visitors that its own preset shows them."""
+        pairs = zip(PRESETS[preset].access, self.rules.access, strict=True)
+        return any(new and not own for new, own in pairs)
+
+    def replace_run(self, preset: str, *, is_undetected: bool) -> None:
+        """Abandon the run for one with *preset*. Escaping detection releases no photo."""
+        if is_undetected:
+            self.allowed.pop("verdict", None)
+            self.verdict = "review"
+        self.reprocess(preset)
+        if self.file == SPAM and is_undetected:
+            self.allow(verdict=set(WAITING))
+        self.swapped = None
+
+    def hide(self, *, by_owner: bool) -> None:
+        """Make the photo private. What a key has hidden stays out of its owner's hands."""
+        if not self.private or (self.owner_may_publish and not by_owner):
+            self._take_down()
+            self.private, self.owner_may_publish = True, by_owner
+
+    def publish(self, *, by_owner: bool) -> None:
+        """Undo ``hide``. A token undoes only what a token did."""
+        if self.private and (self.owner_may_publish or not by_owner):
+            self._take_down()
+            self.private = self.owner_may_publish = False
 
     def transfer(self, owner: str) -> None:
         self.former_owners |= {self.owner}
@@ -575,6 +613,11 @@ class Library:
             if photo.deleted:
                 return "skipped"
             photo.reprocess(job.preset)
+        elif job.action in ("hide", "unhide"):
+            if photo.deleted:
+                return "skipped"
+            switch = photo.hide if job.action == "hide" else photo.publish
+            switch(by_owner=False)
         elif job.action == "delete":
             self.delete(photo, trash=job.has_trash, by_owner=False)
         elif photo.deleted:
@@ -598,8 +641,10 @@ class Library:
         ]
         return len(self.owned_by(owner)) + len(uploads) < MAX_PHOTOS
 
-    def add(self, **fields: Any) -> Photo:
+    def add(self, *, hidden_by: str | None, **fields: Any) -> Photo:
         photo = Photo(**fields, copyright=fields["file"].copyright)
+        if hidden_by:
+            photo.hide(by_owner=hidden_by == photo.owner)
         photo.run()
         photo.verdict = photo.rules.detected
         self.photos.append(photo)

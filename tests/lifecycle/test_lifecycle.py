@@ -128,6 +128,77 @@ def test_a_stricter_preset_survives_a_restore(life, preset):
     assert life.pick(0).preset == preset
 
 
+def test_a_private_photo_stays_private_whatever_follows(life):
+    life.back_up(delete=True)
+    life.hide(number=0, caller="owner")
+    life.reprocess(number=0, preset="proofs")
+    life.edit(number=0, caller="owner", edit="left half")
+    life.replace(number=0, caller="owner", kind="new")
+    life.transfer(number=0)
+    life.delete(number=0, caller="owner")
+    life.restore()
+    life.undelete(number=0, caller=BACK_END)
+    assert life.pick(0).private
+    life.finish()
+
+
+@pytest.mark.parametrize("by_job", [False, True], ids=["key", "job"])
+def test_a_token_publishes_only_what_a_token_has_hidden(life, by_job):
+    life.hide(number=0, caller="owner")
+    life.hide(number=1, caller="owner")
+    life.back_up(delete=True)
+    if by_job:
+        life.switch_by_job(number=0, action="hide")
+    else:
+        life.hide(number=0, caller=BACK_END)
+    life.restore()
+    life.hide(number=0, caller="owner")
+    life.publish(number=0, caller="owner")
+    life.publish(number=1, caller="owner")
+    assert [photo.public for photo in life.library.photos] == [False, True]
+    life.switch_by_job(number=0, action="unhide")
+    life.restore()
+    assert life.pick(0).public
+
+
+def test_private_uploads_that_the_backup_lacks_stay_private(life):
+    life.back_up(delete=True)
+    life.service.pause("reconcile")
+    life.upload(owner=0, with_token=True, preset="public", private=True)
+    life.renew_token(owner=1, confines=True)
+    life.begin_upload(owner=1, with_token=True, preset="public", size=100)
+    life.continue_upload(number=0, finishes=True)
+    life.restore()
+    assert [photo.private for photo in life.library.photos] == [False, False, True, True]
+
+
+def test_a_fixed_private_binds_an_upload_that_another_token_finishes(life):
+    life.renew_token(owner=0, confines=True)
+    life.begin_upload(owner=0, with_token=True, preset="public", size=100)
+    life.renew_token(owner=0, confines=False)
+    life.continue_upload(number=0, finishes=True)
+    life.publish(number=0, caller="owner")
+    assert life.pick(2).private
+
+
+def test_hiding_outlasts_a_pending_replacement(life):
+    life.reprocess(number=0, preset="screened")
+    life.service.pause("detect")
+    life.replace(number=0, caller="owner", kind="new")
+    life.hide(number=0, caller="owner")
+    life.reprocess_during_run(number=0, preset="signed")
+    life.finish()
+    assert (life.pick(0).private, life.pick(0).preset) == (True, "screened")
+
+
+@pytest.mark.parametrize("preset", ["signed", "proofs", "strictest"])
+def test_a_stricter_preset_replaces_a_run_and_survives_a_restore(life, preset):
+    life.back_up(delete=True)
+    life.reprocess_during_run(number=0, preset=preset)
+    life.restore()
+    assert (life.pick(0).preset, life.pick(0).verdict) == (preset, "review")
+
+
 def test_the_trash_keeps_takedowns_across_a_restore(life):
     life.back_up(delete=True)
     life.replace(number=0, caller="owner", kind="new")
