@@ -56,6 +56,7 @@ class Terms(TrashTerms, total=False):
     source: Literal["ai"]
     alt_text: Literal["missing"]
     restorable: bool
+    public: bool
     taken_from: date | str
     taken_to: date | str
     order: Literal["newest", "oldest", "taken"]
@@ -70,6 +71,7 @@ class FixedFields(TypedDict, total=False):
     credit: str
     copyright: str
     usage_terms: str
+    private: bool
 
 
 class _Attribution(FixedFields, total=False):
@@ -124,6 +126,7 @@ class Changes(TypedDict, total=False):
     usage_terms: str | None
     taken_at: datetime | str | None
     folder: str | None
+    private: bool
 
 
 class OwnerSettings(TypedDict, total=False):

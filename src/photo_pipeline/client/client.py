@@ -1,6 +1,7 @@
 """The client: one method for each call that an application needs."""
 
 import asyncio
+import dataclasses
 import hashlib
 import os
 from base64 import b64encode
@@ -29,6 +30,7 @@ from photo_pipeline.client.arguments import (
 )
 from photo_pipeline.client.errors import UnexpectedAnswerError
 from photo_pipeline.client.files import File, file_part
+from photo_pipeline.client.ignored import dropped_fields, warn_of_ignored
 from photo_pipeline.client.responses import (
     Decided,
     Deletion,
@@ -51,6 +53,7 @@ from photo_pipeline.domain.document import RenditionDocument, StatusDocument
 from photo_pipeline.domain.status import TERMINAL
 from photo_pipeline.domain.views.review_item import ReviewItem
 from photo_pipeline.domain.views.summary import PhotoSummary
+from photo_pipeline.text.user_input import split_list
 
 MIN_BYTES_PER_S: Final = 16 * 1024  # a slower upload counts as stuck
 MAX_CALL_S: Final = 120.0  # enough to replay hundreds of photos, or to dry-run a slow stage
@@ -59,6 +62,7 @@ POLL_INTERVAL_S: Final = 0.25
 MAX_PAGE_SIZE: Final = 200
 CHUNK_BYTES: Final = 1024 * 1024
 REPLAYED: Final = "Idempotency-Replayed"
+IGNORED_PARAMETERS: Final = "Ignored-Parameters"
 
 
 class Client:
@@ -70,6 +74,8 @@ class Client:
     Every method raises UnreachableError when the service does not respond, RefusedError when it
     refuses the request, and UnexpectedAnswerError when the response makes no sense. BusyError is
     the RefusedError after which a retry may succeed; the client itself does not retry.
+
+    If a call succeeds but the service has ignored a keyword argument, the client issues a warning.
     """
 
     def __init__(
@@ -104,7 +110,10 @@ class Client:
         creates no second photo.
         """
         texts = {**(form or {}), **dict(form_of(fields))}
-        return await self._send("POST", ("upload", ""), file, name, texts, idempotency_key)
+        uploaded = await self._send("POST", ("upload", ""), file, name, texts, idempotency_key)
+        ignored = (*uploaded.ignored, *dropped_fields(fields))
+        warn_of_ignored(fields, ignored, uploaded.id)
+        return dataclasses.replace(uploaded, ignored=ignored)
 
     async def replace(self, photo_id: Id, file: File, *, name: str | None = None) -> Uploaded:
         """Give a photo a new original. After ``wait``, its field ``replacement`` has the result."""
@@ -179,9 +188,11 @@ class Client:
         async for item in self._items("photos", terms):
             yield parse(PhotoSummary, item)
 
-    async def similar(self, photo_id: Id, *, limit: int | None = None) -> list[PhotoSummary]:
-        """Return the photos that look most like this one, best first."""
-        query = query_of(_without_none(limit=limit))
+    async def similar(
+        self, photo_id: Id, *, limit: int | None = None, public: bool | None = None
+    ) -> list[PhotoSummary]:
+        """Return the photos that look most like this one, best first; *public* is a search term."""
+        query = query_of(_without_none(limit=limit, public=public))
         page = await self.call("GET", "photos", photo_id, "similar", query=query)
         return parse(Page[PhotoSummary], page).items
 
@@ -214,7 +225,16 @@ class Client:
 
     async def update(self, photo_id: Id, **changes: Unpack[Changes]) -> StatusDocument:
         """Change a photo. ``edit`` and ``focal_point`` start a new run, which ``wait`` awaits."""
-        return parse(StatusDocument, await self.call("PATCH", "photos", photo_id, body=changes))
+        url = self._http.url("photos", photo_id)
+        async with self._http.request(
+            "PATCH", url, limit_s=MAX_CALL_S, json=_with_owner_text(changes), allow_redirects=False
+        ) as response:
+            content = await read_object(response, HTTPStatus.OK, HTTPStatus.ACCEPTED)
+        photo = parse(StatusDocument, content)
+        names = split_list(response.headers.get(IGNORED_PARAMETERS, ""))
+        ignored = [(name, "the token may not change it") for name in names]
+        warn_of_ignored(changes, ignored, photo.id)
+        return photo
 
     async def reprocess(
         self, photo_id: Id, *, preset: str | None = None, from_stage: str | None = None
@@ -237,10 +257,21 @@ class Client:
 
     async def restore_all(self, **terms: Unpack[TrashTerms]) -> Job:
         """Start a job that restores the photos in the trash that match all *terms*."""
+        return await self._start_job("restore", terms)
+
+    async def hide_all(self, **terms: Unpack[Terms]) -> Job:
+        """Start a job that makes the photos that match all *terms* private."""
+        return await self._start_job("hide", terms)
+
+    async def unhide_all(self, **terms: Unpack[Terms]) -> Job:
+        """Start a job that publishes the photos that match all *terms*, also owners' drafts."""
+        return await self._start_job("unhide", terms)
+
+    async def _start_job(self, action: str, terms: Mapping[str, object]) -> Job:
         values_by_term: dict[str, list[str]] = {}
         for name, value in query_of(terms):
             values_by_term.setdefault(name, []).append(value)
-        body = {"action": "restore", "photos": values_by_term}
+        body = {"action": action, "photos": values_by_term}
         return parse(Job, await self.call("POST", "jobs", body=body))
 
     async def report(
@@ -277,7 +308,10 @@ class Client:
         **fields: Unpack[DecisionFields],
     ) -> Decided:
         """Give a verdict, and close the photo's reports. *revision* is what the moderator saw."""
-        return await self._review(photo_id, {"verdict": verdict, **fields}, revision)
+        decided = await self._review(photo_id, {"verdict": verdict, **fields}, revision)
+        ignored = [(each["field"], each["reason"]) for each in decided.ignored]
+        warn_of_ignored(fields, ignored, decided.id)
+        return decided
 
     async def preserve(
         self, photo_id: Id, until: date | str | None, *, by: str | None = None
@@ -366,8 +400,7 @@ class Client:
     ) -> dict[str, Any]:
         """Send any other request, such as ``call("GET", "days")``, and return its JSON object."""
         url = self._http.url(*path, query=query)
-        if body and body.get("owner") is not None:
-            body = {**body, "owner": id_text(body["owner"])}
+        body = body and _with_owner_text(body)
         async with self._http.request(
             method, url, limit_s=MAX_CALL_S, json=body, allow_redirects=False
         ) as response:
@@ -385,6 +418,12 @@ class Client:
             cursor = page.next_cursor
             if cursor is None:
                 return
+
+
+def _with_owner_text(body: Mapping[str, object]) -> Mapping[str, object]:
+    if body.get("owner") is None:
+        return body
+    return {**body, "owner": id_text(body["owner"])}
 
 
 def _without_none(**values: object) -> dict[str, object]:

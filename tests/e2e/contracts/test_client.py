@@ -54,6 +54,7 @@ async def test_life_of_an_owner(fleet: Fleet, tmp_path: Path) -> None:
     assert (tmp_path / "saved").stat().st_size == photo.renditions[0].bytes
     similar = await until(lambda: client.similar(photo.id, limit=5))
     assert [each.id for each in similar] == [turned]
+    assert await client.similar(photo.id, public=False) == []
 
     await client.delete(turned, erase=True)
     job = await client.wait_for_job((await client.erase_owner("ada")).id)

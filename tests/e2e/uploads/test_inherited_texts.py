@@ -136,7 +136,8 @@ async def test_fixed_fields_hide_the_inherited_texts(fleet: Fleet, url: str) -> 
     client = Client(url, token.secret)
     id_ = (await client.upload(credited())).id
     await client.wait(id_)
-    await client.update(id_, credit="Somebody else", folder="Mine")
+    with pytest.warns(UserWarning, match="'credit' had no effect"):
+        await client.update(id_, credit="Somebody else", folder="Mine")
     photo = await replaced(client, id_, picture(2))
     assert (photo.creator, photo.details.get("credit"), photo.folder) == ("Ada", None, "Mine")
     fields = PUBLISHED | {"creator": "Ada"}

@@ -59,7 +59,9 @@ async def test_token_fixes_fields(aiohttp_server) -> None:
     url = str((await aiohttp_server(api_over(World()))).make_url(""))
     token = await Client(url).create_token("ada", creator="Ada", metadata={"user": 7})
     user = Client(url, key=token.token)
-    photo = await user.status((await user.upload(PHOTO, creator="Grace")).id)
+    with pytest.warns(UserWarning, match="'creator' had no effect: the token decides"):
+        uploaded = await user.upload(PHOTO, creator="Grace")
+    photo = await user.status(uploaded.id)
     assert (photo.creator, photo.metadata) == ("Ada", {"user": 7})
 
 

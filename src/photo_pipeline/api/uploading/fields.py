@@ -13,6 +13,7 @@ from photo_pipeline.domain.stage import KEYWORDS
 from photo_pipeline.domain.texts import capture_time
 from photo_pipeline.domain.texts.fields import TAKEN_AT
 from photo_pipeline.domain.uploads import batch
+from photo_pipeline.domain.uploads.automatic_fields import AUTOMATIC_FIELDS
 from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH, plain_folder
 from photo_pipeline.errors import FieldTooLargeError, InvalidRequestError
 from photo_pipeline.imaging.metadata.items import join_keywords, one_line
@@ -24,13 +25,6 @@ MAX_METADATA_DEPTH: Final = 32  # MongoDB allows 100 levels, including the enclo
 
 MIN_FIELD_SIMILARITY: Final = 0.85
 """``backgroud`` is a misspelt ``background``; ``backgroundColor`` is not."""
-
-_AUTOMATIC: Final = re.compile(
-    r"(_|dz|qq|flow|resumable|chunk).*|.*(csrf|xsrf|token|captcha|nonce).*"
-    r"|filename|filetype|name|type|size|submit|commit|utf8|max_file_size",
-    re.IGNORECASE,
-)
-"""Fields that browsers, web frameworks and upload widgets add by themselves."""
 
 _BOOLEANS: Final = {
     **dict.fromkeys(("true", "1", "yes", "on"), True),
@@ -158,7 +152,7 @@ def _check_text(text: str) -> None:
 
 def explain_unknown(name: str, known: Iterable[str]) -> str | None:
     """Return why the field *name* is ignored, or None if software adds it automatically."""
-    if _AUTOMATIC.fullmatch(name):
+    if AUTOMATIC_FIELDS.fullmatch(name):
         return None
     if similar := find_similar(name, known, cutoff=MIN_FIELD_SIMILARITY):
         return f"unknown field; did you mean {similar!r}?"

@@ -1,7 +1,7 @@
 """Change the texts, the folder and the metadata of a photo, hide it, or edit its picture."""
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Annotated, Any, Final, Self
 
 import structlog
@@ -15,7 +15,15 @@ from photo_pipeline.api.access.end_users.owner_scope import current_end_user
 from photo_pipeline.api.access.end_users.permissions import EndUser, writable_part
 from photo_pipeline.api.access.rules import EDIT, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
-from photo_pipeline.api.contract.parts import ID, IF_MATCH, JSON, NO_CACHE, PHOTOS, json_body
+from photo_pipeline.api.contract.parts import (
+    ID,
+    IF_MATCH,
+    JSON,
+    NO_CACHE,
+    PHOTOS,
+    header,
+    json_body,
+)
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.revisions import require_match
 from photo_pipeline.api.services import SERVICES, picture_edits
@@ -42,6 +50,8 @@ from photo_pipeline.imaging.metadata.items import unique_keywords
 from photo_pipeline.storage.sizes import remove_sizes
 
 log = structlog.get_logger()
+
+_IGNORED: Final = "Ignored-Parameters"
 
 _METADATA_BYTES: Final = 6 * fields.FIELD_BYTES  # a JSON escape turns one byte into at most 6
 _TEXTS: Final = (*PLAIN, *EDITABLE_DETAILS)
@@ -164,7 +174,8 @@ async def edit_photo(request: web.Request) -> web.Response:
         raise errors.MissingScopeError("changing the owner needs the scope operate")
     user = current_end_user()
     private = _wanted_private(body, user)
-    body, _ = writable_part(body, user)
+    sent_body = body
+    body, unwritable = writable_part(body, user)
     is_merge_patch = request.content_type == MERGE_PATCH
     # The values of a merge patch depend on the stored photo, so decide() computes them.
     sent_values = {} if is_merge_patch else body.values()
@@ -203,7 +214,18 @@ async def edit_photo(request: web.Request) -> web.Response:
         else:
             publishing = services.publisher.status(latest_event(photo), trace=photo.trace)
             services.background.spawn(f"edit {photo.id}", publishing)
-    return changed_response(request, photo)
+    response = changed_response(request, photo)
+    if ignored := _ignored_names(sent_body, unwritable, photo):
+        response.headers[_IGNORED] = ", ".join(ignored)
+    return response
+
+
+def _ignored_names(sent: Edits, unwritable: Iterable[str], photo: Photo) -> list[str]:
+    """Return the fields that a token has *sent* in vain; *photo* is the result of the edit."""
+    names = set(unwritable) - {"private"}
+    if "private" in sent.model_fields_set and sent.private != photo.private:
+        names.add("private")
+    return sorted(names)
 
 
 def _wanted_private(body: Edits, user: EndUser | None) -> bool | None:
@@ -235,6 +257,9 @@ _MERGING: Final = json_body(
     Edits, EDITS_BYTES, merge={"metadata": {"album": "Iceland", "draft": None}}
 )
 _BOTH_TYPES: Final = _REPLACING["content"] | {MERGE_PATCH: _MERGING["content"][JSON]}
+_HEADERS: Final = NO_CACHE | {
+    _IGNORED: header("The fields that the token may not change.", "creator", required=False)
+}
 
 API_DOCS[edit_photo] = EndpointDoc(
     "Change texts, folder and metadata of a photo that is not deleted, without reprocessing it. "
@@ -250,7 +275,7 @@ API_DOCS[edit_photo] = EndpointDoc(
     "`If-Match`, the photo is only changed if it still has that revision.",
     parameters=(ID, IF_MATCH),
     body=_REPLACING | {"content": _BOTH_TYPES},
-    responses={200: Response("The status document with the new values.", StatusDocument, NO_CACHE)},
+    responses={200: Response("The status document with the new values.", StatusDocument, _HEADERS)},
     errors=(
         errors.PhotoDeletedError,
         errors.FieldTooLargeError,

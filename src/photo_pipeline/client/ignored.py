@@ -1,0 +1,31 @@
+"""Warn of keyword arguments that had no effect, although their call has succeeded."""
+
+import warnings
+from collections.abc import Iterable, Iterator, Mapping
+
+from photo_pipeline.domain.uploads.automatic_fields import AUTOMATIC_FIELDS
+
+
+def dropped_fields(fields: Mapping[str, object]) -> Iterator[tuple[str, str]]:
+    """Yield each field of an upload that the service drops without saying so, with the reason."""
+    for name, value in fields.items():
+        if value is None or not AUTOMATIC_FIELDS.fullmatch(name):
+            continue
+        hint = "; pass the file name as 'name'" if name.lower() == "filename" else ""
+        yield name, f"unknown field{hint}"
+
+
+def warn_of_ignored(
+    keywords: Mapping[str, object], ignored: Iterable[tuple[str, str]], photo_id: str
+) -> None:
+    """Warn of each of the *keywords* that is *ignored*, at the line that has called the client."""
+    for name, reason in ignored:
+        if name not in keywords:
+            continue
+        message = f"the argument {name!r} had no effect: {reason}"
+        if name == "private" and keywords[name]:
+            is_unknown = reason.startswith("unknown field")
+            cause = "the service is too old for private photos" if is_unknown else reason
+            # With the id in the text, Python shows this warning for every photo, not only once.
+            message = f"the photo {photo_id} is NOT private, so visitors may see it: {cause}"
+        warnings.warn(message, stacklevel=3)

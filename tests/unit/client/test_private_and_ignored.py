@@ -1,0 +1,86 @@
+"""The client makes photos private, and warns of keyword arguments that had no effect."""
+
+import io
+import linecache
+from typing import Any
+
+import pytest
+from aiohttp import ClientSession
+
+from photo_pipeline.api.uploading import form
+from photo_pipeline.client import Client
+from support.api import PHOTO, api_over
+from support.pipeline import World
+
+
+@pytest.fixture
+async def url(aiohttp_server) -> str:
+    return str((await aiohttp_server(api_over(World()))).make_url(""))
+
+
+async def user_of(url: str, **fixed: Any) -> Client:
+    return Client(url, (await Client(url).create_token("ada", **fixed)).token)
+
+
+async def test_photo_is_uploaded_privately_and_published(url: str) -> None:
+    client = Client(url)
+    uploaded = await client.upload(PHOTO, private=True)
+    assert (await client.status(uploaded.id)).private
+    assert not (await client.update(uploaded.id, private=False)).private
+
+
+async def test_upload_url_fixes_private(url: str) -> None:
+    client = Client(url)
+    upload_url = await client.create_upload_url(private=True)
+    async with ClientSession() as http:
+        await http.post(url + upload_url.url, data={"file": io.BytesIO(PHOTO)})
+    assert (await client.status(upload_url.id)).private
+
+
+@pytest.mark.parametrize(
+    ("keyword", "advice"),
+    [("owner_id", "unknown field"), ("filename", "as 'name'"), ("size", "unknown field")],
+)
+async def test_upload_warns_at_the_callers_line(url: str, keyword: str, advice: str) -> None:
+    client = Client(url)
+    keywords: dict[str, Any] = {keyword: "a.jpg", "title": "Cat", "caption": None}
+    with pytest.warns(UserWarning, match=f"'{keyword}' had no effect: .*{advice}") as warned:
+        uploaded = await client.upload(PHOTO, **keywords)
+    (warning,) = warned
+    assert "await client.upload(" in linecache.getline(warning.filename, warning.lineno)
+    assert warning.filename == __file__
+    assert [name for name, _ in uploaded.ignored] == [keyword]
+    assert (await client.status(uploaded.id)).title == "Cat"
+
+
+async def test_old_service_causes_a_warning_that_names_the_public_photo(
+    url: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(form, "_KNOWN", form._KNOWN - {"private"})
+    with pytest.warns(UserWarning, match="is NOT private.*too old") as warned:
+        uploaded = await Client(url).upload(PHOTO, private=True)
+    assert uploaded.id in str(warned[0].message)
+
+
+async def test_token_that_forbids_private_photos_causes_warnings(url: str) -> None:
+    user = await user_of(url, private=False)
+    with pytest.warns(UserWarning, match="is NOT private.*the token decides"):
+        uploaded = await user.upload(PHOTO, private=True)
+    with pytest.warns(UserWarning, match="is NOT private.*the token"):
+        await user.update(uploaded.id, private=True)
+
+
+async def test_update_warns_of_what_a_token_may_not_change(url: str) -> None:
+    user = await user_of(url, creator="Ada")
+    uploaded = await Client(url).upload(PHOTO, owner="ada", creator="Ada", private=True)
+    with pytest.warns(UserWarning, match="had no effect") as warned:
+        photo = await user.update(uploaded.id, private=False, creator="Grace", title="Cat")
+    assert [str(each.message).split("'")[1] for each in warned] == ["creator", "private"]
+    assert {each.filename for each in warned} == {__file__}
+    assert (photo.private, photo.creator, photo.title) == (True, "Ada", "Cat")
+
+
+async def test_update_that_repeats_a_fixed_value_does_not_warn(url: str) -> None:
+    user = await user_of(url, creator="Ada", private=True)
+    uploaded = await user.upload(PHOTO)
+    assert (await user.update(uploaded.id, private=True, creator="Ada")).private
