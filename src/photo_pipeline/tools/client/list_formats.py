@@ -13,7 +13,16 @@ from photo_pipeline.text.user_input import clean, find_similar, find_word
 
 LOCATIONS: Final = ("url", "path", "file")
 """Columns with the URL or path of a photo."""
-FIELDS: Final = ("preset", "focal_point", "metadata", "alt_text", *SENT, "folder", "owner")
+FIELDS: Final = (
+    "preset",
+    "focal_point",
+    "metadata",
+    "alt_text",
+    *SENT,
+    "folder",
+    "owner",
+    "private",
+)
 """Columns with fields of the upload form. SENT adds the title, the caption and other texts."""
 METADATA: Final = "metadata."
 """The prefix of columns that each hold one metadata value."""

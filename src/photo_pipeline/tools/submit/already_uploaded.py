@@ -18,6 +18,10 @@ _NO_SEARCH_NOTICE: Final = (
     "earlier uploads cannot be searched, so a row with changed values becomes a second photo: "
     "use --journal, or a key with the scope read"
 )
+_NOT_HIDDEN_NOTICE: Final = (
+    "earlier uploads cannot be searched, so those that are public stay public: "
+    "use a key with the scopes read and operate"
+)
 
 
 class UploadedPhotos:
@@ -44,6 +48,8 @@ class UploadedPhotos:
         sha256: str,
         identity: Mapping[str, str],
         notify: Callable[[str], None] = lambda _: None,
+        *,
+        private: bool = False,
     ) -> str | None:
         """Return the id of the photo that an earlier upload of *source* has created.
 
@@ -52,7 +58,7 @@ class UploadedPhotos:
         another customer. But a photo from the same folder as *source* matches despite its metadata.
 
         If the API key may not list photos, nothing is found, and only idempotency keys prevent a
-        second photo.
+        second photo. If *source* should be *private*, *notify* of the photos that stay public.
         """
         photos = await self._search(service, sha256, identity.get("owner"))
         is_list_row = source.fields and not source.derived_folder
@@ -79,7 +85,23 @@ class UploadedPhotos:
                 if match.is_from_folder and match.is_complete:
                     break  # no other photo can rank higher
 
-        return self._assign_best(matches, source, notify)
+        photo_id = self._assign_best(matches, source, notify)
+        if private and photo_id is None:
+            self._notify_of_public_copy(photos, source, notify)
+        return photo_id
+
+    def _notify_of_public_copy(
+        self, photos: Sequence[Mapping[str, Any]], source: Source, notify: Callable[[str], None]
+    ) -> None:
+        if not self._can_search:
+            notify(_NOT_HIDDEN_NOTICE)
+        for photo in photos:
+            if not photo.get("private") and self._is_available(photo["id"], source.name):
+                notify(
+                    f"{source.display_location}: becomes a new private photo, but {photo['id']} "
+                    "has the same bytes and is not private"
+                )
+                return
 
     def _assign_best(
         self, matches: Sequence["_Match"], source: Source, notify: Callable[[str], None]

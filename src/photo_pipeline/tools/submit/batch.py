@@ -14,6 +14,7 @@ from photo_pipeline.running.lifecycle import cancel_all, run_until
 from photo_pipeline.text.user_input import find_word
 from photo_pipeline.tools.client.connection import connected
 from photo_pipeline.tools.submit.output.saved import SaveFolder
+from photo_pipeline.tools.submit.privacy import has_ignored_private
 from photo_pipeline.tools.submit.progress import Phase, Progress
 from photo_pipeline.tools.submit.result import Ending, PhotoChange, SubmitResult
 from photo_pipeline.tools.submit.sources.fetching import Fetcher, open_fetcher
@@ -217,11 +218,13 @@ class _Batch:
         """Return the result of an upload, or None if the file must be uploaded again."""
         report = partial(self._report_before_saving, index)
         change = PhotoChange.NEW
-        if uploaded.repeated:  # an earlier upload created the photo
+        # Update the photo of an earlier upload, or hide a new one that should have been private.
+        if uploaded.repeated or has_ignored_private(uploaded):
             update = await refresh(self.service, source, uploaded, self.options, report)
             if isinstance(update, SubmitResult):  # the update has failed
                 return update
-            change = PhotoChange.UPDATED if update.changed else PhotoChange.UNCHANGED
+            if uploaded.repeated:
+                change = PhotoChange.UPDATED if update.changed else PhotoChange.UNCHANGED
 
         get_result = await_outcome if self.options.waits else confirm
         result = await get_result(self.service, source, uploaded, self.options, report)

@@ -30,6 +30,7 @@ from photo_pipeline.tools.submit.output.progress_bar import showing_progress
 from photo_pipeline.tools.submit.output.result_table import print_table
 from photo_pipeline.tools.submit.output.saved import open_save_folder
 from photo_pipeline.tools.submit.output.tally import Tally
+from photo_pipeline.tools.submit.privacy import PRIVATE, is_private
 from photo_pipeline.tools.submit.progress import Progress
 from photo_pipeline.tools.submit.result import Ending, SubmitResult, result_object
 from photo_pipeline.tools.submit.sources.files import PhotoFiles
@@ -40,6 +41,10 @@ from photo_pipeline.tools.submit.upload import UPLOAD_TRIES, SubmitOptions, unre
 NOTHING_TO_UPLOAD: Final = 2
 BACKGROUND_TRIES: Final = 150  # about ten minutes, so that an overnight import survives an upgrade
 MAX_LISTED: Final = 24  # missing files to name in the error message
+
+_INCLUDE_PRIVATE_NOTICE: Final = (
+    "--include-private does not keep photos private: the preset decides, unless you add --private"
+)
 
 
 async def submit(
@@ -86,6 +91,8 @@ async def submit(
             return NOTHING_TO_UPLOAD
 
         _check_alt_text(fields or {}, photos)
+        if include_private and not is_private(fields or {}):
+            print_message(err, _INCLUDE_PRIVATE_NOTICE)
         uploaded_photos = UploadedPhotos()
         save_folder = open_save_folder(save, photos, photos.base) if save else nullcontext()
         opened_journal = (
@@ -199,6 +206,7 @@ def form_fields(
     metadata: str | None,
     alt_text: str | None = None,
     owner: str | None = None,
+    private: bool = False,
 ) -> dict[str, str]:
     """Return the form fields of uploads; raise SettingsError if one has the wrong form."""
     fields = {} if preset is None else {"preset": preset}
@@ -220,6 +228,8 @@ def form_fields(
     if owner is not None:
         with reading_setting("--owner"):  # refuses "", as from an unset shell variable
             fields["owner"] = parse_owner(owner)
+    if private:
+        fields[PRIVATE] = "true"
     return fields
 
 

@@ -21,6 +21,7 @@ from photo_pipeline.tools.client.connection import open_service, shown_url
 from photo_pipeline.tools.submit.batch import with_preset
 from photo_pipeline.tools.submit.command import NOTHING_TO_UPLOAD
 from photo_pipeline.tools.submit.journal import open_journal
+from photo_pipeline.tools.submit.privacy import is_private
 from photo_pipeline.tools.submit.sources.files import PhotoFiles
 from photo_pipeline.tools.submit.sources.lists import standard_input
 from photo_pipeline.tools.submit.sources.skipping import relative
@@ -143,8 +144,10 @@ class _EarlierImports:
         return await self._compare_values(source, photo_id)
 
     async def _compare_values(self, source: Source, photo_id: str) -> tuple[Action, str]:
+        journal = self.options.journal
+        private = is_private(self.options.form(source))
         changes = await update(
-            self.service, source, photo_id, self.options.journal, _notify, dry_run=True
+            self.service, source, photo_id, journal, _notify, private=private, dry_run=True
         )
         action = Action.UPDATED if changes.changed else Action.UNCHANGED
         return action, ""

@@ -14,6 +14,7 @@ from photo_pipeline.errors import MissingScopeError, PhotoDeletedError, UnknownP
 from photo_pipeline.text.user_input import find_word
 from photo_pipeline.tools.submit.already_uploaded import own_metadata, stored_name
 from photo_pipeline.tools.submit.journal import Journal
+from photo_pipeline.tools.submit.privacy import hide
 from photo_pipeline.tools.submit.sources.source import Source
 
 _TEXTS: Final = (ALT_TEXT, *SENT)
@@ -37,12 +38,30 @@ async def update(
     journal: Journal | None,
     notify: Notify,
     *,
+    private: bool = False,
     dry_run: bool = False,
 ) -> Update:
     """Copy the values of *source* to the photo, and *notify* of each value that is not copied.
 
-    The photo keeps the values that *source* lacks, and those that were edited in the service.
+    The photo keeps the values that *source* lacks, and those that were edited in the service. With
+    *private*, the photo becomes private, or RefusedError is raised. No update publishes a photo.
     """
+    result = await _copy_values(service, source, photo_id, journal, notify, dry_run=dry_run)
+    # Hide the photo last: that marks it as edited, which `_merge_metadata` takes for a user's edit.
+    if private and await hide(service, photo_id, dry_run=dry_run):
+        return result._replace(changed=True)
+    return result
+
+
+async def _copy_values(
+    service: Client,
+    source: Source,
+    photo_id: str,
+    journal: Journal | None,
+    notify: Notify,
+    *,
+    dry_run: bool,
+) -> Update:
     metadata_changed = False
     try:
         # Merge the metadata first. Correcting the texts marks the photo as edited, which the merge

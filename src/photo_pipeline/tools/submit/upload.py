@@ -33,6 +33,7 @@ from photo_pipeline.tools.submit.already_uploaded import UploadedPhotos, own_met
 from photo_pipeline.tools.submit.following import follow
 from photo_pipeline.tools.submit.journal import Journal, JournalError, file_state
 from photo_pipeline.tools.submit.output.saved import SaveFolder
+from photo_pipeline.tools.submit.privacy import PrivateUploads, is_private
 from photo_pipeline.tools.submit.progress import Phase, Progress, Report
 from photo_pipeline.tools.submit.result import Ending, SubmitResult, final_result
 from photo_pipeline.tools.submit.sources.fetching import Fetcher, FetchError, LocalFile
@@ -75,6 +76,7 @@ class SubmitOptions:
     waits: bool = True
     max_tries: int = UPLOAD_TRIES
     batch: str = field(default_factory=lambda: uuid4().hex)
+    private_uploads: PrivateUploads = field(default_factory=PrivateUploads)
 
     def form(self, source: Source) -> dict[str, str]:
         """Return the form fields for *source*; its own fields override the common fields."""
@@ -204,10 +206,11 @@ async def _upload_file(
     async def find_or_send(key: str) -> Uploaded:
         if not options.key_salt:  # with --again, earlier photos are ignored
             earlier_id = await options.uploaded_photos.find(
-                service, source, names, sha256, identity, notify
+                service, source, names, sha256, identity, notify, private=is_private(fields)
             )
             if earlier_id is not None:
                 return Uploaded(earlier_id, key, repeated=True)
+        await options.private_uploads.check(service, fields)
         name = printable(file.name)
         form = {**_unkeyed_fields(source, options), **fields}
         return await service.upload(file.path, name=name, idempotency_key=key, form=form)
@@ -222,6 +225,7 @@ async def _upload_file(
         if options.uploaded_photos.assign(uploaded.id, source.name):
             break
         deleted_id = uploaded.id  # another source has that photo, so upload with a new key
+    options.private_uploads.observe(uploaded)
     for name, reason in uploaded.ignored:
         notify(f"the service ignored {name!r}: {reason}")
     if options.journal:
@@ -251,7 +255,10 @@ async def refresh(
     Raises JournalError if the journal cannot be written.
     """
     notify = partial(_notify, report)
-    attempt = partial(update, service, source, uploaded.id, options.journal, notify)
+    private = is_private(options.form(source))
+    attempt = partial(
+        update, service, source, uploaded.id, options.journal, notify, private=private
+    )
     try:
         result, _ = await _with_retries(attempt, report, options.max_tries)
         if result.renditions_outdated and options.waits:

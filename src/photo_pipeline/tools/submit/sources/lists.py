@@ -15,10 +15,12 @@ from shutil import copyfileobj
 from tempfile import NamedTemporaryFile
 from typing import Any, Final
 
+from photo_pipeline.api.uploading.fields import parse_switch
 from photo_pipeline.domain.texts import capture_time
-from photo_pipeline.errors import SettingsError
+from photo_pipeline.errors import InvalidRequestError, SettingsError
 from photo_pipeline.text.user_input import clean
 from photo_pipeline.tools.client import list_formats
+from photo_pipeline.tools.submit.privacy import PRIVATE
 from photo_pipeline.tools.submit.sources.source import Source, normalize_s3_url, short_hash
 
 SUFFIXES: Final = frozenset({".csv", ".json", ".jsonl", ".ndjson", ".tsv", ".txt"})
@@ -136,9 +138,19 @@ def _source(entry: Mapping[str, Any] | str | ValueError, folder: Path) -> Source
     fields = {name: _text(name, entry[name]) for name in names}
     if "taken_at" in fields and not capture_time.parse_capture_time(clean(fields["taken_at"])):
         raise ValueError(f"taken_at {capture_time.EXPECTED}, not {fields['taken_at']!r}")
+    if _is_private(fields.pop(PRIVATE, "")):  # "false" is dropped, so that --private overrides it
+        fields[PRIVATE] = "true"
     if metadata := _metadata(entry):
         fields["metadata"] = json.dumps(metadata)
     return Source(location_of(locations[0], folder), fields, str(entry.get("filename", "")))
+
+
+def _is_private(cell: str) -> bool:
+    """Parse the column ``private``. The service would ignore a typo, and publish the photo."""
+    try:
+        return parse_switch(PRIVATE, cell)
+    except InvalidRequestError as error:
+        raise ValueError(f"{error.message}, not {cell!r}") from None
 
 
 def _metadata(entry: Mapping[str, Any]) -> dict[str, Any]:
