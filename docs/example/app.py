@@ -5,6 +5,7 @@ from os import environ
 from typing import Annotated
 
 import accounts
+import portfolio
 import reports
 from common import HERE, User, photos, templates
 from fastapi import Cookie, FastAPI, Form, HTTPException, Request, Response
@@ -19,6 +20,7 @@ app.mount("/static", StaticFiles(directory=HERE / "static"))
 app.add_exception_handler(InvalidWebhookError, lambda *_: Response(status_code=401))
 app.add_exception_handler(RefusedError, reports.show_refusal)
 app.include_router(reports.router)
+app.include_router(portfolio.router)
 
 Text = Annotated[str, Form(max_length=200)]
 

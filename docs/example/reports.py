@@ -12,6 +12,7 @@ UNAVAILABLE = 404, "This photo is not available."
 REFUSALS = {
     "unknown_photo": UNAVAILABLE,
     "photo_deleted": UNAVAILABLE,
+    "invalid_request": (400, "This request is not valid."),
     "not_appealable": (409, "This photo is not rejected, so there is nothing to appeal."),
 }
 
@@ -24,7 +25,7 @@ Reason = Annotated[str, Form(max_length=2000)]
 async def show_photo(request: Request, photo_id: UUID) -> Response:
     """Show a photo to anybody, with a form to report it."""
     photo = await photos.status(photo_id)
-    if not photo.renditions:  # it is held, rejected or deleted
+    if not photo.public:  # it is private, held, rejected or deleted
         return _message(request, *UNAVAILABLE)
     return templates.TemplateResponse(request, "photo.html", {"photo": photo, "form_id": uuid4()})
 

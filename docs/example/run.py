@@ -22,7 +22,7 @@ def new_key(name: str, scopes: str) -> dict[str, str]:
 
 
 def main(data: Path, port: int, service_port: int) -> None:
-    """Serve until ^C. The keys and the webhook secret are new at each start."""
+    """Serve until ^C. The keys and the secrets are new at each start."""
     key = new_key("site", "upload,read,operate")
     moderator = new_key("moderator", "read,review")
     shared = {
@@ -33,6 +33,7 @@ def main(data: Path, port: int, service_port: int) -> None:
         "PHOTO_HTTP_PORT": str(service_port),
         "PHOTO_PUBLIC_URL": shared["PHOTO_URL"],
         "PHOTO_API_KEYS": f"{key['line']};{moderator['line']}",
+        "PHOTO_SIGNING_SECRETS": secrets.token_hex(32),  # for the pictures of private photos
         "PHOTO_PRESETS_FILE": str(HERE / "presets.toml"),
         "PHOTO_ALLOWED_ORIGINS": f"http://localhost:{port} http://127.0.0.1:{port}",
         "PHOTO_WEBHOOK_URLS": f"http://127.0.0.1:{port}/webhook",

@@ -1,3 +1,4 @@
+import { showPrivacy } from "./privacy.js";
 import { call, service, upload } from "./service.js";
 import { showVerdict } from "./verdict.js";
 
@@ -30,6 +31,7 @@ function card(photo) {
     if (confirm(`Delete ${photo.filename}?`)) call(`/photos/${photo.id}`, "DELETE").then(() => figure.remove(), report);
   };
   showVerdict(figure, photo);
+  showPrivacy(figure, photo, (changed) => figure.replaceWith(card(changed)), report);
   return figure;
 }
 

@@ -18,8 +18,9 @@ async function authorization() {
   return `Bearer ${token}`;
 }
 
-export async function call(path, method = "GET") {
-  const response = await fetch(service + path, { method, headers: { Authorization: await authorization() } });
+export async function call(path, method = "GET", json = undefined) {
+  const headers = { Authorization: await authorization(), ...(json && { "Content-Type": "application/json" }) };
+  const response = await fetch(service + path, { method, headers, body: JSON.stringify(json) });
   if (!response.ok) throw new Error((await response.json()).detail);
   return response.json();
 }

@@ -26,6 +26,7 @@ PASSWORD = "correct horse"  # noqa: S105
 MARKUP = "<b>Zoë</b> & Co"
 ADAS_PHOTOS = ("mountains-orientation-3.jpg", "rocket-adobe-rgb.jpg", "coffee-gps.jpg")
 OF_MODERATION = ("reports.py", "verdict.js", "photo.html")
+OF_PRIVACY = ("portfolio.py", "privacy.js", "portfolio.html")
 OF_THE_SERVICE = re.compile(
     r'photo_pipeline|PHOTO_|photos?\.|[Ww]ebhook|event\b|token|call\(|response\.json|cursor|"file"'
 )
@@ -115,6 +116,28 @@ async def retry_renew_and_delete(page: Page, client: Client) -> None:
     await page.get_by_role("button", name="Delete", exact=True).first.click()
     await expect(page.locator("#gallery img")).to_have_count(1)
     assert len((await client.search()).items) == 1
+
+
+async def hide_and_publish(owner: Page, visitor: Page) -> None:
+    """Make the first of three photos private, and public again."""
+    portfolio = await owner.get_by_role("link", name="My public page").get_attribute("href")
+    figure = owner.locator("#gallery figure").first
+    photo_page = await figure.locator("a").get_attribute("href")
+    picture = (await figure.locator("img").get_attribute("srcset")).split()[0]
+    for is_private in (True, False):
+        await figure.get_by_label("Private").click()
+        await expect(owner.locator("#gallery a[href]")).to_have_count(2 if is_private else 3)
+        await owner.reload()
+        await expect(figure.get_by_label("Private")).to_be_checked(checked=is_private)
+        await figure.locator("img").evaluate("image => image.decode()")
+        assert (await visitor.request.get(picture)).status == (403 if is_private else 200)
+        assert (await visitor.request.get(photo_page)).status == (404 if is_private else 200)
+        await visitor.goto(portfolio)
+        await expect(visitor.locator("img")).to_have_count(2 if is_private else 3)
+        await visitor.locator("img").first.evaluate("image => image.decode()")
+        assert "sig=" not in await visitor.content()
+    assert (await visitor.request.get(f"{portfolio}?cursor=nonsense")).status == 400
+    await visitor.goto("/")
 
 
 async def until_notice(page: Page, text: str) -> str:
@@ -224,6 +247,7 @@ async def test_users_publish_report_appeal_and_leave(site: Site, pages: tuple[Pa
     assert foreign.status == 403
     await ada.reload()
     await expect(ada.locator("#gallery img")).to_have_count(len(ADAS_PHOTOS))
+    await hide_and_publish(ada, zoe)
     await ada.wait_for_load_state("networkidle")
     assert PASSWORD.encode() not in (site.data / "site.db").read_bytes()
 
@@ -254,14 +278,14 @@ async def test_users_publish_report_appeal_and_leave(site: Site, pages: tuple[Pa
 
 
 def test_at_most_40_lines_concern_the_service() -> None:
-    """Reports and appeals are optional, so their files do not count."""
+    """Reports, appeals and private photos are optional, so their files do not count."""
 
     def statements(*patterns: str) -> list[str]:
         lines = [
             line.strip()
             for pattern in patterns
             for path in EXAMPLE.glob(pattern)
-            if path.name not in OF_MODERATION
+            if path.name not in OF_MODERATION + OF_PRIVACY
             for line in path.read_text().splitlines()
         ]
         return [line for line in lines if line and not line.startswith(("#", "//", '"""'))]
