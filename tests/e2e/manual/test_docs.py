@@ -259,6 +259,8 @@ async def test_import_a_library(reader: Reader, tmp_path: Path) -> None:
     photo = await reader.get(f"/status/{lines[-1]['id']}")
     assert (photo["title"], photo["metadata"]) == ("Deep field", {"old_id": "7"})
     assert photo["keywords"] == ["space", "Hubble"]
+    hidden_id = next(line["id"] for line in lines if line["source"].endswith("astronaut.jpg"))
+    assert (await reader.get(f"/status/{hidden_id}"))["private"]
 
     in_http, in_server = blocks("nginx", page("guides/import-a-library"))
     in_http = in_http.replace("old-urls.map", f"{tmp_path}/old-urls.map")
@@ -303,6 +305,19 @@ async def test_handle_incidents(servers: EmbeddedServers, tmp_path: Path) -> Non
         await site.set_owner("bob", max_per_day=0)
         with pytest.raises(RefusedError, match="limit"):
             await bob.upload(CAT)
+
+
+async def test_private_photos(reader: Reader) -> None:
+    guide = page("guides/private-photos")
+    await reader.follow(guide)
+    assert len(list(reader.folder.glob(".out-*"))) == guide.count("```sh")
+
+    # The guide only names these calls.
+    client = Client(reader.url, reader.variables["PHOTO_API_KEY"])
+    for start_job, public_count in ((client.unhide_all, 2), (client.hide_all, 0)):
+        job = await client.wait_for_job((await start_job(owner="lena")).id)
+        assert (job.state, job.failed) == ("done", 0)
+        assert len((await client.search(owner="lena", public=True)).items) == public_count
 
 
 async def test_troubleshooting(reader: Reader, space: Space) -> None:
