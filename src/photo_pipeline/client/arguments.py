@@ -57,6 +57,7 @@ class Terms(TrashTerms, total=False):
     source: Literal["ai"]
     alt_text: Literal["missing"]
     restorable: bool
+    public: bool
     taken_from: date | str
     taken_to: date | str
     order: Literal["newest", "oldest", "taken"]
@@ -71,6 +72,7 @@ class FixedFields(TypedDict, total=False):
     credit: str
     copyright: str
     usage_terms: str
+    private: bool
 
 
 class _Attribution(FixedFields, total=False):
@@ -125,6 +127,7 @@ class Changes(TypedDict, total=False):
     usage_terms: str | None
     taken_at: datetime | str | None
     folder: str | None
+    private: bool
 
 
 class OwnerSettings(TypedDict, total=False):
