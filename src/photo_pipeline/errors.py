@@ -286,7 +286,8 @@ class StorageDownError(BlobUnavailableError, own_code=False):
 class StorageFullError(BlobUnavailableError):
     """The photo storage or the archive is full.
 
-    Remedy: Free some space. Uploads stop at `PHOTO_STORAGE_RESERVE_BYTES`.
+    Remedy: Free some space, for example with `photo-pipeline empty-trash`. Uploads stop at
+    `PHOTO_STORAGE_RESERVE_BYTES`.
     """
 
     retry_after_s = 60  # an operator has to free space
@@ -299,7 +300,7 @@ class StorageReserveError(StorageFullError, own_code=False):
     to show to clients, except end users. The message consists of ``reason`` and ``remedy``.
     """
 
-    remedy = "make room, or change PHOTO_STORAGE_RESERVE_BYTES"
+    remedy = "run photo-pipeline empty-trash, make room, or change PHOTO_STORAGE_RESERVE_BYTES"
 
     def __init__(self, free_bytes: int, needed_bytes: int) -> None:
         self.reason = (

@@ -7,10 +7,13 @@ the trash nor the archive needs it, and no moderator preserves it.
 import structlog
 
 from photo_pipeline.domain.photo import WITH_FILES, Photo, Removal
+from photo_pipeline.domain.removal.takedowns import Takedown
 from photo_pipeline.domain.removal.trash import undeleted
+from photo_pipeline.errors import StorageFullError
 from photo_pipeline.storage.blobs import Blobs, photo_prefixes
 from photo_pipeline.storage.inventory import recorded_files
 from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.takedown_files import write_takedown
 
 log = structlog.get_logger()
 
@@ -41,13 +44,29 @@ async def remove_deleted(photo: Photo, photos: Photos, blobs: Blobs) -> str | No
     return await _remove_all(photo, photos, blobs)
 
 
-async def empty_trash(tombstone: Photo, photos: Photos, blobs: Blobs) -> None:
-    """Remove the texts and files of a photo in the trash, unless it is restored or preserved."""
+async def empty_trash(
+    tombstone: Photo, photos: Photos, blobs: Blobs, record: Takedown | None = None
+) -> str | None:
+    """Remove the texts and files of a photo in the trash, unless it is restored or preserved.
+
+    The *record* is written after the files are gone, because the disk may be full. If there is
+    still no room for it, the photo stays EMPTYING, so that ``reconcile`` tries again.
+
+    Return the reason if the storage keeps old versions. May raise a RetryableError.
+    """
     # Mark the photo first, so that nobody can restore it once its files are being removed.
-    if await photos.retention.begin_emptying(tombstone):
-        await _remove_all(tombstone, photos, blobs)
-        await photos.retention.end_emptying(tombstone)
-        log.info("trash.emptied", photo_id=tombstone.id)
+    if not await photos.retention.begin_emptying(tombstone):
+        return None
+    why_kept = await _remove_all(tombstone, photos, blobs)
+    if record:
+        try:
+            await write_takedown(record, blobs)
+        except StorageFullError as error:
+            log.warning("takedown.not_recorded", error=str(error))
+            return why_kept
+    await photos.retention.end_emptying(tombstone)
+    log.info("trash.emptied", photo_id=tombstone.id)
+    return why_kept
 
 
 async def remove_former_originals(photo: Photo, photos: Photos, blobs: Blobs) -> None:

@@ -137,7 +137,7 @@ spec:
           annotations:
             summary: "The storage {{ $labels.storage }} has {{ $value | humanize1024 }}B left above its reserve"
             description: That is less than 2 GiB, or lasts less than six hours at the rate of the last hour. Then uploads are refused, or archiving stops.
-            action: Enlarge the volume or free some space, as in docs/operations/storage.md.
+            action: Enlarge the volume, or free some space with photo-pipeline empty-trash, as in docs/operations/storage.md.
         - alert: PhotoUploadsRefused
           expr: |
             sum by (result) (rate(photo_uploads_total{result=~"store_unavailable|storage_unavailable|storage_full|overloaded"}[5m])) > 0
@@ -146,7 +146,7 @@ spec:
           annotations:
             summary: "Uploads are refused with 503: {{ $labels.result }}"
             description: store_unavailable is MongoDB, storage_unavailable the volume for photos, storage_full its free space, overloaded more concurrent uploads than PHOTO_MAX_UPLOADS.
-            action: Look at MongoDB's members and primary, or at the free space of the claim `photos`; against overload, more replicas of api.
+            action: Look at MongoDB's members and primary, or at the free space of the claim `photos` (photo-pipeline empty-trash frees some); against overload, more replicas of api.
         - alert: PhotoUploadSlow
           expr: |
             histogram_quantile(0.95, sum by (le) (rate(photo_http_request_seconds_bucket{role="api", method="POST", route="/upload"}[10m]))) > 5

@@ -116,6 +116,21 @@ def restore(*terms: _TrashTerms, yes: Flag = False, url: Url = None, json: Json 
     return run_job("restore", terms, **service(url), as_json=json, ask=not yes)
 
 
+def empty_trash(*terms: _TrashTerms, yes: Flag = False, url: Url = None, json: Json = False) -> int:
+    """Remove photos from the trash for good, after a confirmation.
+
+    When the command ends, their space is free. Preserved photos keep their files.
+
+    Parameters
+    ----------
+    yes
+        Do not ask for confirmation.
+    """
+    from photo_pipeline.tools.client.jobs import run_job
+
+    return run_job("empty_trash", terms, **service(url), as_json=json, ask=not yes)
+
+
 def archive(*terms: _Terms, missing: Flag = False, url: Url = None, json: Json = False) -> int:
     """Copy existing photos to the archive.
 

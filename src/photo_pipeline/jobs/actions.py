@@ -47,6 +47,7 @@ log = structlog.get_logger()
 MAX_PLANS: Final = 10  # Size of the cache of plans, one per job. Few jobs run at a time.
 
 SKIPPED: Final = PhotoResult(Result.SKIPPED)
+PRESERVED: Final = PhotoResult(Result.SKIPPED, preserved=True)
 DONE: Final = PhotoResult(Result.DONE)
 
 Action = Callable[

@@ -20,7 +20,7 @@ from photo_pipeline.domain.photo import Erasure, ErasureScope, Photo
 from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind, removal_of
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
 from photo_pipeline.file_removal import empty_trash, may_remove_files, remove_deleted
-from photo_pipeline.jobs.actions import DONE, SKIPPED
+from photo_pipeline.jobs.actions import DONE, PRESERVED, SKIPPED
 from photo_pipeline.outbox import Outbox, RemoveDeadMessages, erase_dead_letters
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.storage.blobs import Blobs, archived_folder
@@ -32,8 +32,6 @@ log = structlog.get_logger()
 
 ARCHIVE_BATCH: Final = 20
 ARCHIVE_STEP_S: Final = 0.3  # The pause after a batch, in which a job can flag its next photos.
-
-PRESERVED: Final = PhotoResult(Result.SKIPPED, preserved=True)
 
 NO_ARCHIVE_ROLE: Final = (
     "the archive may still have copies; they are erased when the role archive runs again"

@@ -11,11 +11,10 @@ from typing import Final
 
 import structlog
 
-from photo_pipeline.domain.actor import Actor
-from photo_pipeline.domain.photo import ErasureScope, Photo, Removal, utc_now
-from photo_pipeline.erasing import erase_one_photo
+from photo_pipeline.domain.photo import Photo, Removal, utc_now
+from photo_pipeline.emptying import end_time_in_trash
 from photo_pipeline.errors import BlobUnavailableError, StorageDownError, WrongStorageError
-from photo_pipeline.file_removal import empty_trash, remove_former_originals
+from photo_pipeline.file_removal import remove_former_originals
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.photos import Photos, find_readable
 from photo_pipeline.storage.stores import Stores
@@ -38,24 +37,9 @@ async def empty_expired(stores: Stores, blobs: Blobs, stop: asyncio.Event) -> in
         if photo.removal not in (Removal.RETAINED, Removal.EMPTYING):
             continue  # it was restored meanwhile, and perhaps deleted again
         with _skip_if_undeletable(photo, files="trash"):
-            if photo.preservation:
-                await _resume_erasure(photo, stores)
-            await empty_trash(photo, photos, blobs)
+            await end_time_in_trash(photo, stores, blobs)
             emptied += 1
     return emptied
-
-
-async def _resume_erasure(tombstone: Photo, stores: Stores) -> None:
-    """Start the erasure that has waited for the end of a preservation, if there is one."""
-    # Once emptying has begun, the photo cannot be preserved again, and no erasure can be deferred.
-    # So reading the photo after that point cannot miss a deferred erasure.
-    if not await stores.photos.retention.begin_emptying(tombstone):
-        return
-    current = await stores.photos.get(tombstone.id)
-    trash = current.trash
-    if trash and trash.erasure:
-        actor = Actor(by_owner=trash.erasure is ErasureScope.OWNER_DATA)
-        await erase_one_photo(tombstone.id, stores, actor)
 
 
 async def remove_archived(photos: Photos, blobs: Blobs, stop: asyncio.Event) -> int:

@@ -17,6 +17,7 @@ from photo_pipeline.jobs import background_uploads
 from photo_pipeline.jobs import runner as jobs
 from photo_pipeline.jobs.actions import Reprocess, delete_photos, restore_photos, set_private
 from photo_pipeline.jobs.copies import RejectCopies
+from photo_pipeline.jobs.emptying import EmptyTrash
 from photo_pipeline.jobs.erasure import Erase
 from photo_pipeline.jobs.throttle import Throttle
 from photo_pipeline.migrations import search_keys, tombstones
@@ -142,6 +143,7 @@ def _job_runner(
             JobAction.REPROCESS: Reprocess(stores.jobs, photos, stores.blocklist, job_outbox),
             JobAction.DELETE: delete_photos(photos, job_outbox),
             JobAction.RESTORE: restore_photos(photos, blobs, stores.blocklist, job_outbox),
+            JobAction.EMPTY_TRASH: EmptyTrash(stores, blobs),
             JobAction.HIDE: set_private(photos, job_outbox, private=True),
             JobAction.UNHIDE: set_private(photos, job_outbox, private=False),
             JobAction.ERASE: erase,

@@ -135,10 +135,17 @@ class MissingTakedowns:
             missing.append(restore)
             photo = undeleted(photo)
         removal = erasure or takedowns.standing_deletion(records)
+        emptying = takedowns.standing_emptying(records)
         if removal is None or not takedowns.lacks_removal(photo, removal):
-            return missing + await self._lacking_changes(records, photo)
+            missing += await self._lacking_changes(records, photo)
+            if emptying and photo and photo.restorable_until:
+                missing.append(emptying)
+            return missing
         if erasure is None:  # the removal is a deletion, whose details have its time in the trash
             removal = await with_details(removal, self.blobs)
+        if emptying:
+            details = removal.details.model_copy(update={"restorable_until": None})
+            removal = removal.model_copy(update={"details": details})
         # If the files outlast the removal, reapply the changes too. Otherwise a restore from the
         # trash would publish what was taken down, and a preservation could keep another file than
         # the moderator has judged.

@@ -78,6 +78,7 @@ TESTED_BELOW = {
     "PUT /photos/{id}/original",
     "POST /upload/",
     "GET /downloads/{id}",
+    "GET /trash/{id}/thumbnail",
     "GET /ws",
     "GET /ws/{id}",
 }
@@ -162,6 +163,7 @@ async def platform(
         "PHOTO_PRESETS_FILE": str(folder / "presets.toml"),
         "PHOTO_SIGNING_SECRETS": "s" * 32,
         "PHOTO_UNDERSTANDING": "search",
+        "PHOTO_TRASH_S": "3600",
     }
     async with Fleet(new_space(servers, folder)) as fleet, http_session() as http:
         api = await fleet.start_api("api,workers,search,reconcile", environment=environment)
@@ -233,6 +235,15 @@ async def test_foreign_photos_cannot_be_replaced(platform: Platform) -> None:
     for photo_id in (new_photo_id(), *platform.foreign):
         path, form = f"/photos/{photo_id}/original", {"file": io.BytesIO(CAT)}
         assert await platform.ada.status(path, "PUT", data=form) == 404
+
+
+async def test_foreign_thumbnails_look_like_unknown_ones(platform: Platform) -> None:
+    call = "GET /trash/{id}/thumbnail"
+    unknown = await ask(platform.ada, call, "", new_photo_id())
+    assert unknown[0] == 404
+    assert (await ask(platform.other, call, "", platform.foreign[-1]))[0] == 200
+    for photo_id in platform.foreign:
+        assert await ask(platform.ada, call, "", photo_id) == unknown
 
 
 @pytest.mark.parametrize("call", sorted(REFUSED))

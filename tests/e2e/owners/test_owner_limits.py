@@ -168,6 +168,7 @@ REQUESTS: Mapping[str, list[tuple[Request, set[int]]]] = {
     "DELETE /photos/{id}": [(delete(""), {202}), (delete("?erase=true"), {202, 404})],
     "GET /photos/{id}/{rendition}": [(get("/photos/{id}/{n}x90.png", "/photos/{id}/h{n}"), {200})],
     "GET /photos/{id}/original": [(get("/photos/{id}/original"), {200})],
+    "GET /trash/{id}/thumbnail": [(get("/trash/{id}/thumbnail"), {404})],
     "GET /photos/{id}": [(get("/photos/{id}"), {200})],
     "GET /status/{id}": [(get("/status/{id}?wait=1"), {200})],
     "GET /photos": [(get("/photos?q={n}&count=true", "/photos?about=cat {n}"), {200})],

@@ -289,7 +289,8 @@ async def test_problems_of_other_processes_are_named(
     await page.goto(f"{api.url}/#/operations")
     headline = page.get_by_role("heading", level=1)
     await expect(headline).to_have_text(
-        "The storage is full, so uploads are refused. Search cannot use PostgreSQL. "
+        "The storage is full, so uploads are refused; photo-pipeline empty-trash frees space. "
+        "Search cannot use PostgreSQL. "
         "A detection model is missing. No subscriber is running for Webhooks.",
         timeout=WITHIN_MS,
     )

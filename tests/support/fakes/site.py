@@ -18,6 +18,7 @@ from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.runs.job import JobAction
 from photo_pipeline.jobs.actions import Reprocess, delete_photos, restore_photos, set_private
 from photo_pipeline.jobs.copies import RejectCopies
+from photo_pipeline.jobs.emptying import EmptyTrash
 from photo_pipeline.jobs.runner import JobRunner
 from photo_pipeline.reconcile.retained_files import empty_expired
 from photo_pipeline.settings import read_settings
@@ -82,6 +83,7 @@ class FakeSite:
             JobAction.REPROCESS: Reprocess(jobs, world.photos, world.blocklist, outbox),
             JobAction.DELETE: delete_photos(world.photos, outbox),
             JobAction.RESTORE: restore_photos(world.photos, world.blobs, world.blocklist, outbox),
+            JobAction.EMPTY_TRASH: EmptyTrash(self.services.all_stores, world.blobs),
             JobAction.HIDE: set_private(world.photos, outbox, private=True),
             JobAction.REJECT_COPIES: RejectCopies(world.photos, outbox),
         }

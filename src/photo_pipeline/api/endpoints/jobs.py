@@ -41,6 +41,7 @@ log = structlog.get_logger()
 MAX_DELAY_S: Final = 3600  # the delay lets users undo a job, and is not meant for scheduling
 _NUMBER: Final = "[0-9]{1,9}"
 _INDIRECT: Final = (JobAction.ERASE, JobAction.REJECT_COPIES)  # other endpoints create these jobs
+_ONLY_IN_TRASH: Final = (JobAction.RESTORE, JobAction.EMPTY_TRASH)
 _REACH_THE_TRASH: Final = (JobAction.DELETE, JobAction.HIDE, JobAction.UNHIDE, JobAction.REPROCESS)
 _REFUSE_AMBIGUOUS_WORDS: Final = (JobAction.HIDE, JobAction.UNHIDE)
 """These refuse a search such as ``-4k``, as a deletion does. Releases have accepted it for the
@@ -56,8 +57,8 @@ class JobBody(BaseModel, frozen=True, extra="forbid"):
         "`{}` selects all photos. Preview the search before you delete: `q` also matches "
         "prefixes of translated label names. `folder` selects only the folder with exactly this "
         "spelling. If it has no photos, a folder that differs only in case or accents is used "
-        "instead, but `delete` is refused if the accents differ. `restore` selects only photos in "
-        "the trash, which have no texts, folder or labels."
+        "instead, but `delete` is refused if the accents differ. `restore` and `empty_trash` "
+        "select only photos in the trash, which have no texts, folder or labels."
     )
     to: str | None = Field(
         None,
@@ -110,7 +111,7 @@ async def create_job(request: web.Request) -> web.Response:
     if body.action == JobAction.ARCHIVE and not await services.has_archive():
         raise _invalid("no process runs the role archive with PHOTO_ARCHIVE_URL", "action")
     deleting = body.action == JobAction.DELETE
-    if body.action == JobAction.RESTORE:
+    if body.action in _ONLY_IN_TRASH:
         shown_terms, photo_ids = choose_trashed(body.photos, services)
     else:
         shown_terms, photo_ids = choose_photos(body.photos, services, deleting=deleting)
@@ -224,6 +225,8 @@ API_DOCS[create_job] = EndpointDoc(
     "A job also reaches the matching photos in the trash, and counts them in `in_trash`. A "
     "deletion keeps their owners from restoring them. `hide`, `unhide` and a stricter preset apply "
     "when they are restored.\n\n"
+    "`empty_trash` ends the time in the trash, and removes the photos' files for good. Preserved "
+    "files stay. It skips a photo that was restored meanwhile, even if it was deleted again.\n\n"
     "`begins_in_s` lets users undo a deletion: the job exists at once, but does nothing "
     "until `begins_at`. `POST /jobs/{id}` with `stopped` cancels it before any photo changes.\n\n"
     "Photos stay unchanged until the job reprocesses them. Each gets an "
@@ -242,6 +245,7 @@ API_DOCS[create_job] = EndpointDoc(
         },
         restore_from_the_trash={"action": "restore", "photos": {"deleted_from": "2026-12-24"}},
         undo_a_deletion_job={"action": "restore", "photos": {"deleted_by_job": "12"}},
+        empty_the_trash={"action": "empty_trash", "photos": {}},
         hide_the_photos_of_an_owner={"action": "hide", "photos": {"owner": "ada"}},
         complete_the_archive={"action": "archive", "photos": {}},
         fill_in_dates_and_titles={"action": "read_metadata", "photos": {}},

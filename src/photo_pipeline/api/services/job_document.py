@@ -34,8 +34,8 @@ class JobDocument(BaseModel):
     )
     preserved: int = Field(
         0,
-        description="The skipped photos that an erasure has only hidden, because a moderator has "
-        "preserved them. Each is erased when its preservation ends.",
+        description="The skipped photos whose files an erasure or `empty_trash` has left, because "
+        "a moderator has preserved them. Each is removed when its preservation ends.",
     )
     left: int = Field(description="Photos that are not finished yet.")
     purges_owed: int = Field(

@@ -38,6 +38,7 @@ class TakedownKind(StrEnum):
     DELETED = "deleted"
     DELETED_AGAIN = "deleted-again"  #: after a job, so that undoing the job must leave it deleted
     RESTORED = "restored"  #: from the trash, or ``recover`` was told to skip its deletion
+    EMPTIED = "emptied"  #: its time in the trash was cut short; has the time of the deletion
     RESTRICTED = "restricted"  #: its preset, hold and privacy after any takedown
     ERASED = "erased"
     ERASED_BY_OWNER = "erased-by-owner"  #: only what the owner supplied
@@ -171,6 +172,11 @@ def removal_of(tombstone: Photo, kind: TakedownKind | None = None) -> Takedown:
     return Takedown(subject=tombstone.id, kind=kind, at=tombstone.deletion.at, details=details)
 
 
+def emptying_of(tombstone: Photo) -> Takedown:
+    """Return the record that ends the time in the trash. Every attempt gives the same record."""
+    return Takedown(subject=tombstone.id, kind=TakedownKind.EMPTIED, at=tombstone.deletion.at)
+
+
 def blocking_of(entry: BlocklistEntry) -> Takedown:
     hashes = TakedownDetails(**entry.model_dump(include=BLOCKLIST_HASHES))
     return Takedown(subject=entry.id, kind=TakedownKind.BLOCKED, at=entry.at, details=hashes)
@@ -266,6 +272,12 @@ def undone_deletions(records: Sequence[Takedown]) -> list[Takedown]:
     if restore is None:
         return []
     return [each for each in records if each.kind is TakedownKind.DELETED and each.at < restore.at]
+
+
+def standing_emptying(records: Iterable[Takedown]) -> Takedown | None:
+    """Return the latest emptying among the *records* of a photo, unless ``recover`` undid it."""
+    last = latest(records, TakedownKind.EMPTIED, TakedownKind.RESTORED)
+    return last if last and last.kind is TakedownKind.EMPTIED else None
 
 
 def keeps_in_trash(deletion: Takedown) -> bool:

@@ -27,6 +27,7 @@ from photo_pipeline.domain.photo import (
     DeletionJob,
     Photo,
     Removal,
+    Rendition,
     TimelineEntry,
     Trash,
     utc_now,
@@ -90,6 +91,12 @@ def undeleted(tombstone: Photo) -> Photo:
 def as_if_restored(photo: Photo) -> Photo:
     """Return a photo that can be restored as it would be then, and any other photo as it is."""
     return undeleted(photo) if photo.removal is Removal.RESTORABLE else photo
+
+
+def thumbnail_of(restored: Photo) -> Rendition | None:
+    """Return the smallest rendition that anybody may see of *restored*; see ``as_if_restored``."""
+    shown = (each for each in restored.renditions if not restored.withholds(each.name, each.stage))
+    return min(shown, key=lambda each: (each.width * each.height, each.bytes), default=None)
 
 
 def change_in_trash(tombstone: Photo, change: Change) -> Change:

@@ -36,6 +36,7 @@ class JobAction(StrEnum):
     ARCHIVE = "archive"  #: copy what the archive lacks
     READ_METADATA = "read_metadata"  #: fill the fields that come from the original's metadata
     RESTORE = "restore"  #: take out of the trash
+    EMPTY_TRASH = "empty_trash"  #: end the time in the trash, and remove the files
     HIDE = "hide"  #: make private
     UNHIDE = "unhide"  #: no longer private
     ERASE = "erase"  #: delete, and leave only the id
@@ -45,6 +46,7 @@ class JobAction(StrEnum):
 _NEVER_STOPPED: Final = (
     JobAction.ERASE,
     JobAction.RESTORE,
+    JobAction.EMPTY_TRASH,
     JobAction.REJECT_COPIES,
     JobAction.HIDE,
 )
@@ -75,7 +77,7 @@ class PhotoResult:
 
     result: Result
     error: str | None = None
-    preserved: bool = False  # an erasure has skipped the photo until its preservation ends
+    preserved: bool = False  # the photo keeps its files until its preservation ends
 
 
 class Rejection(BaseModel, frozen=True):

@@ -12,6 +12,7 @@ from photo_pipeline.domain.moderation import Moderation
 from photo_pipeline.domain.owners import OWNER_MEANS
 from photo_pipeline.domain.photo import DETECT, Photo, PhotoError
 from photo_pipeline.domain.provenance import Origin
+from photo_pipeline.domain.removal.trash import as_if_restored
 from photo_pipeline.domain.search.label_rules import shown_facts
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.tolerant_model import TolerantModel
@@ -101,11 +102,13 @@ def summary(photo: Photo, public_url: PublicUrl = UNKNOWN) -> PhotoSummary:
     renditions = document.rendition_documents(photo, public_url)
     facts = shown_facts(photo.facts(DETECT))
     detection = DetectFacts(facts)
+    restored = as_if_restored(photo)  # moderation continues in the trash
     fields = {
         **vars(photo),
         "stage": photo.position.stage if photo.position else None,
-        "preset": photo.preset.name,
-        "preset_version": photo.preset.version,
+        "preset": restored.preset.name,
+        "preset_version": restored.preset.version,
+        "moderation": restored.moderation,
         "public": photo.public,
         "labels": [each["name"] for each in detection.labels[:SHOWN_LABELS]],
         "tags": [each["name"] for each in detection.tags],

@@ -49,7 +49,7 @@ from photo_pipeline.storage.mongo.queries.photo_counts import MongoPhotoCounts
 from photo_pipeline.storage.mongo.queries.photo_ids import MongoPhotoIds
 from photo_pipeline.storage.mongo.queries.photo_indexes import INDEXES
 from photo_pipeline.storage.mongo.queries.photo_selection import owned_by, page_bounds, query_for
-from photo_pipeline.storage.mongo.queries.summaries import SUMMARY_FIELDS, Summaries
+from photo_pipeline.storage.mongo.queries.summaries import Summaries, summary_fields
 from photo_pipeline.storage.mongo.queries.taken_order import page_by_taken
 from photo_pipeline.storage.mongo.queries.upload_order import UploadOrder, sort_key_of
 from photo_pipeline.storage.mongo.reports import MongoCountedReports
@@ -230,7 +230,8 @@ class MongoPhotos:
     ) -> list[Listed]:
         raw_photos = self._summaries.database["photos"]  # yields undecoded BSON
         convert = partial(self._summaries.of, public_url)
-        reading = _Reading(raw_photos, self._raw_order, SUMMARY_FIELDS, convert)
+        fields = summary_fields(selection.statuses)
+        reading = _Reading(raw_photos, self._raw_order, fields, convert)
         return await self._page(selection, limit, reading)
 
     async def _page(self, selection: Selection, limit: int, reading: _Reading[T]) -> list[T]:

@@ -24,6 +24,7 @@ from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Selection
 from photo_pipeline.tools.check.finding import Finding, Severity, failed, ok, warning
 
+_FREE_SPACE: Final = "free up space, for example with photo-pipeline empty-trash"
 GB: Final = 10**9
 SAMPLE_SIZE: Final = 20  # how many of the oldest photos to look up in the archive
 SETTLED: Final = timedelta(minutes=10)  # a photo of this age is normally archived
@@ -88,7 +89,7 @@ async def _examine(
         why_versions_remain = await blobs.why_deleted_remain() if erases else None
     except BlobUnavailableError as error:
         is_full = isinstance(error, StorageFullError)
-        remedy = "free up space" if is_full else _remedy(variable, url)
+        remedy = _FREE_SPACE if is_full else _remedy(variable, url)
         return failed(f"{url}: {error.message}", remedy), 0
     space_text = "" if free_bytes > UNLIMITED else f", {free_bytes / GB:,.0f} GB free"
     text = f"{url}: writable{space_text}"

@@ -105,6 +105,8 @@ def _show_until_finished(
 
 
 def _question(job: Json, trash_s: float) -> str:
+    if job["action"] == "empty_trash":
+        return f"remove {_photo_count(job['total'])} from the trash? This cannot be undone."
     question = f"{job['action']} {_selected_photos(job)}?"
     if job["action"] == "unhide":
         return f"{question} This also publishes the photos that their owners have hidden."
@@ -300,6 +302,8 @@ def _duration(seconds: float) -> str:
 
 def _result(job: Json) -> str:
     counts = [f"{job[name]:,} {name}" for name in ("done", "failed", "skipped", "left")]
+    if preserved := job.get("preserved"):
+        counts.append(f"the files of {_photo_count(preserved)} are preserved")
     if job["reason"]:
         return f"{', '.join(counts)}; stopped: {job['reason']}"
     last = f"; last failure: {job['last_error']}" if job["last_error"] else ""

@@ -178,6 +178,9 @@ class TakedownRecovery:
             elif record.kind is TakedownKind.DELETED_AGAIN:
                 tombstone = await self.stores.photos.get(record.subject)
                 await self.stores.photos.note_deleted_again(tombstone, record.at)
+            elif record.kind is TakedownKind.EMPTIED:
+                tombstone = await self.stores.photos.get(record.subject)
+                await empty_trash(tombstone, self.stores.photos, self.blobs)
             elif record.kind is TakedownKind.PRESERVED:
                 preservation = takedowns.preservation_of(record)
                 await self.stores.photos.retention.preserve(record.subject, preservation)

@@ -15,7 +15,7 @@ from pydantic import BaseModel
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.end_users.permissions import EndUser
-from photo_pipeline.domain.document import StatusDocument
+from photo_pipeline.domain.document import LinksDocument, StatusDocument
 from photo_pipeline.domain.photo import PhotoError, StageError
 from photo_pipeline.domain.status import REPORT_EVENTS, EventType
 
@@ -48,7 +48,7 @@ FIELDS: Final[Mapping[str, str]] = {
     "PhotoEdit": "flip rotate crop",
     "Camera": "make model lens",
     "Origin": "source_type ai ai_system told_by",
-    "LinksDocument": "self stream duplicates original",
+    "LinksDocument": "self stream duplicates original thumbnail owner_may_restore",
     # Streams
     **dict.fromkeys(("StatusEvent", "StatusHint"), f"{_CHANGE} photo_id owner"),
     "Snapshot": "type photo_id revision photo",
@@ -138,10 +138,19 @@ def visible(value: Any, user: EndUser) -> Any:
             update[name] = visible_part
     if fields.get("type") in REPORT_EVENTS:
         update["type"] = EventType.PHOTO_EDITED  # a stream cannot leave out a revision
+    if "links" in fields and fields.get("restorable_until"):
+        update["links"] = _links_in_trash(fields["links"], user)
     if isinstance(value, _ERROR_MODELS):  # the message may name servers and files
         error = errors.error_class(value.code)
         update["message"] = error.meaning() if error else "The photo could not be processed."
     return value.model_copy(update=update) if update else value
+
+
+def _links_in_trash(links: LinksDocument, user: EndUser) -> LinksDocument:
+    """Return *links* with the thumbnail only if *user* may restore the photo."""
+    if user.owner and links.owner_may_restore:
+        return links
+    return links.model_copy(update={"thumbnail": None})
 
 
 def visible_message(error: errors.PhotoPipelineError, user: EndUser | None) -> str:

@@ -17,7 +17,7 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.streaming.one_photo import next_hint
 from photo_pipeline.domain.document import StatusDocument, status_document
-from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.photo import Photo, Removal
 from photo_pipeline.domain.removal.trash import as_if_restored
 from photo_pipeline.domain.reports import open_reports
 from photo_pipeline.domain.status import TERMINAL, ReplacementStatus
@@ -77,6 +77,8 @@ def _etag(photo: Photo, signer: Signer) -> str:
         etag += f"-{signer.expiry()}"
     if photo.replacement and photo.replacement.status is ReplacementStatus.REFUSED:
         etag += f"-{photo.replacement.at.timestamp():.3f}"
+    if photo.trash and photo.removal is Removal.RESTORABLE:
+        etag += "-owners-trash" if photo.trash.by_owner else "-trash"
     if current_end_user() is None:  # end users must not learn of reports or of a preservation
         reports = open_reports(as_if_restored(photo))
         if reports.count > len(reports.entries):

@@ -13,8 +13,8 @@ import structlog
 from aiohttp import hdrs, web
 
 from photo_pipeline import errors
-from photo_pipeline.api.access.control import has_key_to_read, seconds_left
-from photo_pipeline.api.access.rules import PUBLIC, READ_OR_SIGNED, REVIEW, for_owners
+from photo_pipeline.api.access.control import caller_of, has_key_to_read, seconds_left
+from photo_pipeline.api.access.rules import EDIT, PUBLIC, READ_OR_SIGNED, REVIEW, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import ID, PHOTOS, TEXT, header, in_path, in_query
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
@@ -47,7 +47,7 @@ from photo_pipeline.domain.document import VERSION
 from photo_pipeline.domain.photo import Removal
 from photo_pipeline.domain.pictures.content_credentials import CONTENT_TYPE
 from photo_pipeline.domain.pictures.on_demand import WIDTHS
-from photo_pipeline.domain.removal.trash import undeleted
+from photo_pipeline.domain.removal.trash import require_restorable, thumbnail_of, undeleted
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.storage.blobs import is_size
 from photo_pipeline.urls.signed_urls import EXPIRY, SIGNATURE
@@ -76,6 +76,12 @@ async def get_rendition(request: web.Request) -> web.StreamResponse:
 async def get_reviewed_picture(request: web.Request) -> web.StreamResponse:
     """Fetch a picture under review."""
     return await _respond(request, _find_reviewed)
+
+
+@Endpoint("GET /trash/{id}/thumbnail", for_owners(EDIT), PHOTOS)  # the rule of a restore
+async def get_thumbnail(request: web.Request) -> web.StreamResponse:
+    """Fetch the thumbnail of a photo in the trash."""
+    return await _respond(request, _find_thumbnail)
 
 
 async def _respond(request: web.Request, find: Find) -> web.StreamResponse:
@@ -183,6 +189,18 @@ async def _find_reviewed(request: web.Request, served: Served, _: Lookup) -> Sto
     return rendition_file(photo, rendition, REVIEW_CACHE)
 
 
+async def _find_thumbnail(request: web.Request, served: Served, _: Lookup) -> StoredFile:
+    tombstone = await request.app[SERVICES].stores.photos.get(served.photo.id)
+    if tombstone.removal is Removal.NONE:
+        raise errors.UnknownRenditionError(f"photo {tombstone.id} is not in the trash")
+    require_restorable(tombstone, by_owner=caller_of(request).actor.by_owner)
+    photo = undeleted(tombstone)
+    thumbnail = thumbnail_of(photo)
+    if thumbnail is None:
+        raise errors.UnknownRenditionError(f"photo {photo.id} has no rendition that may be served")
+    return rendition_file(photo, thumbnail, PRIVATE_CACHE)
+
+
 async def _check_credentials(request: web.Request, served: Served) -> BySignature | ByKey:
     """Return how the request is authorized for a picture that is not public.
 
@@ -278,6 +296,16 @@ API_DOCS[get_rendition] = EndpointDoc(
         *_NOT_YET,
         *_SIGNATURE_ERRORS,
     ),
+)
+API_DOCS[get_thumbnail] = EndpointDoc(
+    "Return the smallest rendition of a photo in the trash that is not withheld or held. The "
+    "photo's `links.thumbnail` has this URL if there is such a rendition. Whoever may restore the "
+    "photo may fetch it, so an owner's token gets only what that owner has deleted.",
+    parameters=(ID, *description.CONDITIONAL_HEADERS),
+    responses=description.file_responses(
+        header("Shared caches must not store it, and browsers revalidate.", PRIVATE_CACHE.header)
+    ),
+    errors=(*description.FILE_ERRORS, errors.UnknownRenditionError),
 )
 API_DOCS[get_reviewed_picture] = EndpointDoc(
     "Return the `original` or a rendition of a photo that has a verdict or a report, even while "

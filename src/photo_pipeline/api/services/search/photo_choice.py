@@ -76,13 +76,13 @@ def choose_trashed(terms: Terms, services: Services) -> tuple[Terms, AsyncIterat
         selection = Selection(statuses=(), ids=tuple(photo_ids))
     else:
         for name in terms:
-            # Photos in the trash match no other terms, so the job would silently restore nothing.
+            # Photos in the trash match no other terms, so the job would silently do nothing.
             if not find_word(name, _TRASH_TERMS):
                 raise _invalid(f"{name}: the trash has only the terms {', '.join(_TRASH_TERMS)}")
         shown_terms = terms
         query, selection = _parse_terms(terms, services)
         if query.status and PhotoStatus.DELETED not in query.statuses():
-            # Ignoring the term would restore the whole trash.
+            # Ignoring the term would select the whole trash.
             raise _invalid("status: must be deleted or left out")
     trashed = replace(selection, statuses=(PhotoStatus.DELETED,), restorable_after=utc_now())
     return shown_terms, services.stores.photos.ids(trashed)

@@ -1,6 +1,6 @@
 """Make the summaries of lists from the few fields that they show."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from hashlib import sha256
 from typing import Any, Final
 
@@ -8,9 +8,11 @@ import bson
 from bson.raw_bson import RawBSONDocument
 from cachetools import LRUCache
 
-from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.photo import Photo, Removal
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.preset import VERSION
+from photo_pipeline.domain.removal.trash import SAVED_FIELDS
+from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.views.summary import Listed, summary
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.long_values import LongValues
@@ -20,7 +22,7 @@ MAX_KEPT: Final = 500  # summaries, of about 15 kB each
 
 _UNUSED_FIELDS: Final = (
     *("timeline", "found", "found_by", "embedded", "text_layers", "texts", "candidate"),
-    *("camera", "details", "uploaded_by", "tracestate", "trash.fields.stages"),
+    *("camera", "details", "uploaded_by", "tracestate"),
 )
 _UNUSED_STAGE_FIELDS: Final = (
     *("status", "attempts", "unended", "queued_at", "started_at", "finished_at", "worker", "error"),
@@ -44,6 +46,15 @@ SUMMARY_FIELDS: Final[Document] = dict.fromkeys(
 """This projection excludes fields, so that new fields and the stages of packages are still read.
 Decoding and validating the excluded fields would more than double the cost of a list. The whole
 preset is read, because its version must be computed if an earlier release did not store it."""
+
+_WITH_SAVED_STAGES: Final[Document] = SUMMARY_FIELDS | {
+    f"{SAVED_FIELDS}.{path}": False for path in SUMMARY_FIELDS if path.startswith("stages.")
+}
+
+
+def summary_fields(statuses: Collection[PhotoStatus]) -> Document:
+    """Return the projection for a list. Only a list of deleted photos pays for the longer one."""
+    return _WITH_SAVED_STAGES if PhotoStatus.DELETED in statuses else SUMMARY_FIELDS
 
 
 class Summaries:
@@ -88,6 +99,8 @@ class Summaries:
         photo = self._validate(document)
         if photo is None:
             return None
+        can_expire = photo.removal is Removal.RESTORABLE  # which does not change the document
         listed = Listed(photo.sort_key, summary(photo, public_url))
-        self._cache[digest] = listed
+        if not can_expire:
+            self._cache[digest] = listed
         return listed

@@ -1,0 +1,53 @@
+"""The action ``empty_trash``: end the time in the trash, and remove the files at once."""
+
+from dataclasses import dataclass
+
+from photo_pipeline.domain.photo import Photo, Removal
+from photo_pipeline.domain.removal.takedowns import emptying_of
+from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
+from photo_pipeline.emptying import end_time_in_trash
+from photo_pipeline.errors import BlobUnavailableError, StorageDownError, WrongStorageError
+from photo_pipeline.file_removal import remove_deleted
+from photo_pipeline.jobs.actions import DONE, PRESERVED, SKIPPED
+from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.photos import find_photo
+from photo_pipeline.storage.stores import Stores
+from photo_pipeline.takedowns import try_to_record
+
+
+@dataclass(frozen=True, slots=True)
+class EmptyTrash:
+    """Empty each photo of a job. The files are gone before the photo counts as done."""
+
+    stores: Stores
+    blobs: Blobs
+
+    async def __call__(self, job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult | None:
+        photo = await find_photo(self.stores.photos, active.id)
+        if photo is None or photo.removal is Removal.NONE:
+            return SKIPPED
+        if photo.deletion.at > job.created_at:
+            return SKIPPED  # it was restored and deleted again, with a new time in the trash
+        try:
+            return await self._empty(photo)
+        except (StorageDownError, WrongStorageError):
+            raise
+        except BlobUnavailableError as error:  # one undeletable file must not block the others
+            return PhotoResult(Result.FAILED, error.message)
+
+    async def _empty(self, tombstone: Photo) -> PhotoResult | None:
+        photos = self.stores.photos
+        why_kept = await end_time_in_trash(tombstone, self.stores, self.blobs)
+        photo = await photos.get(tombstone.id)
+        if photo.revision != tombstone.revision:
+            return None  # it was restored or judged meanwhile, so the next step looks again
+        if photo.removal is Removal.RETAINED:
+            if photo.preserve_until is None:
+                return None  # its preservation has just ended
+            await try_to_record([emptying_of(photo)], self.blobs)
+            return PRESERVED
+        if tombstone.removal is Removal.GONE:  # an erasure or ``reconcile`` was faster
+            why_kept = await remove_deleted(photo, photos, self.blobs)
+        if why_kept:
+            return PhotoResult(Result.FAILED, f"the photo storage keeps versions: {why_kept}")
+        return DONE
