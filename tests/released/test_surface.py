@@ -11,6 +11,9 @@ REDESCRIBED = {
     "models StatusDocument.detection: object": "models StatusDocument.detection: Detection",
     # A status document with further fields.
     "http POST /review/{id} -> 200 StatusDocument": "http POST /review/{id} -> 200 Reviewed",
+    "http POST /photos/{id}/reports -> 200 StatusDocument": (
+        "http POST /photos/{id}/reports -> 200 Reported"
+    ),
     **{
         f"http GET {path} query metadata.KEY: string": f"http GET {path} query metadata: string"
         for path in ("/photos", "/days", "/labels")

@@ -158,7 +158,8 @@ async def test_report_preserves_the_file_and_shortens_no_preservation(site: Fake
 
 @pytest.mark.parametrize("verdict", [None, "reject"])
 async def test_file_that_was_not_seen_is_not_preserved(site: FakeSite, verdict) -> None:
-    seen = {"If-Match": str((await site.json("GET", "/photos/{}"))["revision"])}
+    revision = (await site.json("GET", "/photos/{}"))["revision"]
+    seen = {"If-Match": f'"{revision}"'}
     await replace_file(site)
 
     body = {"verdict": verdict, "preserve_until": "2099-01-01", "by": "x"}
