@@ -108,13 +108,13 @@ def api_over(
     access: AccessControl | None = None,
     plans: Plans | None = None,
     records: FakePictureRecords | None = None,
-    settings: Settings = SETTINGS,
+    settings: Settings | None = None,
     **more: Any,
 ) -> web.Application:
     """Return the API for *world*, as a new process would build it; *more* goes to ``make_app``."""
     return make_app(
         Services(
-            settings=settings,
+            settings=settings or SETTINGS,
             all_stores=Stores(
                 photos=world.photos,
                 owners=FakeOwners(world.photos),

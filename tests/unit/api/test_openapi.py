@@ -188,6 +188,7 @@ def test_upload_form_has_all_parts(document: dict[str, Any]) -> None:
         "sidecar",
         "owner",
         "folder",
+        "private",
         "batch",
         "background",
     }
