@@ -21,7 +21,7 @@ from typing import Final, Literal
 
 import structlog
 
-from photo_pipeline.domain.document import unsigned
+from photo_pipeline.domain.document import StatusDocument, unsigned
 from photo_pipeline.domain.messages import OutcomeEvent
 from photo_pipeline.domain.photo import OriginalFile, Photo
 from photo_pipeline.domain.status import OUTBOX_EVENTS, EventType, PhotoStatus
@@ -263,7 +263,8 @@ def _files(event: OutcomeEvent, photo: Photo, blobs: Blobs) -> Iterator[File]:
                 read=partial(blobs.stream, key),
             )
     # Drop the URL signatures: they may differ when an event is repeated, but this file must not.
-    document = f"{unsigned(event.photo).model_dump_json(indent=2)}\n".encode()
+    status = _without_reasons_of_reports(unsigned(event.photo))
+    document = f"{status.model_dump_json(indent=2)}\n".encode()
     yield File(
         kind="status",
         key=_status_key(event, photo),
@@ -271,6 +272,20 @@ def _files(event: OutcomeEvent, photo: Photo, blobs: Blobs) -> Iterator[File]:
         sha256=hashlib.sha256(document).hexdigest(),
         read=partial(_single_chunk, document),
     )
+
+
+def _without_reasons_of_reports(document: StatusDocument) -> StatusDocument:
+    """Drop the words of reporters, because erasing a reporter does not reach this photo's copy."""
+    timeline = [
+        entry.model_copy(update={"reason": None})
+        if entry.type is EventType.PHOTO_REPORTED
+        else entry
+        for entry in document.timeline
+    ]
+    reports = document.reports
+    if reports:
+        reports = [report.model_copy(update={"reason": None}) for report in reports]
+    return document.model_copy(update={"timeline": timeline, "reports": reports})
 
 
 async def _single_chunk(data: bytes) -> Bytes:

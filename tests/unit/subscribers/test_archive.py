@@ -11,8 +11,9 @@ from prometheus_client import generate_latest
 from photo_pipeline.domain.changes import photo_deleted, photo_failed
 from photo_pipeline.domain.messages import deletion_event, outcome_event
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
-from photo_pipeline.domain.photo import PhotoError, StageError, utc_now
+from photo_pipeline.domain.photo import PhotoError, Report, StageError, utc_now
 from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.review_changes import photo_reported
 from photo_pipeline.domain.status import EventType, PhotoStatus
 from photo_pipeline.errors import (
     ArchiveCorruptError,
@@ -56,6 +57,20 @@ async def test_an_outcome_is_archived_with_all_files(service: Service, archive: 
         f"{folder(photo)}/outcome-0002/renditions/640.jpg": RENDITIONS["640"],
         f"{folder(photo)}/outcome-0002/renditions/320.jpg": RENDITIONS["320"],
     }
+
+
+async def test_reasons_of_reports_are_not_archived(service: Service, archive: FakeBlobs) -> None:
+    photo, _ = await service.finish()
+    report = photo_reported(photo, Report(reference="ticket-7"), reason="quokka", at=utc_now())
+    reported = (await service.photos.apply(photo.id, photo.run, report)).photo
+    _, event = await service.finish(reported)
+    assert event.photo.model_dump_json().count("quokka") == 2  # in the reports and the timeline
+
+    await service.subscriber()(event)
+
+    document = archive.data[f"{folder(photo)}/outcome-0004/status.json"]
+    assert b"quokka" not in document
+    assert json.loads(document)["reports"][0]["reference"] == "ticket-7"
 
 
 async def test_decision_during_a_run_is_not_archived(service: Service, archive: FakeBlobs) -> None:

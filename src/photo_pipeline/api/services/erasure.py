@@ -6,7 +6,7 @@ from typing import Final
 
 from photo_pipeline.domain.actor import Actor
 from photo_pipeline.domain.owners import owner_hash
-from photo_pipeline.domain.runs.job import StoredJob
+from photo_pipeline.domain.runs.job import JobState, StoredJob
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.erasing import add_erasure_job, erase_one_photo
 from photo_pipeline.storage.photos import Selection
@@ -36,10 +36,10 @@ async def start_owner_erasure(owner: str, stores: ScopedStores, actor: Actor) ->
 async def start_photo_erasure(photo_id: str, stores: ScopedStores, actor: Actor) -> StoredJob:
     """Start a job that erases one photo. If its owner asks, erase only what the owner supplied.
 
-    An owner who repeats the request gets the same job, unless that job has failed.
+    An owner who repeats the request gets the same job, unless that job has failed or was stopped.
     """
     if actor.by_owner:
         earlier = await stores.jobs.latest_by_owner({"ids": [photo_id]})
-        if earlier and not earlier.failed:
+        if earlier and not earlier.failed and earlier.state is not JobState.STOPPED:
             return earlier
     return await erase_one_photo(photo_id, stores, actor)
