@@ -9,6 +9,7 @@ from photo_pipeline.domain.removal.trash import photo_restored, require_restorab
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import PhotoDeletedError
 from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.inventory import incomplete_files
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 
 
@@ -22,9 +23,13 @@ async def restoring_changes(
     if photo.status is not PhotoStatus.DELETED:
         return []
     require_restorable(photo, by_owner=actor.by_owner)
+    restored = undeleted(photo)
+    incomplete = await incomplete_files(restored, blobs)
     # Releases up to 0.4.0 remove the original of a deleted photo, even if it is in the trash.
-    if await blobs.size(photo.original) is None:
+    if incomplete.pop(photo.original, photo.bytes) is None:
         raise PhotoDeletedError(f"photo {photo.id} was deleted, and its original is gone")
-    label = await label_to_hold(undeleted(photo), blocklist)
-    restoration, *run_changes = photo_restored(photo, label, at=decision_time(photo))
+    label = await label_to_hold(restored, blocklist)
+    restoration, *run_changes = photo_restored(
+        photo, label, at=decision_time(photo), lacks_renditions=bool(incomplete)
+    )
     return [restoration.made_by(actor), *run_changes]

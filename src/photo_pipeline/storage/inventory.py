@@ -12,7 +12,8 @@ from contextlib import aclosing
 from datetime import UTC, datetime, timedelta
 from typing import Final, NamedTuple
 
-from photo_pipeline.domain.photo import Photo, created_at
+from photo_pipeline.domain.photo import Photo, Removal, created_at
+from photo_pipeline.domain.removal.trash import undeleted
 from photo_pipeline.domain.runs.editing import awaits_pictures
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import PhotoStatus
@@ -43,6 +44,29 @@ def recorded_files(photo: Photo) -> dict[str, RecordedFile]:
         for key, data in edit_files(photo).items():
             files[key] = RecordedFile("edit", len(data), hashlib.sha256(data).hexdigest())
     return files
+
+
+def with_files(photo: Photo) -> Photo | None:
+    """Return *photo* with the files that somebody may still ask for, or None if it has none.
+
+    A preserved photo that cannot be restored needs only its original. Any other photo whose time in
+    the trash has ended needs nothing, and a backup may show it long after its files were removed.
+    """
+    if photo.removal in (Removal.NONE, Removal.RESTORABLE):
+        return undeleted(photo)
+    if photo.removal is Removal.RETAINED and photo.preserve_until:
+        return only_original(photo)
+    return None
+
+
+def only_original(photo: Photo) -> Photo:
+    """Return *photo* without its other files."""
+    return photo.model_copy(update={"pipeline": (), "stages": {}, "edit": None, "last_edit": None})
+
+
+def is_unchanged(photo: Photo, current: Photo) -> bool:
+    """Return whether *current* still needs the files of *photo*. Emptying keeps the revision."""
+    return (current.revision, current.removal) == (photo.revision, photo.removal)
 
 
 async def incomplete_files(photo: Photo, blobs: Blobs) -> dict[str, int | None]:

@@ -1,12 +1,7 @@
 """The records of takedowns: who writes them, and what ``recover`` makes of them."""
 
-import asyncio
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
-from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
-from random import Random
 from unittest.mock import AsyncMock
 
 import pytest
@@ -15,160 +10,33 @@ from photo_pipeline.api.services.erasure import start_owner_erasure, start_photo
 from photo_pipeline.domain.actor import NOBODY, Actor
 from photo_pipeline.domain.messages import verdict_events
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
-from photo_pipeline.domain.photo import Erasure, Photo, utc_now
-from photo_pipeline.domain.pictures.edit import PhotoEdit
-from photo_pipeline.domain.privacy import Privacy, privacy_changes, privacy_of
+from photo_pipeline.domain.photo import Erasure, utc_now
+from photo_pipeline.domain.privacy import Privacy, privacy_of
 from photo_pipeline.domain.removal.blocklist import blocklist_entry
 from photo_pipeline.domain.removal.takedowns import decision_time, takedowns_of, unblocking_of
 from photo_pipeline.domain.review_changes import photo_judged
-from photo_pipeline.domain.runs.editing import run_edited, with_edit
-from photo_pipeline.domain.runs.job import ActivePhoto, StoredJob
-from photo_pipeline.domain.status import EventType, PhotoStatus
+from photo_pipeline.domain.runs.job import ActivePhoto, JobState
+from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.jobs.erasure import Erase
 from photo_pipeline.reconcile import takedowns
-from photo_pipeline.roles.resources import mongo_stores
-from photo_pipeline.roles.storages import storage_identity
-from photo_pipeline.settings import Settings
 from photo_pipeline.storage import inventory
-from photo_pipeline.storage.backends import open_blobs
-from photo_pipeline.storage.blobs import TAKEDOWNS, Blobs
-from photo_pipeline.storage.identity.purpose import PHOTOS
+from photo_pipeline.storage.blobs import TAKEDOWNS
 from photo_pipeline.storage.mongo import takedowns as sources
-from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
-from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.photos import mark_deleted
-from photo_pipeline.storage.stores import Stores
 from photo_pipeline.takedowns import record_takedowns, record_takedowns_of
 from photo_pipeline.tools.recovery.run import recover
-from photo_pipeline.tools.verify.run import verify
 from photo_pipeline.urls.public_url import UNKNOWN
 from photo_pipeline.worker.events.erasure import WithoutErasedData
 from support.api import PHOTO
 from support.copies import hashed, sample
 from support.pipeline import World, make_photo
-from support.stored_photos import finished_photo, small_photo
+from support.restorable_library import CROP, Library, stored_library  # noqa: F401
 
 pytestmark = pytest.mark.usefixtures("no_detectors")
 
-CROP = PhotoEdit(crop=(0, 0, 0.5, 1))
 PUBLIC = Privacy(private=False, private_by_owner=False)
 HIDDEN = Privacy(private=True, private_by_owner=False)
 HIDDEN_BY_OWNER = Privacy(private=True, private_by_owner=True)
-
-
-@dataclass(frozen=True)
-class Library:
-    """Changes photos as an earlier release does: without a record."""
-
-    settings: Settings
-    database: Database
-    stores: Stores
-    blobs: Blobs
-
-    async def add(self, **fields: object) -> str:
-        photo = await finished_photo(self.stores.photos, self.blobs, small_photo(Random(1)))  # noqa: S311
-        if fields:
-            await self.database["photos"].update_one({"_id": photo.id}, {"$set": fields})
-        return photo.id
-
-    async def get(self, photo_id: str) -> Photo:
-        return await self.stores.photos.get(photo_id)
-
-    async def judge(self, photo_id: str, verdict: Verdict) -> None:
-        photo = await self.get(photo_id)
-        at = decision_time(photo)
-        moderation = Moderation(gate=Gate.OFF, verdict=verdict, by="ada", at=at)
-        await self.stores.photos.apply(photo.id, photo.run, photo_judged(photo, moderation, at=at))
-
-    async def crop(self, photo_id: str) -> None:
-        photo = await self.get(photo_id)
-        at = decision_time(photo)
-        edited = with_edit(photo, CROP, None, at=at)
-        change = run_edited(photo, edited, preset=photo.preset, pipeline=photo.pipeline, at=at)
-        assert (await self.stores.photos.apply(photo.id, photo.run, change)).applied
-
-    async def set_privacy(self, photo_id: str, privacy: Privacy) -> None:
-        photo = await self.get(photo_id)
-        switch = privacy_changes(photo, privacy, at=decision_time(photo))
-        assert (await self.stores.photos.apply(photo.id, photo.run, *switch)).applied
-
-    async def block(self, photo_id: str) -> None:
-        photo = await self.get(photo_id)
-        at = decision_time(photo)
-        await self.stores.blocklist.put([blocklist_entry(photo, label="spam", by=None, at=at)])
-
-    async def erase(self, job: StoredJob, photo_id: str) -> None:
-        """Do the work of *job* for one photo."""
-        erase = Erase(
-            stores=self.stores,
-            blobs=self.blobs,
-            publisher=World().publisher,
-            remove_dead_messages=AsyncMock(),
-            had_archive=AsyncMock(return_value=True),
-            has_archive=AsyncMock(return_value=False),
-        )
-        for _ in range(2):
-            ended = await erase(job, ActivePhoto(id=photo_id, run=1), None)
-        assert ended
-
-    async def erase_by_owner(self, photo_id: str) -> None:
-        await self.erase(
-            await start_photo_erasure(photo_id, self.stores, Actor(by_owner=True)), photo_id
-        )
-
-    async def evidence(self, photo_id: str) -> tuple[object, ...]:
-        """Return the owner, moderators and label of an erased photo, and if copies stay."""
-        photo = await self.get(photo_id)
-        assert (photo.filename, photo.sha256, photo.erasure is None) == ("", "", False)
-        moderators = [each.by for each in photo.timeline if each.type is EventType.PHOTO_REJECTED]
-        label = (await self.stores.blocklist.entries([photo_id]))[photo_id].label
-        return photo.owner, moderators, label, not photo.erasure.in_archive
-
-    async def reconcile(self) -> int:
-        recorder = takedowns.TakedownRecorder(
-            sources=sources.MongoTakedownSources(self.database),
-            stores=self.stores,
-            blobs=self.blobs,
-            bookmark=MongoBookmark(self.database, takedowns.BOOKMARK),
-        )
-        return await recorder(asyncio.Event())
-
-    async def snapshot(self) -> dict[str, list]:
-        names = await self.database.list_collection_names()
-        return {name: await self.database[name].find().to_list(None) for name in names}
-
-    async def restore(self, backup: dict[str, list]) -> None:
-        """Do what ``mongorestore --drop`` does: keep the collections that the backup lacks."""
-        for name, documents in backup.items():
-            await self.database[name].delete_many({})
-            if documents:
-                await self.database[name].insert_many(documents)
-
-    @asynccontextmanager
-    async def lost_changes(self) -> AsyncIterator[None]:
-        """Let reconcile record the changes of the block, then restore and recover."""
-        backup = await self.snapshot()
-        yield
-        await self.reconcile()
-        await self.restore(backup)
-        assert await recover(self.settings, preset="default") == 0
-        assert await self.verify() != 1
-
-    async def verify(self) -> int:
-        return await verify(self.settings, photo_id=None, jobs=1, as_json=False, quick=True)
-
-
-@pytest.fixture
-async def library(
-    settings: Settings, database: Database, monkeypatch: pytest.MonkeyPatch
-) -> Library:
-    monkeypatch.setattr(inventory, "MIN_AGE", -timedelta(minutes=1))
-    monkeypatch.setattr(takedowns, "OVERLAP", timedelta(0))
-    url, stores = settings.store.storage_url, mongo_stores(database)
-    await storage_identity(url, PHOTOS, database).refresh()
-    for name in ("photos", "jobs", "job_photos", "known_pictures"):
-        await database.create_collection(name)
-    return Library(settings, database, stores, open_blobs(url))
 
 
 async def test_reconcile_records_the_takedowns_of_an_earlier_release(
@@ -394,6 +262,16 @@ async def test_a_full_erasure_wins_against_that_by_the_owner(
     assert (await library.evidence(photo_id))[1:] == ([None], "erased", False)
     again = await start_photo_erasure(photo_id, library.stores, Actor(by_owner=True))
     assert again.id == jobs[True].id
+
+
+async def test_stopped_erasure_is_not_reused(library: Library) -> None:
+    photo_id = await library.add()
+    first = await start_photo_erasure(photo_id, library.stores, Actor(by_owner=True))
+    await library.stores.jobs.save(first.change_state(JobState.STOPPED, utc_now()))
+
+    second = await start_photo_erasure(photo_id, library.stores, Actor(by_owner=True))
+
+    assert (second.id, second.state) == (first.id + 1, JobState.RUNNING)
 
 
 async def test_an_erasure_by_the_owner_does_not_drop_a_waiting_rejection(library: Library) -> None:

@@ -140,10 +140,13 @@ def require_restorable(tombstone: Photo, *, by_owner: bool) -> None:
         raise PhotoDeletedError(f"photo {tombstone.id} was deleted, and not by its owner")
 
 
-def photo_restored(tombstone: Photo, blocklist_label: str | None, *, at: datetime) -> list[Change]:
+def photo_restored(
+    tombstone: Photo, blocklist_label: str | None, *, at: datetime, lacks_renditions: bool = False
+) -> list[Change]:
     """Take a photo out of the trash. If the deletion had interrupted a run, start it again.
 
-    *blocklist_label* is the label of a matching blocklist entry.
+    *blocklist_label* is the label of a matching blocklist entry. If the photo *lacks_renditions*,
+    it is processed from the first stage, unless it has failed.
     """
     photo = undeleted(tombstone)
     sets = dict(tombstone.trash.fields if tombstone.trash else {})
@@ -168,15 +171,19 @@ def photo_restored(tombstone: Photo, blocklist_label: str | None, *, at: datetim
         purge=PurgeCause.TAKEDOWN,  # the blocklist may hold it, and caches may have kept a 410
         entry=TimelineEntry(at=at, type=EventType.PHOTO_RESTORED),
     )
-    if photo.status in TERMINAL or photo.background:
+    is_incomplete = lacks_renditions and photo.status is PhotoStatus.DONE
+    if photo.background or (photo.status in TERMINAL and not is_incomplete):
         return [restoration]
     # A run can start only from a finished photo.
     restoration_as_done = replace(restoration, photo_status=PhotoStatus.DONE)
-    new_run = replace(_resumed(photo, blocklist_label, at), expects={})
+    resumed = _resumed(photo, blocklist_label, at, from_start=lacks_renditions)
+    new_run = replace(resumed, expects={})
     return [restoration_as_done, new_run]
 
 
-def _resumed(photo: Photo, blocklist_label: str | None, at: datetime) -> Change:
+def _resumed(
+    photo: Photo, blocklist_label: str | None, at: datetime, *, from_start: bool
+) -> Change:
     """Return the change that starts the interrupted run of *photo* again."""
     # The deletion has incremented the run, so compare with the run before.
     interrupted = photo.model_copy(update={"run": photo.run - 1})
@@ -184,7 +191,11 @@ def _resumed(photo: Photo, blocklist_label: str | None, at: datetime) -> Change:
         before = {"status": PhotoStatus.DONE, "error": candidate.earlier_error}
         unprocessed = candidate.model_copy(update={"stages": {}, "embedded": None, "vector": None})
         return replacement_requested(photo.model_copy(update=before), unprocessed)
-    to_do = [name for name in photo.pipeline if photo.stages[name].status is not StageStatus.DONE]
+    to_do = [
+        name
+        for name in photo.pipeline
+        if from_start or photo.stages[name].status is not StageStatus.DONE
+    ]
     run = photo_requeued(
         photo,
         preset=photo.preset,

@@ -8,9 +8,10 @@ from dataclasses import asdict, dataclass, field
 
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import DETECT, OriginalFile, Photo, utc_now
+from photo_pipeline.domain.removal.trash import as_if_restored, change_in_trash
 from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_edit
 from photo_pipeline.domain.runs.reprocessing import rerun
-from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import MissingBlobError
 from photo_pipeline.file_removal import may_remove_files, remove_deleted
 from photo_pipeline.imaging.decode.probe import probe
@@ -22,7 +23,14 @@ from photo_pipeline.storage.blobs import (
     photo_prefixes,
 )
 from photo_pipeline.storage.edit_files import read_edit
-from photo_pipeline.storage.inventory import END_OF_TIME, aged_pages, all_photos, incomplete_files
+from photo_pipeline.storage.inventory import (
+    END_OF_TIME,
+    aged_pages,
+    all_photos,
+    incomplete_files,
+    is_unchanged,
+    with_files,
+)
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 from photo_pipeline.storage.photos import Photos
 from photo_pipeline.storage.vectors import lacking_vectors
@@ -38,10 +46,13 @@ class ReplacedFiles:
 
 
 async def replace_files(photos: Photos, blobs: Blobs, archive: Blobs | None) -> ReplacedFiles:
-    """Copy missing originals, and start runs for missing renditions; ``reconcile`` queues them."""
+    """Copy missing originals, and start runs for missing renditions; ``reconcile`` queues them.
+
+    The run of a photo in the trash waits for its restore.
+    """
     replaced = ReplacedFiles()
     async for photo, missing_keys in incomplete_photos(photos, blobs):
-        if (await photos.get(photo.id)).revision != photo.revision:
+        if not is_unchanged(photo, await photos.get(photo.id)):
             continue  # deleted or processed again meanwhile, so its old files are gone
         if photo.original in missing_keys:
             if archive is None or not await _copy_original(photo, archive, blobs):
@@ -49,7 +60,7 @@ async def replace_files(photos: Photos, blobs: Blobs, archive: Blobs | None) -> 
                 continue
             replaced.originals += 1
         missing_renditions = missing_keys - {photo.original}
-        if photo.status is PhotoStatus.DONE and missing_renditions:
+        if as_if_restored(photo).status is PhotoStatus.DONE and missing_renditions:
             change = await _run_again(photo, blobs)
             result = await photos.apply(photo.id, photo.run, change)
             if result.applied:
@@ -73,9 +84,13 @@ async def replace_vectors(photos: Photos) -> int:
 
 async def _run_again(photo: Photo, blobs: Blobs) -> Change:
     """Return the change that starts a run; if the storage has a newer edit, apply that edit too."""
-    preset = photo.preset
-    pipeline = photo.pipeline
+    restored = as_if_restored(photo)
+    preset = restored.preset
+    pipeline = restored.pipeline
     at = utc_now()
+    if photo.trash:
+        run = rerun(restored, preset=preset, pipeline=pipeline, from_stage=None, at=at)
+        return change_in_trash(photo, run)
     stored = await read_edit(photo.id, blobs)
     if stored is None or (photo.last_edit and stored.at <= photo.last_edit.at):
         return rerun(photo, preset=preset, pipeline=pipeline, from_stage=None, at=at)
@@ -86,12 +101,20 @@ async def _run_again(photo: Photo, blobs: Blobs) -> Change:
 
 
 async def incomplete_photos(photos: Photos, blobs: Blobs) -> AsyncIterator[tuple[Photo, set[str]]]:
-    """Yield each photo whose files are missing or have the wrong size, with their keys."""
-    async for page in all_photos(photos, NOT_DELETED):
-        files_per_photo = await asyncio.gather(*(incomplete_files(photo, blobs) for photo in page))
-        for photo, files in zip(page, files_per_photo, strict=True):
-            if files:
-                yield photo, set(files)
+    """Yield each photo whose files are missing or have the wrong size, with their keys.
+
+    This includes the trash and preserved photos.
+    """
+    async for page in all_photos(photos):
+        keys_per_photo = await asyncio.gather(*(_incomplete_keys(photo, blobs) for photo in page))
+        for photo, keys in zip(page, keys_per_photo, strict=True):
+            if keys:
+                yield photo, keys
+
+
+async def _incomplete_keys(photo: Photo, blobs: Blobs) -> set[str]:
+    expected = with_files(photo)
+    return set(await incomplete_files(expected, blobs)) if expected else set()
 
 
 async def _copy_original(photo: Photo, archive: Blobs, blobs: Blobs) -> bool:

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from functools import cache, partial
 
+from photo_pipeline.domain.photo import Removal
 from photo_pipeline.errors import WrongStorageError
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
 from photo_pipeline.reconcile.takedowns import BOOKMARK
@@ -156,7 +157,8 @@ async def _repair(
 
     for photo in replaced.lost:
         where = "here and in the archive" if archive else "and PHOTO_ARCHIVE_URL is not set"
-        print(f"{photo.id}: {photo.original} is missing {where}", file=sys.stderr)  # noqa: T201
+        note = "; the photo is in the trash" if photo.removal is Removal.RESTORABLE else ""
+        print(f"{photo.id}: {photo.original} is missing {where}{note}", file=sys.stderr)  # noqa: T201
     for photo_id, name in takedowns.unknown_presets.items():
         message = f"{photo_id}: held, because its preset {name!r} is unknown or has changed"
         print(message, file=sys.stderr)  # noqa: T201

@@ -25,7 +25,13 @@ from photo_pipeline.stages import load
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.notes import other_databases
 from photo_pipeline.storage.identity.purpose import PHOTOS
-from photo_pipeline.storage.inventory import all_photos, unknown_photos
+from photo_pipeline.storage.inventory import (
+    all_photos,
+    is_unchanged,
+    only_original,
+    unknown_photos,
+    with_files,
+)
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
@@ -158,19 +164,29 @@ async def check_all(
 async def _check_one(
     photos: Photos, check: Check, photo: Photo, report: VerificationReport
 ) -> None:
-    if photo.status is not PhotoStatus.DONE:
+    checked = _part_to_check(photo)
+    if checked is None:
         report.skipped[photo.status] += 1
         return
-    findings = await check(photo)
+    findings = await check(checked)
     if findings.violations:
         current = await find_photo(photos, photo.id)
-        if current is None or current.revision != photo.revision:
+        if current is None or not is_unchanged(photo, current):
             report.changed += 1  # reprocessed or deleted, so its old files are gone
             return
     report.photos += 1
     report.renditions += findings.renditions
     report.older += findings.older
     report.violations += findings.violations
+
+
+def _part_to_check(photo: Photo) -> Photo | None:
+    """Return *photo* with the files to check, or None to skip it."""
+    expected = with_files(photo)
+    if expected is None or expected.status is PhotoStatus.DONE:
+        return expected
+    # No worker reads the original of a deleted photo, so nobody else would notice its loss.
+    return only_original(expected) if photo.status is PhotoStatus.DELETED else None
 
 
 def _progress(report: VerificationReport) -> Progress:
