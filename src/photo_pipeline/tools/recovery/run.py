@@ -35,7 +35,7 @@ from photo_pipeline.tools.recovery.files import (
 )
 from photo_pipeline.tools.recovery.skipping import (
     Period,
-    Skipped,
+    SkippedDeletions,
     stop_deleting_jobs,
     undoing_records,
 )
@@ -64,7 +64,7 @@ async def recover(
         if not yes:
             other_dbs = await other_databases(blobs, await MongoStorageRecords(database).find())
         missing = MissingTakedowns(mongo_stores(database), blobs, shared=bool(other_dbs))
-        skipped = Skipped(skip_deletions, skip_jobs)
+        skipped = SkippedDeletions(skip_deletions, skip_jobs)
         # To skip a deletion, add a later takedown record that restores the photo.
         restore_records = await undoing_records(missing, skipped)
         if dry_run:

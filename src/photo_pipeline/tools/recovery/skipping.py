@@ -54,14 +54,14 @@ def parse_period(text: str) -> Period:
 
 
 @dataclass(frozen=True, slots=True)
-class Skipped:
+class SkippedDeletions:
     """The deletions to leave out: all of a *period*, and those that only one of the jobs made."""
 
     period: Period | None = None
     job_ids: Collection[int] = ()
 
 
-async def undoing_records(missing: MissingTakedowns, skipped: Skipped) -> list[Takedown]:
+async def undoing_records(missing: MissingTakedowns, skipped: SkippedDeletions) -> list[Takedown]:
     """Return the records that undo the *skipped* deletions. No erasure is undone.
 
     Raises SettingsError if one of the ids has been used by several deletion jobs.
@@ -141,7 +141,7 @@ def format_time(at: datetime) -> str:
     return at.isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
-async def stop_deleting_jobs(jobs: MongoJobs, skipped: Skipped) -> None:
+async def stop_deleting_jobs(jobs: MongoJobs, skipped: SkippedDeletions) -> None:
     """Stop the backup's unfinished deletion jobs, which would delete the restored photos again."""
     period = skipped.period
     async for job in _deletion_jobs(jobs):
