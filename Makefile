@@ -25,7 +25,8 @@ demo: $(VENV)/.embedded servers $(DATA)/trash-seconds ## Install everything, sta
 
 run: export PHOTO_UNDERSTANDING ?= search
 run: export PHOTO_TRASH_S ?= $(shell cat $(DATA)/trash-seconds 2>/dev/null)
-run: $(VENV)/.embedded servers $(DATA)/trash-seconds ## Serve on http://localhost:8000, at first with the samples
+run: export PHOTO_SIGNING_SECRETS ?= $(if $(PHOTO_SIGNING_SECRETS_FILE),,$(file <$(DATA)/signing-secret))
+run: $(VENV)/.embedded servers $(DATA)/trash-seconds $(DATA)/signing-secret ## Serve on http://localhost:8000, at first with the samples
 	@if [ -d $(DATA)/photos/originals ]; then \
 		echo "starting RabbitMQ, MongoDB and the pipeline with the photos in $(DATA)"; \
 		PHOTO_LOG_LEVEL=$${PHOTO_LOG_LEVEL:-warning} \
@@ -184,6 +185,10 @@ $(VENV)/thumbor/.installed: $(VENV)/.python $(LOCKS)/thumbor.lock
 $(DATA)/trash-seconds:
 	@mkdir -p -m 700 $(DATA)
 	@if [ -d $(DATA)/mongod ] || [ -d $(DATA)/photos ]; then echo 0; else echo 604800; fi >$@
+
+# Without a key, the web UI can show the pictures of private photos only at signed URLs.
+$(DATA)/signing-secret: | $(DATA)/trash-seconds
+	@umask 077; od -An -N32 -tx1 /dev/urandom | tr -d ' \n' >$@
 
 servers: $(VENV)/.python ## Install RabbitMQ if it is missing (Debian, Ubuntu)
 	@sh .ci/install-packages rabbitmq-server

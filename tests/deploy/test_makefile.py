@@ -74,8 +74,12 @@ def test_environment_of_an_old_python_is_replaced_once(clone: Path) -> None:
 
 
 def _trash_of(clone: Path, target: str, *arguments: str) -> str:
-    """Run *target* without installing anything, and return the PHOTO_TRASH_S of the service."""
-    script = 'mkdir -p data/mongod data/photos/originals; printf %s "$PHOTO_TRASH_S" >seen'
+    return _setting_of(clone, "PHOTO_TRASH_S", target, *arguments)
+
+
+def _setting_of(clone: Path, name: str, target: str, *arguments: str) -> str:
+    """Run *target* without installing anything, and return the service's setting *name*."""
+    script = f'mkdir -p data/mongod data/photos/originals; printf %s "${name}" >seen'
     _write_program(clone / ".venv/bin/photo-pipeline", script)
     installed = ("--old-file=.venv/.embedded", "--old-file=servers")
     result = _make(clone, *installed, target, *arguments)
@@ -107,3 +111,13 @@ def test_clean_keeps_the_photos(clone: Path) -> None:
     assert _make(clone, "clean").returncode == 0
     assert not (clone / ".venv").exists()
     assert (clone / "data/photos").is_dir()
+
+
+def test_run_keeps_a_signing_secret_unless_one_is_given(clone: Path) -> None:
+    name = "PHOTO_SIGNING_SECRETS"
+    secret = _setting_of(clone, name, "run")
+    assert len(secret) == 64
+    assert _setting_of(clone, name, "run") == secret
+    assert _setting_of(clone, name, "run", f"{name}=mine") == "mine"
+    assert _setting_of(clone, name, "run", f"{name}_FILE=mine") == ""
+    assert (clone / "data/signing-secret").stat().st_mode & 0o777 == 0o600
