@@ -81,9 +81,11 @@ async def test_photo_in_the_trash_can_be_preserved_and_released(site: Site, owne
     await photos.judge("photo", None, 400, preserve_until="2001-01-01")
     await own.remove("/photos/{photo}")
     late = await photos.judge("photo", "reject", preserve_until=FUTURE)
-    assert [each["field"] for each in late["ignored"]] == ["verdict"]
-    await own.restore("photo", 410)
+    assert (late["moderation"]["verdict"], late.get("ignored")) == ("rejected", None)
     await photos.remove("/photos/{photo}?erase=true")
+    too_late = await photos.judge("photo", "approve", preserve_until=FUTURE)
+    assert [each["field"] for each in too_late["ignored"]] == ["verdict"]
+    await own.restore("photo", 410)
     assert await evidence(photos, "photo") == late["sha256"]
     await photos.judge("photo", None, preserve_until=None)
 

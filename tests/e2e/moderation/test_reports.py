@@ -41,7 +41,9 @@ async def test_reported_photo_stays_public_until_its_decision(site: Site) -> Non
     await photos.upload("photo", "other")
     reported = await photos.report("photo", reason=MARKUP, reference=4711)
     assert (reported["report_count"], reported["moderation"]) == (1, None)
-    assert await photos.report("photo", reason="again", reference="4711", hold=True) == reported
+    repeated = await photos.report("photo", reason="again", reference="4711", hold=True)
+    assert [each["field"] for each in repeated.pop("ignored")] == ["hold"]
+    assert repeated == reported
     assert (await photos.seen_by_visitors())["photo"] == (200, 240)
     ((name, item),) = (await queued(site, photos)).items()
     assert (name, item["causes"], item["reports"][0]["reason"]) == ("photo", ["report"], MARKUP)
@@ -69,7 +71,7 @@ async def test_only_a_moderator_ends_a_hold(site: Site, owner: str) -> None:
     await own.change("photo", edit={"rotate": 180})
     await own.replace("photo", 200)
     await own.remove("/photos/{photo}")
-    assert not await queued(site, photos)
+    assert (await queued(site, photos))["photo"]["deleted_at"]
     await own.restore("photo")
     await photos.reprocess("photo", "default")
     assert await photos.seen_by_visitors() == {"photo": (403, 200)}
