@@ -72,7 +72,8 @@ async def _job_reaches(operator: Caller, job_id: int, field: str) -> Any:
 
 
 @pytest.mark.parametrize(
-    ("uploads", "photos"), [(10, 800), pytest.param(1000, 10_000, marks=pytest.mark.long)]
+    ("uploads", "photos"),
+    [(10, 800), pytest.param(1000, 10_000, marks=[pytest.mark.long, pytest.mark.timeout(1800)])],
 )
 async def test_hiding_waits_for_no_worker(
     fleet: Fleet,
@@ -124,6 +125,8 @@ async def test_hiding_waits_for_no_worker(
 
         await _cache(cache, kept_path := f"/photos/{kept}/160")
         await fill(database, photos, rare=1)
+        # These pretend to be at work, so `reconcile` would take the waiting uploads for lost.
+        await database["photos"].delete_many({"status": "processing"})
         await _hide_all_despite_a_kill(fleet, operator, database, purges)
         assert [await visitor.status(kept_path) for visitor in visitors] == [403, 403]
 
