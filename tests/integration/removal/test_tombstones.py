@@ -1,15 +1,20 @@
-"""Texts that earlier releases have left in tombstones."""
+"""Change tombstones, and clear the texts that earlier releases have left in them."""
 
 import asyncio
 
 import pytest
 
+from photo_pipeline.domain.actor import NOBODY
+from photo_pipeline.domain.photo import Report
+from photo_pipeline.domain.removal.trash import new_trash
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.migrations import tombstones
+from photo_pipeline.reporting import add_report
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.takedowns import MongoTombstones
+from photo_pipeline.storage.photos import Photos, mark_deleted
 from support.pipeline import make_photo
 from support.vectors import vector
 
@@ -49,3 +54,16 @@ async def test_only_deleted_photos_lose_their_texts(database: Database) -> None:
     assert await _round(database) == 2
     assert [(await photos.get(photo.id)).texts for photo in stored] == [{}, {}, texts, {}]
     assert "zarah" not in str(await database["photos"].find_one({"_id": stored[-1].id})).lower()
+
+
+async def test_change_in_the_trash_does_not_save_the_owners_right_to_restore(
+    photos: Photos,
+) -> None:
+    photo = make_photo(owner="ada")
+    await photos.insert(photo)
+    tombstone = (await mark_deleted(photos, photo.id, new_trash(60, by_owner=True))).photo
+    await add_report(photos, photo.id, Report(), reason=None, actor=NOBODY)
+
+    await photos.retention.withdraw_from_owner(tombstone)
+
+    assert not (await photos.get(photo.id)).trash.by_owner

@@ -41,7 +41,8 @@ class FakeRetention:
             del document["trash"]
 
     async def withdraw_from_owner(self, tombstone: Photo) -> None:
-        if document := self._in_trash(tombstone):
+        document = self._documents[tombstone.id]
+        if document["run"] == tombstone.run and document.get("trash"):
             document["trash"]["by_owner"] = False
 
     async def forget_former_original(self, photo_id: str, key: str) -> None:

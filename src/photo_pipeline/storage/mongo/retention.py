@@ -106,7 +106,9 @@ class MongoRetention:
             await client.update_one(self._photos, oldest | owners_trash, _RETAIN)
 
     async def withdraw_from_owner(self, tombstone: Photo) -> None:
-        await client.update_one(self._photos, _in_trash(tombstone), WITHDRAW_FROM_OWNER)
+        # A change in the trash raises the revision, but only another deletion has another run.
+        same_deletion = {"_id": tombstone.id, "run": tombstone.run, **BY_OWNER}
+        await client.update_one(self._photos, same_deletion, WITHDRAW_FROM_OWNER)
 
     def emptied(self) -> AsyncIterator[str]:
         return self._ids({_EMPTIED: True})
