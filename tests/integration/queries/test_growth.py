@@ -74,6 +74,7 @@ QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
     "behind": ("page", lambda photo: (Selection(statuses=NOT_DELETED, before=photo.id), PAGE)),
     "of a status": ("page", listed(statuses=FAILED)),
     "deleted": ("page", listed(statuses=(PhotoStatus.DELETED,))),
+    "deleted by a job": ("page", listed(statuses=(PhotoStatus.DELETED,), deleted_by_job=7)),
     "at a stage": ("page", listed(stage="detect")),
     "failed at a stage": ("page", listed(stage="detect", statuses=FAILED)),
     "at a stage, behind": (
@@ -183,6 +184,7 @@ QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
     "paid": ("clear_outbox", lambda photo: (photo.id, 1, 2)),
     "queued again": ("queued_again", lambda photo: (photo.id, 1, NOW)),
     "owe": ("add_to_outbox", lambda photo: (photo, NOW)),
+    "deleted again": ("note_deleted_again", lambda photo: (photo, NOW)),
     "refusal": ("note_refusal", lambda photo: (photo, refusal(QuotaExceededError()))),
     "remove": ("remove", lambda photo: (photo.id,)),
 }

@@ -33,9 +33,6 @@ class Period(NamedTuple):
     begin: datetime
     end: datetime
 
-    def has(self, at: datetime) -> bool:
-        return self.begin <= at < self.end
-
 
 def parse_period(text: str) -> Period:
     """Return the period ``FROM..TO``, which includes both ends; may raise SettingsError."""
@@ -60,6 +57,12 @@ class SkippedDeletions:
     period: Period | None = None
     job_ids: Collection[int] = ()
 
+    def is_in_period(self, at: datetime) -> bool:
+        if self.period is None:
+            return False
+        begin, end = self.period
+        return begin <= at < end
+
 
 async def undoing_records(missing: MissingTakedowns, skipped: SkippedDeletions) -> list[Takedown]:
     """Return the records that undo the *skipped* deletions. No erasure is undone.
@@ -71,7 +74,7 @@ async def undoing_records(missing: MissingTakedowns, skipped: SkippedDeletions) 
     undoing = []
     jobs = {job.as_deletion_job async for job in _deletion_jobs(missing.stores.jobs)}
     async for deletion, history in _standing_deletions(missing.blobs):
-        is_in_period = skipped.period is not None and skipped.period.has(deletion.at)
+        is_in_period = skipped.is_in_period(deletion.at)
         job = await _job_among(skipped.job_ids, deletion, missing.blobs)
         if not is_in_period and job is None:
             continue
@@ -124,7 +127,7 @@ def _is_deleted_again(deletion: Takedown, history: list[Takedown], photo: Photo 
 def _refuse_reused_ids(job_ids: Collection[int], jobs: set[DeletionJob]) -> None:
     """Raise SettingsError if several *jobs* have one of *job_ids*.
 
-    ``recover`` prevents that, unless a job is created before it runs, or it is that of 0.5.0.
+    ``recover`` prevents that, unless a job is created before it runs. Release 0.5.0 does not.
     """
     for job_id in job_ids:
         times = sorted(job.created_at for job in jobs if job.id == job_id)
@@ -145,8 +148,10 @@ async def stop_deleting_jobs(jobs: MongoJobs, skipped: SkippedDeletions) -> None
     """Stop the backup's unfinished deletion jobs, which would delete the restored photos again."""
     period = skipped.period
     async for job in _deletion_jobs(jobs):
+        if job.finished_at is not None:
+            continue
         is_skipped = job.id in skipped.job_ids or (period and job.created_at < period.end)
-        if is_skipped and job.finished_at is None:
+        if is_skipped:
             stopped = job.change_state(JobState.STOPPED, utc_now())
             await jobs.save(stopped.changed(active=()))
 
