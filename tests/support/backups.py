@@ -61,7 +61,7 @@ class Terminal:
             restore = f"{restore.splitlines()[0]}\n{s3_restore}"
         return back_up, restore, repair.replace("NAME", "default")
 
-    async def run(self, commands: str, status: int = 0) -> str:
+    async def run(self, commands: str, status: int = 0, *, within_s: float = 200) -> str:
         storage = self.space.environment["PHOTO_STORAGE_URL"].partition("?")[0]
         for place, actual in (
             ("/srv/photos/", f"{self.space.storage}/"),
@@ -87,7 +87,7 @@ class Terminal:
                 stdout=asyncio.subprocess.PIPE,
                 stderr=asyncio.subprocess.PIPE,
             )
-            output, errors = await asyncio.wait_for(shell.communicate(), 200)
+            output, errors = await asyncio.wait_for(shell.communicate(), within_s)
         assert shell.returncode == status, (output + errors).decode()
         return output.decode()
 

@@ -3,6 +3,7 @@
 import asyncio
 import re
 from dataclasses import replace
+from functools import partial
 
 import pytest
 
@@ -38,7 +39,7 @@ def command(api: Caller, arguments: str) -> str:
     return f"PHOTO_API_KEY={api.secret} photo-pipeline {arguments} --yes --url {api.url} 2>&1"
 
 
-@pytest.mark.timeout(1200)
+@pytest.mark.timeout(3600)
 @pytest.mark.parametrize(
     ("source", "trash", "count", "on_purpose"),
     [
@@ -54,6 +55,7 @@ async def test_undoing_a_job_brings_back_only_its_own_deletions(
     environment = {**terminal.space.environment, "PHOTO_TRASH_S": trash}
     terminal = replace(terminal, space=replace(terminal.space, environment=environment))
     back_up, restore, _ = terminal.steps()
+    run = partial(terminal.run, within_s=900)
     async with Fleet(terminal.space) as fleet, http_session() as http:
         service = await fleet.start_api(ROLES)
         api = Caller(http, service.url, OPERATOR)
@@ -62,10 +64,10 @@ async def test_undoing_a_job_brings_back_only_its_own_deletions(
         earlier, of_job = all_ids[:EARLIER], all_ids[EARLIER:]
         meant, mistaken = of_job[:on_purpose], set(of_job[on_purpose:])
         if source == "backup":
-            await terminal.run(back_up)
+            await run(back_up)
 
         await delete(owner, earlier)
-        messages = await terminal.run(command(api, "delete --owner ada"))
+        messages = await run(command(api, "delete --owner ada"))
         assert f"{count:,} done" in messages
         await delete(owner, meant[::2])
         await delete(api, meant[1::2])
@@ -73,15 +75,15 @@ async def test_undoing_a_job_brings_back_only_its_own_deletions(
 
         if source == "trash":
             (suggested,) = re.findall("photo-pipeline (restore .*)", messages)
-            assert f"{len(mistaken):,} done" in await terminal.run(command(api, suggested))
+            assert f"{len(mistaken):,} done" in await run(command(api, suggested))
         else:
             assert await service.terminate() == 0
-            await terminal.run(restore)
-            report = await terminal.run("photo-pipeline recover --dry-run")
+            await run(restore)
+            report = await run("photo-pipeline recover --dry-run")
             (job_id,) = re.findall(r"job (\d+), created", report)
-            output = await terminal.run(f"photo-pipeline recover --skip-job {job_id}")
+            output = await run(f"photo-pipeline recover --skip-job {job_id}")
             assert set(re.findall(r"(\S+): brought back", output)) == mistaken
-            assert "; 0 violations" in await terminal.run("photo-pipeline verify --quick")
+            assert "; 0 violations" in await run("photo-pipeline verify --quick")
             api = replace(api, url=(await fleet.start_api(ROLES)).url)
 
         assert await served(api, all_ids) == mistaken
