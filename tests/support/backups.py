@@ -79,7 +79,7 @@ class Terminal:
                 os.utime(original, (time.time() - 3600,) * 2)
         programs = (Path(sys.executable).parent, mongodump().parent, os.environ["PATH"])
         paths = {"PATH": ":".join(map(str, programs)), "PYTHONPATH": f"{self.folder}:{ROOT}/src"}
-        async with nullcontext("") if self.s3 else forking_functions() as functions:
+        async with nullcontext("") if self.s3 else forking_functions(within_s) as functions:
             shell = await asyncio.create_subprocess_exec(
                 *("bash", "-euo", "pipefail", "-c", functions + commands),
                 cwd=self.folder,

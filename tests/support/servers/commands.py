@@ -61,7 +61,7 @@ async def run_command(
 
 
 @asynccontextmanager
-async def forking_functions() -> AsyncIterator[str]:
+async def forking_functions(within_s: float = 120) -> AsyncIterator[str]:
     """Yield bash functions that replace the program ``photo-pipeline`` by ``run_command``.
 
     A command gets no standard input, and its output appears when it has ended.
@@ -70,7 +70,9 @@ async def forking_functions() -> AsyncIterator[str]:
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with closing(writer):
             arguments, environment, folder = json.loads(await reader.read())
-            ended = await run_command(*arguments, environment=environment, folder=folder)
+            ended = await run_command(
+                *arguments, environment=environment, folder=folder, within_s=within_s
+            )
             writer.write(json.dumps(ended).encode())
 
     with tempfile.TemporaryDirectory() as private:  # tmp_path may be too long for a socket
