@@ -36,7 +36,7 @@ async def add_report(
         nonlocal is_outdated
         if await _is_repeated(photo.existing(), report, photos):
             return []
-        _require_appealable(photo, report)
+        require_appealable(photo, report)
         if not _is_listed(photo, report):
             is_outdated = not await photos.counted_reports.add(photo, report)
             return []
@@ -71,7 +71,7 @@ async def _is_repeated(photo: Photo, report: Report, photos: Photos) -> bool:
     return await photos.counted_reports.has_reference(photo.id, report.reference)
 
 
-def _require_appealable(photo: Photo, report: Report) -> None:
+def require_appealable(photo: Photo, report: Report) -> None:
     verdict = photo.moderation and photo.moderation.verdict
     if report.kind is ReportKind.APPEAL and verdict not in (Verdict.REJECTED, Verdict.BLOCKED):
         raise NotAppealableError(f"photo {photo.id} is neither rejected nor blocked")

@@ -344,7 +344,7 @@ def photo_requeued(
     for name in pipeline[start_index:]:
         old = photo.stages.get(name, StageSlot())
         repeated_slots[name] = StageSlot(
-            recipe=old.recipe, renditions=old.renditions, facts=old.facts
+            recipe=old.recipe, renditions=old.renditions, facts=old.facts, discarded=old.discarded
         )
     search_terms: dict[str, Any] = {}
     if DETECT not in pipeline:

@@ -31,8 +31,13 @@ class Retention(Protocol):
         meanwhile, or if it is preserved. A preserved photo becomes RETAINED, and keeps its texts.
         """
 
-    async def preserve(self, photo_id: str, preservation: Preservation) -> bool:
-        """Begin, change or end a preservation; return False if the photo is EMPTYING or GONE."""
+    async def preserve(
+        self, photo_id: str, preservation: Preservation, *, only_extend: bool = False
+    ) -> bool:
+        """Begin, change or end a preservation; return False if the photo is EMPTYING or GONE.
+
+        With *only_extend*, also return False if it is already preserved for at least as long.
+        """
 
     async def defer_erasure(self, tombstone: Photo, scope: ErasureScope) -> bool:
         """Postpone the erasure of a preserved photo, and make it RETAINED; else return False."""

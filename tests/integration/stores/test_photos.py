@@ -4,18 +4,28 @@ import asyncio
 from datetime import timedelta
 from typing import Any
 
+import bson
 import pytest
 
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.moderation import Gate, Moderation, decided
-from photo_pipeline.domain.photo import Photo, Position, Rendition, StageError, utc_now
+from photo_pipeline.domain.photo import (
+    Photo,
+    Position,
+    Preservation,
+    Rendition,
+    StageError,
+    utc_now,
+)
 from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.privacy import Privacy, privacy_changes
+from photo_pipeline.domain.removal.trash import new_trash, undeleted
 from photo_pipeline.domain.review_changes import photo_judged
 from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
 from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
 from photo_pipeline.storage.mongo.client import Database, check, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.storage.photos import Photos, Selection
+from photo_pipeline.storage.photos import Photos, Selection, mark_deleted, update_even_in_trash
 from support.pipeline import make_photo
 
 ERROR = StageError(code="c", message="m", retryable=True)
@@ -442,6 +452,38 @@ async def test_logos_are_stored_once_and_outside_of_status_documents(database: D
     assert (await another_process.get(photos[0].id)).preset == preset
     everything = Selection(statuses=tuple(PhotoStatus))
     assert [p.preset for p in await another_process.page(everything, 2)] == [preset, preset]
+
+
+async def test_hiding_in_the_trash_stores_no_logo_in_the_tombstone(database: Database) -> None:
+    preset = Preset(name="logo", stages={"first": {"image": "x" * 100_000}})
+    photo = make_photo(["first"], preset=preset)
+    store = MongoPhotos(database)
+    await store.insert(photo)
+    await mark_deleted(store, photo.id, new_trash(3600))
+
+    async def hide(restored: Photo) -> list[changes.Change]:
+        return privacy_changes(
+            restored, Privacy(private=True, private_by_owner=False), at=utc_now()
+        )
+
+    await update_even_in_trash(store, photo.id, hide)
+
+    assert len(bson.encode(await database["photos"].find_one())) < 10_000
+    restored = undeleted(await MongoPhotos(database).get(photo.id))
+    assert (restored.private, restored.preset.stages) == (True, preset.stages)
+
+
+async def test_extension_never_shortens_a_preservation(database: Database) -> None:
+    photo = make_photo()
+    store = MongoPhotos(database)
+    await store.insert(photo)
+    now = utc_now()
+
+    for days in (2, 30, 5):
+        preservation = Preservation(until=now + timedelta(days=days), at=now)
+        await store.retention.preserve(photo.id, preservation, only_extend=True)
+
+    assert (await store.get(photo.id)).preserve_until == now + timedelta(days=30)
 
 
 async def test_a_run_with_another_preset_stores_its_logos(photos: Photos, photo: Photo) -> None:

@@ -29,9 +29,13 @@ class FakeRetention:
         document["trash"].pop("fields", None)
         return True
 
-    async def preserve(self, photo_id: str, preservation: Preservation) -> bool:
+    async def preserve(
+        self, photo_id: str, preservation: Preservation, *, only_extend: bool = False
+    ) -> bool:
         document = self._documents[photo_id]
         if document["status"] == "deleted" and not (document.get("trash") or {}).get("fields"):
+            return False
+        if only_extend and _is_preserved(document, preservation.until):
             return False
         document["preservation"] = preservation.model_dump()
         return True

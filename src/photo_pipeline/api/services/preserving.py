@@ -30,9 +30,7 @@ def _parse_future(text: object) -> datetime:
 PreserveUntil = Annotated[datetime, BeforeValidator(_parse_future)]
 
 
-async def preserve(
-    photo: Photo, until: datetime | None, by: str | None, services: Services
-) -> Photo:
+async def preserve(photo: Photo, until: datetime | None, by: str, services: Services) -> Photo:
     """Keep the files of *photo* up to the time *until*; None ends the preservation.
 
     Raises PhotoDeletedError if the files are already gone.
@@ -43,7 +41,23 @@ async def preserve(
     preservation = Preservation(until=until, by=by, at=decision_time(photo))
     if not await photos.retention.preserve(photo.id, preservation):
         raise PhotoDeletedError(f"photo {photo.id} was deleted, and its files are gone")
-    log.info("photo.preserved", photo_id=photo.id, until=until and until.isoformat(), by=by)
-    photo = await photos.get(photo.id)
+    return await _record(photo.id, preservation, services)
+
+
+async def extend_preservation(
+    photo: Photo, until: datetime, by: str | None, services: Services
+) -> None:
+    """Keep the files of *photo* at least up to the time *until*, if it still has them."""
+    preservation = Preservation(until=until, by=by, at=decision_time(photo))
+    if await services.all_stores.photos.retention.preserve(
+        photo.id, preservation, only_extend=True
+    ):
+        await _record(photo.id, preservation, services)
+
+
+async def _record(photo_id: str, preservation: Preservation, services: Services) -> Photo:
+    until = preservation.until and preservation.until.isoformat()
+    log.info("photo.preserved", photo_id=photo_id, until=until, by=preservation.by)
+    photo = await services.all_stores.photos.get(photo_id)
     await try_to_record(takedowns_of(photo), services.blobs)
     return photo

@@ -112,7 +112,7 @@ def deletion_message_ids(tombstone: Photo) -> str:
 
     The event's id is ``<photo id>:<revision>``. Retries and replays may append ``:`` and a suffix.
     """
-    return f"^{re.escape(tombstone.id)}:{tombstone.revision}(:|$)"
+    return f"^{re.escape(tombstone.id)}:{tombstone.deletion_revision}(:|$)"
 
 
 def _decide_for_stage(

@@ -38,7 +38,7 @@ class LongValues:
 
     async def attach(self, documents: Iterable[Document]) -> None:
         """Put the long values back into the presets of *documents*."""
-        all_presets = (document.get("preset", {}) for document in documents)
+        all_presets = (preset for document in documents for preset in _presets_of(document))
         presets = [preset for preset in all_presets if preset.get(HASHES)]
         hashes = {digest for preset in presets for digest in preset[HASHES]}
         if not hashes:
@@ -52,3 +52,9 @@ class LongValues:
         self._cache.update(values)
         for preset in presets:
             preset["stages"] = attach(preset["stages"], values)
+
+
+def _presets_of(document: Document) -> tuple[Document, Document]:
+    """Return the preset of *document*, and the one that a photo may have got in the trash."""
+    saved_fields = (document.get("trash") or {}).get("fields", {})
+    return document.get("preset", {}), saved_fields.get("preset", {})

@@ -16,7 +16,7 @@ from pymongo import ASCENDING, DESCENDING, ReturnDocument
 
 from photo_pipeline.domain.changes import Change, PurgeCause
 from photo_pipeline.domain.photo import Photo, Position, Replacement, utc_now
-from photo_pipeline.domain.removal.trash import undeleted
+from photo_pipeline.domain.removal.trash import SAVED_FIELDS, undeleted
 from photo_pipeline.domain.reports import ReviewCause
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.status import (
@@ -205,8 +205,9 @@ class MongoPhotos:
         last_read: Photo | None = None
         while True:
             update = update_for(changes, last_read)
-            if preset := update["$set"].get("preset"):
-                update["$set"]["preset"] = await self._long_values.detach(preset)
+            for path in ("preset", f"{SAVED_FIELDS}.preset"):
+                if preset := update["$set"].get(path):
+                    update["$set"][path] = await self._long_values.detach(preset)
             with client.mongo_errors():
                 document: Document | None = await self._collection.find_one_and_update(
                     assumption | matching, update, return_document=ReturnDocument.AFTER

@@ -61,10 +61,14 @@ class MongoRetention:
         unpreserved = _in_trash(tombstone) | _unpreserved(utc_now())
         return await client.update_one(self._photos, unpreserved, {"$unset": {"trash.fields": ""}})
 
-    async def preserve(self, photo_id: str, preservation: Preservation) -> bool:
+    async def preserve(
+        self, photo_id: str, preservation: Preservation, *, only_extend: bool = False
+    ) -> bool:
         not_deleted = {"status": {"$ne": PhotoStatus.DELETED}}
         not_emptied = {"trash.fields": {"$exists": True}}
-        has_files = {"_id": photo_id, "$or": [not_deleted, not_emptied]}
+        has_files: Document = {"_id": photo_id, "$or": [not_deleted, not_emptied]}
+        if only_extend:
+            has_files[PRESERVED_UNTIL] = {"$not": {"$gte": preservation.until}}
         update = {
             "$set": {"preservation": preservation.model_dump()},
             "$max": {"updated_at": preservation.at},  # so that ``reconcile`` checks its record

@@ -1,8 +1,11 @@
 """What is decided about a photo in the trash applies when it is restored."""
 
+import re
+
 import aiohttp
 import pytest
 
+from photo_pipeline.domain.dead_letters.replay import deletion_message_ids
 from photo_pipeline.domain.removal.takedowns import TakedownKind, takedowns_of
 from photo_pipeline.domain.status import EventType
 from support.api import PHOTO
@@ -57,6 +60,18 @@ async def test_restriction_is_recorded_after_the_deletion(site: FakeSite, restri
     times = {record.kind: record.at for record in takedowns_of(photo)}
     assert times[TakedownKind.DELETED] == deleted_at < times[TakedownKind.RESTRICTED]
     assert photo.owed_since is None
+
+
+@pytest.mark.parametrize("restriction", RESTRICTIONS)
+async def test_restriction_can_be_repeated_and_leaves_the_deletion_replayable(
+    site: FakeSite, restriction: str
+) -> None:
+    event_id = site.world.publisher.outcomes[-1].event_id
+
+    for _ in range(2):
+        await RESTRICTIONS[restriction](site)
+
+    assert re.match(deletion_message_ids(await site.world.photos.get(site.photo.id)), event_id)
 
 
 async def test_other_changes_skip_the_trash(site: FakeSite) -> None:

@@ -156,6 +156,19 @@ async def test_report_preserves_the_file_and_shortens_no_preservation(site: Fake
     assert await site.send(site.operator, "GET", "/review/{}/original") == 200
 
 
+async def test_file_is_preserved_before_its_owner_can_notice_the_hold(site: FakeSite) -> None:
+    preserved_at_hold = []
+
+    async def on_hold(photo) -> None:
+        preserved_at_hold.append(photo.preserve_until is not None)
+
+    site.world.photos.on_takedown(on_hold)
+
+    await site.report(hold=True, preserve_until="2099-01-01")
+
+    assert preserved_at_hold == [True]
+
+
 @pytest.mark.parametrize("verdict", [None, "reject"])
 async def test_file_that_was_not_seen_is_not_preserved(site: FakeSite, verdict) -> None:
     revision = (await site.json("GET", "/photos/{}"))["revision"]

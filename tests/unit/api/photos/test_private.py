@@ -252,6 +252,8 @@ async def test_token_for_private_uploads_hides_an_older_photo(back_end, world):
 
     assert await switch(await back_end.token("ada", private=True), path, private=True)
 
+    assert await switch(await back_end.token("ada"), path, private=False)
+
 
 @pytest.mark.parametrize(
     ("fixed", "sent", "private"),
@@ -303,6 +305,17 @@ async def test_stricter_preset_replaces_the_run_in_progress(back_end, world):
     document = await back_end.json(path)
     assert (document["status"], document["preset"]) == ("done", "signed")
     assert [event.photo.preset for event in world.publisher.outcomes] == ["signed", "signed"]
+
+
+async def test_run_that_replaces_an_edit_removes_the_pictures_before_it(back_end, world):
+    path = await upload(back_end, world)
+    old_keys = {rendition.key for rendition in (await stored(world, path)).renditions}
+    await back_end.json(path, "PATCH", json={"edit": {"rotate": 90}})
+
+    await back_end.json(f"{path}/reprocess", "POST", 202, json={"preset": "signed"})
+
+    slots = (await stored(world, path)).stages.values()
+    assert {key for slot in slots for key in slot.discarded} >= old_keys
 
 
 async def test_stricter_preset_starts_a_background_upload(back_end, world):

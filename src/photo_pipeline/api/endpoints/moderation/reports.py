@@ -13,7 +13,7 @@ from photo_pipeline.api.contract import parts
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.api.services.preserving import PreserveUntil, preserve
+from photo_pipeline.api.services.preserving import PreserveUntil, extend_preservation
 from photo_pipeline.api.services.runs import Ignored, changed_response, ignored_fields
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.photo import Report
@@ -21,7 +21,7 @@ from photo_pipeline.domain.removal.trash import as_if_restored
 from photo_pipeline.domain.reports import MAX_HOLDS_EVER, MAX_LISTED, MAX_LISTED_EVER
 from photo_pipeline.domain.status import ReportKind
 from photo_pipeline.http.validation import OneOf, read_body
-from photo_pipeline.reporting import add_report, ineffective_fields
+from photo_pipeline.reporting import add_report, ineffective_fields, require_appealable
 
 log = structlog.get_logger()
 
@@ -72,18 +72,16 @@ async def report_photo(request: web.Request) -> web.Response:
     report = Report(kind=ReportKind(body.kind), reference=body.reference or None, hold=body.hold)
     actor = caller_of(request).actor
     photo_id = request.match_info["id"]
+    if body.preserve_until:  # first, because an owner who notices the hold may erase the photo
+        photo = as_if_restored(await photos.get(photo_id)).existing()
+        require_appealable(photo, report)
+        await extend_preservation(photo, body.preserve_until, actor.name, services)
     result = await add_report(photos, photo_id, report, reason=body.reason, actor=actor)
     if result.applied:
         log.info("photo.reported", photo_id=photo_id, kind=report.kind, hold=report.hold)
         services.publish(result.photo)
-    photo = result.photo
-    ignored = ineffective_fields(as_if_restored(photo), report)
-    until = body.preserve_until
-    if until and (photo.preserve_until is None or photo.preserve_until < until):
-        photo = await preserve(photo, until, actor.name, services)
-        if photo.sha256 != result.photo.sha256:
-            ignored["preserve_until"] = "the reported file was replaced; the new one is preserved"
-    return changed_response(request, photo, Reported, ignored=ignored_fields(ignored))
+    ignored = ineffective_fields(as_if_restored(result.photo), report)
+    return changed_response(request, result.photo, Reported, ignored=ignored_fields(ignored))
 
 
 API_DOCS[report_photo] = EndpointDoc(

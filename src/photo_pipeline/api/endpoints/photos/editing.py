@@ -174,6 +174,7 @@ async def edit_photo(request: web.Request) -> web.Response:
         raise errors.MissingScopeError("changing the owner needs the scope operate")
     user = current_end_user()
     private = _wanted_private(body, user)
+    is_users_choice = user is not None and not user.fixed.get("private")
     only_switches = body.model_fields_set == {"private"}
     sent_body = body
     body, unwritable = writable_part(body, user)
@@ -191,7 +192,7 @@ async def edit_photo(request: web.Request) -> web.Response:
         new_values = body.merged_into(photo).values() if is_merge_patch else sent_values
         privacy = privacy_of(photo)
         if private is not None:
-            privacy = requested_privacy(photo, private=private, by_owner=user is not None)
+            privacy = requested_privacy(photo, private=private, by_owner=is_users_choice)
         switch = privacy_changes(photo, privacy, at=decision_time(photo))
         changes = [change.made_by(actor) for change in switch]
         photo = with_privacy(photo, privacy)

@@ -22,6 +22,7 @@ from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.removal.takedowns import decision_time
+from photo_pipeline.domain.removal.trash import as_if_restored
 from photo_pipeline.domain.runs.reprocessing import (
     PlannedPreset,
     as_finished,
@@ -80,15 +81,20 @@ async def reprocess_photo(request: web.Request) -> web.Response:
 
     result = await update_even_in_trash(services.stores.photos, request.match_info["id"], decide)
     photo = result.photo
-    log.info("photo.requeued", photo_id=photo.id, run=photo.run, preset=photo.preset.name)
-    services.publish(photo)
+    if result.applied:
+        preset_name = as_if_restored(photo).preset.name
+        log.info("photo.requeued", photo_id=photo.id, run=photo.run, preset=preset_name)
+        services.publish(photo)
     return accepted_response(request, photo, status=photo.status)
 
 
 def _restriction(photo: Photo, planned: PlannedPreset, label: str | None) -> list[Change]:
     """Return the changes for a photo in the trash, which takes only a stricter preset."""
     changes = restriction_in_trash(photo, planned, label, at=decision_time(photo))
-    if not changes:
+    is_repeated = (
+        photo.status is PhotoStatus.QUEUED and photo.preset.version == planned.preset.version
+    )
+    if not changes and not is_repeated:
         raise errors.PhotoDeletedError(
             f"photo {photo.id} was deleted; in the trash, it takes only a stricter preset"
         )
