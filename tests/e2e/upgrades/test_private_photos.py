@@ -1,4 +1,7 @@
-"""Release 0.5.0 knows no private photos, yet serves none: beside this one, and after a rollback."""
+"""Release 0.5.0 publishes nothing that this one withholds: beside it, and after a rollback.
+
+It knows no private photos, dismissals or changes in the trash.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -24,7 +27,7 @@ from support.waiting import until
 pytestmark = pytest.mark.usefixtures("photos_in_files")
 
 ROLLBACK = manual.section(manual.page("operations/upgrade"), "Roll back")
-DOWN, UP = manual.blocks("js", ROLLBACK)
+CONVERT, DOWN, UP = manual.blocks("js", ROLLBACK)
 ROLES = "api,resize,watermark,reconcile"
 PRESETS = """
 [default]
@@ -37,9 +40,17 @@ resize = { sizes = [160], quality = 70 }
 watermark.renditions = ["160"]
 detect = false
 """
+SIGNED_PRESET = """
+[signed]
+serve = "signed"
+resize.sizes = [160]
+watermark.renditions = ["160"]
+detect = false
+"""
 PICTURES = ("160", "160-watermarked", "w96", "w96-1x1")
 ROTATE = {"rotate": 180}
 PRIVATE = {"private": "true"}
+HIDDEN_IN_TRASH = ("restored by 0.5.0", "left in the trash")
 
 
 @pytest.fixture
@@ -83,7 +94,7 @@ async def _as_owner(library: Library) -> Library:
     return replace(library, api=await library.api.token("ada"))
 
 
-async def _run_job(library: Library, action: str, **fields: Any) -> None:
+async def _run_job(library: Library, action: str, **fields: Any) -> str:
     job = await library.api.json("/jobs", "POST", 202, json={"action": action, **fields})
 
     async def ended() -> Any:
@@ -93,10 +104,17 @@ async def _run_job(library: Library, action: str, **fields: Any) -> None:
     result = await until(ended)
     assert (result["state"], result["failed"]) == ("done", 0)
     assert result["done"]
+    return job["id"]
 
 
 async def _begin_replacement(library: Library, name: str) -> None:
     await Client(library.api.url, OPERATOR).replace(library.ids[name], CAT, name="cat.jpg")
+
+
+async def _hide_in_trash(library: Library, *names: str) -> None:
+    for name in names:
+        await library.api.json(f"/photos/{library.ids[name]}", "DELETE", 202)
+        await library.change(name, private=True)
 
 
 async def _stop(*processes: RoleProcess) -> None:
@@ -141,6 +159,8 @@ async def test_released_api_serves_no_private_photo(
 
     # The upgrade page warns of the following.
     assert await old.api.status("/jobs") == 500
+    assert await old.api.status("/photos?public=true") == 400
+    assert await old.api.status("/photos?deleted_by_job=1") == 400
     await old.upload("ignored", **PRIVATE)
     await old.reprocess("reprocessed", "default")
     assert await _public(old) == {"public", "published", "ignored", "reprocessed"}
@@ -160,7 +180,7 @@ async def test_rollback_publishes_no_private_photo(
         fleet.start_api(source=released),
     )
     new, old = library.at(new_api.url), library.at(old_api.url)
-    await new.upload("public", "hidden", "published", owner="ada")
+    await new.upload("public", "hidden", "published", *HIDDEN_IN_TRASH, owner="ada")
     drafts = ("draft", "unmasked", "trashed", "interrupted", "edited", "replaced")
     await new.upload(*drafts, owner="ada", **PRIVATE)
     await _run_job(new, "hide", photos={"ids": [new.ids["hidden"], new.ids["published"]]})
@@ -170,6 +190,8 @@ async def test_rollback_publishes_no_private_photo(
     await _begin_replacement(new, "interrupted")
     for name in ("trashed", "interrupted"):
         await new.remove(f"/photos/{{{name}}}")
+    await _hide_in_trash(new, *HIDDEN_IN_TRASH)
+    left_in_trash = new.ids.pop("left in the trash")
     plain_token = await new.api.token("ada")
     private_token = await new.api.token("ada", private=True)
     upload_url = await new.api.json("/uploads", "POST", 201, json={"private": True})
@@ -193,15 +215,19 @@ async def test_rollback_publishes_no_private_photo(
     public = {"public", "published", "resumed"}
     assert await _public(old) == public
     listed = await old.api.json("/photos?preset=private-photo")
-    assert {item["id"] for item in listed["items"]} == {old.ids[n] for n in ("hidden", *drafts)}
+    private = ("hidden", "restored by 0.5.0", *drafts)
+    assert {item["id"] for item in listed["items"]} == {old.ids[name] for name in private}
     await old.reprocess("hidden", "other")
     assert await _public(old) == {*public, "hidden"}
 
     await _stop(old_api)
     await run_mongosh(database, UP)
     new = library.at((await fleet.start_api(ROLES)).url)
+    new.ids["left in the trash"] = left_in_trash
+    await new.restore("left in the trash")
     assert await _public(new) == public
-    assert {(await new.status(name))["preset"] for name in drafts} == {"default"}
+    presets = {(await new.status(name))["preset"] for name in (*drafts, *HIDDEN_IN_TRASH)}
+    assert presets == {"default"}
     await _run_job(new, "unhide", photos={})
     assert await _public(new) == set(new.ids)
     verified = await run_command("verify", environment=space.environment)
@@ -210,7 +236,7 @@ async def test_rollback_publishes_no_private_photo(
 
 async def _use_released_api(old: Library) -> None:
     """Do with a key all that gives a photo the current version of its preset."""
-    for name in ("trashed", "interrupted"):
+    for name in ("trashed", "interrupted", "restored by 0.5.0"):
         await old.restore(name)
     assert (await old.status("interrupted"))["replacement"]["status"] == "done"
     await old.status("resumed")
@@ -220,3 +246,81 @@ async def _use_released_api(old: Library) -> None:
     await old.api.json(f"/photos/{old.ids['draft']}/reprocess", "POST", 202)
     await old.status("draft")
     await _run_job(old, "reprocess", photos={})
+
+
+async def test_rollback_keeps_dismissals_and_changes_in_trash(
+    fleet: Fleet, space: Space, database: Database, library: Library, released: Path
+) -> None:
+    Path(space.environment["PHOTO_PRESETS_FILE"]).write_text(PRESETS + SIGNED_PRESET)
+    signing = {"PHOTO_SIGNING_SECRETS": SIGNING_SECRET}
+    new_api, old_api = await asyncio.gather(
+        fleet.start_api(ROLES, environment=signing),
+        fleet.start_api(source=released, environment=signing),
+    )
+    new, old = library.at(new_api.url), library.at(old_api.url)
+    trashed = ("untouched", "rejected", "held", "stricter", "dismissed in the trash")
+    await new.upload("dismissed", "withdrawn", "appealed", "emptied", *trashed, owner="ada")
+    await _dismiss_reports(new)
+    assert await old.api.status(f"/status/{old.ids['dismissed']}") == 500  # the page warns of this
+
+    ids = [new.ids[name] for name in ("emptied", *trashed)]
+    deletion = await _run_job(new, "delete", photos={"ids": ids})
+    emptied = new.ids.pop("emptied")
+    await _run_job(new, "empty_trash", photos={"id": emptied, "deleted_by_job": deletion})
+    await new.judge("rejected", "reject")
+    await new.report("held", hold=True, reference="open")
+    await new.report("dismissed in the trash", hold=True)
+    await new.judge("dismissed in the trash", "dismiss")
+    await new.reprocess("stricter", "signed")
+
+    async def events_are_published() -> bool:
+        return await database["photos"].count_documents({"owed_since": {"$exists": True}}) == 0
+
+    await until(events_are_published)
+    await _stop(new_api, old_api)
+    await run_mongosh(database, CONVERT)
+    await run_mongosh(database, CONVERT, is_repeat=True)
+    old_api = await fleet.start_api(ROLES, source=released, environment=signing)
+    old = library.at(old_api.url)
+
+    assert [job["id"] for job in (await old.api.json("/jobs"))["items"]] == [deletion]
+    await old.api.json(f"/photos/{emptied}/restore", "POST", 410)
+    for name in trashed:
+        await old.restore(name)
+        assert (await old.status(name))["status"] == "done"
+    assert await _public(old) == {"dismissed", "withdrawn", "untouched", "dismissed in the trash"}
+    assert (await old.status("stricter"))["preset"] == "signed"
+    assert (await old.status("rejected"))["moderation"]["verdict"] == "rejected"
+    assert "a false report" not in str(await (await _as_owner(old)).status("dismissed"))
+
+    # With a timeline entry of a withdrawal, `recover` would undo the rejection and its blocking.
+    timeline = (await old.status("appealed"))["timeline"]
+    assert [entry["type"] for entry in timeline[-3:]] == [
+        "photo.rejected",
+        "photo.reported",
+        "photo.edited",
+    ]
+    await old.judge("appealed", "undecided")
+    await old.report("withdrawn", reference="open")
+    still_reported = ("dismissed", "withdrawn", "appealed", "held")
+    for name in still_reported:
+        reports = (await old.status(name))["reports"]
+        assert [report["reference"] for report in reports] == ["open"], name
+    queue = await old.api.json("/review")
+    assert {item["id"] for item in queue["items"]} == {old.ids[name] for name in still_reported}
+
+
+async def _dismiss_reports(library: Library) -> None:
+    """Dismiss reports and an appeal; those with the reference "open" are not among them."""
+    await library.report("dismissed", hold=True)
+    await library.judge("dismissed", "dismiss", reason="a false report")
+    await library.report("dismissed", reference="open")
+
+    await library.report("withdrawn", hold=True)
+    for verdict in ("approve", "undecided", "dismiss"):
+        await library.judge("withdrawn", verdict)
+
+    await library.report("appealed", reference="open")
+    await library.judge("appealed", "reject")
+    await library.report("appealed", kind="appeal")
+    await library.judge("appealed", "dismiss")
