@@ -46,17 +46,24 @@ async def appeal(request: Request, user: User, photo_id: UUID, reason: Reason) -
     if user is None or photo.owner != user.id:
         return _message(request, *UNAVAILABLE)
     decided_at = photo.moderation and photo.moderation.at
-    await photos.report(photo_id, reason, kind="appeal", reference=f"appeal-{decided_at}")
+    photo = await photos.report(photo_id, reason, kind="appeal", reference=f"appeal-{decided_at}")
+    if not photo.report_count:  # a moderator has dismissed the appeal against this decision
+        return _message(request, 409, "You have already appealed against this decision.")
     return _message(request, 200, "A moderator will look at your photo again.")
 
 
 def notice(event: OutcomeEvent) -> str | None:
-    """Return the owner's notice of *event*. A report has none, unless it holds the photo."""
-    if event.type != "photo.reported":
-        return f"{event.photo.filename}: {event.type.removeprefix('photo.')}"
-    if any(report.hold for report in event.reports or ()):
-        return f"{event.photo.filename}: held for review"
-    return None
+    """Return the owner's notice of *event*. Owners learn only of reports with a hold."""
+    name = event.photo.filename
+    reports = event.reports or ()
+    has_hold = any(report.hold for report in reports)
+    if event.type == "photo.reported":
+        return f"{name}: held for review" if has_hold else None
+    if event.type != "photo.dismissed":
+        return f"{name}: {event.type.removeprefix('photo.')}"
+    if any(report.kind == "appeal" for report in reports):
+        return f"{name}: appeal dismissed"
+    return f"{name}: review ended" if has_hold else None
 
 
 def show_refusal(request: Request, error: RefusedError) -> Response:

@@ -14,6 +14,7 @@ from photo_pipeline.client.responses import (
     Job,
     Owner,
     Page,
+    ReportedPhoto,
     Token,
     Uploaded,
     UploadUrl,
@@ -28,6 +29,6 @@ from photo_pipeline.domain.views.summary import PhotoSummary
 __all__ = [  # noqa: RUF022  # grouped: calls, results, errors
     "Client", "sign_url", "verify_webhook",
     "Decided", "Deletion", "Detection", "Job", "OutcomeEvent", "Owner", "Page", "PhotoSummary",
-    "ReviewItem", "StatusDocument", "Token", "Uploaded", "UploadUrl",
+    "ReportedPhoto", "ReviewItem", "StatusDocument", "Token", "Uploaded", "UploadUrl",
     "BusyError", "InvalidWebhookError", "RefusedError", "UnexpectedAnswerError", "UnreachableError",
 ]  # fmt: skip

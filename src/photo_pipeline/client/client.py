@@ -37,6 +37,7 @@ from photo_pipeline.client.responses import (
     Job,
     Owner,
     Page,
+    ReportedPhoto,
     Token,
     Uploaded,
     UploadUrl,
@@ -259,6 +260,14 @@ class Client:
         """Start a job that restores the photos in the trash that match all *terms*."""
         return await self._start_job("restore", terms)
 
+    async def thumbnail(self, photo_id: Id) -> bytes:
+        """Return a small picture of a photo in the trash, if it has ``links.thumbnail``."""
+        return await self._read(self._http.url("trash", photo_id, "thumbnail"))
+
+    async def empty_trash(self, **terms: Unpack[TrashTerms]) -> Job:
+        """Start a job that removes the photos in the trash that match all *terms* for good."""
+        return await self._start_job("empty_trash", terms)
+
     async def hide_all(self, **terms: Unpack[Terms]) -> Job:
         """Start a job that makes the photos that match all *terms* private."""
         return await self._start_job("hide", terms)
@@ -282,15 +291,21 @@ class Client:
         kind: Literal["report", "appeal"] = "report",
         reference: Id | None = None,
         hold: bool = False,
-    ) -> StatusDocument:
+        preserve_until: date | str | None = None,
+    ) -> ReportedPhoto:
         """Put a photo into the review queue. A repeated *reference* changes nothing.
 
-        With *hold*, the photo is not served until a moderator has decided.
+        With *hold*, the photo is not served until a moderator has decided. With *preserve_until*,
+        the reported file is kept as by ``preserve``, but a longer preservation stays.
         """
         reference_text = None if reference is None else id_text(reference)
         body = _without_none(kind=kind, reason=reason, reference=reference_text, hold=hold)
+        body |= _without_none(preserve_until=preserve_until)
         response = await self.call("POST", "photos", photo_id, "reports", body=body)
-        return parse(StatusDocument, response)
+        reported = parse(ReportedPhoto, response)
+        ignored = [(each["field"], each["reason"]) for each in reported.ignored]
+        warn_of_ignored(body, ignored, reported.id)
+        return reported
 
     async def review_queue(
         self, *, cause: Literal["detection", "report", "appeal"] | None = None
@@ -302,12 +317,15 @@ class Client:
     async def decide(
         self,
         photo_id: Id,
-        verdict: Literal["approve", "reject", "undecided"],
+        verdict: Literal["approve", "reject", "dismiss", "undecided"],
         *,
         revision: int | None = None,
         **fields: Unpack[DecisionFields],
     ) -> Decided:
-        """Give a verdict, and close the photo's reports. *revision* is what the moderator saw."""
+        """Give a verdict. *revision* is what the moderator saw.
+
+        Each verdict but ``undecided`` closes the photo's reports. ``dismiss`` does nothing else.
+        """
         decided = await self._review(photo_id, {"verdict": verdict, **fields}, revision)
         ignored = [(each["field"], each["reason"]) for each in decided.ignored]
         warn_of_ignored(fields, ignored, decided.id)

@@ -92,6 +92,12 @@ class Decided(StatusDocument):
     ignored: tuple[dict[str, str], ...] = ()
 
 
+class ReportedPhoto(StatusDocument):
+    """A photo after a report. ``ignored`` is as in ``Decided``."""
+
+    ignored: tuple[dict[str, str], ...] = ()
+
+
 class Job(TolerantModel, frozen=True):
     """A background job; ``done``, ``failed``, ``skipped`` and ``left`` add up to ``total``."""
 
@@ -102,8 +108,9 @@ class Job(TolerantModel, frozen=True):
     done: int
     failed: int
     skipped: int
-    preserved: int = 0  # part of `skipped`: an erasure waits for their preservation to end
+    preserved: int = 0  # part of `skipped`: their files stay until their preservation ends
     left: int
+    in_trash: int = 0  # further photos that the job reaches in the trash; not part of `total`
     created_at: datetime
     finished_at: datetime | None
     reason: str | None

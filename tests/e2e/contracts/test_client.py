@@ -80,13 +80,14 @@ async def test_client_and_commands_restore_from_the_trash(fleet: Fleet) -> None:
 
     await client.delete(ada)
     await client.delete(grace)
+    assert (await client.wait_for_job((await client.hide_all(owner="ada")).id)).in_trash == 1
     job = await client.restore_all(owner="ada", deleted_from=start)
     assert (await client.wait_for_job(job.id)).done == 1
     assert await trash() == {grace}
 
     status, _, messages = await run_command("delete", "--yes", "--url", api.url)
     assert status == 0
-    assert "1 photo; deleted photos go to the trash\nrestorable until " in messages
+    assert "1 photo, and 1 in the trash; deleted photos go to the trash\nrestorable " in messages
     assert await trash() == {ada, grace}
     suggested = messages.rpartition("photo-pipeline ")[2].split()
     status, result, _ = await run_command(*suggested, "--yes", "--url", api.url)
@@ -98,6 +99,10 @@ async def test_client_and_commands_restore_from_the_trash(fleet: Fleet) -> None:
     assert "--label: the trash has only the terms" in messages
     assert (await client.delete(grace, erase=True)).restorable_until is None
     assert await refusal(client.restore(grace)) == "photo_deleted"
+
+    await client.delete(ada)
+    assert (await client.wait_for_job((await client.empty_trash(owner="ada")).id)).done == 1
+    assert await trash() == set()
 
 
 async def test_moderation_from_report_to_evidence(fleet: Fleet, tmp_path: Path) -> None:
@@ -112,6 +117,13 @@ async def test_moderation_from_report_to_evidence(fleet: Fleet, tmp_path: Path) 
         return [(each.id, each.reports[0].reason) async for each in client.review_queue(**terms)]
 
     assert await refusal(client.report(photo.id, kind="appeal")) == "not_appealable"
+    false = await client.report(photo.id, reference=6, preserve_until=date(2098, 1, 1))
+    assert (false.preserve_until, false.ignored) == (datetime(2098, 1, 2, tzinfo=UTC), ())
+    dismissed = await client.decide(photo.id, "dismiss", by="mia")
+    assert (dismissed.report_count, dismissed.moderation) == (0, None)
+    with pytest.warns(UserWarning, match="'hold' had no effect"):
+        repeated = await client.report(photo.id, reference=6, hold=True)
+    assert [each["field"] for each in repeated.ignored] == ["hold"]
     await client.report(photo.id, "My cat", reference=7, hold=True)
     held = await client.report(photo.id, "Again", reference="7")
     assert (held.report_count, held.moderation.verdict) == (1, "review")

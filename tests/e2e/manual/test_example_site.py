@@ -163,6 +163,7 @@ async def report_twice(site: Site, visitor: Page, photo_id: str) -> None:
     photo = await site.moderator.status(photo_id)
     assert [report.reason for report in photo.reports] == ["This is my cat"]
     assert photo.renditions
+    await site.moderator.decide(photo_id, "dismiss")
 
 
 async def hold_and_reject(site: Site, owner: Page, visitor: Page, photo_id: str) -> None:
@@ -178,7 +179,7 @@ async def hold_and_reject(site: Site, owner: Page, visitor: Page, photo_id: str)
     await site.moderator.decide(photo_id, "reject", reason="quokka", statement=MARKUP)
     html = await until_notice(owner, "cat-small.jpg: rejected")
     assert html.count("held for review") == 1
-    assert not re.search("quokka|reported|my cat", html)
+    assert not re.search("quokka|reported|dismissed|review ended|my cat", html)
     await owner.reload()
     await expect(owner.locator("figure p")).to_have_text(MARKUP)
     await expect(owner.locator("#gallery img")).to_have_count(0)
@@ -199,6 +200,10 @@ async def appeal(site: Site, owner: Page, stranger: Page, photo_id: str) -> None
     await site.moderator.decide(photo_id, "reject", statement="Your appeal was refused.")
     assert (await owner.request.post(path, form=form)).ok
     assert (await site.moderator.status(photo_id)).report_count == 1
+
+    await site.moderator.decide(photo_id, "dismiss")
+    await until_notice(owner, "cat-small.jpg: appeal dismissed")
+    assert (await owner.request.post(path, form=form)).status == 409
 
 
 async def leave_despite_preservation(site: Site, owner: Page, photo_id: str) -> None:
