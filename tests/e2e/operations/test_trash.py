@@ -205,6 +205,7 @@ async def test_commands_of_the_manual_work(fleet: Fleet, tmp_path: Path) -> None
     api = await fleet.start_api(environment={"PHOTO_TRASH_S": "7d"})
     script = "".join(blocks("sh", page("reference/trash")))
     output = await Reader(fleet, tmp_path).run(script.replace("http://localhost:8000", api.url))
-    _, filename, status, job = output.splitlines()
+    _, filename, status, job, emptying = output.splitlines()
+    assert '"action":"empty_trash"' in emptying
     assert (filename, status) == ('"cat-small.jpg"', '"queued"')
     assert '"action":"restore"' in job

@@ -17,7 +17,12 @@ from photo_pipeline.http.path_prefix import PUBLIC_URL, public_path
 
 _PICTURE_RULES: Final = {
     endpoint.handler: endpoint.access
-    for endpoint in (fetching.get_original, fetching.get_rendition, fetching.get_reviewed_picture)
+    for endpoint in (
+        fetching.get_original,
+        fetching.get_rendition,
+        fetching.get_reviewed_picture,
+        fetching.get_thumbnail,
+    )
 }
 
 _AMBIGUOUS_PATH: Final = re.compile(r"/photos/(?P<id>[^/]+)/(?P<rendition>similar|upload)/?")
