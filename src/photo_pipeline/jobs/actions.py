@@ -37,7 +37,7 @@ from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.photos import (
     Photos,
     find_photo,
-    mark_deleted,
+    mark_deleted_by_operator,
     update_even_in_trash,
     update_photo,
 )
@@ -157,15 +157,14 @@ def delete_photos(photos: Photos, outbox: Outbox) -> Action:
     async def delete(job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
         trash = new_trash(job.trash_s)
         try:
-            result = await mark_deleted(photos, active.id, trash, job.actor, job.as_deletion_job)
+            result = await mark_deleted_by_operator(
+                photos, active.id, trash, job.actor, job.as_deletion_job
+            )
         except UnknownPhotoError:
             return SKIPPED
         if result.applied:
             log.info("photo.deleted", photo_id=active.id, job=job.id)
             await outbox.publish(result.photo)
-        elif result.photo.trash:
-            # The photo is in the trash already. Keep its owner from restoring it after this job.
-            await photos.retention.withdraw_from_owner(result.photo)
         return DONE
 
     return delete

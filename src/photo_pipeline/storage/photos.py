@@ -444,3 +444,18 @@ async def mark_deleted(
         if tombstone.deleted_by_job in (None, job):
             return result
         await photos.note_deleted_again(tombstone, decision_time(tombstone))
+
+
+async def mark_deleted_by_operator(
+    photos: Photos, photo_id: str, trash: Trash | None, actor: Actor, job: DeletionJob | None = None
+) -> Applied:
+    """Call ``mark_deleted``, and keep the owner from restoring the photo.
+
+    Otherwise an owner who had deleted the photo first could undo its removal by an operator.
+    """
+    while True:  # read the photo again, because its owner may change it between the two steps
+        result = await mark_deleted(photos, photo_id, trash, actor, job)
+        tombstone = result.photo
+        if tombstone.trash is None or not tombstone.trash.by_owner:
+            return result
+        await photos.retention.withdraw_from_owner(tombstone)

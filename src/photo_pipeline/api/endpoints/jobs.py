@@ -117,7 +117,7 @@ async def create_job(request: web.Request) -> web.Response:
         shown_terms, photo_ids = choose_photos(body.photos, services, deleting=deleting)
     trashed_ids = None
     if body.action in _REACH_THE_TRASH:
-        trashed_ids = also_in_trash(body.photos, services, deleting=deleting, since=now)
+        trashed_ids = await also_in_trash(body.photos, services, deleting=deleting, since=now)
     words = ambiguous_words(body.photos, services)
     if body.action in _REFUSE_AMBIGUOUS_WORDS:
         refuse_ambiguous_words(words, f"a job that {body.action}s")

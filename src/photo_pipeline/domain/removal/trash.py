@@ -166,6 +166,7 @@ def photo_restored(
             "revision": photo.revision,
             "trash.until": tombstone.restorable_until,
             "deleted_again_at": tombstone.deleted_again_at,  # this keeps the revision too
+            "trash.by_owner": tombstone.trash and tombstone.trash.by_owner,  # and so does this
         },
         usage=usage_changes(photo.bytes, None, photo.owner),
         purge=PurgeCause.TAKEDOWN,  # the blocklist may hold it, and caches may have kept a 410

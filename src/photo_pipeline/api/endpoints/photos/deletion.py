@@ -23,7 +23,7 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import parse_query
-from photo_pipeline.storage.photos import mark_deleted
+from photo_pipeline.storage.photos import mark_deleted, mark_deleted_by_operator
 from photo_pipeline.takedowns import try_to_record
 
 log = structlog.get_logger()
@@ -53,12 +53,15 @@ class Deleted(BaseModel):
 async def delete_photo(request: web.Request) -> web.Response:
     """Delete a photo."""
     services = request.app[SERVICES]
-    photos = services.stores.photos
+    photo_id = request.match_info["id"]
     erase, ignored = _wants_erasure(request)
     actor = caller_of(request).actor
     by_owner = actor.by_owner
     trash = None if erase else new_trash(services.settings.store.trash_s, by_owner=by_owner)
-    result = await mark_deleted(photos, request.match_info["id"], trash, actor)
+    if by_owner:
+        result = await mark_deleted(services.stores.photos, photo_id, trash, actor)
+    else:
+        result = await mark_deleted_by_operator(services.all_stores.photos, photo_id, trash, actor)
     photo = await _update_trash(result.photo, services, erase=erase, by_owner=by_owner)
     if result.applied:
         log.info("photo.deleted", photo_id=photo.id)
@@ -82,7 +85,7 @@ async def delete_photo(request: web.Request) -> web.Response:
 async def _update_trash(photo: Photo, services: Services, *, erase: bool, by_owner: bool) -> Photo:
     """Update the trash for the deleted *photo*, and return the photo with the result.
 
-    This also runs for a repeated deletion, which may come from another caller or ask for erasure.
+    This also runs for a repeated deletion, which may ask for erasure.
     """
     if photo.trash is None:
         return photo
@@ -90,9 +93,7 @@ async def _update_trash(photo: Photo, services: Services, *, erase: bool, by_own
     if erase:
         await retention.begin_emptying(photo)
     elif not by_owner:
-        # The owner may no longer restore the photo. Otherwise an owner who had deleted it first
-        # could undo its removal by an operator.
-        await retention.withdraw_from_owner(photo)
+        return photo
     elif owner := await services.stores.owners.get(photo.owner or ""):
         # Keep the owner's trash within the owner's quotas, by dropping its oldest photos.
         await retention.limit_trash(owner.id, owner.max_photos, owner.max_bytes)

@@ -54,9 +54,10 @@ def choose_photos(
 async def also_in_trash(
     terms: Terms, services: Services, *, deleting: bool, since: datetime
 ) -> AsyncIterator[Sequence[str]]:
-    """Yield the ids in the trash that ``choose_photos`` would select after their restore.
+    """Return the ids in the trash that ``choose_photos`` would select after their restore.
 
-    *since* is a time before that function began to select.
+    Call this before reading that function's ids, and read the result after them. *since* is a time
+    before the call.
     """
     photos = services.all_stores.photos
     if _IDS in terms:
@@ -64,8 +65,16 @@ async def also_in_trash(
     else:
         selection = _selection(terms, services, deleting=deleting)
         selection = await _with_spellings(selection, photos, deleting=deleting)
-    async for chunk in photos.trashed_ids(selection, since):
-        yield chunk
+    # A restore that began before *since* may end between the other two reads, and escape both.
+    unseen = {each async for chunk in photos.trashed_ids(selection, since) for each in chunk}
+
+    async def trashed_ids() -> AsyncIterator[Sequence[str]]:
+        async for chunk in photos.trashed_ids(selection, since):
+            unseen.difference_update(chunk)
+            yield chunk
+        yield sorted(unseen)
+
+    return trashed_ids()
 
 
 def choose_trashed(terms: Terms, services: Services) -> tuple[Terms, AsyncIterator[Sequence[str]]]:

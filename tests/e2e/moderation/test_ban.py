@@ -1,0 +1,113 @@
+"""After the guide's ban, nothing that the user does with a valid token makes a photo public."""
+
+import asyncio
+import io
+import json
+from dataclasses import replace
+from pathlib import Path
+
+from support.backups import Library
+from support.guides import Reader
+from support.manual import blocks, page
+from support.owners import OPERATOR, Caller, http_session
+from support.pictures import gaussian_noise, save
+from support.servers.processes import Fleet, Space
+from support.sites import configured
+from support.waiting import until
+
+PICTURE = save(gaussian_noise((200, 180), 40, 99), "PNG")
+TUS = {"Tus-Resumable": "1.0.0"}
+JUGGLED = [f"juggled {number}" for number in range(6)]
+
+
+def commands(part: str, url: str) -> str:
+    """Return the guide's block that has *part*, for the API at *url*."""
+    (block,) = (each for each in blocks("sh", page("guides/handle-incidents")) if part in each)
+    return block.replace("http://localhost:8000", url)
+
+
+async def send_chunk(user: Caller, path: str, start: int, stop: int | None = None) -> int:
+    content_type = "application/offset+octet-stream"
+    headers = TUS | {"Upload-Offset": str(start), "Content-Type": content_type}
+    return await user.status(path, "PATCH", headers=headers, data=PICTURE[start:stop])
+
+
+async def begin_upload(user: Caller) -> str:
+    """Send all of a resumable upload but its last byte; return its path."""
+    headers = TUS | {"Upload-Length": str(len(PICTURE))}
+    async with user.request("POST", "/tus/", headers=headers) as response:
+        path = response.headers["Location"]
+    assert await send_chunk(user, path, 0, -1) == 204
+    return path
+
+
+async def juggle(user: Caller, photo_id: str, ban: asyncio.Task[str]) -> None:
+    """Delete and restore a photo, until the restore is refused."""
+    while True:
+        is_banned = ban.done()
+        await user.status(f"/photos/{photo_id}", "DELETE")
+        await asyncio.sleep(0.05)  # a photo allows only 500 changes
+        status = await user.status(f"/photos/{photo_id}/restore", "POST")
+        if status != 202:
+            assert status == 410
+            return
+        assert not is_banned
+
+
+async def public_names(photos: Library) -> set[str]:
+    return {
+        name for name, (status, _) in (await photos.seen_by_visitors()).items() if status == 200
+    }
+
+
+async def test_ban_holds_until_it_is_lifted(space: Space, tmp_path: Path) -> None:
+    folder = tmp_path / "reader"
+    folder.mkdir()
+    (folder / "site.key").write_text(json.dumps({"key": OPERATOR}))
+    async with Fleet(configured(space, PHOTO_TRASH_S="7d")) as fleet, http_session() as http:
+        api = await fleet.start_api("api,resize")
+        operator = Caller(http, api.url, OPERATOR)
+        bob = await operator.token("bob")
+        photos = Library(bob, {})
+        await photos.upload("public", "trashed", "restored", "deleted later", *JUGGLED)
+        await photos.upload("draft", private="true")
+        await photos.remove("/photos/{trashed}")
+        await photos.remove("/photos/{restored}")
+        unfinished = await begin_upload(bob)
+        reader = Reader(fleet, folder)
+        script, _, _ = commands("cat > api", api.url).partition("ID=")
+        await reader.run(script)
+
+        async def has_job() -> bool:
+            return bool((await operator.json("/jobs"))["items"])
+
+        async with asyncio.TaskGroup() as group:
+            ban = group.create_task(reader.run(commands("BAN=", api.url)))
+            for name in JUGGLED:
+                group.create_task(juggle(bob, photos.ids[name], ban))
+            await until(has_job)
+            await photos.restore("restored")  # the job has yet to reach it
+            await fleet.start("reconcile")
+        assert ban.result().split() == ["0", "0"]
+
+        assert (await bob.upload(PICTURE))[0] == 429
+        assert await send_chunk(bob, unfinished, len(PICTURE) - 1) == 429
+        for photo_id in photos.ids.values():
+            path = f"/photos/{photo_id}"
+            await bob.status(path, "PATCH", json={"private": False})
+            assert await bob.status(path, "PATCH", json={"edit": {"rotate": 90}}) == 410
+            form = {"file": io.BytesIO(PICTURE)}
+            assert await bob.status(f"{path}/original", "PUT", data=form) in (410, 429)
+            assert await bob.status(f"{path}/restore", "POST") == 410
+            assert await bob.status(f"/trash/{photo_id}/thumbnail") == 410
+        await photos.remove("/photos/{deleted later}")
+        await photos.restore("deleted later", 410)
+        assert not await public_names(photos)
+        assert (await operator.json("/photos?owner=bob"))["items"] == []
+
+        await reader.run(commands("deleted_by_job", api.url))
+
+        # Bob has also deleted the juggled photos, before the job or after it.
+        assert await public_names(photos) - {*JUGGLED} == {"public", "restored", "draft"}
+        assert (await replace(photos, api=operator).status("trashed"))["status"] == "deleted"
+        assert (await bob.upload(PICTURE))[0] == 202
