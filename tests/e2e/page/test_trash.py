@@ -14,7 +14,7 @@ CAT = SAMPLES / "cat-small.jpg"
 ROLES = "api,resize,watermark,detect,reconcile"
 TRASH = {"PHOTO_TRASH_S": "7d"}
 TILES = ".tile.ready .caption"
-ROWS = ".trash li a"
+ROWS = ".trash .tile .caption"
 MARKUP = "<img src=x onerror=alert(1)>.jpg"
 
 
@@ -160,3 +160,88 @@ async def test_trash_that_is_off_is_shown_until_it_is_empty(
         await page.goto(api.url)
     await expect(page.locator(TILES)).to_have_text(["cat.jpg"])
     await expect(page.get_by_role("link", name="Trash")).to_be_hidden()
+
+
+async def test_trash_shows_pictures_and_is_emptied_by_owner(
+    fleet: Fleet, light_preset: dict[str, str], page: Page, seen: Seen
+) -> None:
+    api = await fleet.start_api(ROLES, environment=light_preset | TRASH)
+    client = Client(api.url)
+    names = ["evidence.jpg", "plain.jpg", "late.jpg"]
+    evidence, plain, late = [(await client.upload(CAT, name=n, owner="ada")).id for n in names]
+    others = await _upload(client, "one.jpg", "two.jpg")
+    for photo_id in (evidence, plain, late):
+        await client.wait(photo_id)
+    for photo_id in (evidence, plain, *others):
+        await client.delete(photo_id)
+    rows, toast = page.locator(ROWS), page.locator("#toast")
+    await page.goto(f"{api.url}/#/trash")
+    await expect(page.locator(".trash img")).to_have_count(4)
+    await expect(page.locator(".trash img").first).to_have_js_property("naturalWidth", 320)
+    verdict = {"verdict": "reject", "by": "bo", "preserve_until": "2099-01-31"}
+    assert (await page.request.post(f"{api.url}/review/{evidence}", data=verdict)).ok
+    await expect(page.locator(".trash .tile.held")).to_contain_text("Hidden: it is rejected")
+    await expect(page.locator(".trash img")).to_have_count(3)
+    for scheme in ("dark", "light"):
+        await page.emulate_media(color_scheme=scheme)
+        assert await violations(page) == []
+
+    await page.get_by_label("Owner").fill("ada")
+    await page.keyboard.press("Enter")
+    await expect(rows).to_have_text(["plain.jpg", "evidence.jpg"])
+    await page.get_by_role("button", name="Delete these for good").click()
+    question = page.get_by_role("dialog", name="Delete 2 photos for good?")
+    await expect(question).to_contain_text("preserved as evidence stay")
+    assert await violations(page) == []
+    await client.delete(late)  # too late for the question
+    await question.get_by_role("button", name="Delete for good").click()
+    await expect(toast).to_have_text("1 photo deleted for good. 1 preserved photo keeps its files.")
+    await expect(rows).to_have_text(["late.jpg"])
+
+    await page.get_by_role("link", name="Trash").click()
+    await page.get_by_label("Select one.jpg").check()
+    await page.get_by_role("button", name="Delete 1 for good").click()
+    await page.get_by_role("dialog").get_by_role("button", name="Delete for good").click()
+    await expect(rows).to_have_text(["two.jpg", "late.jpg"])
+    await page.get_by_role("button", name="Empty the trash").click()
+    await question.get_by_role("button", name="Delete for good").click()
+    await expect(page.get_by_text("The trash is empty.")).to_be_visible()
+    assert _unexpected(seen) == []
+
+
+async def test_undo_of_a_job_leaves_what_others_have_deleted(
+    fleet: Fleet, light_preset: dict[str, str], page: Page, seen: Seen
+) -> None:
+    api = await fleet.start_api(ROLES, environment=light_preset | TRASH)
+    client = Client(api.url)
+    before, mistake, again = await _upload(client, "before.jpg", "mistake.jpg", "again.jpg")
+
+    async def run_job(action: str, *ids: str) -> str:
+        body = {"action": action, "photos": {"ids": ids}}
+        job = await (await page.request.post(f"{api.url}/jobs", data=body)).json()
+        await client.wait_for_job(job["id"])
+        return str(job["id"])
+
+    await client.delete(before)
+    await run_job("hide", before)
+    job_id = await run_job("delete", before, mistake, again)
+    await client.delete(again)
+    await page.goto(f"{api.url}/#/operations")
+    jobs = page.locator(".jobs li")
+    await expect(jobs.locator("b")).to_have_text(
+        ["Delete: 2 photos and 1 photo in the trash", "Make private: 1 photo in the trash"]
+    )
+    await jobs.get_by_role("link", name="Open the trash").click()
+    await expect(page.locator(ROWS)).to_have_text(["mistake.jpg"])
+    await page.get_by_role("link", name=f"Deleted by job {job_id}").click()
+    await expect(page.locator(ROWS)).to_have_count(3)
+
+    await page.get_by_role("link", name="Operations").click()
+    await jobs.get_by_role("button", name="Undo").click()
+    question = page.get_by_role("dialog", name="Restore 1 photo?")
+    await question.get_by_role("button", name="Restore").click()
+    await expect(page.locator("#toast")).to_have_text("1 photo restored.")
+    await expect(jobs.first).to_contain_text(f"Restore: 1 photo, deleted by job {job_id}")
+    await page.get_by_role("link", name="Trash", exact=True).click()
+    await expect(page.locator(ROWS)).to_have_text(["again.jpg", "before.jpg"])
+    assert _unexpected(seen) == []

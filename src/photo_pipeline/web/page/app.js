@@ -27,7 +27,7 @@ import { lastViewedId, PhotoView } from "./views/photo/photo.js";
 import { ReviewView } from "./views/review/review.js";
 import { sendingVerdicts } from "./views/review/verdicts.js";
 import { SignInView } from "./views/sign-in.js";
-import { TrashView } from "./views/trash.js";
+import { TrashView } from "./views/trash/trash.js";
 import { UploadsView } from "./views/upload/uploads.js";
 
 const content = document.getElementById("content");

@@ -83,6 +83,12 @@ class Desk:
 
         await until(is_reported)
 
+    async def until_last_event(self, photo_id: str, event: str) -> None:
+        async def is_last() -> bool:
+            return bool((await self.status(photo_id))["timeline"][-1]["type"] == event)
+
+        await until(is_last)
+
     async def until_queue_is_empty(self) -> None:
         async def is_empty() -> bool:
             return not (await self.api.json("/review"))["items"]
@@ -102,7 +108,7 @@ class Desk:
     async def look_at(self, name: str) -> None:
         """Wait until a photo can be judged in Review."""
         await expect(self.page.get_by_alt_text(name)).to_be_visible()
-        await expect(self.button("Approve")).to_have_attribute("aria-disabled", "false")
+        await expect(self.button("Reject")).to_have_attribute("aria-disabled", "false")
 
     async def reject_in_review(self, name: str, route: str = "review") -> str:
         """Upload and report a photo, reject it in Review, and return its id."""
@@ -169,7 +175,7 @@ async def test_reports_arrive_live_and_a_decision_closes_them(
     await desk.button("Show the picture").click()
     await desk.look_at("cat.jpg")
     await desk.check_view()
-    await page.keyboard.press("a")
+    await page.keyboard.type("r1")
     await desk.until_queue_is_empty()
     await page.keyboard.press("z")
     await desk.look_at("cat.jpg")
@@ -206,9 +212,11 @@ async def test_several_public_photos_are_cleared_at_once(desk: Desk, page: Page)
     await page.locator("[data-name=approve]").click()
     await expect(page.locator(".seen")).to_have_count(2)
     await desk.check_view()
-    await page.keyboard.press("a")
+    await desk.button("Dismiss reports on 2 photos").click()
     await expect(page.get_by_role("heading", name="No reported photos")).to_be_visible()
-    await page.get_by_role("link", name="One at a time").click()
+    for photo_id in ids[:2]:
+        await desk.until_last_event(photo_id, "photo.dismissed")
+    await page.get_by_label("Review modes").get_by_role("link", name="One at a time").click()
     await expect(page.get_by_role("heading", name="1 photo to review")).to_be_visible()
     await expect(page.locator(".why")).to_contain_text("A report holds it")
     await page.get_by_role("link", name="Several at once").click()  # the filter stays
@@ -272,37 +280,38 @@ async def test_approval_has_a_statement_for_the_owner(desk: Desk, page: Page, se
     assert seen.complaints == []
 
 
-async def test_appeal_ends_the_offer_to_undo(desk: Desk, page: Page) -> None:
-    photo_id = await desk.reject_in_review("disputed.jpg")
+@pytest.mark.parametrize("reloads", [False, True])
+async def test_undo_leaves_an_unseen_appeal_open(desk: Desk, page: Page, *, reloads: bool) -> None:
+    name = f"filtered-{reloads}.jpg"
+    photo_id = await desk.reject_in_review(name, "review?cause=report")
     await desk.report(photo_id, kind="appeal")
-    await desk.look_at("disputed.jpg")
-    await expect(desk.button("Undo decision on disputed.jpg")).to_have_count(0)
-
-    await desk.open(f"photos/{photo_id}")
-    await expect(desk.button("Confirm rejection")).to_be_visible()
-    await expect(desk.button("Undo rejection")).to_have_count(0)
-    await desk.open(f"review/decisions?id={photo_id}")
-    await expect(page.locator(".log li")).to_contain_text("the decision cannot be undone")
-    await expect(desk.button("Undo the decision on disputed.jpg")).to_have_count(0)
-    await desk.check_view()
-    await page.get_by_role("link", name="Review it").click()
-    await expect(page.locator(".reports")).to_contain_text("Appeal")
+    if reloads:
+        await page.reload()
+    await desk.button(f"Undo decision on {name}").click()
+    await expect(page.locator(".reports b")).to_have_text(["Report", "Appeal"])
+    assert (await desk.status(photo_id))["report_count"] == 2
 
 
-async def test_undo_is_not_offered_after_an_appeal_and_a_reload(desk: Desk, page: Page) -> None:
-    photo_id = await desk.reject_in_review("reloaded.jpg", "review?cause=report")
-    await desk.report(photo_id, kind="appeal")
-    await page.reload()
-    await expect(page.get_by_role("heading", name="No photos to review")).to_be_visible()
-    await expect(page.get_by_role("button", name="Undo")).to_have_count(0)
-
-
-async def test_undo_says_that_an_unseen_appeal_prevents_it(desk: Desk, page: Page) -> None:
-    photo_id = await desk.reject_in_review("filtered.jpg", "review?cause=report")
+async def test_undo_is_refused_after_an_appeal_with_a_new_file(desk: Desk, page: Page) -> None:
+    photo_id = await desk.reject_in_review("changed.jpg", "review?cause=report")
+    await desk.client.replace(photo_id, new_picture("unseen", 600), name="changed.jpg")
+    await desk.client.wait(photo_id)
     await desk.report(photo_id, kind="appeal")
     await page.keyboard.press("z")
-    await expect(page.get_by_role("heading", name="No photos to review")).to_be_visible()
-    await expect(desk.toast).to_contain_text("cannot be undone, because an appeal or a report")
+    await expect(desk.toast).to_contain_text("so the decision cannot be undone")
+    assert (await desk.status(photo_id))["moderation"]["verdict"] == "rejected"
+
+
+async def test_undo_in_the_log_leaves_an_appeal_open(desk: Desk, page: Page) -> None:
+    photo_id = await desk.upload("disputed.jpg")
+    await desk.decide(photo_id, "reject")
+    await desk.report(photo_id, kind="appeal")
+    await desk.open(f"review/decisions?id={photo_id}")
+    await expect(page.locator(".log li")).to_contain_text("waits in Review")
+    await expect(page.get_by_role("link", name="Review it")).to_be_visible()
+    await desk.check_view()
+    await desk.button("Undo the decision on disputed.jpg").click()
+    await desk.until_last_event(photo_id, "photo.undecided")
     assert (await desk.status(photo_id))["report_count"] == 1
 
 
@@ -314,8 +323,106 @@ async def test_undo_in_the_photo_view_leaves_an_appeal_open(desk: Desk, page: Pa
     await expect(desk.toast).to_contain_text("1 photo rejected.")
     await desk.report(photo_id, kind="appeal")
     await desk.button("Undo").click()
-    await expect(desk.toast).to_contain_text("could not be undone: an appeal or a report")
+    await expect(desk.toast).to_contain_text("1 photo is published again.")
     assert (await desk.status(photo_id))["report_count"] == 1
+
+
+@pytest.mark.parametrize("key", ["a", "d"])
+async def test_false_report_is_dismissed_without_an_approval(
+    desk: Desk, page: Page, key: str
+) -> None:
+    name = f"innocent-{key}.jpg"
+    await desk.reject_in_review(f"earlier-{key}.jpg")
+    photo_id = await desk.upload(name)
+    await desk.report(photo_id, hold=True)
+    await desk.look_at(name)
+    await expect(desk.button("Dismiss report")).to_be_visible()
+    await expect(page.get_by_role("button", name="Approve")).to_have_count(0)
+    await page.keyboard.press(key)
+    await desk.until_last_event(photo_id, "photo.dismissed")
+    status = await desk.status(photo_id)
+    assert (status["public"], status.get("moderation")) == (True, None)
+    await expect(page.get_by_role("button", name="Undo")).to_have_count(0)  # not the earlier one
+
+    await desk.button("Reject instead").click()
+    await page.get_by_role("button", name="Violence").click()
+    await desk.until_last_event(photo_id, "photo.rejected")
+    await desk.open(f"photos/{photo_id}")
+    await page.get_by_role("heading", name="History").click()
+    await expect(page.locator(".history")).to_contain_text("Reports dismissed · by operator")
+
+
+async def test_dismissed_appeal_leaves_the_rejection(desk: Desk, page: Page) -> None:
+    photo_id = await desk.upload("hopeless.jpg")
+    await desk.decide(photo_id, "reject")
+    await desk.report(photo_id, kind="appeal")
+    await desk.open("review")
+    await desk.button("Show the picture").click()
+    await desk.look_at("hopeless.jpg")
+    await desk.button("Dismiss appeal").click()
+    await expect(desk.toast).to_have_text("The appeal for hopeless.jpg is dismissed.")
+    await desk.until_last_event(photo_id, "photo.dismissed")
+    assert (await desk.status(photo_id))["moderation"]["verdict"] == "rejected"
+
+
+async def test_photo_in_the_trash_is_judged_and_stays_out_of_the_gallery(
+    desk: Desk, page: Page, seen: Seen
+) -> None:
+    dismissed, rejected = [await desk.upload(f"binned-{n}.jpg") for n in range(2)]
+    await desk.open("photos")
+    tiles = page.locator(".tile", has_text="binned-")
+    await expect(tiles).to_have_count(2)
+    for photo_id in (dismissed, rejected):
+        await desk.client.delete(photo_id)
+        await desk.report(photo_id, reason=REASON)
+    await page.get_by_role("link", name="Review").click()
+    await expect(page.locator(".why")).to_contain_text("It is in the trash")
+    await expect(page.locator(".why")).not_to_contain_text("still public")
+    await desk.button("Show the picture").click()
+    await desk.look_at("binned-0.jpg")
+    await desk.check_view()
+    await desk.decide(dismissed, "dismiss")  # another moderator
+    await desk.look_at("binned-1.jpg")
+    await page.keyboard.type("r1")
+    await desk.until_last_event(rejected, "photo.rejected")
+
+    await page.get_by_role("link", name="Photos", exact=True).click()
+    await desk.upload("after-the-verdicts.jpg")
+    await expect(page.locator(".tile", has_text="after-the-verdicts.jpg")).to_be_visible()
+    await expect(tiles).to_have_count(0)
+    assert [text for text in seen.complaints if "status of 410" not in text] == []
+
+
+@pytest.mark.parametrize("kind", ["report", "appeal"])
+async def test_first_report_is_in_view_with_a_portrait_photo_on_a_phone(
+    desk: Desk, page: Page, kind: str
+) -> None:
+    name = f"portrait-{kind}.jpg"
+    photo_id = await desk.upload(name, save(Image.new("RGB", (600, 900), "teal"), "JPEG"))
+    if kind == "appeal":
+        await desk.decide(photo_id, "reject")
+    await desk.report(photo_id, kind=kind, reason=REASON, hold=kind == "report")
+    await desk.open("review")
+    await desk.button("Show the picture").click()
+    await desk.look_at(name)
+    for width, height in [(390, 844), (360, 640), (844, 390)]:
+        await page.set_viewport_size({"width": width, "height": height})
+        for selector in (".picture img", ".why h2", ".reports .quote", "[data-name=dismiss]"):
+            await expect(page.locator(selector)).to_be_in_viewport(ratio=0.99)
+            assert await page.locator(selector).evaluate(IS_UNCOVERED), (selector, width)
+
+
+async def test_preserve_says_that_the_file_was_replaced(desk: Desk, page: Page) -> None:
+    photo_id = await desk.upload("slipped.jpg")
+    await desk.decide(photo_id, "reject")
+    await desk.open(f"review/decisions?id={photo_id}")
+    await desk.button("Preserve: slipped.jpg").click()
+    await page.get_by_label("Preserve as evidence until").fill(LAST_DAY)
+    await desk.client.replace(photo_id, new_picture("slipped away", 600), name="slipped.jpg")
+    await desk.client.wait(photo_id)
+    await page.keyboard.press("Enter")
+    await expect(desk.toast).to_contain_text("was not preserved")
+    assert "preserve_until" not in await desk.status(photo_id)
 
 
 @pytest.mark.parametrize("view", ["review", "photos"])
@@ -471,11 +578,14 @@ async def test_file_that_was_replaced_unseen_is_not_called_blocked(
     await desk.button("Reject").click()
     await page.get_by_label("Add to the blocklist").check()
     await page.get_by_label("Take down the copies").check()
+    await page.get_by_label("Preserve as evidence until").fill(LAST_DAY)
     await desk.client.replace(photo_id, new_picture(f"harmless {view}", 600), name=name)
     await desk.client.wait(photo_id)
     await page.get_by_role("button", name="Violence").click()
     await expect(desk.toast).to_contain_text("not added to the blocklist. No copies were taken")
+    await expect(desk.toast).to_contain_text("was not preserved")
     await expect(desk.toast).not_to_contain_text("blocked")
+    await expect(desk.toast).not_to_contain_text(PRESERVED)
     assert (await desk.status(photo_id))["moderation"]["verdict"] == "rejected"
 
 
@@ -526,13 +636,15 @@ async def test_decisions_are_searched_revealed_and_preserved(
     await expect(page.locator(".empty")).to_contain_text(PRESERVED)
     await desk.check_view()
     await page.go_back()
-    await expect(rows.locator(".file-notice")).to_contain_text(["was deleted on", PRESERVED])
+    await expect(rows.locator(".file-notice")).to_contain_text(["is in the trash", PRESERVED])
     await desk.button("Preserve: kept.jpg").click()
     await expect(dialog.get_by_label("Preserve as evidence until")).to_have_value(LAST_DAY)
     await desk.check_view()
     await desk.button("End now").click()
-    await expect(page.get_by_role("heading", name="No matching decisions")).to_be_visible()
+    await expect(rows).not_to_contain_text(PRESERVED)
     assert "preserve_until" not in await desk.status(kept)
+    await desk.button("Undo the decision on kept.jpg").click()
+    await expect(rows).to_contain_text("Undone; still in the trash")
     assert seen.complaints == []
 
 

@@ -214,4 +214,5 @@ async def test_review_shows_a_users_watermark_text_as_text(site: Site) -> None:
     slot = StageSlot(facts={"user_texts": ["<b>Cheap pills</b>"]}).model_dump(mode="python")
     site.world.photos._documents[photo_id]["stages"]["watermark"] = slot
     await site.open("review")
-    await expect(site.page.locator(".why .code-text")).to_have_text("<b>Cheap pills</b>")
+    await expect(site.page.locator(".watermark .code-text")).to_have_text("<b>Cheap pills</b>")
+    await expect(site.page.locator(".why")).not_to_contain_text("Cheap pills")

@@ -1,11 +1,13 @@
 // Restore photos from the trash, and report the result.
 
+import { countChosen } from "../service/chosen.js";
 import { beginJob, followJob } from "../service/jobs.js";
 import { may } from "../service/session.js";
 import { readTrash, restorePhoto } from "../service/trash.js";
+import { h } from "./preact.js";
 import { sendEach } from "./send-each.js";
 import { t } from "./text.js";
-import { toast } from "./ui.js";
+import { button, openDialog, toast } from "./ui.js";
 
 /** Restore the photos with these *ids*, each by a request. */
 export async function restoreEach(ids) {
@@ -29,6 +31,34 @@ export async function restoreAll(terms) {
   } catch (error) {
     toast(t("trash.refused", { reason: error.message }));
   }
+}
+
+/** Ask before restoring *n* photos (null if unknown), because others may have deleted some of them on purpose. */
+export function confirmRestore(n, terms, restore) {
+  const confirm = () => {
+    dialog.close();
+    restore();
+  };
+  const dialog = openDialog(
+    { class: "ask", "aria-labelledby": "restore-title", "aria-describedby": "restore-help" },
+    h("h2", { id: "restore-title" }, n === null ? t("trash.questionAll") : t("trash.question", { n })),
+    h("p", { id: "restore-help" }, t(terms.deleted_by_job ? "trash.questionHelpJob" : "trash.questionHelp")),
+    h(
+      "p",
+      { class: "row" },
+      button(t("gallery.keep"), { onClick: () => dialog.close() }),
+      button(t("trash.restore"), { kind: "main", onClick: confirm }, "undo"),
+    ),
+  );
+}
+
+/** Ask, and restore the photos that only the job with this *id* has deleted. */
+export async function undoDeletionJob(id) {
+  const terms = { deleted_by_job: id };
+  const n = await countChosen({ ...terms, restorable: true });
+  if (document.querySelector("dialog[open]")) return; // a second click came before the response
+  if (n === 0) toast(t("trash.noneOfJob", { id }));
+  else confirmRestore(n, terms, () => restoreAll(terms));
 }
 
 function showResult(done, failed, reason, left = 0) {

@@ -3,7 +3,7 @@
 import { now } from "../service/clock.js";
 import { latestDeletion, onDeletion, undoDeletion } from "../service/deletion.js";
 import { h, render } from "./preact.js";
-import { restoreEach } from "./restore.js";
+import { restoreAll, restoreEach } from "./restore.js";
 import { t } from "./text.js";
 import { button, isTyping, toast } from "./ui.js";
 
@@ -33,6 +33,7 @@ export function showDeletions() {
   onDeletion((name, ...details) => {
     if (name === "done") toast(t("gallery.deleted", { n: details[0] }));
     if (name === "restore") restoreEach(details[0]);
+    if (name === "restoreJob") restoreAll({ deleted_by_job: details[0] });
     if (name === "refused") toast(t("gallery.notDeleted", { reason: details[0].message }));
     if (name === "failed") toast(t("gallery.stillThere", { n: details[0].length, reason: details[1] ?? "" }).trim());
     draw(container);

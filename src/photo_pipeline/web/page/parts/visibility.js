@@ -59,7 +59,8 @@ async function runJob(chosen, isPrivate) {
   const job = await followWithProgress(begun, t("gallery.credit.progress"));
   const n = job.done + job.skipped; // the skipped photos had this value already
   const result = isPrivate ? t("visibility.hidden", { n }) : t("visibility.unhidden", { n });
-  showResult([result], job.failed, job.reason ?? job.last_error, job.left);
+  const inTrash = job.in_trash > 0 && t("visibility.inTrash", { n: job.in_trash });
+  showResult([result, inTrash], job.failed, job.reason ?? job.last_error, job.left);
   return job.failed || job.left ? null : new Map();
 }
 

@@ -53,7 +53,7 @@ async function readCounts() {
 
 export function followCounts() {
   listen(() => recount());
-  onStream("reported", () => recount());
+  onStream("reports", () => recount());
   document.addEventListener("visibilitychange", () => recount());
   recount(0);
 }

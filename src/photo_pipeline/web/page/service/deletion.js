@@ -27,7 +27,7 @@ let trashed = null;
 const listeners = new Set();
 /**
  * Call *listener* with a name and details: `changed`, `done` (n), `refused` (error), `failed` (photos, reason), or
- * `restore` (ids), which asks for photos to be taken out of the trash.
+ * `restore` (ids) and `restoreJob` (its id), which ask for photos to be taken out of the trash.
  */
 export function onDeletion(listener) {
   listeners.add(listener);
@@ -82,7 +82,6 @@ export async function deletePhotos(chosen, known = []) {
 
 function usesJob(chosen) {
   if (!may("operate")) return false;
-  // Undo could not restore the results of a search, because the trash cannot be searched by texts.
   const { ids } = asTerms(chosen);
   return !trashMs() || !ids || ids.length > MAX_TRASHED_EACH;
 }
@@ -145,7 +144,8 @@ async function undo(deletion) {
   reveal(deletion.ids);
   emit("changed");
   try {
-    await stopJob(deletion.job ?? (await deletion.made).id);
+    const job = await endJob(deletion.job ?? (await deletion.made).id);
+    if (job.done > 0 && trashMs()) emit("restoreJob", job.id); // the request came after the job had begun
   } catch (error) {
     deletion.undone = false;
     hide(deletion.ids);
@@ -154,6 +154,16 @@ async function undo(deletion) {
   }
   store();
   return true;
+}
+
+/** Stop a job, and return it. With a trash, it may have ended already, because its photos can be restored. */
+async function endJob(id) {
+  try {
+    return await stopJob(id);
+  } catch (error) {
+    if (error.code !== "job_ended" || !trashMs()) throw error;
+    return fetchJson(`/jobs/${id}`);
+  }
 }
 
 /** Wait until the photos are deleted; show those again that are not. */

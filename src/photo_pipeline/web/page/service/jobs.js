@@ -8,7 +8,7 @@ const MIN_POLL_MS = 500;
 const MAX_POLL_MS = 5000;
 export const MAX_IDS = 10_000; // in a job
 
-/** Start to `delete`, `restore`, `reprocess`, `hide`, `unhide` or `archive` chosen photos; return the job. */
+/** Start a job with an *action* such as `delete` or `restore` for chosen photos; return the job. */
 export async function beginJob(action, chosen, options) {
   // A deletion by words ignores the text in pictures, so it needs the ids of what the gallery shows.
   const needsIds = action === "delete" && chosen.q && readsText();

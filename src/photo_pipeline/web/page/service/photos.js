@@ -256,6 +256,8 @@ export const refreshQuietly = (photo) => {
 export function applyChange(photo, change) {
   if (change.photo) return merge(change.photo);
   if (change.revision <= photo.revision) return;
+  // A photo in the trash still gets reports and verdicts, but only its status document can bring it back.
+  if (forgotten.has(photo.id)) return;
   photo.revision = change.revision;
   const { stages } = photo;
   switch (change.type) {
@@ -289,6 +291,7 @@ export function applyChange(photo, change) {
       return forget(photo);
     case "photo.edited":
     case "photo.reported":
+    case "photo.dismissed":
     case "photo.restored":
       photo.stale = true;
       break;

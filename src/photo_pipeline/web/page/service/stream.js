@@ -7,6 +7,7 @@ import { cannotRead } from "./session.js";
 
 const MAX_RETRY_DELAY_MS = 30_000;
 const QUIET_MS = 2000; // a shorter disconnect is not shown
+const REPORT_EVENTS = ["photo.reported", "photo.dismissed"];
 
 const events = new EventTarget();
 /** Call *listener* with the detail of each event of this *name*; return a function that unsubscribes. */
@@ -65,7 +66,7 @@ function receive(frame) {
   const photo = photos.get(frame.photo_id);
   if (photo) applyChange(photo, frame);
   else emit("unknown", frame);
-  if (frame.type === "photo.reported") emit("reported"); // any photo can be reported, loaded or not
+  if (REPORT_EVENTS.includes(frame.type)) emit("reports"); // any photo can be reported, loaded or not
 }
 
 /** Reconnect, for example after signing in. A connection may also be dead without having closed. */

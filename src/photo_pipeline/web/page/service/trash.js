@@ -10,11 +10,12 @@ export const TRASH_PAGE = 200;
 
 /**
  * Read up to *limit* photos of the trash that match *terms*; `total` is null if there are too many to count.
- * @returns {Promise<{items: Api.PhotoSummary[], total: number, hasMore: boolean}>}
+ * @returns {Promise<{items: Api.PhotoSummary[], total: number, hasMore: boolean, readAt: number}>}
  */
 export async function readTrash(terms, limit = Infinity) {
   const query = { ...terms, restorable: "true", limit: TRASH_PAGE };
   const read = (more) => fetchJson(`/photos?${new URLSearchParams({ ...query, ...more })}`);
+  const readAt = now();
   let page = await read({ count: "true" });
   const { items, total = null } = page;
   while (page.next_cursor && items.length < limit) {
@@ -22,7 +23,7 @@ export async function readTrash(terms, limit = Infinity) {
     items.push(...page.items);
   }
   const hasMore = Boolean(page.next_cursor);
-  return { items, total: hasMore ? total : items.length, hasMore };
+  return { items, total: hasMore ? total : items.length, hasMore, readAt };
 }
 
 /** Whether the trash is on, or still has photos from the time when it was. */

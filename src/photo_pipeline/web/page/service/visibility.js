@@ -9,7 +9,7 @@ export const isSigned = (url) => url.includes("sig=");
 
 /**
  * The reason why visitors get no picture of a photo, as a key of the texts `visibility.reasons`; null if they get one.
- * @param {Partial<Photo> | Api.StatusDocument} photo
+ * @param {Partial<Photo> | Api.PhotoSummary | Api.StatusDocument} photo
  */
 export function whyNotPublic(photo) {
   if (photo.private) return "private";

@@ -5,8 +5,9 @@ import { failure, stageName } from "../../parts/messages.js";
 import { h, useRef, useState } from "../../parts/preact.js";
 import { labelName, t } from "../../parts/text.js";
 import { count, icon } from "../../parts/ui.js";
+import { apiUrl } from "../../service/api.js";
 import { detectedNames, held, inProgress, isRejected, rendition } from "../../service/photos.js";
-import { cannotRead } from "../../service/session.js";
+import { cannotRead, mayEdit } from "../../service/session.js";
 import { pictureUrl, whyNotPublic } from "../../service/visibility.js";
 
 /** @param {Photo} photo */
@@ -57,13 +58,37 @@ export function Tile({ photo, width, isSelected = false }) {
 
 /**
  * The mark of a photo that is not public. A tile in the state `held` names its own reason.
- * @param {Photo} photo
+ * @param {Partial<Photo> | Api.PhotoSummary} photo
  */
 function badge(photo, state) {
   const reason = whyNotPublic(photo);
   if (!reason || (reason === "held" && state === "held")) return null;
   const title = t("visibility.because", { reason: t(`visibility.reasons.${reason}`) });
   return h("span", { key: "badge", class: "badge", title }, icon("lock"), word(t(`visibility.badges.${reason}`)));
+}
+
+/**
+ * The link to a photo in the trash, with its thumbnail or the reason why it has none.
+ * @param {{photo: Api.PhotoSummary}} props
+ */
+export function DeletedTile({ photo }) {
+  const url = mayEdit() && photo.links.thumbnail;
+  const { isBroken, props } = useImage(url && apiUrl(url), photo);
+  const isShown = url && !isBroken;
+  return h(
+    "a",
+    { class: `tile ${isShown ? "ready" : "held"}`, href: `#/photos/${photo.id}` },
+    isShown ? h("img", { loading: "lazy", ...props, alt: "" }) : [icon("hidden"), h("b", {}, whyNoThumbnail(photo))],
+    h("span", { class: "caption" }, photo.filename),
+    photo.private && badge(photo, "deleted"),
+  );
+}
+
+/** @param {Api.PhotoSummary} photo */
+function whyNoThumbnail(photo) {
+  if (held(photo)) return t(isRejected(photo) ? "trash.noPicture.rejected" : "trash.noPicture.held");
+  if (!mayEdit()) return t("trash.noPicture.scope");
+  return t(photo.links.thumbnail ? "trash.noPicture.broken" : "trash.noPicture.none");
 }
 
 /** The finished progress of a photo, which fades out. */

@@ -1,13 +1,15 @@
 // The list of jobs, each with its progress and a link to its photos.
 
 import { h } from "../../parts/preact.js";
+import { undoDeletionJob } from "../../parts/restore.js";
 import { t } from "../../parts/text.js";
-import { button, dayAndTime, duration, icon, toast } from "../../parts/ui.js";
+import { button, dayAndTime, duration, icon, listed, toast } from "../../parts/ui.js";
 import { fetchJson, post } from "../../service/api.js";
 import { parameters } from "../../service/chosen.js";
 import { now } from "../../service/clock.js";
 import { undoJob } from "../../service/deletion.js";
 import { isOver } from "../../service/jobs.js";
+import { may, trashMs } from "../../service/session.js";
 import { readFilters } from "../gallery/terms.js";
 
 const SHOWN = 10;
@@ -46,6 +48,8 @@ export function jobsSection(jobs, read) {
 const waits = ({ state, begins_at: at }) => state === "running" && Boolean(at) && Date.parse(at) > now();
 /** Whether a job has stopped by itself, and needs a decision. */
 const gaveUp = ({ state, reason, left }) => state === "stopped" && Boolean(reason) && left > 0;
+/** Whether a job has ended, and its photos may still be in the trash. */
+const hasTrashed = (job) => job.action === "delete" && isOver(job) && job.done > 0 && trashMs() > 0 && may("read");
 
 /** @param {Api.JobDocument} job */
 function row(job, change) {
@@ -57,6 +61,7 @@ function row(job, change) {
       "aria-label": t("operations.buttonOf", { button: text, job: title }),
       onClick: change(job, state),
     });
+  const undoLabel = t("operations.buttonOf", { button: t("common.undo"), job: title });
   const open = !isOver(job);
   return h(
     "li",
@@ -74,6 +79,12 @@ function row(job, change) {
           (job.state === "running" ? act(t("operations.pause"), "paused") : act(t("operations.resume"), "running")),
         !waits(job) && open && act(t("operations.stop"), "stopped"),
       ),
+    hasTrashed(job) &&
+      h(
+        "p",
+        { class: "row" },
+        button(t("common.undo"), { "aria-label": undoLabel, onClick: () => undoDeletionJob(job.id) }, "undo"),
+      ),
   );
 }
 
@@ -88,30 +99,43 @@ function origin({ id, by, by_owner: byOwner, created_at: at }) {
 }
 
 /** A job in words: "Reprocess: 412 photos, Preset web, switching to preset small". */
-function describe({ action, total, photos, to }) {
+function describe({ action, total, in_trash: inTrash = 0, photos, to }) {
   const { ids, copies_of: _, ...terms } = photos;
   const words = readFilters(new URLSearchParams(parameters(terms))).map(({ text }) => text);
   for (const name of ["deleted_from", "deleted_to"])
     if (terms[name]) words.push(t(`trash.terms.${name}`, { time: timeText(String(terms[name])) }));
+  if (terms.deleted_by_job) words.push(t("trash.terms.deleted_by_job", { id: String(terms.deleted_by_job) }));
   if (to) words.push(t("operations.nowAs", { preset: to }));
   return t(words.length ? "operations.jobWith" : "operations.job", {
     action: t(`operations.actions.${action}`),
-    photos: t("common.photos", { n: total }),
+    photos: photosText(total, inTrash),
     terms: words.join(", "),
   });
+}
+
+/** "3 photos and 2 photos in the trash". */
+function photosText(total, inTrash) {
+  const counts = [
+    (total > 0 || !inTrash) && t("common.photos", { n: total }),
+    inTrash > 0 && t("operations.jobInTrash", { n: inTrash }),
+  ];
+  return listed(counts.filter(Boolean));
 }
 
 /** A time in the user's zone. Days, and times without a zone, are in UTC, and stay as they are. */
 const timeText = (value) => (/T.*(Z|[+-]\d\d:\d\d)$/.test(value) && Date.parse(value) ? dayAndTime(value) : value);
 
-/** Links to a job's photos in the gallery, and to the failed ones; none after a deletion. */
-function links({ action, photos, total, failed, left, state }) {
+/** Links to a job's photos in the gallery, and to the failed ones; after a deletion, to the trash. */
+function links(job) {
+  const { action, photos, total, failed, left, state } = job;
   const { ids, ...terms } = photos;
   if (action === "reject_copies")
     return [" · ", h("a", { href: `#/photos/${photos.copies_of}` }, t("operations.showRejected"))];
+  if (hasTrashed(job)) return [" · ", h("a", { href: `#/trash?deleted_by_job=${job.id}` }, t("trash.open"))];
   if (!total || (action === "delete" && state === "done")) return null;
-  // The gallery cannot search by the time of a deletion, and what a restore has left is in the trash.
-  if (action === "restore") return (failed > 0 || left > 0) && [" · ", h("a", { href: "#/trash" }, t("trash.open"))];
+  // The gallery cannot search by the time of a deletion, and what these jobs have left is in the trash.
+  if (["restore", "empty_trash"].includes(action))
+    return (failed > 0 || left > 0) && [" · ", h("a", { href: "#/trash" }, t("trash.open"))];
   const chosen = ids ? [["id", ids.join(",")]] : parameters(terms);
   const to = (more) => `#/photos?${new URLSearchParams([...chosen, ...more])}`;
   return [
@@ -133,7 +157,7 @@ function progress(job, over) {
   const skipped = job.skipped - (job.preserved ?? 0);
   return [
     job.state !== "running" && t(`operations.states.${job.state}`),
-    t("operations.progress", { done: over, n: job.total }),
+    (job.total > 0 || !job.in_trash) && t("operations.progress", { done: over, n: job.total }),
     skipped > 0 && t("operations.nothingToDo", { n: skipped }),
     job.preserved > 0 && t("operations.jobPreserved", { n: job.preserved }),
     job.purges_owed > 0 && t("operations.jobPurges", { n: job.purges_owed }),

@@ -124,7 +124,7 @@ function rejectionActions(state) {
     button(text, { onClick: toggle }, iconName),
     state.isRevealed && originalLink(photo),
     button(t("review.confirm.open"), { onClick: confirm }),
-    !photo.report_count && undoButton(photo), // an appeal is decided in Review
+    undoButton(photo),
   );
 }
 
@@ -171,6 +171,7 @@ export function deleted(state) {
     inTrash && mayEdit() && button(t("trash.restore"), { kind: "main", onClick: restore }, "undo"),
     may("review") && [
       (inTrash || until) && button(t("review.preserve.open"), { onClick: preserve }, "shield"),
+      inTrash && photo.report_count > 0 && linkButton(t("photo.review"), `#/review/${photo.id}`),
       until && originalLink(photo),
     ],
     inTrash ? linkButton(t("trash.open"), "#/trash") : linkButton(t("common.allPhotos"), "#/photos"),

@@ -107,7 +107,8 @@ function Decision({ listed, filters, reload }) {
     else reload(); // the decision may have changed
   }
 
-  const isReported = photo.report_count > 0 && !photo.deleted_at;
+  const takesVerdicts = !photo.deleted_at || Boolean(photo.restorable_until);
+  const isReported = photo.report_count > 0 && takesVerdicts;
   const action = (text, onClick) => button(text, { "aria-label": `${text}: ${photo.filename}`, onClick });
   const undoLabel = t("review.log.takeBackOne", { name: photo.filename });
   const undoButton = button(t("common.undo"), { "aria-label": undoLabel, onClick: undoDecision }, "undo");
@@ -116,9 +117,10 @@ function Decision({ listed, filters, reload }) {
     { class: "row" },
     action(t("review.log.fullSize"), () => reveal(photo)),
     action(t("review.preserve.open"), () => openPreserveDialog(photo, readAgain)),
-    !photo.deleted_at && [
+    takesVerdicts && [
       isRejected(photo) && action(t("review.confirm.open"), () => confirmRejection(photo, readAgain)),
-      isReported ? linkButton(t("photo.review"), `#/review/${photo.id}`) : undoButton,
+      isReported && linkButton(t("photo.review"), `#/review/${photo.id}`),
+      undoButton,
     ],
   );
   return h(
@@ -187,9 +189,10 @@ function reveal(photo) {
 
 /** Undo the decision about *photo*, and return what has become of it; null if the API has refused. */
 async function undoneText(photo) {
-  if (!isRejected(photo)) return (await withdraw([photo])) ? t("review.log.waitsAgain") : null;
-  const [undone] = await undoRejections([photo]);
-  return undone ? t(held(undone) ? "review.log.waitsAgain" : "review.log.published") : null;
+  const [undone] = (await (isRejected(photo) ? undoRejections([photo]) : withdraw([photo]))) ?? [];
+  if (!undone) return null;
+  if (undone.status === "deleted") return t("review.log.staysInTrash");
+  return t(isRejected(photo) && !held(undone) ? "review.log.published" : "review.log.waitsAgain");
 }
 
 function LargestPicture({ photo }) {

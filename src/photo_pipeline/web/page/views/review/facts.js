@@ -34,18 +34,20 @@ const score = (value) => format("NumberFormat", { minimumFractionDigits: 2, maxi
  * @param {Api.ReviewItem} item
  */
 export function why(item) {
-  const { moderation, causes = [], report_count: reported } = item;
+  const { moderation, causes = [], report_count: reported, restorable_until: inTrashUntil } = item;
+  const isHeld = held(item) && !inTrashUntil;
   return h(
     "section",
     { class: "why" },
-    h("h2", {}, t(held(item) ? "review.why.title" : "review.why.titlePublic")),
+    h("h2", {}, t(isHeld ? "review.why.title" : "review.why.titlePublic")),
+    inTrashUntil && h("p", { class: "file-notice" }, t("review.why.inTrash", { time: dayAndTime(inTrashUntil) })),
     reported > 0 && moderation.held_by_report && h("p", {}, t("review.why.heldByReport")),
-    reported > 0 && !held(item) && h("p", {}, t("review.why.public")),
+    reported > 0 && !held(item) && !inTrashUntil && h("p", {}, t("review.why.public")),
+    // The findings come first, because a long list of reports would push them out of view.
+    (causes.includes("detection") || !reported) && findings(item),
     reportList(item, (href, text) => detour(item.id, href, text)),
     reported > 0 && moderation.by && decisionInForce(moderation),
-    (causes.includes("detection") || !reported) && findings(item),
-    watermark(item),
-    fileNotices(item),
+    fileNotices({ ...item, deleted_at: null }),
     moderation.verdict === "blocked" && h("p", {}, t("review.why.blocked")),
   );
 }
@@ -64,11 +66,12 @@ const decisionInForce = ({ verdict, by, at, reason, statement }) =>
  * What has become of the file: it was replaced after the decision in force, was deleted, or is preserved.
  * @param {Api.ReviewItem} item
  */
-export function fileNotices({ moderation, replaced_at: replaced, deleted_at: deleted, preserve_until: until }) {
+export function fileNotices(item) {
+  const { moderation, replaced_at: replaced, deleted_at: deleted, preserve_until: until } = item;
   const isOtherFile = moderation.by && Date.parse(replaced) > Date.parse(moderation.at);
   const notices = [
     isOtherFile && t("review.log.replaced", { time: dayAndTime(replaced) }),
-    deleted && t("review.log.deleted", { time: dayAndTime(deleted) }),
+    deleted && t(item.restorable_until ? "review.log.inTrash" : "review.log.deleted", { time: dayAndTime(deleted) }),
     until && preservedText(until),
   ];
   return notices.filter(Boolean).map((text) => h("p", { class: "file-notice" }, text));
@@ -128,11 +131,17 @@ function flagged({ kind, name, checked }, { rules = [], codes = [], text: lines 
  * What users have put into the watermark. An approval publishes it, but the viewer shows a clean picture.
  * @param {Api.ReviewItem} item
  */
-const watermark = ({ watermark_texts: texts = [], logo_picture: logo, pictures }) => [
-  texts.length > 0 && h("p", {}, t("review.why.watermarkText")),
-  texts.map((text) => h("p", { class: "code-text" }, text)),
-  logo && h("p", {}, h("a", { href: pictures[logo], target: "_blank" }, t("review.why.watermarkLogo"))),
-];
+export function watermark({ watermark_texts: texts = [], logo_picture: logo, pictures }) {
+  if (!texts.length && !logo) return null;
+  return h(
+    "section",
+    { class: "watermark" },
+    h("h2", {}, t("review.watermark")),
+    texts.length > 0 && h("p", {}, t("review.why.watermarkText")),
+    texts.map((text) => h("p", { class: "code-text" }, text)),
+    logo && h("p", {}, h("a", { href: pictures[logo], target: "_blank" }, t("review.why.watermarkLogo"))),
+  );
+}
 
 /** The detection score on its scale, or a sentence. */
 function rating(moderation, thresholds) {

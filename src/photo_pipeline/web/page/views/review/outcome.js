@@ -2,9 +2,7 @@
 
 import { t } from "../../parts/text.js";
 import { preservedText } from "./preservation.js";
-
-/** @param {Api.Reviewed} document */
-export const hasIgnored = ({ ignored = [] }, name) => ignored.some(({ field }) => field === name);
+import { hasIgnored } from "./verdicts.js";
 
 /** Whether the request *body* has put the photo of the response on the blocklist. */
 export const hasBlocked = (body, document) => Boolean(body.known) && !hasIgnored(document, "known");
@@ -16,14 +14,16 @@ export const sentences = (...texts) => texts.filter(Boolean).join(" ");
  * @param {Api.Reviewed[]} documents The responses to the request *body*.
  */
 export function sideEffects(body, documents) {
-  const deleted = documents.filter((document) => hasIgnored(document, "verdict"));
-  const rejected = documents.filter((document) => !deleted.includes(document));
+  const rejected = documents.filter((document) => !hasIgnored(document, "verdict"));
   const notBlocked = rejected.filter((document) => hasIgnored(document, "known"));
+  const notPreserved = documents.filter((document) => hasIgnored(document, "preserve_until"));
+  const deleted = documents.filter((document) => !rejected.includes(document) && !notPreserved.includes(document));
   return sentences(
     deleted.length > 0 && t("review.outcome.deleted", { n: deleted.length }),
     notBlocked.length > 0 && t("review.outcome.notBlocked", { n: notBlocked.length }),
     rejected.some((document) => hasIgnored(document, "copies")) && t("review.outcome.copiesStay"),
     rejected.some(({ job }) => job) && t("review.outcome.copies"),
-    body.preserve_until && documents.length > 0 && preservedText(body.preserve_until),
+    notPreserved.length > 0 && t("review.outcome.notPreserved", { n: notPreserved.length }),
+    body.preserve_until && documents.length > notPreserved.length && preservedText(body.preserve_until),
   );
 }

@@ -5,7 +5,7 @@ import { t } from "../../parts/text.js";
 import { button, dayAndTime, linkButton, openDialog, toast } from "../../parts/ui.js";
 import { apiUrl } from "../../service/api.js";
 import { now } from "../../service/clock.js";
-import { postVerdict } from "./verdicts.js";
+import { hasIgnored, postVerdict } from "./verdicts.js";
 
 const LAST_DAY = "9998-12-31"; // without a maximum, browsers accept years with six digits
 const MINUTE_MS = 60_000;
@@ -42,7 +42,7 @@ export function chosenPreservation(form) {
 
 /**
  * Ask until when to preserve *photo*, and send that.
- * @param {{id: string, filename: string, preserve_until?: string}} photo
+ * @param {{id: string, filename: string, revision: number, preserve_until?: string}} photo
  * @param {(document: Api.StatusDocument) => void} saved
  */
 export function openPreserveDialog(photo, saved) {
@@ -60,9 +60,10 @@ function PreserveForm({ photo, saved, close }) {
 
   async function send(time) {
     try {
-      const document = await postVerdict(id, { preserve_until: time });
+      const document = await postVerdict(id, { preserve_until: time }, photo.revision);
       close();
-      toast(time ? preservedText(document.preserve_until) : t("review.preserve.ended", { name }));
+      if (hasIgnored(document, "preserve_until")) toast(t("review.outcome.notPreserved", { n: 1 }));
+      else toast(time ? preservedText(document.preserve_until) : t("review.preserve.ended", { name }));
       saved(document);
     } catch (error) {
       setProblem(t("review.preserve.failed", { reason: error.message }));

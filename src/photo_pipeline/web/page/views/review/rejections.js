@@ -8,13 +8,13 @@ import { now } from "../../service/clock.js";
 import { latestDeletion } from "../../service/deletion.js";
 import { held, isRejected, merge, refresh } from "../../service/photos.js";
 import { may, userName } from "../../service/session.js";
-import { hasBlocked, hasIgnored, sentences, sideEffects } from "./outcome.js";
+import { hasBlocked, sentences, sideEffects } from "./outcome.js";
 import { openRejectDialog } from "./reject-dialog.js";
-import { ANONYMOUS, forget, postVerdict } from "./verdicts.js";
+import { ANONYMOUS, forget, hasIgnored, postVerdict } from "./verdicts.js";
 
 const UNDO_MS = 30_000; // as for a deletion
 const OTHER_DECISIONS = ["photo.approved", "photo.undecided"];
-const ENDS_OF_APPROVAL = ["photo.rejected", "photo.reported"];
+const REPORT_EVENTS = ["photo.reported", "photo.dismissed"];
 const RUN_STEPS = ["photo.queued", "stage.done"];
 
 const seenApproved = new Map(); // id: the revision that was approved when this browser rejected it
@@ -31,8 +31,9 @@ export async function reject(photos, body, seen) {
     const { id, read, moderation } = photo;
     if (isRejected(photo) && !photo.stale) return null;
     if (moderation?.verdict === "approved") seenApproved.set(id, read);
-    // The revision keeps the API from blocking a file that the moderator has not seen, or its copies.
-    const document = await postVerdict(id, body, body.known || body.copies ? seen.get(id) : undefined);
+    // The revision keeps the API from blocking or preserving a file that the moderator has not seen.
+    const isAboutFile = body.known || body.copies || body.preserve_until;
+    const document = await postVerdict(id, body, isAboutFile ? seen.get(id) : undefined);
     merge(document);
     responses.push(document);
     if (hasIgnored(document, "verdict")) return null;
@@ -96,8 +97,7 @@ async function undoBlocked(photos, blocked) {
   const { done, errors } = await sendEach(photos, t("review.rejection.progress"), async (photo) => {
     if (!blocked.includes(photo)) return photo;
     const current = await refresh(photo.id);
-    const isUndoable = hasSameRejection(current, photo) && !current.report_count;
-    if (isUndoable) await fetchJson(`/known/${photo.id}`, { method: "DELETE" });
+    if (hasSameRejection(current, photo)) await fetchJson(`/known/${photo.id}`, { method: "DELETE" });
     return photo;
   });
   await undoRejections([...done, ...errors.keys()]); // without those that Stop has left
@@ -116,17 +116,19 @@ export async function undoRejections(photos) {
     // Without the status document, an earlier approval cannot be checked, and is not restored.
     const current = may("read") ? await refresh(id) : { ...photo, timeline: [] };
     if (!hasSameRejection(current, photo)) throw new Error(t("review.rejection.overruled"));
-    if (current.report_count) throw new Error(t("review.rejection.reported")); // Undo would close it unseen
-    const verdict = wasApproved(current) ? "approve" : "undecided";
+    const verdict = wasApproved(current) && !current.report_count ? "approve" : "undecided"; // an approval closes reports
     const document = await postVerdict(id, { verdict }, current.revision);
     merge(document);
     forget(document);
     return document;
   });
-  const waiting = done.filter(held).length;
+  const inTrash = done.filter(({ status }) => status === "deleted").length;
+  const waiting = done.filter((photo) => photo.status !== "deleted" && held(photo)).length;
+  const published = done.length - inTrash - waiting;
   toast(
     sentences(
-      done.length > waiting && t("review.rejection.undone", { n: done.length - waiting }),
+      published > 0 && t("review.rejection.undone", { n: published }),
+      inTrash > 0 && t("review.rejection.undoneInTrash", { n: inTrash }),
       waiting > 0 && t("review.again", { n: waiting }),
       failures("review.rejection.notUndone", errors),
     ),
@@ -141,8 +143,10 @@ export async function undoRejections(photos) {
 function wasApproved({ id, timeline }) {
   const before = timeline.findLast(({ type }) => OTHER_DECISIONS.includes(type));
   if (before?.type !== "photo.approved") return false;
-  const next = timeline.find(({ type, revision }) => ENDS_OF_APPROVAL.includes(type) && revision > before.revision);
-  if (next?.type === "photo.reported") return false; // an approval would leave that report closed
+  const later = timeline.filter(({ revision }) => revision > before.revision);
+  const rejectionIndex = later.findIndex(({ type }) => type === "photo.rejected");
+  const lastReport = later.slice(0, rejectionIndex).findLast(({ type }) => REPORT_EVENTS.includes(type));
+  if (lastReport?.type === "photo.reported") return false; // an approval would leave that report closed
   const since = Math.max(before.revision, seenApproved.get(id) ?? 0);
   return !timeline.some(({ type, revision }) => RUN_STEPS.includes(type) && revision > since);
 }

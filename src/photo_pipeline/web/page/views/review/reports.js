@@ -43,7 +43,7 @@ export function similarPhotoNode(id, link = plainLink) {
  * @param {Pick<Api.ReviewItem, "reports" | "report_count" | "replaced_at">} photo
  */
 export function reportList({ reports = [], report_count: total, replaced_at: replaced }, link = plainLink) {
-  if (!reports.length) return null;
+  if (!total) return null;
   const more = total - reports.length;
   const isOtherFile = reports.some(({ at }) => Date.parse(at) < Date.parse(replaced));
   return h(
@@ -51,7 +51,7 @@ export function reportList({ reports = [], report_count: total, replaced_at: rep
     { class: "reports" },
     isOtherFile && h("li", { class: "file-notice" }, t("review.reports.replaced", { time: dayAndTime(replaced) })),
     reports.map((report) => reportItem(report, link)),
-    more > 0 && h("li", {}, t("review.reports.more", { n: more })),
+    more > 0 && h("li", {}, t(reports.length ? "review.reports.more" : "review.reports.counted", { n: more })),
   );
 }
 

@@ -31,13 +31,20 @@ export const undecided = (items, moment) => items.filter(({ id }) => !(confirmed
 /** The items that Undo brings back. */
 export const latest = () => decided.at(-1);
 
-/** Whether a decision about *item* can be undone. Undo would also withdraw an earlier rejection, and publish the photo. */
-export const isUndoable = (item) => !(isRejected(item) && item.report_count);
+/**
+ * Whether a verdict about *item* can be undone. Undo withdraws the decision in force: after a dismissal that is an
+ * earlier decision, and after an appeal it includes the earlier rejection, so Undo would publish the photo.
+ */
+export function isUndoable(item, { verdict }) {
+  if (verdict === "dismiss") return false;
+  return !(isRejected(item) && item.report_count);
+}
 
 /** Send the same verdict about each of *items*. Resolve to the responses; null unless the API has confirmed all. */
 export function decide(items, body) {
   items.forEach(forget);
-  keep(items.every(isUndoable) ? [...decided, items] : []); // else Undo would hit the decision before
+  const canUndo = items.every((item) => isUndoable(item, body));
+  keep(canUndo ? [...decided, items] : []); // else Undo would hit the decision before
   return send(items, body, true);
 }
 
@@ -59,15 +66,6 @@ export function forget({ id }) {
   keep(decided.map((items) => items.filter((item) => item.id !== id)).filter((items) => items.length));
 }
 
-/** Stop offering to undo the decisions about those *items* that have a new report, which Undo would close unseen. */
-export function forgetReported(items) {
-  const reported = new Set(items.filter((item) => item.report_count).map(({ id }) => id));
-  if (!decided.flat().some(({ id }) => reported.has(id))) return;
-  const rest = decided.map((group) => group.filter(({ id }) => !reported.has(id)));
-  const emptied = rest.findLastIndex((group) => !group.length);
-  keep(rest.slice(emptied + 1)); // else Undo would hit the decision before
-}
-
 function send(items, body, decides) {
   const marks = items.map(({ id }) => {
     const mark = { at: Infinity };
@@ -79,7 +77,8 @@ function send(items, body, decides) {
   last = last.then(async () => {
     const results = await Promise.all(items.map((item, n) => sendOne(item, body, marks[n])));
     const stale = items.filter((_, n) => results[n].error?.status === STALE);
-    if (stale.length) toast(decides ? staleText("review.stale", stale) : await notUndoneText(stale));
+    if (stale.length)
+      toast(t(decides ? "review.stale" : "review.undoStale", { n: stale.length, name: stale[0].filename }));
     unsent -= 1;
     recount();
     return results.some(({ error }) => error) ? null : results.map(({ photo }) => photo);
@@ -87,25 +86,37 @@ function send(items, body, decides) {
   return last;
 }
 
-const staleText = (path, items) => t(path, { n: items.length, name: items[0].filename });
-
-/** Why the API has refused to undo the decisions about *items*. */
-async function notUndoneText(items) {
-  const page = await fetchJson(`/review/decisions?id=${items[0].id}`, { quiet: true }).catch(() => null);
-  const isReported = items.length === 1 && page?.items[0]?.photo.report_count > 0;
-  return staleText(isReported ? "review.undoReported" : "review.undoStale", items);
-}
-
 /** @returns {Promise<Api.Reviewed>} The photo after a verdict, which applies only to *revision* if given. */
 export const postVerdict = (id, body, revision) =>
   // The API records who decides, and knows it if there are keys.
   fetchJson(`/review/${id}`, { method: "POST", body: { ...body, by: userName() ? undefined : ANONYMOUS }, revision });
 
+/** @param {Api.Reviewed} document */
+export const hasIgnored = ({ ignored = [] }, name) => ignored.some(({ field }) => field === name);
+
+/** Withdraw a decision, also if reports have come since *revision*: they stay open. */
+async function postWithdrawal(id, body, revision) {
+  try {
+    return await postVerdict(id, body, revision);
+  } catch (error) {
+    if (error.status !== STALE) throw error;
+    const page = await fetchJson(`/review/decisions?id=${id}`, { quiet: true }).catch(() => null);
+    const photo = page?.items[0]?.photo;
+    if (!photo?.reports?.length || photo.revision !== revision + photo.reports.length) throw error;
+    return postVerdict(id, body, photo.revision);
+  }
+}
+
+/** Whether the *photo* of a response has open reports that *item* lacks. The next verdict must not close them unseen. */
+export const hasUnseenReports = (item, photo) => photo.report_count > (item.report_count ?? 0);
+
 /** Send one verdict, unless somebody else has changed the photo. Resolve to the `photo`, or to an `error`. */
 async function sendOne(item, body, mark) {
   try {
-    const photo = await postVerdict(item.id, body, await seenRevision(item));
-    revisions.set(item.id, photo.revision);
+    const revision = await seenRevision(item);
+    const post = body.verdict === "undecided" ? postWithdrawal : postVerdict;
+    const photo = await post(item.id, body, revision);
+    if (!hasUnseenReports(item, photo)) revisions.set(item.id, photo.revision);
     mark.at = performance.now();
     return { photo };
   } catch (error) {
@@ -113,7 +124,7 @@ async function sendOne(item, body, mark) {
     forget(item);
     // After a lost response the verdict may be in force, so Undo must remain possible.
     if (!(error.status >= 400 && error.status < 500)) {
-      if (isUndoable(item)) keep([...decided, [item]]);
+      if (isUndoable(item, body)) keep([...decided, [item]]);
       revisions.set(item.id, LOST);
     }
     if (error.status !== STALE) toast(t("review.notConfirmed", { name: item.filename, reason: error.message }));
@@ -160,5 +171,4 @@ async function findEarlier() {
     ids.filter((id) => inForce.has(id) && !since.has(id)).map((id) => inForce.get(id)),
   );
   keep([...earlier.filter((items) => items.length), ...decided]);
-  forgetReported(earlier.flat());
 }

@@ -6,7 +6,7 @@ import { idAfter } from "../../service/ids.js";
 import { listen } from "../../service/photos.js";
 import { may } from "../../service/session.js";
 import { onStream } from "../../service/stream.js";
-import { allSent, forgetReported, undecided } from "./verdicts.js";
+import { allSent, undecided } from "./verdicts.js";
 
 export const PAGE = 50;
 const SOON_MS = 500; // after a change
@@ -16,11 +16,9 @@ export async function readWaiting(cause, cursor = null, limit = PAGE) {
   const begun = performance.now();
   const terms = Object.entries({ limit, cursor, cause }).filter(([, value]) => value);
   const page = await fetchJson(`/review?${new URLSearchParams(terms)}`);
-  const items = undecided(page.items, begun);
-  forgetReported(items);
   return {
     begun,
-    items,
+    items: undecided(page.items, begun),
     next: page.next_cursor,
     reasons: page.reject_reasons ?? [], // an API of an earlier release may respond during an upgrade
   };
@@ -45,7 +43,8 @@ export function onChanges(isShown, read) {
   if (!may("read")) return onCounts(soon);
   const subscriptions = [
     listen((changed) => [...changed].some(({ id, moderation }) => moderation || isShown(id)) && soon()),
-    onStream("reported", soon),
+    onStream("reports", soon),
+    onStream("unknown", ({ photo_id: id }) => isShown(id) && soon()), // such as a photo in the trash
   ];
   return () => {
     for (const unsubscribe of subscriptions) unsubscribe();

@@ -1,4 +1,5 @@
 // "Several at once": the moderator sees a grid of harmless-looking photos, sets some aside and approves the rest.
+// In a grid of reported photos, the same step dismisses their reports.
 
 import { useAfterRender, useFocusFallback, useMount, useRedraw } from "../../../parts/hooks.js";
 import { useKeys } from "../../../parts/keys.js";
@@ -7,7 +8,7 @@ import { pressedAt } from "../../../parts/press.js";
 import { problemNode } from "../../../parts/problem.js";
 import { keyName, t } from "../../../parts/text.js";
 import { useTitle } from "../../../parts/title.js";
-import { button, classes, emptyView, icon, keyHint, linkButton } from "../../../parts/ui.js";
+import { button, classes, emptyView, icon, keyHint, linkButton, toast } from "../../../parts/ui.js";
 import { causeFilter } from "../reports.js";
 import { tabs, undoText } from "../tabs.js";
 import { isOpen, open } from "../veil.js";
@@ -19,6 +20,7 @@ import { SeveralState } from "./state.js";
 /** @param {Route} route */
 export function SeveralView({ query }) {
   const cause = query.get("cause") === "report" ? "report" : "detection";
+  const isReported = cause === "report";
   const state = useMemo(() => new SeveralState(cause), []);
   const redraw = useRedraw();
   const afterRender = useAfterRender();
@@ -26,7 +28,12 @@ export function SeveralView({ query }) {
   const read = () => state.read(redraw);
 
   useTitle(t("review.name"));
-  useKeys({ " ": () => !isOpen() && unveil(), a: approve, z: undoDecision });
+  useKeys({
+    " ": () => !isOpen() && unveil(),
+    a: approve,
+    d: (event) => isReported && approve(event),
+    z: undoDecision,
+  });
   useFocusFallback(root, focusGrid);
   useMount(() => {
     read();
@@ -63,7 +70,8 @@ export function SeveralView({ query }) {
     if (event.detail > 1 || !approved.length) return true;
     const items = approved.map(({ item }) => item);
     state.remove(approved);
-    decide(items, { verdict: "approve" });
+    decide(items, { verdict: isReported ? "dismiss" : "approve" });
+    if (isReported) toast(t("review.several.dismissed", { n: items.length }));
     redraw();
     window.scrollTo(0, 0);
     leaveButton(event);
@@ -92,14 +100,14 @@ export function SeveralView({ query }) {
     if (!n) return [header, nothingOffered(cause, undoDecision)];
     return [
       header,
-      h("h1", {}, t(cause === "report" ? "review.several.reported" : "review.several.title", { n })),
-      h("p", { class: "soft" }, t("review.several.help")),
+      h("h1", {}, t(isReported ? "review.several.reported" : "review.several.title", { n })),
+      h("p", { class: "soft" }, t(isReported ? "review.several.reportedHelp" : "review.several.help")),
       h(SeveralGrid, { state, toggleAside, seen: redraw }),
       h(
         "div",
         { class: "decide-all" },
         h("p", { role: "status" }, latest() && button(undoText(), { kind: "plain", onClick: undoDecision })),
-        approveButton(state.approvable().length, approve),
+        approveButton(state.approvable().length, isReported, approve),
       ),
     ];
   }
@@ -107,10 +115,11 @@ export function SeveralView({ query }) {
   return h("div", { ref: root, class: classes("several", !isOpen() && "closed") }, content());
 }
 
-/** The button that first unveils the photos, and then approves *n* of them. */
-function approveButton(n, onClick) {
+/** The button that first unveils the photos, and then approves *n* of them or dismisses their reports. */
+function approveButton(n, isReported, onClick) {
+  const text = t(isReported ? "review.several.dismiss" : "review.several.approve", { n });
   const content = isOpen()
-    ? [icon("check"), t("review.several.approve", { n }), keyHint("A")]
+    ? [icon("check"), text, keyHint(isReported ? "D" : "A")]
     : [icon("review"), t("review.several.show"), keyHint(keyName("Space"))];
   return h(
     "button",

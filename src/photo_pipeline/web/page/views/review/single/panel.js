@@ -4,7 +4,9 @@ import { h, useLayoutEffect, useRef } from "../../../parts/preact.js";
 import { t } from "../../../parts/text.js";
 import { button, emptyView, icon, keyHint, linkButton } from "../../../parts/ui.js";
 import { approveForm } from "../approve-form.js";
-import { facts, why } from "../facts.js";
+import { dismissedKind, isApprovable, isDismissible } from "../choices.js";
+import { facts, watermark, why } from "../facts.js";
+import { sentences } from "../outcome.js";
 import { RejectForm } from "../reject-form.js";
 import { CAUSES, causeFilter } from "../reports.js";
 import { tabs, undoText } from "../tabs.js";
@@ -27,15 +29,27 @@ export function Panel({ state, picture, actions, shortcuts }) {
     ref.current.scrollTop = 0;
   }, [version, form]);
 
-  function choice(name, iconName, key, kind) {
+  function choice(name, iconName, key, kind, text = t(`review.${name}`)) {
     const isPossible = !state.unveiled || picture.ready || (picture.broken && name === "reject");
     return h(
       "button",
       { type: "button", class: kind, "data-name": name, "aria-disabled": !isPossible, onClick: actions[name] },
       icon(iconName),
-      h("span", {}, t(`review.${name}`)),
+      h("span", {}, text),
       keyHint(key),
     );
+  }
+
+  function choices() {
+    const reject = choice("reject", "cross", "R");
+    const dismissText = t(`review.dismiss.${dismissedKind(item)}`, { n: item.report_count });
+    if (!isApprovable(item)) return [reject, choice("dismiss", "check", "D", "main", dismissText)];
+    return [
+      reject,
+      choice("approve", "check", "A", "main"),
+      choice("approveWithStatement", "statement", "S", "quiet with-statement"),
+      isDismissible(item) && choice("dismiss", "hidden", "D", "quiet dismissal", dismissText),
+    ];
   }
 
   return h(
@@ -49,6 +63,7 @@ export function Panel({ state, picture, actions, shortcuts }) {
       h("p", {}, h("span", {}, item.filename), t("search.withPreset", { name: item.preset })),
     ),
     why(item),
+    watermark(item),
     form?.verdict === "approve" && approveForm(settle, cancel),
     form?.verdict === "reject" &&
       h(RejectForm, { photo: item, configured: state.reasons, shortcuts, settle, stay: cancel }),
@@ -56,15 +71,20 @@ export function Panel({ state, picture, actions, shortcuts }) {
       h(
         "div",
         { key: version, class: "decide" }, // a press that began before a new report must not close it
-        choice("reject", "cross", "R"),
-        choice("approve", "check", "A", "main"),
-        choice("approveWithStatement", "statement", "S", "quiet with-statement"),
+        choices(),
       ),
-      h("p", {}, t("review.effect")),
+      h("p", {}, effectText(item)),
       latest() && button(undoText(), { key: undoText(), kind: "plain", "data-name": "undo", onClick: undoDecision }),
       facts(item),
     ],
   );
+}
+
+/** What the buttons do to *item*. */
+function effectText(item) {
+  if (item.restorable_until) return t("review.effects.inTrash");
+  if (!isApprovable(item)) return t("review.effects.reported");
+  return sentences(t("review.effect"), isDismissible(item) && t("review.effects.rejected"));
 }
 
 const navigation = (cause) => [tabs("single", cause), causeFilter("#/review", [null, ...CAUSES], cause)];

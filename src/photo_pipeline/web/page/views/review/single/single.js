@@ -7,17 +7,22 @@ import { problemNode } from "../../../parts/problem.js";
 import { t } from "../../../parts/text.js";
 import { useTitle } from "../../../parts/title.js";
 import { toast } from "../../../parts/ui.js";
-import { hasBlocked, hasIgnored, sentences, sideEffects } from "../outcome.js";
+import { isRejected } from "../../../service/photos.js";
+import { dismissedKind, isApprovable, isDismissible } from "../choices.js";
+import { hasBlocked, sentences, sideEffects } from "../outcome.js";
+import { openRejectDialog } from "../reject-dialog.js";
 import { reject as rejectPhotos } from "../rejections.js";
 import { CAUSES } from "../reports.js";
 import { open } from "../veil.js";
-import { allSent, decide, isUndoable, latest, undo, withdraw } from "../verdicts.js";
+import { allSent, decide, hasIgnored, hasUnseenReports, isUndoable, latest, undo, withdraw } from "../verdicts.js";
 import { preload, viewer } from "../viewer.js";
 import { onChanges } from "../waiting.js";
 import { reviewKeys } from "./keys.js";
 import { emptyQueue, Panel } from "./panel.js";
 import { ShownPicture } from "./shown-picture.js";
 import { ReviewState } from "./state.js";
+
+const CORRECTION_MS = 30_000; // a dismissal has no Undo, so its toast stays longer
 
 /** @param {Route} route */
 export function SingleView({ query, id }) {
@@ -29,7 +34,7 @@ export function SingleView({ query, id }) {
   const state = useMemo(() => new ReviewState(cause, id), []);
   const item = state.shown;
   const picture = useMemo(() => item && new ShownPicture(redraw), [item?.id, item?.replaced_at, state.unveiled]);
-  const actions = { unveil, approve, approveWithStatement, reject, settle, undoDecision, cancel, move };
+  const actions = { unveil, approve, approveWithStatement, dismiss, reject, settle, undoDecision, cancel, move };
 
   useTitle(t("review.name"));
   useKeys(reviewKeys(state, picture?.zoom, shortcuts, actions));
@@ -80,12 +85,19 @@ export function SingleView({ query, id }) {
   function approve(event) {
     if (state.form || !item) return false;
     if (!state.unveiled) return unveil();
-    if (picture.judged(event)) settle({ verdict: "approve" });
+    if (picture.judged(event)) settle({ verdict: isApprovable(item) ? "approve" : "dismiss" });
+    return true;
+  }
+
+  function dismiss(event) {
+    if (state.form || !item || !isDismissible(item)) return false;
+    if (!state.unveiled) return unveil();
+    if (picture.judged(event)) settle({ verdict: "dismiss" });
     return true;
   }
 
   function approveWithStatement(event) {
-    if (state.form || !item) return false;
+    if (state.form || !item || !isApprovable(item)) return false;
     if (!state.unveiled) return unveil();
     if (picture.judged(event)) openForm("approve", "textarea");
     return true;
@@ -118,7 +130,7 @@ export function SingleView({ query, id }) {
     const sent = decide([item], body);
     showResult(sent);
     const action = toastAction(body);
-    toast(t(body.verdict === "approve" ? "review.done.approved" : "review.done.rejected", { name }), action);
+    toast(doneText(item, body), action);
     if (!body.known && !body.copies && !body.preserve_until) return;
 
     // Only the response says what else has happened.
@@ -131,10 +143,12 @@ export function SingleView({ query, id }) {
 
   /** The action that corrects a mistaken verdict. The toast outlives this view and later decisions. */
   function toastAction({ verdict }) {
-    if (isUndoable(item)) {
+    if (isUndoable(item, { verdict })) {
       const run = () => (root.current && latest()?.includes(item) ? undoDecision() : withdraw([item]));
       return { text: t("common.undo"), run };
     }
+    if (verdict === "dismiss" && !isRejected(item))
+      return { text: t("review.rejectInstead"), run: () => rejectInstead(item), ms: CORRECTION_MS };
     return verdict === "approve" ? { text: t("review.rejectAgain"), run: () => rejectAgain(item) } : null;
   }
 
@@ -145,6 +159,7 @@ export function SingleView({ query, id }) {
     state.unconfirmed = items;
     sent.then((confirmed) => {
       if (confirmed && state.unconfirmed === items) state.unconfirmed = [];
+      if (confirmed?.some((photo, n) => hasUnseenReports(items[n], photo))) read();
     });
     showResult(sent);
     return true;
@@ -174,6 +189,21 @@ export function SingleView({ query, id }) {
   }
 
   return h("div", { ref: root, class: "review" }, content());
+}
+
+/** @param {Api.ReviewItem} item */
+function doneText(item, { verdict }) {
+  const name = item.filename;
+  if (verdict === "dismiss") return t(`review.done.dismissed.${dismissedKind(item)}`, { name, n: item.report_count });
+  return t(verdict === "approve" ? "review.done.approved" : "review.done.rejected", { name });
+}
+
+/** Ask for a reason, and reject an *item* whose reports were dismissed by mistake. */
+async function rejectInstead(/** @type {Api.ReviewItem} */ item) {
+  const { id, filename: name } = item;
+  await allSent();
+  const seen = new Map([[id, item.revision]]);
+  openRejectDialog(t("review.rejection.title", { n: 1, name }), item, (body) => rejectPhotos([{ id }], body, seen));
 }
 
 /** Give an approved *item* its earlier rejection again. */
