@@ -1,5 +1,7 @@
 """The trash in the web UI: undo, the Trash view, and the view of a deleted photo."""
 
+import json
+import time
 from datetime import timedelta
 
 from playwright.async_api import Page, expect
@@ -245,3 +247,23 @@ async def test_undo_of_a_job_leaves_what_others_have_deleted(
     await page.get_by_role("link", name="Trash", exact=True).click()
     await expect(page.locator(ROWS)).to_have_text(["again.jpg", "before.jpg"])
     assert _unexpected(seen) == []
+
+
+async def test_undo_that_arrives_after_its_job_restores_the_photos(
+    fleet: Fleet, light_preset: dict[str, str], page: Page
+) -> None:
+    api = await fleet.start_api(ROLES, environment=light_preset | TRASH)
+    client = Client(api.url)
+    mistake, again = ids = await _upload(client, "mistake.jpg", "again.jpg")
+    body = {"action": "delete", "photos": {"ids": ids}}
+    job = await (await page.request.post(f"{api.url}/jobs", data=body)).json()
+    await client.wait_for_job(job["id"])
+    await client.delete(again)
+    # The browser still believes that the job has not begun.
+    pending = {"job": job["id"], "ids": ids, "n": 2, "until": (time.time() + 600) * 1000}
+    await page.add_init_script(f"localStorage.deletions = JSON.stringify([{json.dumps(pending)}])")
+    await page.goto(api.url)
+    await page.get_by_role("button", name="Undo").click()
+    await expect(page.locator("#toast")).to_have_text("1 photo restored.")
+    await expect(page.locator(TILES)).to_have_text(["mistake.jpg"])
+    assert (await client.status(mistake)).status == "done"
