@@ -2,6 +2,7 @@
 
 import random
 import re
+from pathlib import Path
 from typing import Any, NamedTuple
 
 from lifecycle.model import (
@@ -12,6 +13,7 @@ from lifecycle.model import (
     EDITS,
     FIXED_CREATOR,
     LISTED_WORD,
+    LOOKALIKE,
     MAX_LISTED_REPORTS,
     MODERATOR,
     OPERATOR,
@@ -81,7 +83,29 @@ class Checks:
         self._copyright(photo, responses[: len(listed)])
         self._version(photo, document)
         self._text(photo, document)
+        self._twin(photo)
         return document
+
+    def _twin(self, photo: Photo) -> None:
+        """Check that a restored photo is no more public than if it had never been deleted."""
+        if photo.deleted or not photo.missed_preset:
+            return
+        twin, photo.missed_preset = photo.undeleted_twin(), None
+        for name in self.pictures_for(VISITOR, photo):
+            assert twin.shows(VISITOR, name), f"a visitor gets {name}, but not of the twin {twin}"
+
+    def pictures_for(self, caller: str, photo: Photo) -> set[str]:
+        """Return the stored pictures of *photo* that *caller* gets."""
+        names = (ORIGINAL, *photo.renditions)
+        responses = self.service.get_all((caller, f"/photos/{photo.id}/{name}") for name in names)
+        return {name for name, each in zip(names, responses, strict=True) if each.status == 200}
+
+    def views(self, photo: Photo) -> dict[tuple[str, str], object]:
+        """Return the status of the response that each caller gets, and how it may be cached."""
+        requests = [each for each in self._all_requests(photo) if not each[1].endswith(CROP)]
+        responses = self.service.get_all(requests)
+        views = [(each.status, each.headers.get("Cache-Control")) for each in responses]
+        return dict(zip(requests, views, strict=True))
 
     def _copyright(self, photo: Photo, renditions: list[Response]) -> None:
         """Check that the *renditions* have the notice that the photo had in its latest run."""
@@ -97,6 +121,7 @@ class Checks:
         document = self.service.call(BACK_END, "GET", f"/status/{photo.id}")
         assert document["status"] in ("queued", "processing"), f"{photo} has skipped detection"
         photo.observe(private=document["private"])
+        self._twin(photo)
         if photo.needs_key:
             assert not self._served([photo]), f"a visitor gets {photo} during its run"
             self.cache()
@@ -173,8 +198,8 @@ class Checks:
             route = "review" if caller == MODERATOR else "photos"
             requests.append((caller, f"/status/{photo.id}"))
             renditions = (CLEAN, WATERMARKED) if caller == VISITOR else photo.renditions
-            for picture in (ORIGINAL, *renditions):
-                requests += [(caller, f"/{route}/{photo.id}/{picture}")]
+            pictures = _reviewable(photo) if caller == MODERATOR else (ORIGINAL, *renditions)
+            requests += [(caller, f"/{route}/{photo.id}/{picture}") for picture in pictures]
             if caller != MODERATOR:
                 requests.append((caller, f"/photos/{photo.id}/{CROP}"))
         return requests
@@ -227,6 +252,10 @@ class Checks:
             assert bool(listed) == photo.trashed, f"the trash lists {listed} for {photo}"
         else:
             photo.observe(owner_may_restore=bool(listed))
+        if photo.trashed and not photo.running:
+            photo.observe(preset=document["preset"], private=document["private"])
+            reports = _read_reports(photo, document)
+            photo.observe(reports=reports, verdict=_verdict_in_trash(photo, document))
 
     def _read_outcome(self, photo: Photo) -> dict[str, Any]:
         document = self.service.call(BACK_END, "GET", f"/status/{photo.id}?wait=1")
@@ -326,9 +355,11 @@ class Checks:
             assert photo.running or counts.get(photo.id) == expected, f"{photo}: {counts}"
 
     def evidence(self, photo: Photo) -> None:
-        """Check that the moderator gets the very file of a preserved photo."""
+        """Check that the moderator gets the very file that they have seen and preserved."""
         response = self.service.request(MODERATOR, "GET", f"/review/{photo.id}/{ORIGINAL}")
-        assert response.body == photo.file.data, f"{response.status} for the evidence of {photo}"
+        assert response.status == 200, f"{response.body!r} for the evidence of {photo}"
+        is_seen_file = photo.evidence and response.body == photo.evidence.data
+        assert is_seen_file, f"the evidence is not the file that the moderator saw: {photo}"
 
     def webhooks(self) -> None:
         """Check that an id stands for one event, and that no attempt has erased data."""
@@ -350,6 +381,10 @@ class Checks:
             contents = {content for name, content in stored if photo.id in name}
             lost = [file for file in photo.kept_files if file.data not in contents]
             assert not lost, f"neither the storage nor the archive has {lost} of {photo}"
+
+    def original_is_in(self, folder: Path, photo: Photo) -> bool:
+        originals = self.service.originals(folder)
+        return photo.file.data in {content for name, content in originals if photo.id in name}
 
     def archive_is_complete(self) -> None:
         """Check that the archive has caught up, and that replaced files have left the storage."""
@@ -411,12 +446,12 @@ class Checks:
     def log(self) -> None:
         assert not self.service.errors, self.service.errors
 
-    def after_restore(self, undeleted: Photo | None) -> None:
+    def after_restore(self, undeleted: list[Photo]) -> None:
         """Check everything; until a takedown, the cache may keep what only the restore hides."""
         owed = set(self.stale())
         self.library.restore()
-        if undeleted:
-            undeleted.undelete()
+        for photo in undeleted:
+            photo.undelete()
         for photo in self.library.photos:
             self._observe(photo)
             photo.see()
@@ -446,6 +481,25 @@ class Checks:
 def _is_decided(photo: Photo, url: str) -> bool:
     """Return whether the model knows what *url* has now. Of a run, it has only the outcome."""
     return photo.deleted or not photo.running or (photo.needs_key and "sig=" not in url)
+
+
+def _reviewable(photo: Photo) -> tuple[str, ...]:
+    """Return the pictures that the model knows for a moderator. No run ends in the trash."""
+    if photo.trashed and photo.running:
+        return ()
+    may_owe_run = photo.deleted and (photo.owes_run or photo.restored)
+    return (ORIGINAL,) if may_owe_run else (ORIGINAL, *photo.renditions)
+
+
+def _verdict_in_trash(photo: Photo, document: dict[str, Any]) -> str | None:
+    """Return the verdict, or the one that detection will give if it is pending."""
+    verdict = (document["moderation"] or {}).get("verdict")
+    photo.undetected = verdict == "pending"
+    if not photo.undetected:
+        return verdict
+    if photo.file == LOOKALIKE and "review" in photo.possible("verdict"):
+        return "review"
+    return photo.rules.detected or verdict
 
 
 def _listed(response: Response) -> dict[str, bool]:
@@ -498,7 +552,7 @@ def _read_reports(photo: Photo, document: dict[str, Any]) -> Reports:
     listed = tuple(Report(each["kind"], each["hold"]) for each in document["reports"])
     count = document["report_count"]
     for reports in photo.possible("reports"):
-        if reports[:MAX_LISTED_REPORTS] == listed and len(reports) == count:
+        if reports[:MAX_LISTED_REPORTS] == listed[:MAX_LISTED_REPORTS] and len(reports) == count:
             return reports
     raise AssertionError(f"{count} reports, beginning with {listed}, are not those of {photo}")
 

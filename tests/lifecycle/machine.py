@@ -5,6 +5,7 @@ values, so that the steps that Hypothesis prints can be pasted into a test.
 """
 
 import sys
+from collections import Counter
 from collections.abc import Callable
 from datetime import datetime, timedelta
 from functools import wraps
@@ -35,11 +36,13 @@ from lifecycle.model import (
     SIZE,
     SPAM,
     STRICTEST,
+    TRASH_ACTIONS,
     VISITOR,
     Job,
     Library,
     Photo,
     Report,
+    Selected,
     Upload,
 )
 from lifecycle.outside import Response
@@ -57,7 +60,9 @@ bad_files = st.sampled_from(("truncated", "truncated", "text", "padded"))
 sizes = st.sampled_from((0, 100))
 rarely = st.sampled_from((False, False, True))
 stricter_presets = st.sampled_from(("signed", "proofs", STRICTEST))
+skipped_deletions = st.sampled_from((None, "period", "job", "job"))
 report_kinds = st.sampled_from(("report", "report", "appeal"))
+JOB_COUNTS = ("total", "done", "failed", "skipped", "in_trash")
 FAR_FUTURE = "2099-01-01T00:00:00Z"
 ROLES = ("detect", "archive", "reconcile")  # those that can be paused
 
@@ -126,6 +131,15 @@ class PhotoLife(RuleBasedStateMachine):
     def pick_trashed(self, number: int) -> Photo:
         return self.library.trash[number % len(self.library.trash)]
 
+    def pick_restorable(self, number: int, in_trash: bool) -> Photo:
+        """Return a photo without a run for an action that also reaches the trash."""
+        finished = [photo for photo in self.library.trash if not photo.running]
+        if in_trash and finished:
+            return finished[number % len(finished)]
+        photo = self.pick(number)
+        self.end_interrupted_runs([photo])
+        return photo
+
     def name_caller(self, caller: str, photo: Photo) -> str:
         if caller == "stranger":
             return next(owner for owner in self.owners if owner != photo.owner)
@@ -141,6 +155,7 @@ class PhotoLife(RuleBasedStateMachine):
         photo: Photo,
         *outcomes: int,
         revision: int = 0,
+        reaches_trash: bool = False,
         form: aiohttp.FormData | None = None,
         **body: Any,
     ) -> bool:
@@ -156,7 +171,7 @@ class PhotoLife(RuleBasedStateMachine):
             expected = {404}
         elif photo.erased and caller in self.owners:
             expected = {202, 404, 410}  # it has no owner once the erasure has finished
-        elif photo.deleted and not (photo.trashed and url.endswith("/restore")):
+        elif photo.deleted and not (photo.trashed and reaches_trash):
             expected = {202} if method == "DELETE" else {410}
         else:
             expected = set(outcomes) or {200, 202}
@@ -355,12 +370,15 @@ class PhotoLife(RuleBasedStateMachine):
     # Private photos
 
     @has_photos
-    @rule(number=photos, caller=callers)
+    @rule(number=photos, caller=callers, in_trash=rarely)
     @at_most_every(3)
-    def hide(self, number: int, caller: str) -> None:
-        photo = self.pick(number, may_run=True)
+    def hide(self, number: int, caller: str, in_trash: bool = False) -> None:
+        if in_trash and self.library.trash:
+            photo = self.pick_trashed(number)
+        else:
+            photo = self.pick(number, may_run=True)
         caller = self.name_caller(caller, photo)
-        if self.send(caller, "PATCH", "/photos/{}", photo, private=True):
+        if self.send(caller, "PATCH", "/photos/{}", photo, reaches_trash=True, private=True):
             photo.hide(by_owner=caller != BACK_END)
         self.check.photo(photo)
 
@@ -369,14 +387,17 @@ class PhotoLife(RuleBasedStateMachine):
     def publish(self, number: int, caller: str) -> None:
         photo = self.pick_private(number)
         caller = self.name_caller(caller, photo)
-        is_accepted = self.send(caller, "PATCH", "/photos/{}", photo, private=False)
+        is_accepted = self.send(
+            caller, "PATCH", "/photos/{}", photo, reaches_trash=True, private=False
+        )
         if is_accepted and caller not in self.confined:
             photo.publish(by_owner=caller != BACK_END)
         self.check.photo(photo)
 
     def pick_private(self, number: int) -> Photo:
-        """Return a private photo, or else any that is not deleted."""
-        candidates = [each for each in self.library.living if each.private] or self.library.living
+        """Return a private photo, also of the trash, or else any that is not deleted."""
+        private = [each for each in self.library.restorable if each.private]
+        candidates = private or self.library.living
         return candidates[number % len(candidates)]
 
     # The trash
@@ -397,8 +418,7 @@ class PhotoLife(RuleBasedStateMachine):
         caller = self.name_caller(caller, photo)
         if self.send(caller, "DELETE", "/photos/{}", photo):
             self.expect_deletions([photo])
-            trash, by_owner = self.service.has_trash, caller != BACK_END
-            for oldest in self.library.delete(photo, trash=trash, by_owner=by_owner):
+            for oldest in self.library.delete(photo, caller, trash=self.service.has_trash):
                 oldest.trashed = False
                 self.check.photo(oldest)
                 self.service.expire_trash(oldest.id)  # a backup may keep it until its date
@@ -425,7 +445,9 @@ class PhotoLife(RuleBasedStateMachine):
             outcome = 410
         elif photo.trashed and not self.has_room_for(photo):
             outcome = 403
-        restores = self.send(caller, "POST", "/photos/{}/restore", photo, outcome) and photo.trashed
+        url = "/photos/{}/restore"
+        restores = self.send(caller, "POST", url, photo, outcome, reaches_trash=True)
+        restores &= photo.trashed
         if restores:
             self.check.expect_event(photo, "photo.restored")
             photo.undelete()
@@ -540,10 +562,11 @@ class PhotoLife(RuleBasedStateMachine):
         self.service.call(MODERATOR, "POST", "/known", json=hashes)
 
     def judge(self, photo: Photo, verdict: str, *outcomes: int, **more: Any) -> bool:
-        if photo.verdict is None and not photo.reports and verdict != "reject":
+        if photo.verdict is None and not photo.reports and verdict in ("approve", "undecided"):
             outcomes, more = (409,), {}
         body = {"verdict": verdict, "reason": REASON, **more}
-        return self.send(MODERATOR, "POST", "/review/{}", photo, *outcomes, **body)
+        url = "/review/{}"
+        return self.send(MODERATOR, "POST", url, photo, *outcomes, reaches_trash=True, **body)
 
     def look(self, photo: Photo) -> None:
         """Check *photo* after a decision. The moderator has then seen its current revision."""
@@ -553,21 +576,24 @@ class PhotoLife(RuleBasedStateMachine):
         photo.see()
 
     @has_photos
-    @rule(number=photos, sends=st.sampled_from(("no revision", "seen", "current")))
-    def approve(self, number: int, sends: str = "no revision") -> None:
-        photo = self.pick(number)
+    @rule(number=photos, sends=st.sampled_from(("no revision", "seen", "current")), in_trash=rarely)
+    def approve(self, number: int, sends: str = "no revision", in_trash: bool = False) -> None:
+        photo = self.pick_restorable(number, in_trash)
+        served = self.check.pictures_for(BACK_END, photo) | photo.served_without_hold
         revision = {"seen": photo.seen, "current": photo.revision}.get(sends, 0)
         succeeds = revision == photo.revision if revision else photo.may_approve_blindly
         outcomes = {True: (200,), False: (412,), None: (200, 412)}[succeeds]
         if self.judge(photo, "approve", *outcomes, revision=revision):
             photo.approve()
+            withheld = served - self.check.pictures_for(BACK_END, photo)
+            assert not withheld, f"an approval withholds {withheld} of {photo}"
         self.look(photo)
 
     @has_photos
-    @rule(number=photos, blocklist=st.booleans())
-    def reject(self, number: int, blocklist: bool) -> None:
+    @rule(number=photos, blocklist=st.booleans(), in_trash=rarely)
+    def reject(self, number: int, blocklist: bool, in_trash: bool = False) -> None:
         """Reject the revision that the moderator saw last. Only the blocklist needs its file."""
-        photo = self.pick(number)
+        photo = self.pick_restorable(number, in_trash)
         label = "spam" if blocklist and photo.file != COPIED else None
         if self.judge(photo, "reject", revision=photo.seen, known=label, statement=STATEMENT):
             photo.reject(blocklist=label is not None)
@@ -578,9 +604,10 @@ class PhotoLife(RuleBasedStateMachine):
     @at_most_every(6)
     def reject_with_copies(self, number: int) -> None:
         """Reject a photo that has copies, if there is one."""
-        self.resume("detect", "reconcile")
+        self.end_runs()
         library = self.library
-        candidates = [each for each in library.living if library.copies_of(each)] or library.living
+        candidates = [each for each in library.restorable if library.copies_of(each)]
+        candidates = candidates or library.living
         if not candidates:  # a job has deleted the last photo
             return
         photo = candidates[number % len(candidates)]
@@ -588,33 +615,64 @@ class PhotoLife(RuleBasedStateMachine):
         reviewed = self.service.call(MODERATOR, "POST", f"/review/{photo.id}", json=body)
         copies = [each for each in library.copies_of(photo) if each.verdict != "rejected"]
         job = self.wait_for_job(reviewed["job"])
-        assert (job["done"], job["failed"]) == (len(copies), 0), job
+        assert (job["done"], job["failed"]) == (sum(not each.deleted for each in copies), 0), job
         for each in (photo, *copies):
             each.reject(blocklist=False)
         for each in (photo, *copies):
             self.look(each)
 
     @has_photos
-    @rule(number=photos)
-    def undo(self, number: int) -> None:
-        photo = self.pick(number)
+    @rule(number=photos, in_trash=rarely)
+    def undo(self, number: int, in_trash: bool = False) -> None:
+        photo = self.pick_restorable(number, in_trash)
         if self.judge(photo, "undecided"):
             photo.undo()
         self.look(photo)
 
+    @precondition(lambda self: any(photo.reports for photo in self.library.restorable))
+    @rule(number=photos)
+    def dismiss(self, number: int) -> None:
+        """Dismiss the reports of a photo, whatever has happened to it since."""
+        reported = [photo for photo in self.library.restorable if photo.reports]
+        photo = reported[number % len(reported)]
+        if photo.running:
+            self.end_runs()
+        self.send_dismissal(photo)
+
+    def send_dismissal(self, photo: Photo) -> None:
+        if self.judge(photo, "dismiss"):
+            photo.dismiss()
+        self.look(photo)
+
     @has_photos
-    @rule(number=photos, kind=report_kinds, hold=st.booleans())
-    def report(self, number: int, kind: str, hold: bool) -> None:
+    @rule(number=photos, hold=st.booleans())
+    @at_most_every(15)
+    def report_falsely(self, number: int, hold: bool) -> None:
+        """Report a photo, and dismiss that at once. No caller may notice a difference."""
+        photo = self.pick_restorable(number, in_trash=False)
+        if photo.reports:
+            return
+        before = self.check.views(photo)
+        self.send_report(photo, "report", hold)
+        self.send_dismissal(photo)
+        changed = dict(self.check.views(photo).items() - before.items())
+        assert not changed, f"a dismissed report has changed {changed}"
+
+    @has_photos
+    @rule(number=photos, kind=report_kinds, hold=st.booleans(), in_trash=rarely)
+    def report(self, number: int, kind: str, hold: bool, in_trash: bool = False) -> None:
+        self.send_report(self.pick_restorable(number, in_trash), kind, hold)
+
+    def send_report(self, photo: Photo, kind: str, hold: bool) -> None:
         """Pass on a report twice, as a back end does that gets no response."""
-        photo = self.pick(number)
         reason = f"{COMPLAINT}-{photo.word}"
         body = {"kind": kind, "hold": hold, "reason": reason, "reference": new_word(COMPLAINT)}
         url = f"/photos/{photo.id}/reports"
         assert self.service.request(self.owners[0], "POST", url, json=body).status == 403
         may_appeal = photo.verdict in ("rejected", "blocked")
         outcome = 200 if kind == "report" or may_appeal else 409
-        if self.send(OPERATOR, "POST", url, photo, outcome, **body):
-            self.send(MODERATOR, "POST", url, photo, **body)
+        if self.send(OPERATOR, "POST", url, photo, outcome, reaches_trash=True, **body):
+            self.send(MODERATOR, "POST", url, photo, reaches_trash=True, **body)
             report = Report(kind, hold)
             if photo.has_event_for(report):
                 self.check.expect_event(photo, "photo.reported")
@@ -624,19 +682,24 @@ class PhotoLife(RuleBasedStateMachine):
         if photo.owner in self.owners:
             self.check.requests(photo, [(photo.owner, f"/status/{photo.id}")])
 
-    @rule(number=photos)
+    @rule(number=photos, looks_first=st.booleans())
     @at_most_every(6)
-    def preserve(self, number: int) -> None:
-        """Preserve a photo, also one in the trash."""
+    def preserve(self, number: int, looks_first: bool = True) -> None:
+        """Preserve the file that the moderator saw last, also in the trash."""
         candidates = [each for each in self.library.photos if not each.gone and not each.running]
         if not candidates:
             return
         photo = candidates[number % len(candidates)]
-        self.set_preservation(photo, FAR_FUTURE)
-        if not photo.preserved:
-            photo.preserve()
+        if looks_first:
+            photo.see()
+        reviewed = self.set_preservation(photo, FAR_FUTURE, {"If-Match": f'"{photo.seen}"'})
+        if "preserve_until" in [each["field"] for each in reviewed.get("ignored", ())]:
+            assert photo.replaced_unseen, f"the file that was seen is not preserved: {reviewed}"
+        else:
+            photo.evidence = photo.seen_file
         self.check.photo(photo)
-        self.check.evidence(photo)
+        if photo.preserved:
+            self.check.evidence(photo)
 
     @precondition(lambda self: self.library.preserved)
     @rule(number=photos, expires=st.booleans())
@@ -649,8 +712,8 @@ class PhotoLife(RuleBasedStateMachine):
         if expires:
             self.service.expire_preservation(photo.id)
         else:
-            self.set_preservation(photo, None)
-        photo.preserved = False
+            self.set_preservation(photo, None, {})
+        photo.evidence = None
 
         def is_erased() -> None:
             assert photo.word not in str(self.service.call(BACK_END, "GET", f"/status/{photo.id}"))
@@ -661,16 +724,23 @@ class PhotoLife(RuleBasedStateMachine):
         self.settle()
         self.check.photo(photo, thoroughly=True)
 
-    def set_preservation(self, photo: Photo, until: str | None) -> None:
-        self.service.call(MODERATOR, "POST", f"/review/{photo.id}", json={"preserve_until": until})
+    def set_preservation(self, photo: Photo, until: str | None, headers: dict[str, str]) -> Any:
+        url, body = f"/review/{photo.id}", {"preserve_until": until}
+        return self.service.call(MODERATOR, "POST", url, json=body, headers=headers)
 
     # The operator
 
     @has_photos
-    @rule(number=photos, preset=presets)
-    def reprocess(self, number: int, preset: str) -> None:
-        photo = self.pick(number)
-        if self.send(OPERATOR, "POST", "/photos/{}/reprocess", photo, preset=preset):
+    @rule(number=photos, preset=presets, in_trash=rarely)
+    def reprocess(self, number: int, preset: str, in_trash: bool = False) -> None:
+        photo, url = self.pick_restorable(number, in_trash), "/photos/{}/reprocess"
+        outcomes = (202, 410) if photo.trashed else (202,)
+        accepted = self.send(
+            OPERATOR, "POST", url, photo, *outcomes, reaches_trash=True, preset=preset
+        )
+        if photo.trashed:
+            photo.reprocess_in_trash(preset, is_taken=accepted)
+        elif accepted:
             photo.reprocess(preset)
         self.check.photo(photo)
 
@@ -801,27 +871,38 @@ class PhotoLife(RuleBasedStateMachine):
     def end_runs(self) -> None:
         """End the job and all runs, because the model has only their outcomes."""
         self.resume("detect", "reconcile")
-        for photo in self.library.trash:
-            if photo.running:
+        self.end_interrupted_runs(self.library.trash)
+
+    def end_interrupted_runs(self, candidates: list[Photo]) -> None:
+        for photo in candidates:
+            if photo.trashed and photo.running:
                 self.end_time_in_trash(photo)
 
     @precondition(lambda self: self.library.backup is not None)
-    @rule(starts_early=rarely, skips_deletion=rarely)
+    @rule(starts_early=rarely, skips=skipped_deletions, loses=st.none() | photos)
     @at_most_every(8)
-    def restore(self, starts_early: bool = False, skips_deletion: bool = False) -> None:
-        """Restore the backup. The operator may start the roles before running ``recover``."""
+    def restore(
+        self, starts_early: bool = False, skips: str | None = None, loses: int | None = None
+    ) -> None:
+        """Restore the backup. The operator may start the roles before running ``recover``.
+
+        *skips* says how ``recover`` selects mistaken deletions. *loses* picks an archived photo
+        whose original is missing afterwards.
+        """
         self.end_runs()
         lacks_takedown = self.library.backup_lacks_takedown()
-        skipped = self.pick_trashed(0) if skips_deletion and self.library.trash else None
-        options = {"skip_deletions": self.period_of_deletion(skipped)} if skipped else {}
+        skipped, options = self.choose_mistake(skips)
         with self.service.stopped():
             self.service.restore()
             missed = lacks_takedown and self.service.verify()[0] == 0
+            lost = None if loses is None else self.lose_archived_original(loses)
             if starts_early and lacks_takedown:
                 with self.service.started_too_early():
                     self.check.serves_nothing()
             status, output = self.service.recover(STRICTEST, **options)
             assert status == 0, output
+        is_repaired = not lost or self.check.original_is_in(self.service.storage, lost)
+        assert is_repaired, f"recover has not copied the original of {lost} from the archive"
         self.check.tokens()
         self.check.unreported.clear()  # the backup lacks later dead letters
         for owner in self.owners:  # later tokens and quotas are lost
@@ -830,6 +911,26 @@ class PhotoLife(RuleBasedStateMachine):
         self.finish_erasures()
         assert not missed, "verify has not reported the missing takedowns"
         self.check.verify_passes()
+
+    def choose_mistake(self, skips: str | None) -> tuple[list[Photo], dict[str, Any]]:
+        """Return the photos that must come back, and the options for ``recover``."""
+        library = self.library
+        if skips == "period" and library.trash:
+            return library.trash[:1], {"skip_deletions": self.period_of_deletion(library.trash[0])}
+        for job_id in library.deletion_jobs if skips == "job" else ():
+            mistaken = library.deleted_only_by(job_id)
+            if all(photo.trashed for photo in mistaken):  # the model forgets the others
+                return mistaken, {"skip_jobs": [int(job_id)]}
+        return [], {}
+
+    def lose_archived_original(self, number: int) -> Photo | None:
+        kept = [photo for photo in self.library.photos if not photo.gone]
+        archived = [each for each in kept if self.check.original_is_in(self.service.archive, each)]
+        if not archived:
+            return None
+        photo = archived[number % len(archived)]
+        self.service.lose_original(photo.id)
+        return photo
 
     def period_of_deletion(self, photo: Photo) -> tuple[datetime, datetime]:
         document = self.service.call(BACK_END, "GET", f"/status/{photo.id}")
@@ -847,7 +948,7 @@ class PhotoLife(RuleBasedStateMachine):
         # A job starts no photo while others are queued.
         if [each for each in self.library.photos if each.running] != [photo]:
             self.resume("detect")
-        job = self.create_job("reprocess", photo, preset)
+        job = self.create_job("reprocess", {"ids": [photo.id]}, [photo], preset)
         if photo.running and "reconcile" not in self.service.paused:
 
             def has_begun() -> None:
@@ -861,14 +962,16 @@ class PhotoLife(RuleBasedStateMachine):
     @rule(number=photos)
     @at_most_every(10)
     def delete_by_job(self, number: int) -> None:
-        self.create_job("delete", self.pick(number % 5, may_run=True))
+        photo = self.pick(number % 5, may_run=True)
+        self.create_job("delete", {"ids": [photo.id]}, [photo])
         self.follow_job()
 
     @precondition(lambda self: self.library.trash and not self.job)
     @rule(number=photos)
     @at_most_every(5)
     def undelete_by_job(self, number: int) -> None:
-        self.create_job("restore", self.pick_trashed(number))
+        photo = self.pick_trashed(number)
+        self.create_job("restore", {"ids": [photo.id]}, [photo])
         self.follow_job()
 
     @precondition(lambda self: self.library.living and not self.job)
@@ -877,30 +980,92 @@ class PhotoLife(RuleBasedStateMachine):
     def switch_by_job(self, number: int, action: str) -> None:
         hides = action == "hide"
         photo = self.pick(number % 5, may_run=True) if hides else self.pick_private(number)
-        self.create_job(action, photo)
+        self.create_job(action, {"ids": [photo.id]}, [photo])
         self.follow_job()
 
-    def create_job(self, action: str, photo: Photo, preset: str = "") -> Job:
-        wanted = {"action": action, "photos": {"ids": [photo.id]}}
+    @precondition(lambda self: self.library.restorable and not self.job)
+    @rule(owner=owners, preset=presets)
+    @at_most_every(8)
+    def reprocess_owner(self, owner: int, preset: str) -> None:
+        self.resume("detect")
+        self.end_interrupted_runs(self.library.trash)
+        self.start_for_owner("reprocess", owner, preset)
+
+    @precondition(lambda self: self.library.restorable and not self.job)
+    @rule(owner=owners, action=st.sampled_from(("delete", "delete", "hide", "unhide")))
+    @at_most_every(8)
+    def restrict_owner(self, owner: int, action: str) -> None:
+        self.start_for_owner(action, owner)
+
+    @precondition(lambda self: self.library.trash and not self.job)
+    @rule(owner=owners, action=st.sampled_from(("restore", "restore", "empty_trash")))
+    @at_most_every(8)
+    def clear_trash(self, owner: int, action: str) -> None:
+        self.start_for_owner(action, owner)
+
+    @precondition(lambda self: self.library.deletion_jobs and not self.job)
+    @rule(number=photos)
+    @at_most_every(5)
+    def undo_job(self, number: int) -> None:
+        job_ids = self.library.deletion_jobs
+        job_id = job_ids[number % len(job_ids)]
+        mistaken = [photo for photo in self.library.deleted_only_by(job_id) if photo.trashed]
+        self.create_job("restore", {"deleted_by_job": job_id}, mistaken)
+        self.follow_job()
+        for photo in self.library.trash:
+            if job_id in photo.deleted_by:
+                self.check.photo(photo)
+
+    def start_for_owner(self, action: str, owner: int, preset: str = "") -> None:
+        name, library = self.owners[owner], self.library
+        candidates = library.trash if action in TRASH_ACTIONS else library.restorable
+        owned = [photo for photo in candidates if photo.owner == name]
+        self.create_job(action, {"owner": name}, owned, preset)
+        self.follow_job()
+
+    def create_job(
+        self, action: str, terms: dict[str, Any], matches: list[Photo], preset: str = ""
+    ) -> Job:
+        """Create a job whose *terms* must select the photos *matches*."""
+        wanted = {"action": action, "photos": terms}
         if preset:
             wanted["to"] = preset
         created = self.service.call(OPERATOR, "POST", "/jobs", json=wanted)
-        self.job = Job(created["id"], action, photo, preset, self.service.has_trash)
+        selected = [Selected(photo, photo.trashed, photo.undeletions) for photo in matches]
+        undoes = terms.get("deleted_by_job")
+        self.job = Job(created["id"], action, selected, self.service.has_trash, preset, undoes)
         return self.job
 
     def follow_job(self) -> None:
-        """Unless ``reconcile`` is paused, wait for the job, and check its count and its photo."""
+        """Unless ``reconcile`` is paused, wait for the job, and check its photos and its counts."""
         if self.job is None or "reconcile" in self.service.paused:
             return
         job, self.job = self.job, None
-        was_deleted = job.photo.deleted
-        result = self.library.run_job(job)
-        if job.photo.deleted != was_deleted:
-            self.check.expect_event(job.photo, "photo.restored" if was_deleted else "photo.deleted")
         document = self.wait_for_job(job.id)
-        assert document[result] == document["total"] == 1, f"not {result}: {document}; {job}"
-        self.check.photo(job.photo)
+        expected = self.apply_job(job)
+        for selected in job.selected:
+            self.check.photo(selected.photo)
+        counts = Counter({name: document[name] for name in JOB_COUNTS})
+        assert counts == expected, f"{document} does not count {expected}; {job}"
         self.check.accounts()
+        if job.action == "empty_trash":
+            self.check.stored_data()
+
+    def apply_job(self, job: Job) -> Counter[str]:
+        """Apply a finished job to the model, and return the counts that the job must have."""
+        urls = (f"/status/{selected.photo.id}" for selected in job.selected)
+        documents = [each.json() for each in self.service.get_all((BACK_END, url) for url in urls)]
+        # If the quota has room for only some photos, a restore may choose any of them.
+        pairs = zip(job.selected, documents, strict=True)
+        counts: Counter[str] = Counter()
+        for selected, document in sorted(pairs, key=lambda pair: pair[1]["status"] == "deleted"):
+            photo, was_deleted = selected.photo, selected.photo.deleted
+            result = self.library.run_job(job, selected, document["preset"])
+            is_apart = selected.in_trash and not job.of_trash
+            counts.update(["in_trash"] if is_apart else ["total", result])
+            if photo.deleted != was_deleted:
+                self.check.expect_event(photo, "photo.restored" if was_deleted else "photo.deleted")
+        return counts
 
     def wait_for_job(self, job_id: str) -> dict[str, Any]:
         def has_ended() -> dict[str, Any]:
@@ -930,6 +1095,7 @@ class PhotoLife(RuleBasedStateMachine):
         """Let those of *roles* continue that are paused, and check what they have caught up on."""
         if "reconcile" in roles and self.job and self.job.action == "reprocess":
             roles = ("detect", *roles)
+            self.end_interrupted_runs([selected.photo for selected in self.job.selected])
         for role in [role for role in ROLES if role in roles and role in self.service.paused]:
             self.service.resume(role)
             if role == "detect":

@@ -4,10 +4,19 @@ This module imports nothing from the product, so that it cannot share the produc
 the manual allows several results, ``Photo.allow`` lists them, and ``Photo.observe`` continues with
 the one that the service has chosen. The model excuses no fault. A promise that the product does
 not keep yet is a test that is expected to fail, which a comment names if it affects a rule.
+
+Two promises compare a photo with a *twin*, which exists only here:
+
+- A restored photo is no more public than a twin that was never deleted. So the actions ignore
+  whether a photo is in the trash, and ``Photo.undeleted_twin`` gets the presets that it has missed.
+- A dismissed report changes nothing. So ``Photo.unreported_twins`` get every action but the hold,
+  and a dismissal gives the photo their verdict.
 """
 
+from collections.abc import Callable
 from copy import deepcopy
 from dataclasses import dataclass, field
+from functools import wraps
 from typing import Any, NamedTuple
 
 from lifecycle.pictures import SIDE, File
@@ -28,6 +37,7 @@ WAITING = frozenset({"review", "blocked"})
 CREATORS = ("X", "Y")  # short enough for the watermark of a tiny picture
 LISTED_WORD = "Y"  # the preset `credited` flags it
 FIXED_CREATOR = "Z"
+TRASH_ACTIONS = ("restore", "empty_trash")
 
 
 class Preset(NamedTuple):
@@ -82,6 +92,20 @@ class Credits(NamedTuple):
     copyright: str | None
 
 
+def also_for_twins(action: Callable[..., None]) -> Callable[..., None]:
+    """Apply *action* to a photo, and to its twins that no report holds."""
+
+    @wraps(action)
+    def for_all(photo: "Photo", *arguments: Any, **options: Any) -> None:
+        twins = photo.unreported_twins()
+        photo.without_hold = frozenset()  # so that the actions within this one skip the twins
+        for each in (photo, *twins):
+            action(each, *arguments, **options)
+        photo.without_hold = frozenset().union(*(twin.possible("verdict") for twin in twins))
+
+    return for_all
+
+
 @dataclass(kw_only=True)
 class Photo:
     """A photo. All its texts contain ``word``, and nothing else does."""
@@ -107,8 +131,13 @@ class Photo:
     owed_to_archive: frozenset[File] = frozenset()  # the former files that were not held
     reports: Reports = ()  # the open ones
     closed: frozenset[Reports] = frozenset({()})  # by the last decision; a restore adds doubt
-    preserved: bool = False
-    deleted: bool = False
+    without_hold: frozenset[str | None] = frozenset()  # its possible verdicts without those reports
+    evidence: File | None = None  # the file that a moderator believes to be preserved
+    deleted_by: frozenset[str] = frozenset()  # the callers and jobs that want it deleted
+    undeletions: int = field(default=0, compare=False)
+    missed_preset: str | None = field(default=None, compare=False)  # asked for in the trash
+    owes_run: bool = False  # it has got a preset in the trash
+    undetected: bool = field(default=False, compare=False)  # in the trash, its verdict is pending
     trashed: bool = False  # it is deleted, and can be restored
     owner_may_restore: bool = False
     erased: bool = False  # while it is preserved, the erasure waits
@@ -126,7 +155,8 @@ class Photo:
     swapped: bool | None = field(default=False, compare=False)  # see ``may_approve_blindly``
     revision: int = field(default=0, compare=False)
     seen: int = field(default=0, compare=False)  # the revision that the moderator saw last
-    seen_file: bool = field(default=True, compare=False)  # it has had no other file since then
+    seen_file: File | None = field(default=None, compare=False)  # the file of that revision
+    replaced_unseen: bool = field(default=False, compare=False)  # it has had another file since
     allowed: dict[str, set[Any]] = field(default_factory=dict)
 
     def allow(self, **values: set[Any]) -> None:
@@ -134,7 +164,7 @@ class Photo:
         self.allowed |= values
 
     def possible(self, name: str) -> set[Any]:
-        """Return the values that a field may have. The trash hides them from ``observe``."""
+        """Return the values that a field may have. The trash hides some from ``observe``."""
         return set(self.allowed.get(name, {getattr(self, name)}))
 
     def observe(self, **values: Any) -> None:
@@ -148,10 +178,43 @@ class Photo:
         alike = {name for name in self.presets if PRESETS[name].access == self.rules.access}
         self.presets = frozenset({self.preset, *alike})
         self.gated |= self.rules.detected is not None
-        self.moderated |= self.verdict not in (None, "passed")
-        self.released_whole |= self.verdict in (None, "passed") or (
-            self.verdict == "approved" and not self.cropped
-        )
+        if not self.is_held:
+            self.without_hold = frozenset()
+        for verdict in self.without_hold or {self.verdict}:
+            self.moderated |= verdict not in (None, "passed")
+            self.released_whole |= verdict in (None, "passed")
+            self.released_whole |= verdict == "approved" and not self.cropped
+
+    def unreported_twins(self) -> list["Photo"]:
+        """Return what the photo could be now if its open reports had asked for no hold."""
+        twins = []
+        for verdict in self.without_hold:
+            twin = deepcopy(self)
+            twin.allowed.pop("verdict", None)
+            twin.verdict, twin.reports, twin.without_hold = verdict, (), frozenset()
+            twins.append(twin)
+        return twins
+
+    def undeleted_twin(self) -> "Photo":
+        """Return what a restored photo would be if it had never been in the trash."""
+        twin = deepcopy(self)
+        if self.missed_preset:
+            twin.creator = self.drawn or self.creator  # a hold for other pixels would not count
+            twin.reprocess(self.missed_preset)
+        return twin
+
+    @property
+    def deleted(self) -> bool:
+        return bool(self.deleted_by)
+
+    @property
+    def preserved(self) -> bool:
+        return self.evidence is not None
+
+    @property
+    def is_held(self) -> bool:
+        """Whether an open report asks for a hold."""
+        return any(report.hold for report in self.reports)
 
     @property
     def rules(self) -> Preset:
@@ -172,7 +235,9 @@ class Photo:
 
     @property
     def waits_for_review(self) -> bool:
-        return not self.deleted and (self.verdict in WAITING or bool(self.reports))
+        if self.deleted:
+            return self.trashed and bool(self.reports)
+        return self.verdict in WAITING or bool(self.reports)
 
     @property
     def kept_files(self) -> frozenset[File]:
@@ -234,11 +299,18 @@ class Photo:
         return True if has_key or caller == VISITOR else None
 
     def _shows_moderator(self, picture: str) -> bool | None:
-        if not self.deleted:
+        if self.trashed or not self.deleted:
             return self.verdict is not None or bool(self.reports) or self.preserved
         if not self.preserved:
             return False
         return True if picture == ORIGINAL else None  # the evidence is the original
+
+    @property
+    def served_without_hold(self) -> set[str]:
+        """The pictures that only the hold of a report keeps from the back end."""
+        twins = self.unreported_twins()
+        pictures = (ORIGINAL, *self.renditions) if twins else ()
+        return {name for name in pictures if all(twin.shows(BACK_END, name) for twin in twins)}
 
     @property
     def may_approve_blindly(self) -> bool | None:
@@ -257,6 +329,7 @@ class Photo:
         self.takedowns += 1
         self.presets = frozenset(self.possible("preset"))
 
+    @also_for_twins
     def run(self) -> None:
         """Make the pictures again. No approval covers a new text in the watermark."""
         self.embedded = Credits(self.creator, self.copyright)
@@ -289,6 +362,7 @@ class Photo:
         elif self.swapped is False:
             self.swapped = None  # the manual does not say whether a later hold looks back
 
+    @also_for_twins
     def change_edit(self, edit: str) -> None:
         if edit == self.edit:
             return
@@ -297,12 +371,13 @@ class Photo:
         self.edit = edit
         self._judge_again()
 
+    @also_for_twins
     def replace(self, file: File) -> None:
         self._swap()
         self.former_files += (self.file,)
         if self.verdict in RELEASED:
             self.owed_to_archive |= {self.file}
-        self.seen_file &= file == self.file
+        self.replaced_unseen |= file != self.file
         self.file, self.edit = file, "none"
         if file.copyright and not self.copyright_cleared:
             self.copyright = file.copyright
@@ -321,12 +396,16 @@ class Photo:
             self.verdict = self.rules.detected
         self.run()
 
-    def reprocess(self, preset: str) -> None:
+    def _change_preset(self, preset: str) -> None:
         before, self.preset = self.rules, preset
         begins_to_hold = self.verdict in (None, "passed") and self.rules.detected == "review"
         if begins_to_hold or before.access != self.rules.access:
             self._take_down()
         self.reprocessings += 1
+
+    @also_for_twins
+    def reprocess(self, preset: str) -> None:
+        self._change_preset(preset)
         if self.verdict not in (None, "passed"):
             self.run()
             return
@@ -334,11 +413,26 @@ class Photo:
         self.run()
         self.swapped = swapped  # it enters the review queue with its new pictures
 
+    @also_for_twins
+    def reprocess_in_trash(self, preset: str, *, is_taken: bool) -> None:
+        """Note whether the photo has taken *preset*. If not, only its twin gets that preset."""
+        self.missed_preset = None if is_taken else preset
+        if not is_taken:
+            return
+        self._change_preset(preset)
+        if self.undetected:  # escaping detection releases no photo
+            self.verdict = self.rules.detected or "review"
+        elif self.verdict in (None, "passed"):
+            self.verdict = self.rules.detected
+        self.owes_run, self.swapped = True, None
+        self._check_blocklist()
+
     def is_restricted_by(self, preset: str) -> bool:
         """Return whether *preset* keeps a picture from visitors that its own preset shows them."""
         pairs = zip(PRESETS[preset].access, self.rules.access, strict=True)
         return any(new and not own for new, own in pairs)
 
+    @also_for_twins
     def replace_run(self, preset: str, *, is_undetected: bool) -> None:
         """Abandon the run for one with *preset*. Escaping detection releases no photo."""
         if is_undetected:
@@ -368,40 +462,47 @@ class Photo:
             self.run()
 
     def see(self) -> None:
-        self.seen, self.seen_file = self.revision, True
+        self.seen, self.seen_file, self.replaced_unseen = self.revision, self.file, False
 
     def has_event_for(self, report: Report) -> bool:
-        """Once the list is full, only the first appeal and a takedown must have an event."""
+        """Once the list is full, only the first appeal and the first hold must have an event."""
         if len(self.reports) < MAX_LISTED_REPORTS:
             return True
-        if report.hold and self.verdict in RELEASED:
+        if report.hold and not self.is_held:
             return True
         is_appealed = any(each.kind == "appeal" for each in self.reports)
         return report.kind == "appeal" and not is_appealed
 
     def report(self, report: Report) -> None:
+        if report.hold and not self.is_held:
+            self.without_hold = frozenset(self.possible("verdict"))
         self.reports += (report,)
         if report.hold and self.verdict in RELEASED:
             self.verdict = "review"
             self._take_down()
 
-    def _close_reports(self, verdict: str) -> None:
-        if self.reports or verdict != self.verdict:  # otherwise the decision changes nothing
-            self.closed = frozenset({self.reports})
-            self.reports = ()
+    def dismiss(self) -> None:
+        """Leave the photo as if it had never got its open reports."""
+        if self.is_held:
+            self.allow(verdict=set(self.without_hold))
+            self.swapped = self.swapped and None
+        self.reports = ()
 
     def approve(self) -> None:
-        self._close_reports("approved")
-        self.verdict, self.swapped = "approved", False
+        if self.reports or self.verdict != "approved":  # otherwise the decision changes nothing
+            self.closed = frozenset({self.reports})
+        self.verdict, self.swapped, self.reports = "approved", False, ()
         self.exempt = True
         self.blocklisted -= {self.file}
 
     def reject(self, *, blocklist: bool) -> None:
-        self._close_reports("rejected")
+        """Close the reports. A rejection ends no hold, even if it is repeated."""
         if self.verdict != "rejected":
             self._take_down()
-        self.verdict = "rejected"
-        if blocklist and self.seen_file:
+            self.closed = frozenset({()})
+        self.closed = frozenset(earlier + self.reports for earlier in self.closed)
+        self.verdict, self.reports = "rejected", ()
+        if blocklist and not self.replaced_unseen:
             self.blocklisted |= {self.file}
 
     def undo(self) -> None:
@@ -409,46 +510,52 @@ class Photo:
         if self.verdict not in ("approved", "rejected"):
             return
         # The gate of an earlier run may have held it.
-        self.allow(verdict={self.rules.detected or "passed", *(["review"] if self.gated else [])})
+        detected = {self.rules.detected} if self.rules.detected else {None, "passed"}
+        self.allow(verdict=detected | {"review"} if self.gated else detected)
         self.exempt = False
         if self.file == LOOKALIKE and self.rules.detected:
             self.allow(verdict={"review"})
-        self._reopen_reports()
         if self.file == SPAM:
             self.allow(verdict={"blocked"})
+        self._reopen_reports()
 
     def _reopen_reports(self) -> None:
-        """Close the open reports. Without any, reopen those that the decision has closed."""
-        if self.reports:
-            self.reports = ()
-            return
-        self.allow(reports=set(self.closed))
-        holds = [any(report.hold for report in reports) for reports in self.closed]
+        """Reopen the reports that the decision has closed. All holds are in force again."""
+        self.allow(reports={closed + self.reports for closed in self.closed})
+        self.closed = frozenset({()})
+        self.without_hold = frozenset(self.possible("verdict"))
+        held = {"review" if each in RELEASED else each for each in self.without_hold}
+        holds = [any(report.hold for report in reports) for reports in self.allowed["reports"]]
         if all(holds):
-            self.allow(verdict={"review"})
+            self.allow(verdict=held)
         elif any(holds):
-            self.allow(verdict=self.possible("verdict") | {"review"})
+            self.allow(verdict=held | self.without_hold)
 
-    def preserve(self) -> None:
-        self.preserved = True
-        self.owner_may_restore = False
-
-    def delete(self, *, trash: bool, by_owner: bool = False) -> None:
-        """Delete the photo. Repeating that with a key ends the owner's right to restore it."""
+    def delete(self, by: str, *, trash: bool) -> None:
+        """Delete the photo. If anybody but its owner repeats that, the owner cannot restore it."""
         if not self.deleted:
             self.takedowns += 1
-            self.deleted, self.trashed, self.owner_may_restore = True, trash, by_owner
-        self.owner_may_restore &= by_owner
+            self.trashed, self.owner_may_restore = trash, True
+        self.deleted_by |= {by}
+        self.owner_may_restore &= by == self.owner
 
     def erase(self, *, by_owner: bool = False) -> None:
-        self.delete(trash=False)
+        self.delete(OPERATOR, trash=False)
         self.trashed = False
         self.erased |= not by_owner
 
+    @also_for_twins
     def undelete(self) -> None:
-        """Take the photo out of the trash. Only the blocklist may change its verdict."""
+        """Take the photo out of the trash. Only the blocklist or a run may change its verdict."""
         self._take_down()
-        self.deleted = self.trashed = False
+        self.deleted_by, self.trashed = frozenset(), False
+        self.undeletions += 1
+        if "creator" in self.allowed:
+            self._run_after_recovery()
+        elif self.owes_run:
+            self.run()
+            self.swapped = None
+        self.owes_run = self.undetected = False
         verdicts = self.possible("verdict")
         undecided = verdicts - {"approved", "rejected"}
         if self.file == SPAM and undecided:
@@ -458,9 +565,23 @@ class Photo:
         if self.running and not self.swapped:  # the run starts again, and may draw its watermark
             self.swapped = None
 
+    def _run_after_recovery(self) -> None:
+        """Allow the results of a run. The trash hides whether ``recover`` has asked for one."""
+        verdicts = self.possible("verdict")
+        if self.rules.credited:
+            self.allow(drawn=self.possible("drawn") | self.possible("creator"))
+            if "approved" in verdicts:
+                verdicts.add("review")
+        else:
+            self.allow(drawn={None})
+        if self.rules.detected is None and verdicts & RELEASED:
+            verdicts.add(None)
+        self.allow(verdict=verdicts)
+        self.running = self.rules.detected is not None and (self.owes_run or self.undetected)
+
     def restore(self, saved: "Photo | None", erased_since: set[str]) -> None:
         """Keep every takedown. Other changes since the backup, which has *saved*, may be lost."""
-        self.restored, self.swapped = True, None
+        self.restored, self.swapped, self.missed_preset = True, None, None
         self.owner_may_restore = False  # a key may have deleted it again since the backup
         if saved == self or self.erased:
             return
@@ -476,6 +597,8 @@ class Photo:
         self.embedded = None
         # Later reports are lost. A repeated decision closes or reopens the others.
         reports = {(), *saved.possible("reports"), *saved.closed} if saved else {()}
+        if saved:
+            reports |= {closed + saved.reports for closed in saved.closed}
         self.allow(reports=reports)
         self.closed = frozenset(reports)
         creators = then_or_now("creator")
@@ -489,7 +612,10 @@ class Photo:
             if not self.takedowns - self.deleted:
                 self.allowed["preset"].add(STRICTEST)
         if self.verdict != "rejected":
-            self.allow(verdict=self._verdicts_after_restore(is_new=saved is None))
+            self.allow(verdict=self._verdicts_after_restore(saved))
+        self.without_hold |= self.possible("verdict") | (saved.without_hold if saved else set())
+        if self.without_hold & RELEASED:
+            self.without_hold |= RELEASED
 
     def _restore_copyright(self, saved: "Photo | None") -> None:
         """The current file's notice applies, or else the one that the backup has."""
@@ -503,9 +629,10 @@ class Photo:
         else:  # the storage may still have a former file
             self.allow(copyright={None, *(file.copyright for file in self.former_files)})
 
-    def _verdicts_after_restore(self, *, is_new: bool) -> set[str | None]:
+    def _verdicts_after_restore(self, saved: "Photo | None") -> set[str | None]:
         """A held photo stays held. A released one may be held if its approval is lost."""
-        verdicts = self._held_as if self.moderated or is_new else set()
+        may_be_held = self.moderated or self.is_held or saved is None or saved.is_held
+        verdicts = self._held_as if may_be_held else set()
         return verdicts | RELEASED if self.possible("verdict") & RELEASED else verdicts
 
     @property
@@ -550,14 +677,26 @@ class Upload:
         self.offset = saved.offset if saved else 0
 
 
-class Job(NamedTuple):
-    """A job for one photo. *preset* is the target of a reprocessing."""
+class Selected(NamedTuple):
+    """A photo of a job, and its state when the job was created."""
 
+    photo: Photo
+    in_trash: bool
+    undeletions: int
+
+
+class Job(NamedTuple):
     id: str
     action: str
-    photo: Photo
-    preset: str
+    selected: list[Selected]
     has_trash: bool  # when it was created
+    preset: str  # the target of a reprocessing
+    undoes: str | None  # the id of a deletion job
+
+    @property
+    def of_trash(self) -> bool:
+        """Whether it selects only the trash. Other jobs count the trash apart."""
+        return self.action in TRASH_ACTIONS
 
 
 @dataclass
@@ -593,37 +732,72 @@ class Library:
     def preserved(self) -> list[Photo]:
         return [photo for photo in self.photos if photo.preserved]
 
-    def copies_of(self, photo: Photo) -> list[Photo]:
-        return [each for each in self.living if each.file == photo.file and each is not photo]
+    @property
+    def restorable(self) -> list[Photo]:
+        """The photos that are served, or that a restore could serve."""
+        return self.living + self.trash
 
-    def delete(self, photo: Photo, *, trash: bool, by_owner: bool) -> list[Photo]:
+    @property
+    def deletion_jobs(self) -> list[str]:
+        """The ids of the jobs that want a photo of the trash deleted."""
+        return sorted({by for photo in self.trash for by in photo.deleted_by if by.isdigit()})
+
+    def deleted_only_by(self, job_id: str) -> list[Photo]:
+        return [photo for photo in self.deletions if photo.deleted_by == {job_id}]
+
+    def copies_of(self, photo: Photo) -> list[Photo]:
+        return [each for each in self.restorable if each.file == photo.file and each is not photo]
+
+    def delete(self, photo: Photo, by: str, *, trash: bool) -> list[Photo]:
         """Delete *photo*, and return the photos for which its owner's trash has no more room."""
-        if not photo.deleted:
+        is_repeated = photo.deleted
+        photo.delete(by, trash=trash)
+        if not is_repeated:
             self.deletions = [*(each for each in self.deletions if each is not photo), photo]
-        photo.delete(trash=trash, by_owner=by_owner)
-        if not (by_owner and photo.trashed):
+        if not (by == photo.owner and photo.trashed):
             return []
         own = [each for each in self.trash if each.owner == photo.owner and each.owner_may_restore]
         return own[:-MAX_PHOTOS]
 
-    def run_job(self, job: Job) -> str:
-        """Apply *job* to its photo as it is now, and return how the job counts the photo."""
-        photo = job.photo
-        if job.action == "reprocess":
-            if photo.deleted:
-                return "skipped"
-            photo.reprocess(job.preset)
-        elif job.action in ("hide", "unhide"):
-            if photo.deleted:
-                return "skipped"
+    def run_job(self, job: Job, selected: Selected, preset_afterwards: str) -> str:
+        """Apply *job* to one photo as it is now, and return how the job counts the photo."""
+        photo = selected.photo
+        if job.action == "delete":
+            self.delete(photo, job.id, trash=job.has_trash)
+            return "done"
+        if job.action == "restore":
+            return self._undelete(photo, job.undoes)
+        if photo.deleted and not photo.trashed:
+            return "skipped"
+        if job.action == "empty_trash":
+            return self._empty(selected)
+        if job.action in ("hide", "unhide"):
             switch = photo.hide if job.action == "hide" else photo.publish
             switch(by_owner=False)
-        elif job.action == "delete":
-            self.delete(photo, trash=job.has_trash, by_owner=False)
-        elif photo.deleted:
-            if not photo.trashed or (photo.owner and not self.has_room(photo.owner)):
-                return "failed"
-            photo.undelete()
+        elif photo.trashed:
+            is_taken = photo.preset != job.preset == preset_afterwards
+            photo.reprocess_in_trash(job.preset, is_taken=is_taken)
+            return "skipped"
+        else:
+            photo.reprocess(job.preset)
+        return "done"
+
+    def _empty(self, selected: Selected) -> str:
+        photo = selected.photo
+        if photo.undeletions > selected.undeletions:
+            return "skipped"
+        photo.trashed = False
+        return "skipped" if photo.preserved else "done"
+
+    def _undelete(self, photo: Photo, undone_job: str | None) -> str:
+        """Undoing a job brings back only what nobody else wants deleted."""
+        if not photo.deleted:
+            return "done"
+        if undone_job and photo.deleted_by != {undone_job}:
+            return "skipped"
+        if not photo.trashed or (photo.owner and not self.has_room(photo.owner)):
+            return "failed"
+        photo.undelete()
         return "done"
 
     def owned_by(self, owner: str) -> list[Photo]:

@@ -305,6 +305,12 @@ class Service:
         """Return the name and content of each original in the storage or the archive."""
         return list(_read_files(folder, only="original"))
 
+    def lose_original(self, photo_id: str) -> None:
+        """Remove a photo's originals from the storage, as a faulty disk or backup does."""
+        for name, _ in self.originals(self.storage):
+            if photo_id in name and not name.endswith(".json"):
+                (self.storage / name).unlink()
+
     def job_has_begun(self, job_id: str) -> bool:
         return bool(self._database.jobs.find_one({"_id": int(job_id)})["active"])
 

@@ -29,6 +29,7 @@ from lifecycle.model import (
     MAX_LISTED_REPORTS,
     MAX_PHOTOS,
     OPERATOR,
+    ORIGINAL,
     VISITOR,
     WAITING,
     Report,
@@ -206,7 +207,7 @@ def test_the_trash_keeps_takedowns_across_a_restore(life):
     life.reject(number=1, blocklist=False)
     life.delete(number=0, caller="owner")
     life.delete_by_job(number=0)
-    life.restore(starts_early=True, skips_deletion=True)
+    life.restore(starts_early=True, skips="period")
     life.undelete_by_job(number=0)
     assert (life.pick(0).edit, life.pick(1).verdict) == ("left half", "rejected")
     life.finish()
@@ -361,13 +362,115 @@ def test_reports_beyond_the_list_are_counted_and_can_hold(life):
     life.finish()
 
 
-def test_undoing_a_decision_reopens_its_reports(life):
+def test_only_an_approval_or_a_dismissal_ends_a_hold(life):
     life.report(number=0, kind="report", hold=True)
     life.reject(number=0, blocklist=False)
     life.report(number=0, kind="appeal", hold=False)
     life.reject(number=0, blocklist=False)
+    life.report(number=0, kind="appeal", hold=False)
     life.undo(number=0)
-    assert life.pick(0).reports == (Report("appeal", hold=False),)
+    assert (len(life.pick(0).reports), life.pick(0).public) == (3, False)
+    life.dismiss(number=0)
+    assert life.pick(0).public
+
+
+def test_a_stricter_preset_reaches_the_trash(life):
+    life.delete(number=0, caller="owner")
+    life.reprocess_owner(owner=0, preset="signed")
+    life.undelete(number=0, caller="owner")
+    assert not life.pick(0).public
+
+
+def test_a_banned_owner_restores_nothing(life):
+    life.delete(number=0, caller="owner")
+    life.restrict_owner(owner=0, action="delete")
+    life.undelete(number=0, caller="owner")
+    assert len(life.library.trash) == 1
+
+
+def test_changes_in_the_trash_survive_a_restore(life):
+    life.upload(owner=0, with_token=True, preset="public")
+    life.upload(owner=1, with_token=True, preset="public")
+    for _ in range(3):
+        life.delete(number=0, caller="owner")
+    life.back_up(delete=True)
+    life.reject(number=0, blocklist=True, in_trash=True)
+    life.restrict_owner(owner=1, action="hide")
+    life.report(number=2, kind="report", hold=True, in_trash=True)
+    life.reprocess(number=2, preset="proofs", in_trash=True)
+    life.restore()
+    life.clear_trash(owner=0, action="restore")
+    life.clear_trash(owner=1, action="restore")
+    assert [photo.public for photo in life.library.living] == [False] * 4
+
+
+def test_a_rejection_reaches_the_copies_in_the_trash(life):
+    life.upload(owner=0, with_token=True, preset="public", copied=True)
+    life.upload(owner=1, with_token=True, preset="public", copied=True)
+    life.delete(number=3, caller="owner")
+    life.reject_with_copies(number=0)
+    life.undelete(number=0, caller="owner")
+    assert life.pick(3).verdict == "rejected"
+
+
+@pytest.mark.parametrize("source", ["trash", "backup"])
+def test_undoing_a_job_keeps_the_deletions_of_others(life, source):
+    life.upload(owner=0, with_token=True, preset="public")
+    life.back_up(delete=True)
+    life.restrict_owner(owner=0, action="delete")
+    life.delete_again(number=0, caller="owner")
+    if source == "trash":
+        life.undo_job(number=0)
+    else:
+        life.restore(skips="job")
+    assert [photo.deleted for photo in life.library.photos] == [True, False, False]
+
+
+@pytest.mark.parametrize("hold", [False, True], ids=["served", "held"])
+def test_a_dismissed_report_changes_nothing(life, hold):
+    life.report_falsely(number=0, hold=hold)
+    life.edit(number=0, caller="owner", edit="rotated")
+    assert life.pick(0).public
+    life.report_falsely(number=1, hold=hold)
+    life.reprocess(number=1, preset="moderated")
+    assert not life.pick(1).public
+
+
+def test_an_approval_withholds_no_original_that_was_served(life):
+    life.edit(number=0, caller="owner", edit="left half")
+    life.report(number=0, kind="report", hold=True)
+    life.approve(number=0, sends="current")
+    assert ORIGINAL in life.check.pictures_for(BACK_END, life.pick(0))
+
+
+def test_a_file_that_the_moderator_has_not_seen_is_no_evidence(life):
+    life.replace(number=0, caller="owner", kind="new")
+    life.preserve(number=0, looks_first=False)
+    assert not life.pick(0).preserved
+
+
+@pytest.mark.parametrize("is_evidence", [False, True], ids=["trash", "evidence"])
+def test_recover_copies_the_lost_original_of_a_deleted_photo(life, is_evidence):
+    life.settle()
+    life.delete(number=0, caller="owner")
+    if is_evidence:
+        life.preserve(number=0)
+        life.expire(number=0)
+    life.back_up(delete=True)
+    life.restore(loses=0)
+    life.undelete_any(number=0, caller=BACK_END)
+    assert life.library.photos[0].deleted == is_evidence
+
+
+def test_an_emptied_trash_keeps_only_evidence_even_after_a_restore(life):
+    life.upload(owner=0, with_token=True, preset="public")
+    life.preserve(number=0)
+    life.restrict_owner(owner=0, action="delete")
+    life.back_up(delete=True)
+    life.clear_trash(owner=0, action="empty_trash")
+    life.restore()
+    assert [photo.gone for photo in life.library.photos] == [False, False, True]
+    life.finish()
 
 
 def test_rejected_copies_stay_rejected_after_a_restore(life):
