@@ -1012,9 +1012,6 @@ class PhotoLife(RuleBasedStateMachine):
         mistaken = [photo for photo in self.library.deleted_only_by(job_id) if photo.trashed]
         self.create_job("restore", {"deleted_by_job": job_id}, mistaken)
         self.follow_job()
-        for photo in self.library.trash:
-            if job_id in photo.deleted_by:
-                self.check.photo(photo)
 
     def start_for_owner(self, action: str, owner: int, preset: str = "") -> None:
         name, library = self.owners[owner], self.library
@@ -1043,8 +1040,9 @@ class PhotoLife(RuleBasedStateMachine):
         job, self.job = self.job, None
         document = self.wait_for_job(job.id)
         expected = self.apply_job(job)
-        for selected in job.selected:
-            self.check.photo(selected.photo)
+        still_deleted = [photo for photo in self.library.trash if job.undoes in photo.deleted_by]
+        for photo in still_deleted + [selected.photo for selected in job.selected]:
+            self.check.photo(photo)
         counts = Counter({name: document[name] for name in JOB_COUNTS})
         assert counts == expected, f"{document} does not count {expected}; {job}"
         self.check.accounts()

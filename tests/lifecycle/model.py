@@ -767,10 +767,10 @@ class Library:
             return "done"
         if job.action == "restore":
             return self._undelete(photo, job.undoes)
-        if photo.deleted and not photo.trashed:
-            return "skipped"
         if job.action == "empty_trash":
             return self._empty(selected)
+        if photo.deleted and not photo.trashed:
+            return "skipped"
         if job.action in ("hide", "unhide"):
             switch = photo.hide if job.action == "hide" else photo.publish
             switch(by_owner=False)
