@@ -48,6 +48,7 @@ from lifecycle.model import (
 from lifecycle.outside import Response
 from lifecycle.pictures import File
 from lifecycle.service import ATTEMPTS, Service
+from photo_pipeline.tools.recovery.skipping import Period
 from support.tus import BYTES, VERSION, metadata
 
 photos = st.sampled_from(range(6))  # see ``pick``
@@ -932,10 +933,10 @@ class PhotoLife(RuleBasedStateMachine):
         self.service.lose_original(photo.id)
         return photo
 
-    def period_of_deletion(self, photo: Photo) -> tuple[datetime, datetime]:
+    def period_of_deletion(self, photo: Photo) -> Period:
         document = self.service.call(BACK_END, "GET", f"/status/{photo.id}")
         deleted_at = datetime.fromisoformat(document["finished_at"])
-        return deleted_at, deleted_at + timedelta(milliseconds=1)
+        return Period(deleted_at, deleted_at + timedelta(milliseconds=1))
 
     # Jobs
 
