@@ -436,6 +436,18 @@ def test_a_dismissed_report_changes_nothing(life, hold):
     assert not life.pick(1).public
 
 
+def test_a_dismissal_gives_the_verdict_of_an_unreported_twin(life):
+    for number in (0, 1):
+        life.report(number=number, kind="report", hold=True)
+    life.reprocess(number=0, preset="screened")
+    life.reprocess(number=0, preset="public")
+    life.replace(number=1, caller="owner", kind="spam")
+    life.replace(number=1, caller="owner", kind="new")
+    life.dismiss(number=0)
+    life.dismiss(number=0)
+    assert [photo.public for photo in life.library.photos] == [True, False]
+
+
 def test_an_approval_withholds_no_original_that_was_served(life):
     life.edit(number=0, caller="owner", edit="left half")
     life.report(number=0, kind="report", hold=True)

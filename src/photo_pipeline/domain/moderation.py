@@ -222,12 +222,21 @@ def after_detection(
     # Without a gate, findings hold no photo, even if a report happens to hold it.
     ignores_findings = before.gate is Gate.OFF and before.held_by_report
     if before.verdict in WAITING and known is None and (passed_or_unscored or ignores_findings):
-        # Keep holding the photo: this run may have missed the blocklist only because its hash
-        # differs. Drop the label, or `awaiting` would conclude that the entry was removed.
-        if blocklist_label_of(before):
-            return before.model_copy(update={"reason": _WAS_KNOWN, "blocklist_label": None})
-        return before
+        return _still_waiting(before, after)
     return after
+
+
+def _still_waiting(before: Moderation, detected: Moderation) -> Moderation:
+    """Return the verdict of a held photo, in which the latest run has found nothing that counts."""
+    if blocklist_label_of(before):
+        # This run may have missed the blocklist only because its hash differs, so a dismissal must
+        # not release the photo. Drop the label, or `awaiting` would take the entry for removed.
+        update = {"reason": _WAS_KNOWN, "blocklist_label": None, "held_by_report": False}
+        return before.model_copy(update=update)
+    if before.held_by_report and detected.released and before.gate is not Gate.OFF:
+        # A dismissal must know that the photo has passed, even if it loses its gate first.
+        return before.model_copy(update={"score": detected.score, "band": detected.band})
+    return before
 
 
 def judged(

@@ -147,18 +147,19 @@ def on_dismissal(photo: Photo, at: datetime) -> Moderation | None:
         return held.model_copy(update={"held_by_report": False})
     if earlier and earlier.verdict is Verdict.APPROVED:
         return on_edit(earlier, at)
-    unheld = photo.model_copy(update={"moderation": _without_report(photo, held.gate, at)})
+    unheld = photo.model_copy(update={"moderation": _without_report(photo, held, at)})
     return _with_blocklist(unheld, mentioned_label(held), at)
 
 
-def _without_report(photo: Photo, gate: Gate, at: datetime) -> Moderation | None:
+def _without_report(photo: Photo, held: Moderation, at: datetime) -> Moderation | None:
     """Return the verdict of a photo without an approval, which only a report holds."""
     earlier = photo.before_hold
-    pending = Moderation(gate=gate)
-    if gate is Gate.OFF:
+    pending = Moderation(gate=held.gate)
+    if held.gate is Gate.OFF:
         return earlier
     if photo.preset.gate is Gate.OFF:  # the photo has lost its gate while it was held
-        return awaiting(Gate.OFF, earlier or pending, at=at)
+        has_passed = held.band == "ok"
+        return None if has_passed else awaiting(Gate.OFF, earlier or pending, at=at)
     if _awaits_detection(photo):
         return pending
     detected = judged(pending, photo.facts(DETECT), at, moves=photo.moves)

@@ -197,3 +197,21 @@ def test_policy_has_every_verdict_and_every_event():
     assert ["none", *Verdict] == COLUMNS
     assert ROWS.keys() == EVENTS.keys()
     assert [name for name in rules if f"verdicts.{name}(" not in this_file] == []
+
+
+def test_dismissal_does_not_release_a_blocked_photo_that_got_another_file():
+    held = verdicts.on_report(None, HOLD, NOW)
+    blocked = replacement(held, CLEAN, KNOWN)
+    photo = photo_with(replacement(blocked, CLEAN))
+
+    assert verdicts.on_dismissal(photo, NOW).verdict is Verdict.BLOCKED
+
+
+@pytest.mark.parametrize(("facts", "is_served"), [(CLEAN, True), (DOUBTFUL, False), (None, False)])
+def test_dismissal_after_losing_the_gate_follows_detection(facts, is_served):
+    held = run(verdicts.on_report(None, HOLD, NOW), gate=Gate.BLOCK)
+    if facts:
+        held = detection(held, facts)
+    photo = photo_with(None).model_copy(update={"moderation": run(held, gate=Gate.OFF)})
+
+    assert (verdicts.on_dismissal(photo, NOW) is None) == is_served
