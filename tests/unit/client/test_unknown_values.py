@@ -36,6 +36,7 @@ MODELS = sorted(
     key=lambda model: model.__name__,
 )
 NAMES_IN_OPENAPI = {
+    "ReportedPhoto": "Reported",
     "Decided": "Reviewed",
     "Deletion": "Deleted",
     "Job": "JobDocument",
