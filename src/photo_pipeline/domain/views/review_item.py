@@ -102,6 +102,7 @@ class ReviewItem(TolerantModel, extra="ignore"):
         None, description="Null unless the photo is in the trash, where it can still be judged."
     )
     preserve_until: datetime | None = Field(None, description="Null unless it is preserved.")
+    public: bool = Field(default=False, description=document.PUBLIC_MEANS)
     moderation: Moderation = Field(description="A photo that has no verdict is shown as `passed`.")
     causes: list[ReviewCause] = Field(
         default_factory=list, description="Why the photo waits for a moderator."
@@ -175,6 +176,7 @@ def review_item(
         "deleted_at": photo.deletion.at if photo.trash else None,
         "restorable_until": photo.restorable_until,
         "preserve_until": photo.preserve_until,
+        "public": photo.public and photo.trash is None,
         "moderation": moderation,
         "causes": [] if photo.trash and not photo.restorable_until else causes_of(photo),
         "reports": report_documents(open_reports(photo).entries),

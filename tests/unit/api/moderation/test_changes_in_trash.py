@@ -149,6 +149,7 @@ async def test_moderator_sees_and_judges_a_reported_photo(site: FakeSite) -> Non
 
     (item,) = (await site.json("GET", "/review"))["items"]
     assert (item["causes"], item["reports"][0]["reason"]) == (["report"], "spam")
+    assert not item["public"]
     assert item["deleted_at"] < item["reports"][0]["at"] < item["restorable_until"]
     assert await site.send(site.operator, "GET", "/review/{}/original") == 200
     body = {"verdict": "reject", "known": "spam", "by": "x"}

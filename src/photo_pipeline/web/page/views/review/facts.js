@@ -42,7 +42,7 @@ export function why(item) {
     h("h2", {}, t(isHeld ? "review.why.title" : "review.why.titlePublic")),
     inTrashUntil && h("p", { class: "file-notice" }, t("review.why.inTrash", { time: dayAndTime(inTrashUntil) })),
     reported > 0 && moderation.held_by_report && h("p", {}, t("review.why.heldByReport")),
-    reported > 0 && !held(item) && !inTrashUntil && h("p", {}, t("review.why.public")),
+    reported > 0 && item.public && h("p", {}, t("review.why.public")),
     // The findings come first, because a long list of reports would push them out of view.
     (causes.includes("detection") || !reported) && findings(item),
     reportList(item, (href, text) => detour(item.id, href, text)),

@@ -17,7 +17,7 @@ const isHarmless = ({ moderation: { verdict, band, score, reason, flags = [] } }
   !reason?.match(SIMILAR) &&
   !flags.some(({ kind }) => kind === "text"); // a tile shows neither small text nor the watermark
 
-/** Whether to offer *item* for *cause*. A reported photo is offered only if it is public, so a dismissal publishes nothing. */
+/** Whether to offer *item* for *cause*. A reported photo is offered only if it is not held, so a dismissal publishes nothing. */
 function isOffered(item, cause) {
   if (cause === "report") return !held(item) && !item.deleted_at;
   return !item.report_count && isHarmless(item);
