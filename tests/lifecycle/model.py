@@ -611,11 +611,13 @@ class Photo:
             self.reprocessings += 1
             if not self.takedowns - self.deleted:
                 self.allowed["preset"].add(STRICTEST)
-        if self.verdict != "rejected":
-            self.allow(verdict=self._verdicts_after_restore(saved))
-        self.without_hold |= self.possible("verdict") | (saved.without_hold if saved else set())
-        if self.without_hold & RELEASED:
-            self.without_hold |= RELEASED
+        if self.verdict == "rejected":
+            self.without_hold = frozenset({"rejected"})
+            return
+        # A dismissal afterwards may release only a photo that nothing but a report has held.
+        released = RELEASED if (self.without_hold or self.possible("verdict")) & RELEASED else ()
+        self.without_hold = frozenset({*self._held_as, *released})
+        self.allow(verdict=self._verdicts_after_restore(saved))
 
     def _restore_copyright(self, saved: "Photo | None") -> None:
         """The current file's notice applies, or else the one that the backup has."""

@@ -448,6 +448,21 @@ def test_a_dismissal_gives_the_verdict_of_an_unreported_twin(life):
     assert [photo.public for photo in life.library.photos] == [True, False]
 
 
+def test_a_dismissal_after_a_restore_ends_only_the_hold_of_the_report(life):
+    life.upload(owner=0, with_token=True, preset="public")
+    for number in range(3):
+        life.report(number=number, kind="report", hold=True)
+    life.back_up(delete=True)
+    life.replace(number=0, caller="owner", kind="spam")
+    life.replace(number=0, caller="owner", kind="new")
+    life.reprocess(number=1, preset="moderated")
+    life.edit(number=2, caller="owner", edit="rotated")
+    life.restore()
+    for _ in range(3):
+        life.dismiss(number=0)
+    assert [photo.public for photo in life.library.photos] == [False, False, True]
+
+
 def test_an_approval_withholds_no_original_that_was_served(life):
     life.edit(number=0, caller="owner", edit="left half")
     life.report(number=0, kind="report", hold=True)

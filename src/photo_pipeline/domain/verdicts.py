@@ -248,11 +248,16 @@ def on_recovery(
     held_as: Verdict | None,
     blocklist_label: str | None,
     *,
+    beyond_reports: bool = False,
     reason: str,
     at: datetime,
 ) -> Moderation | None:
-    """Return the verdict of a photo from a database backup, which was later *held_as*."""
-    if held_as is None or _stays_held(before, blocklist_label):
+    """Return the verdict of a photo from a database backup, which was later *held_as*.
+
+    With *beyond_reports*, the hold of a report is not enough, because a dismissal would end it.
+    """
+    needs_own_hold = beyond_reports and _is_held_only_by_report(before)
+    if held_as is None or (_stays_held(before, blocklist_label) and not needs_own_hold):
         return before
     gate = before.gate if before else Gate.OFF
     return Moderation(gate=gate, verdict=held_as, reason=reason, at=at)
@@ -268,6 +273,11 @@ def _stays_held(moderation: Moderation | None, blocklist_label: str | None) -> b
 def without_hold(photo: Photo, at: datetime) -> Photo:
     """Return *photo* with the verdict that a dismissal of its reports would give it."""
     return photo.model_copy(update={"moderation": on_dismissal(photo, at)})
+
+
+def is_held_beyond_reports(photo: Photo, at: datetime) -> bool:
+    """Return whether *photo* would wait for a moderator even after a dismissal of its reports."""
+    return _awaits_moderator(on_dismissal(photo, at))
 
 
 def begins_to_hold(before: Moderation | None, after: Moderation | None) -> bool:
@@ -287,7 +297,15 @@ def detection_takes_down(
     if begins_to_hold(before, after):
         return True
     # The verdict may be `pending` during this run, although an earlier run has served the photo.
-    return not first_run and _awaits_moderator(after) and not _awaits_moderator(before)
+    return not first_run and _has_own_hold(after) and not _has_own_hold(before)
+
+
+def _has_own_hold(moderation: Moderation | None) -> bool:
+    return _awaits_moderator(moderation) and not _is_held_only_by_report(moderation)
+
+
+def _is_held_only_by_report(moderation: Moderation | None) -> bool:
+    return bool(moderation and moderation.held_by_report and not blocklist_label_of(moderation))
 
 
 def _awaits_moderator(moderation: Moderation | None) -> bool:

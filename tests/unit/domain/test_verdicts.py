@@ -215,3 +215,17 @@ def test_dismissal_after_losing_the_gate_follows_detection(facts, is_served):
     photo = photo_with(None).model_copy(update={"moderation": run(held, gate=Gate.OFF)})
 
     assert (verdicts.on_dismissal(photo, NOW) is None) == is_served
+
+
+@pytest.mark.parametrize("facts", [CLEAN, DOUBTFUL])
+def test_recovery_repeats_a_finding_that_has_followed_the_hold_of_a_report(facts):
+    saved = verdicts.on_report(Moderation(gate=Gate.HOLD, verdict=Verdict.PASSED), HOLD, NOW)
+    later = detection(saved, facts)
+    beyond_reports = verdicts.is_held_beyond_reports(photo_with(later, facts), NOW)
+
+    recovered = verdicts.on_recovery(
+        saved, Verdict.REVIEW, None, beyond_reports=beyond_reports, reason="held", at=NOW
+    )
+
+    assert verdicts.detection_takes_down(saved, later, first_run=False) == (facts is DOUBTFUL)
+    assert verdicts.on_dismissal(photo_with(recovered), NOW).released == (facts is CLEAN)

@@ -15,6 +15,7 @@ from typing import Final
 
 from pydantic import BaseModel
 
+from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.moderation import BY_A_PERSON, WAITING, Verdict
 from photo_pipeline.domain.photo import (
     WITH_FILES,
@@ -87,6 +88,7 @@ class TakedownDetails(BaseModel, frozen=True, extra="ignore"):
     preset: str | None = None
     preset_version: str | None = None
     held_as: Verdict | None = None  # `review` or `blocked`
+    held_beyond_reports: bool = False  # dismissing its reports would not have released it
     private: bool | None = None  # None in the records of release 0.5.0
     private_by_owner: bool = False
     photo_ids: tuple[str, ...] = ()
@@ -148,6 +150,7 @@ def _restriction_of(photo: Photo, at: datetime) -> Takedown:
         preset=photo.preset.name,
         preset_version=photo.preset.version,
         held_as=verdict if verdict in WAITING else None,
+        held_beyond_reports=verdicts.is_held_beyond_reports(photo, at),
         private=photo.private,
         private_by_owner=photo.private_by_owner,
     )

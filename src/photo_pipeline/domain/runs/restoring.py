@@ -108,7 +108,12 @@ def _restricting_run(
         reason = UNKNOWN_PRESET.format(details.preset)
     planned = planned or own
     moderation = verdicts.on_recovery(
-        photo.moderation, required_verdict, blocklist_label, reason=reason, at=at
+        photo.moderation,
+        required_verdict,
+        blocklist_label,
+        beyond_reports=details.held_beyond_reports,
+        reason=reason,
+        at=at,
     )
     same_name = photo.preset.name == planned.preset.name
     same_version = photo.preset.version == planned.preset.version
