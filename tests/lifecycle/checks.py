@@ -441,7 +441,8 @@ class Checks:
 
     def verify_passes(self) -> None:
         status, output = self.service.verify()
-        assert status == (0 if self.library.living else 2), output
+        has_files = any(not photo.gone for photo in self.library.photos)
+        assert status == (0 if has_files else 2), output
 
     def log(self) -> None:
         assert not self.service.errors, self.service.errors
