@@ -145,6 +145,7 @@ QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
         lambda _: (Selection(statuses=NOT_DELETED, **OWN_DAYS),),
     ),
     "ids": ("ids", lambda _: (Selection(statuses=NOT_DELETED, words=("harb",)),)),
+    "ids in the trash": ("trashed_ids", lambda _: (Selection(statuses=NOT_DELETED), EVER)),
     "runs": ("runs", lambda photo: ([photo.id],)),
     "keys of pictures": ("picture_keys", lambda photo: ([photo.id],)),
     "one": ("get", lambda photo: (photo.id,)),
