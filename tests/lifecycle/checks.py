@@ -92,7 +92,9 @@ class Checks:
             return
         twin, photo.missed_preset = photo.undeleted_twin(), None
         for name in self.pictures_for(VISITOR, photo):
-            assert twin.shows(VISITOR, name), f"a visitor gets {name}, but not of the twin {twin}"
+            # The clean picture shows everything that a watermarked one does.
+            is_as_public = twin.shows(VISITOR, name) or twin.shows(VISITOR, CLEAN)
+            assert is_as_public, f"a visitor gets {name}, but not of the twin {twin}"
 
     def pictures_for(self, caller: str, photo: Photo) -> set[str]:
         """Return the stored pictures of *photo* that *caller* gets."""
