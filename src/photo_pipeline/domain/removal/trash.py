@@ -137,7 +137,9 @@ def require_restorable(tombstone: Photo, *, by_owner: bool) -> None:
     if tombstone.removal is not Removal.RESTORABLE:
         raise PhotoDeletedError(f"photo {tombstone.id} was deleted, and is not in the trash")
     if by_owner and not (tombstone.trash and tombstone.trash.by_owner):
-        raise PhotoDeletedError(f"photo {tombstone.id} was deleted, and not by its owner")
+        raise PhotoDeletedError(
+            f"photo {tombstone.id} was deleted by somebody else, so its owner cannot restore it"
+        )
 
 
 def photo_restored(

@@ -136,6 +136,8 @@ async def test_copy_in_the_trash_is_rejected(site: FakeSite) -> None:
     other = make_photo(sha256=site.photo.sha256)
     await site.world.photos.become(other)
 
+    assert (await site.json("GET", "/photos/{}/duplicates"))["exact_count"] == 1
+    assert await site.send(site.owner, "GET", "/photos/{}/duplicates") == 410
     body = {"verdict": "reject", "copies": True, "by": "x"}
     job = await site.finish_job((await site.json("POST", f"/review/{other.id}", json=body))["job"])
 

@@ -7,6 +7,8 @@ from aiohttp import hdrs, web
 from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
+from photo_pipeline.api.access.caller import Scope
+from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import READ, REVIEW, Rule, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, NO_CACHE, PHOTOS, optional_flag
@@ -14,6 +16,7 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.document import LinksDocument, links
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.removal.trash import as_if_restored
 from photo_pipeline.domain.search.terms import HASH_BITS, MAX_DUPLICATE_DISTANCE, hamming
 from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.http.path_prefix import PUBLIC_URL
@@ -61,6 +64,8 @@ async def list_duplicates(request: web.Request) -> web.Response:
     photos = request.app[SERVICES].stores.photos
     public_url = request.app[PUBLIC_URL]
     stored = await photos.get(request.match_info["id"])
+    if Scope.REVIEW in caller_of(request).scopes:  # a moderator can reject copies from the trash
+        stored = as_if_restored(stored)
     photo = stored.existing()
     exact = await photos.exact_duplicates(photo, MAX_DUPLICATES)
     near = None
@@ -91,7 +96,7 @@ async def _count_exact(photo: Photo, photos: ScopedPhotos, *, listed: int) -> in
     count = await photos.counts.selected(same_file)
     if count is None:  # there are too many to count quickly
         return listed
-    return count - 1  # without the photo itself
+    return count if photo.trash else count - 1  # without the photo itself
 
 
 def _hash(photo: Photo) -> str:
@@ -116,7 +121,7 @@ API_DOCS[list_duplicates] = EndpointDoc(
     "size, format or quality. Deleted photos are not listed. Each list has at most "
     f"{MAX_DUPLICATES} photos.\n\n"
     "`near` is null until detection has finished. It is empty for nearly blank pictures, because "
-    "these all look alike.",
+    "these all look alike. With the scope `review`, the photo itself may be in the trash.",
     parameters=(ID,),
     responses={200: Response("The duplicates.", Duplicates, NO_CACHE)},
     errors=(errors.PhotoDeletedError,),
