@@ -143,7 +143,10 @@ def _calls(method: str) -> Iterator[str]:
         for node in ast.walk(ast.parse(text)):
             called = node.func if isinstance(node, ast.Call) else None
             if isinstance(called, ast.Attribute) and called.attr == method:
-                yield path.name
+                # `Outbox.publish` has the same name as aio-pika's method, but uses the publisher.
+                is_outbox = ast.unparse(called.value).endswith(("outbox", "services", "[SERVICES]"))
+                if not is_outbox:
+                    yield path.name
 
 
 @pytest.mark.parametrize("method", ["publish", "basic_publish"])

@@ -15,7 +15,7 @@ from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.domain.changes import photo_deleted
 from photo_pipeline.domain.messages import OutcomeEvent, deletion_event
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.status import EventType
+from photo_pipeline.domain.status import REPORT_EVENTS, EventType
 from photo_pipeline.errors import BlobUnavailableError, MissingBlobError, WebhookFailedError
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.settings import read_settings
@@ -140,7 +140,7 @@ async def test_subscriber_gets_only_its_event_types(
 
 
 def test_only_subscribers_that_ask_get_deletions() -> None:
-    unmonitored = {EventType.PHOTO_DELETED, EventType.PHOTO_RESTORED, EventType.PHOTO_REPORTED}
+    unmonitored = {EventType.PHOTO_DELETED, EventType.PHOTO_RESTORED, *REPORT_EVENTS}
     monitored = ALL_EVENTS - unmonitored
     expected = {"notify": ALL_EVENTS, "archive": ALL_EVENTS, "monitor": monitored}
     assert {name: load(name).events for name in expected} == expected
