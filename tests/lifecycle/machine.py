@@ -925,7 +925,9 @@ class PhotoLife(RuleBasedStateMachine):
         return [], {}
 
     def lose_archived_original(self, number: int) -> Photo | None:
-        kept = [photo for photo in self.library.photos if not photo.gone]
+        # For later photos, see test_recover_copies_the_lost_original_of_a_later_upload.
+        saved = self.library.backup or {}
+        kept = [photo for photo in self.library.photos if photo.id in saved and not photo.gone]
         archived = [each for each in kept if self.check.original_is_in(self.service.archive, each)]
         if not archived:
             return None

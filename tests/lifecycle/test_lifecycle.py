@@ -30,6 +30,7 @@ from lifecycle.model import (
     MAX_PHOTOS,
     OPERATOR,
     ORIGINAL,
+    STRICTEST,
     VISITOR,
     WAITING,
     Report,
@@ -487,6 +488,19 @@ def test_recover_copies_the_lost_original_of_a_deleted_photo(life, is_evidence):
     life.restore(loses=0)
     life.undelete_any(number=0, caller=BACK_END)
     assert life.library.photos[0].deleted == is_evidence
+
+
+@pytest.mark.xfail(strict=True, reason="recover finds later uploads only in the photo storage")
+def test_recover_copies_the_lost_original_of_a_later_upload(life, service):
+    life.back_up(delete=True)
+    life.upload(owner=0, with_token=True, preset="public")
+    life.settle()
+    photo = life.pick(2)
+    service.lose_original(photo.id)
+    with service.stopped():
+        service.restore()
+        service.recover(STRICTEST)
+    assert life.check.original_is_in(service.storage, photo)
 
 
 def test_an_emptied_trash_keeps_only_evidence_even_after_a_restore(life):
