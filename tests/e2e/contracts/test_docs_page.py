@@ -100,7 +100,8 @@ async def test_try_it_out_sends_an_upload(
     # The form's prefilled values must be equivalent to empty ones.
     assert parts.pop("file") == PIXEL
     filled = {name: value for name, value in parts.items() if value}
-    assert filled == {"metadata": b"{}", "sidecar": b"{}", "background": b"false"}
+    switches = {"private": b"false", "background": b"false"}
+    assert filled == {"metadata": b"{}", "sidecar": b"{}", **switches}
     assert seen.complaints == []
 
 
