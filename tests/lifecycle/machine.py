@@ -111,6 +111,7 @@ class PhotoLife(RuleBasedStateMachine):
         self.fixed: set[str] = set()  # the owners whose tokens fix the creator
         self.confined: set[str] = set()  # the owners whose tokens fix ``private``
         self.job: Job | None = None  # it waits for ``reconcile``
+        self.has_stale_message = False  # of a replaced run; it waits for ``detect``
         self.steps, self.finished = 0, False
         self.next_steps: dict[object, int] = {}  # see ``at_most_every``
         for owner in self.owners:
@@ -766,6 +767,7 @@ class PhotoLife(RuleBasedStateMachine):
         outcome = 202 if photo.is_restricted_by(preset) and not photo.run_replaces else 409
         if self.send(OPERATOR, "POST", "/photos/{}/reprocess", photo, outcome, preset=preset):
             photo.replace_run(preset, is_undetected=moderation.get("verdict") == "pending")
+            self.has_stale_message = True
             response = self.service.request(VISITOR, "GET", f"/photos/{photo.id}/{CLEAN}")
             assert response.status != 200, f"{photo} is public until its run"
         self.check.photo(photo)
@@ -949,7 +951,8 @@ class PhotoLife(RuleBasedStateMachine):
         """Start a job. If the photo is in a run, ``reconcile`` pauses while it waits for that."""
         photo = self.pick(number % 5, may_run=True)
         # A job starts no photo while others are queued.
-        if [each for each in self.library.photos if each.running] != [photo]:
+        running = [each for each in self.library.photos if each.running]
+        if running != [photo] or self.has_stale_message:
             self.resume("detect")
         job = self.create_job("reprocess", {"ids": [photo.id]}, [photo], preset)
         if photo.running and "reconcile" not in self.service.paused:
@@ -1100,6 +1103,7 @@ class PhotoLife(RuleBasedStateMachine):
         for role in [role for role in ROLES if role in roles and role in self.service.paused]:
             self.service.resume(role)
             if role == "detect":
+                self.has_stale_message = False
                 for photo in self.library.living:
                     if photo.running:
                         self.check.photo(photo)
