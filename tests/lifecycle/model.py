@@ -435,6 +435,7 @@ class Photo:
     @also_for_twins
     def replace_run(self, preset: str, *, is_undetected: bool) -> None:
         """Abandon the run for one with *preset*. Escaping detection releases no photo."""
+        self.gated |= self.rules.detected is not None  # ``observe`` has not seen the abandoned run
         if is_undetected:
             self.allowed.pop("verdict", None)
             self.verdict = "review"
