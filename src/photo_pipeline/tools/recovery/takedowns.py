@@ -142,7 +142,8 @@ class TakedownRecovery:
         """Repeat the missing takedowns of all photos; return how many."""
         repeated = 0
         # A dump reads collections one by one, so its tombstones may name a job that it lacks.
-        await self.stores.jobs.reserve_ids(await self.sources.highest_deletion_job())
+        if job_id := await self.sources.highest_deletion_job():
+            await self.stores.jobs.reserve_ids(job_id)
         for shard in SHARDS:
             records = await list_takedowns(shard, self.blobs)
             missing = await self.missing.among(records)
