@@ -98,6 +98,7 @@ def run_pytest(folder: Path, tests: str) -> str:
     plugins = ("-p", "photo_pipeline.testing", "-p", "pytest_asyncio.plugin")
     environment = {
         **os.environ,
+        "PYTEST_ADDOPTS": "",  # the application has no option --cost
         "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
         "PHOTO_STAGE_TIMEOUT_S": "the fixture must not inherit this",
     }
