@@ -4,10 +4,10 @@ import { countChosen } from "../service/chosen.js";
 import { beginJob, followJob } from "../service/jobs.js";
 import { may } from "../service/session.js";
 import { readTrash, restorePhoto } from "../service/trash.js";
-import { h } from "./preact.js";
+import { openConfirmation } from "./confirmation.js";
 import { sendEach } from "./send-each.js";
 import { t } from "./text.js";
-import { button, openDialog, toast } from "./ui.js";
+import { toast } from "./ui.js";
 
 /** Restore the photos with these *ids*, each by a request. */
 export async function restoreEach(ids) {
@@ -35,21 +35,15 @@ export async function restoreAll(terms) {
 
 /** Ask before restoring *n* photos (null if unknown), because others may have deleted some of them on purpose. */
 export function confirmRestore(n, terms, restore) {
-  const confirm = () => {
-    dialog.close();
-    restore();
+  const question = {
+    name: "restore",
+    title: n === null ? t("trash.questionAll") : t("trash.question", { n }),
+    help: t(terms.deleted_by_job ? "trash.questionHelpJob" : "trash.questionHelp"),
+    label: t("trash.restore"),
+    kind: "main",
+    icon: "undo",
   };
-  const dialog = openDialog(
-    { class: "ask", "aria-labelledby": "restore-title", "aria-describedby": "restore-help" },
-    h("h2", { id: "restore-title" }, n === null ? t("trash.questionAll") : t("trash.question", { n })),
-    h("p", { id: "restore-help" }, t(terms.deleted_by_job ? "trash.questionHelpJob" : "trash.questionHelp")),
-    h(
-      "p",
-      { class: "row" },
-      button(t("gallery.keep"), { onClick: () => dialog.close() }),
-      button(t("trash.restore"), { kind: "main", onClick: confirm }, "undo"),
-    ),
-  );
+  openConfirmation(question, restore);
 }
 
 /** Ask, and restore the photos that only the job with this *id* has deleted. */

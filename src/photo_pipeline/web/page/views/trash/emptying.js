@@ -1,28 +1,22 @@
 // Empty the trash with a job, after a confirmation.
 
-import { h } from "../../parts/preact.js";
+import { openConfirmation } from "../../parts/confirmation.js";
 import { followWithProgress } from "../../parts/progress-toast.js";
 import { t } from "../../parts/text.js";
-import { button, openDialog, toast } from "../../parts/ui.js";
+import { toast } from "../../parts/ui.js";
 import { beginJob } from "../../service/jobs.js";
 
 /** Ask whether to remove *n* chosen photos (null if unknown) for good. Call *done* when the job has ended. */
 export function confirmEmptying(chosen, n, done) {
-  const confirm = () => {
-    dialog.close();
-    empty(chosen).then(done);
+  const question = {
+    name: "empty",
+    title: n === null ? t("trash.empty.questionAll") : t("trash.empty.question", { n }),
+    help: t("trash.empty.help"),
+    label: t("trash.empty.confirm"),
+    kind: "risky",
+    icon: "trash",
   };
-  const dialog = openDialog(
-    { class: "ask", "aria-labelledby": "empty-title", "aria-describedby": "empty-help" },
-    h("h2", { id: "empty-title" }, n === null ? t("trash.empty.questionAll") : t("trash.empty.question", { n })),
-    h("p", { id: "empty-help" }, t("trash.empty.help")),
-    h(
-      "p",
-      { class: "row" },
-      button(t("gallery.keep"), { onClick: () => dialog.close() }),
-      button(t("trash.empty.confirm"), { kind: "risky", onClick: confirm }, "trash"),
-    ),
-  );
+  openConfirmation(question, () => empty(chosen).then(done));
 }
 
 async function empty(chosen) {
