@@ -33,7 +33,8 @@ from photo_pipeline.domain.status import (
     ReportKind,
     StageStatus,
 )
-from photo_pipeline.domain.texts.fields import TAKEN_AT, Camera, TextLayers, Texts, embedded_layer
+from photo_pipeline.domain.texts.camera import Camera
+from photo_pipeline.domain.texts.fields import TAKEN_AT, TextLayers, Texts, embedded_layer
 from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.errors import PhotoDeletedError
 

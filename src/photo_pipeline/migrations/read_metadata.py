@@ -42,7 +42,9 @@ class ReadMetadata:
             except PhotoPipelineError as error:  # retrying a crash would stall the job for ever
                 return PhotoResult(Result.FAILED, error.message)
         change = metadata_read(photo, embedded, at=utc_now())
-        if embedded == photo.embedded and change.sets[TAKEN_AT] == photo.taken_at:
+        # An earlier release may have derived these fields from the same texts, and left parts out.
+        shown = photo.model_dump(include={TAKEN_AT, "camera"})
+        if embedded == photo.embedded and shown.items() <= change.sets.items():
             return SKIPPED
         result = await self.photos.apply(photo.id, photo.run, change)
         if not result.applied:

@@ -29,6 +29,7 @@ async def test_job_fills_the_fields_and_writes_no_rendition(
     exif = Image.Exif()
     exif[ExifTags.Base.Artist], exif[ExifTags.Base.Make] = "Ada Example", "Nikon"
     exif.get_ifd(ExifTags.IFD.Exif)[ExifTags.Base.DateTimeOriginal] = "2009:06:15 23:50:00"
+    exif.get_ifd(ExifTags.IFD.Exif)[ExifTags.Base.ISOSpeedRatings] = 400
     Image.new("RGB", (400, 300), "teal").save(path := tmp_path / "a.jpg", exif=exif)
     api = await fleet.start_api("api,workers,reconcile")
     uploaded = await fleet.outcome(api, await fleet.upload(api, path, copyright="Museum"))
@@ -71,3 +72,10 @@ async def test_job_fills_the_fields_and_writes_no_rendition(
         await database["photos"].update_one({"_id": named["id"]}, {"$set": {"taken_at": None}})
     assert await run_job("read-metadata") == (1, 1)
     assert (await fleet.status(api, named["id"]))["taken_at"] == named["taken_at"]
+
+    # Release 0.5.0 stores no exposure, and removes it from `camera` when it edits a text.
+    for fields in (["camera.iso", "embedded.iso"], ["camera.iso"]):
+        async with open_database(space.environment["PHOTO_MONGO_URL"]) as database:
+            await database["photos"].update_many({}, {"$unset": dict.fromkeys(fields, "")})
+        assert await run_job("read-metadata") == (1, 1)
+        assert (await fleet.status(api, uploaded["id"]))["camera"]["iso"] == 400

@@ -21,6 +21,8 @@ STOCK = [f"kind{chr(97 + n // 26)}{chr(97 + n % 26)} ancient landscape" for n in
 DEFAULTS = ("_cuva", "KODAK Digital Still Camera", "SAMSUNG CAMERA PICTURES", "SONY DSC")
 AUCKLAND = ["-EXIF:DateTimeOriginal=2021:01:01 00:30:00", "-EXIF:OffsetTimeOriginal=+13:00"]
 AI = {"source_type": "trainedAlgorithmicMedia", "ai": True, "ai_system": None, "told_by": "xmp"}
+NO_CAMERA = {"make": None, "model": None, "lens": None}
+EXPOSURE = {"exposure_s": 0.004, "f_number": 2.8, "iso": 400, "focal_length_mm": 85}
 
 CASES: Mapping[str, tuple[list[str], dict[str, Any]]] = {
     "exif date": (AUCKLAND, {"taken_at": "2021-01-01T00:30:00+13:00"}),
@@ -85,6 +87,14 @@ CASES: Mapping[str, tuple[list[str], dict[str, Any]]] = {
     "camera": (
         ["-EXIF:Make=Nikon", "-EXIF:Model=Z 6", "-XMP-aux:Lens=50 mm", "-EXIF:Copyright=Ada"],
         {"camera": {"make": "Nikon", "model": "Z 6", "lens": "50 mm"}, "copyright": "Ada"},
+    ),
+    "exposure": (
+        ["-ExposureTime=1/250", "-FNumber=2.8", "-ISO=400", "-FocalLength=85"],
+        {"camera": NO_CAMERA | EXPOSURE},
+    ),
+    "manual lens": (
+        ["-ExposureTime=30", "-FNumber#=0", "-ISO=0", "-FocalLength#=undef"],
+        {"camera": NO_CAMERA | {"exposure_s": 30}},
     ),
     "agency": (
         [

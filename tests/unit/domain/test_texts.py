@@ -102,6 +102,14 @@ def test_file_name_is_the_last_source_of_the_date(name: str, taken_at: str | Non
     assert TextLayers(filename=name, edits={"taken_at": ""}).shown["taken_at"] is None
 
 
+@pytest.mark.parametrize("text", ["0", "0/1", "0/0", "1/0", "-2", "nan", "1/2/3", "9" * 400])
+def test_unusable_exposure_is_left_out(text: str) -> None:
+    exposure = dict.fromkeys(("exposure_time", "f_number", "iso", "focal_length"), text)
+    assert TextLayers(embedded=exposure).shown["camera"] is None
+    camera = TextLayers(embedded=exposure | {"make": "Nikon"}).shown["camera"]
+    assert camera == {"make": "Nikon", "model": None, "lens": None}
+
+
 def test_replacement_has_the_date_of_its_own_name() -> None:
     photo = make_photo(filename="IMG-20240203-WA0001.jpg")
     candidate = Candidate(**vars(photo) | {"filename": "IMG_20190714_003000.jpg"})
@@ -131,11 +139,13 @@ AI_LABEL = {"digital_source_type": "trainedAlgorithmicMedia", "ai_system": "Drea
         ({"title": "a", "caption": "a"}, {"caption": "b"}, {"title": "a", "caption": "b"}),
         ({"city": "Vik", "location": "Home", "event": "Fair"}, {}, {"event": "Fair"}),
         ({"make": "Nikon", "lens_model": "50 mm"}, {"model": "Pixel"}, {"model": "Pixel"}),
+        ({"make": "Nikon", "iso": "400"}, {"model": "Pixel"}, {"model": "Pixel"}),
+        ({"make": "Nikon", "f_number": "8/1"}, {"iso": "50"}, {"make": "Nikon", "iso": "50"}),
         (AI_LABEL, {"digital_source_type": "trainedAlgorithmicMedia"}, AI_LABEL),
         (AI_LABEL, {"digital_source_type": "print"}, {"digital_source_type": "print"}),
         ({"ai_system": "A", "ai_system_version": "2"}, {"ai_system": "B"}, {"ai_system": "B"}),
     ],
-    ids=["texts", "place", "camera", "still-ai", "no-longer-ai", "other-system"],
+    ids=["texts", "place", "camera", "shot", "exposure", "still-ai", "no-longer-ai", "other-ai"],
 )
 def test_replacement_inherits_what_it_does_not_contradict(
     old: dict[str, str], new: dict[str, str], resolved: dict[str, str]

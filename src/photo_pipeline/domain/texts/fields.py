@@ -20,6 +20,7 @@ from photo_pipeline.domain.stage import (
     ORIGIN,
     Subject,
 )
+from photo_pipeline.domain.texts.camera import EQUIPMENT, EXPOSURE, describe_camera
 from photo_pipeline.domain.texts.capture_time import refine, time_in_file_name
 
 Texts = Mapping[str, str]
@@ -48,9 +49,8 @@ EDITABLE: Final = (*PLAIN, KEYWORDS, *EDITABLE_DETAILS)
 _PLACE: Final = ("location", "city", "state", "country")
 SEARCHED_DETAILS: Final = (*_PLACE, "event", "people", "job_id", "identifier", "source", "credit")
 DETAILS: Final = (*SEARCHED_DETAILS, "usage_terms", "web_statement", "licence", "licensor_url")
-_CAMERA: Final = {"make": "make", "model": "model", "lens": "lens_model"}
 STORED: Final = (
-    *(*PLAIN, KEYWORDS, *DETAILS, *_CAMERA.values()),
+    *(*PLAIN, KEYWORDS, *DETAILS, *EQUIPMENT.values(), *EXPOSURE.values()),
     *(DIGITIZED_AT, DATA_MINING, "constraints", SOURCE_TYPE, AI_SYSTEM, AI_SYSTEM_VERSION, TOLD_BY),
 )
 """The fields of a file that the status document is made from, or that a replacement inherits."""
@@ -61,14 +61,6 @@ GROUPS: Final[Mapping[str, Group]] = {
     **dict.fromkeys((TAKEN_AT, DIGITIZED_AT), Group.CAPTURE_TIME),
 }
 """The groups of the texts that renditions can keep."""
-
-
-class Camera(BaseModel, frozen=True, extra="ignore"):
-    """The camera that took a photo."""
-
-    make: str | None = Field(None, description="The manufacturer.")
-    model: str | None = Field(None, description="The camera model.")
-    lens: str | None = Field(None, description="The lens model.")
 
 
 class TextLayers(BaseModel, frozen=True, extra="ignore"):
@@ -118,7 +110,6 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
     def shown(self) -> dict[str, Any]:
         """The fields of the status document that follow from the texts; None without a value."""
         texts = self.resolved
-        camera = {name: texts.get(field) for name, field in _CAMERA.items()}
         origin = make_origin(
             texts.get(SOURCE_TYPE),
             texts.get(AI_SYSTEM),
@@ -127,7 +118,7 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         return {
             **{name: texts.get(name) for name in (*PLAIN, DATA_MINING)},
             KEYWORDS: texts[KEYWORDS].split(SEPARATOR) if KEYWORDS in texts else None,
-            "camera": camera if any(camera.values()) else None,
+            "camera": describe_camera(texts),
             "details": {name: texts[name] for name in DETAILS if name in texts} or None,
             ORIGIN: origin and origin.model_dump(),
         }
@@ -221,8 +212,11 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
 def _completed(texts: Texts, former: Texts) -> dict[str, str]:
     """Return the *texts* of a file, and those of the *former* file that it does not contradict."""
     outdated: set[str] = set()
-    if any(name in texts for name in _CAMERA.values()):
-        outdated.update(_CAMERA.values())  # do not mix two cameras
+    # Mix neither two cameras nor two exposures.
+    if any(name in texts for name in EQUIPMENT.values()):
+        outdated.update(EQUIPMENT.values(), EXPOSURE.values())
+    if any(name in texts for name in EXPOSURE.values()):
+        outdated.update(EXPOSURE.values())
     if AI_SYSTEM in texts:
         outdated.add(AI_SYSTEM_VERSION)
     if SOURCE_TYPE in texts and texts[SOURCE_TYPE] not in AI_SOURCE_TYPES:

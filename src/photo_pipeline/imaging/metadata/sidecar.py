@@ -3,12 +3,13 @@
 from collections.abc import Iterable
 from typing import Final
 
+from photo_pipeline.domain.texts.camera import EXPOSURE
 from photo_pipeline.domain.texts.fields import STORED, TOLD_BY
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind
 from photo_pipeline.imaging.metadata import xmp
 from photo_pipeline.imaging.metadata.file_metadata import read_blocks
 
-FIELDS: Final = frozenset({*STORED, *xmp.FIELDS.values()}) - {TOLD_BY}
+FIELDS: Final = frozenset({*STORED, *xmp.FIELDS.values()}) - {TOLD_BY, *EXPOSURE.values()}
 """The same fields as in embedded XMP. TOLD_BY is left out, because it is derived, not read."""
 
 

@@ -46,7 +46,7 @@ FIELDS: Final[Mapping[str, str]] = {
     "FidelityReceipt": "ssim colour_difference",
     "CredentialsReceipt": "kind bytes sha256 parent",
     "PhotoEdit": "flip rotate crop",
-    "Camera": "make model lens",
+    "Camera": "make model lens exposure_s f_number iso focal_length_mm",
     "Origin": "source_type ai ai_system told_by",
     "LinksDocument": "self stream duplicates original thumbnail owner_may_restore",
     # Streams
