@@ -22,11 +22,26 @@ class _Result(TolerantModel):
     model_config = ConfigDict(frozen=True, extra="allow")
 
 
+class RulePoint(_Result):
+    """Where a rule matches best. It marks roughly the right place, and is no outline."""
+
+    x: float = Field(description="From the left edge, as a fraction of the displayed picture.")
+    y: float = Field(description="From the top edge, as a fraction of the displayed picture.")
+
+
 class DetectedName(_Result):
     """A tag, label, group or rule that applies to the photo."""
 
     name: str = Field(description="The name, such as `dog`.")
     score: Score
+    detail: bool = Field(
+        default=False, description="True for a tag that names a thing beside the subject."
+    )
+    point: RulePoint | None = Field(
+        None,
+        description="Where a rule matches, if `detect.rule_detail` is `parts` or `tiles`. Missing "
+        "if only a tag or another view meets the rule.",
+    )
 
 
 class DetectedFace(_Result):
@@ -137,7 +152,7 @@ class Detection(_Result):
     """What the photo shows. A field is missing if its detector has not run; others may be added."""
 
     tags: list[DetectedName] = Field(
-        default_factory=list, description="Everyday words for the subject."
+        default_factory=list, description="Everyday words for the subject, then for details."
     )
     labels: list[DetectedName] = Field(default_factory=list, description="ImageNet classes.")
     groups: list[DetectedName] = Field(

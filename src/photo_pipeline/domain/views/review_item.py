@@ -1,6 +1,6 @@
 """What moderators see of a photo beside its picture."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from datetime import datetime
 from typing import Any, Final, Self
 
@@ -11,13 +11,14 @@ from photo_pipeline.domain.facts.detect import UNSAFE, DetectFacts
 from photo_pipeline.domain.moderation import WAITING, Moderation, Verdict
 from photo_pipeline.domain.owners import OWNER_MEANS
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Rendition, TimelineEntry
+from photo_pipeline.domain.presets.stored import analysed_picture
 from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.reports import ReviewCause, causes_of, open_reports
 from photo_pipeline.domain.search.label_rules import shown_facts
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import VERDICT_EVENTS
 from photo_pipeline.domain.tolerant_model import TolerantModel
-from photo_pipeline.domain.views.detection import DetectedText
+from photo_pipeline.domain.views.detection import DetectedText, RulePoint
 from photo_pipeline.domain.views.reports import (
     REPORT_COUNT_MEANS,
     REPORTS_MEANS,
@@ -41,10 +42,15 @@ class ReviewThresholds(BaseModel):
 
 
 class MetRule(BaseModel):
-    """A moderation rule that the photo matches, with its score from 0 to 1."""
+    """A moderation rule that the photo matches."""
 
-    name: str
-    score: float
+    name: str = Field(description="The rule's name in the preset.")
+    score: float = Field(description="From 0 to 1.")
+    point: RulePoint | None = Field(
+        None,
+        description="Where the rule matches in the pictures of `whole`. Null if that is unknown, "
+        "as for an animation or if detection has analysed a crop.",
+    )
 
 
 class Code(BaseModel):
@@ -170,6 +176,10 @@ def review_item(
     detection = DetectFacts(shown_facts(photo.facts(DETECT)))
     names = [ORIGINAL, *(rendition.name for rendition in photo.renditions)]
     decisions = [entry for entry in photo.timeline if entry.type in VERDICT_EVENTS]
+    whole = _pictures_to_judge(photo)
+    rules = [MetRule.model_validate(rule) for rule in detection.rules]
+    if not _shows_analysed_picture(photo, whole):
+        rules = [rule.model_copy(update={"point": None}) for rule in rules]
     fields = {
         **dict(photo),
         "preset": photo.preset.name,
@@ -182,12 +192,12 @@ def review_item(
         "reports": report_documents(open_reports(photo).entries),
         "thresholds": _thresholds(detection),
         "pictures": {name: public_url.http(f"/review/{photo.id}/{name}") for name in names},
-        "whole": _pictures_to_judge(photo),
+        "whole": whole,
         "same_uploader": of_uploader and _count_other_photos(moderation, of_uploader),
         "keywords": photo.keywords or (),
         "labels": [label["name"] for label in detection.labels],
         "tags": [tag["name"] for tag in detection.tags],
-        "rules": detection.rules,
+        "rules": rules,
         "codes": detection.codes,
         "text": detection.text,
         "watermark_texts": photo.watermarking.user_texts,
@@ -208,6 +218,15 @@ def _pictures_to_judge(photo: Photo) -> dict[str, int]:
     if photo.format in SHOWN_BY_BROWSERS:
         return {ORIGINAL: max(photo.original_size)}
     return _longest_sides(candidates)  # stills of an animation, or nothing
+
+
+def _shows_analysed_picture(photo: Photo, names: Collection[str]) -> bool:
+    """Return whether a point from detection lies at the same place in the pictures *names*."""
+    is_unedited = photo.edit is not None and ORIGINAL in names
+    if photo.moves or is_unedited:  # points refer to the first frame, after the edit
+        return False
+    analysed = photo.rendition(analysed_picture(photo.preset.stages))
+    return analysed is None or is_uncropped(analysed, photo)  # None stands for the original
 
 
 def _longest_sides(renditions: list[Rendition]) -> dict[str, int]:

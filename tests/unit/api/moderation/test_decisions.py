@@ -7,6 +7,8 @@ import pytest
 
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Rendition, StageSlot, utc_now
+from photo_pipeline.domain.pictures.edit import PhotoEdit
+from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.stage import ANIMATED
 from photo_pipeline.domain.status import PhotoStatus
 from support.api import Client
@@ -145,3 +147,33 @@ async def test_review_shows_an_uncropped_picture(
     stages = {RESIZE: slot}
     await _held(world, stages=stages, width=900, height=600)
     assert (await _ask(client, "/review"))["items"][0]["whole"] == whole
+
+
+@pytest.mark.parametrize(
+    ("names", "analysed", "change", "has_point"),
+    [
+        ("640 card", "640", None, True),
+        ("640 card", "640", "edited", True),
+        ("640 card", "card", None, False),
+        ("640 card", "640", "animated", False),
+        ("card", "original", None, True),
+        ("card", "original", "edited", False),  # moderators get the unedited original
+    ],
+)
+async def test_rule_has_a_point_only_if_it_fits_the_picture_in_review(
+    client: Client, world: World, names: str, analysed: str, change: str | None, has_point: bool
+) -> None:
+    every = {"640": _rendition("640", 640, 427), "card": _rendition("card", 400, 400)}
+    renditions = tuple(every[name] for name in names.split())
+    resize_facts = {ANIMATED: {"frames": 9}} if change == "animated" else {}
+    point = {"x": 0.25, "y": 0.75}
+    rules = [{"name": "weapon", "score": 0.4, "point": point}, {"name": "pet", "score": 0.3}]
+    stages = {
+        RESIZE: StageSlot(renditions=renditions, facts=resize_facts),
+        DETECT: StageSlot(facts={"rules": rules}),
+    }
+    preset = Preset(name="community", stages={DETECT: {"rendition": analysed}})
+    edit = PhotoEdit(rotate=180) if change == "edited" else None
+    await _held(world, stages=stages, preset=preset, edit=edit, width=900, height=600)
+    (item,) = (await _ask(client, "/review"))["items"]
+    assert [rule["point"] for rule in item["rules"]] == [point if has_point else None, None]

@@ -94,7 +94,8 @@ FACTS: Final[Mapping[str, str]] = {
     **dict.fromkeys(("resize.notes", "watermark.notes"), "code message"),
     "detect": "tags labels groups faces objects codes views unchecked blurred colours sharpness "
     "exposure perceptual_hash dct_hash timings_ms text",
-    **dict.fromkeys(("detect.tags", "detect.labels", "detect.groups"), "name score"),
+    "detect.tags": "name score detail",
+    **dict.fromkeys(("detect.labels", "detect.groups"), "name score"),
     "detect.faces": "box score landmarks",
     "detect.objects": "label score box",
     "detect.codes": "format text box view",
