@@ -49,9 +49,10 @@ def compare(weights: Path, config_file: Path) -> bool:
         logits = theirs(pixels)[0]
         expected = logits.softmax(0)[index].item()
         cropped = theirs(crop(picture)[None])[0].softmax(0)[index].item()
-        found = ours.score(picture)
+        found = ours.predict(ours.preprocess(picture)).probability
         print(f"{path.name:30} {found:.4f} {expected:.4f} {cropped:.4f}")
-        differences[LOGITS].append(np.abs(ours.logits(pixels.numpy()) - logits.numpy()).max())
+        our_logits = ours.predict(pixels.numpy()).logits
+        differences[LOGITS].append(np.abs(our_logits - logits.numpy()).max())
         differences[PIXELS].append(np.abs(ours.preprocess(picture) - pixels.numpy()).mean() * 127.5)
         differences[PROBABILITY].append(abs(found - expected))
 

@@ -3,6 +3,8 @@
 All other tests use substitutes. ``make models-check`` runs these, and the weekly workflow calls it.
 """
 
+# ruff: noqa: T201  # the tests report their measurements
+
 import io
 from pathlib import Path
 
@@ -10,8 +12,10 @@ import pytest
 from PIL import Image, ImageDraw, ImageFont
 
 from photo_pipeline.detectors.inference.classifier_files import MARQO
-from photo_pipeline.detectors.inference.nsfw_files import NSFW_MODELS
+from photo_pipeline.detectors.inference.estimates import EstimateCheck, upper_bound
+from photo_pipeline.detectors.inference.nsfw_files import NSFW_CONFIG, NSFW_MODELS, NSFW_WEIGHTS
 from photo_pipeline.detectors.inference.ocr_files import OCR_MODELS
+from photo_pipeline.detectors.unsafe import MARQO_REVIEW, MarqoScorer
 from photo_pipeline.model_download.download import download_missing_models
 from photo_pipeline.settings import WorkSettings
 from photo_pipeline.worker.sandbox.executor import Step, sandbox
@@ -41,6 +45,31 @@ async def test_nsfw_model_passes_the_samples(tmp_path: Path) -> None:
             assert facts["detectors"]["unsafe"].get("model") == MARQO, "see photo-pipeline check"
             bands.add(facts["unsafe"]["band"])
     assert bands == {"ok"}
+
+
+async def test_nsfw_estimates_are_within_their_margin(tmp_path: Path, capsys) -> None:
+    await download(NSFW_MODELS, tmp_path)
+    scorer = MarqoScorer(NSFW_WEIGHTS.path(), NSFW_CONFIG.path())
+    assert scorer.checks, "the int8 version does not run"
+    with capsys.disabled():
+        print_checks("The service's comparison of the NSFW model's versions", scorer.checks)
+        if not scorer.estimator:
+            pytest.skip("the versions disagree, so the service uses only the exact one")
+        checks = {}
+        for path in sorted(SAMPLES.glob("*.jpg")):
+            pixels = scorer.exact.preprocess(Image.open(path).convert("RGB"))
+            predictions = scorer.exact.predict(pixels), scorer.estimator.predict(pixels)
+            checks[path.name] = EstimateCheck.of(*predictions)
+        print_checks("They agree, so the service estimates first. All samples", checks)
+        doubtful = sum(upper_bound(check.estimate) >= MARQO_REVIEW for check in checks.values())
+        print(f"With the default thresholds, {doubtful} of {len(checks)} need both versions.")
+    assert all(check.exact <= upper_bound(check.estimate) for check in checks.values())
+
+
+def print_checks(title: str, checks: dict[str, EstimateCheck]) -> None:
+    print(f"\n{title}:\n{'':32} exact   int8    cosine of the features")
+    for name, check in checks.items():
+        print(f"{name:32} {check.exact:.4f}  {check.estimate:.4f}  {check.cosine:.4f}")
 
 
 async def test_ocr_model_reads_a_sign(tmp_path: Path) -> None:

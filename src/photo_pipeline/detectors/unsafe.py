@@ -7,6 +7,7 @@ or hate. The default thresholds are those that Yahoo published.
 
 import io
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Final, Literal
@@ -26,6 +27,7 @@ from photo_pipeline.detectors.inference.classifier_files import (
     sha256_of,
     weight_files,
 )
+from photo_pipeline.detectors.inference.estimates import EstimateCheck, upper_bound
 from photo_pipeline.detectors.inference.model_settings import model_settings
 from photo_pipeline.detectors.inference.nsfw_files import (
     NSFW_CONFIG,
@@ -51,7 +53,8 @@ CROP_SIDE: Final = 224
 MEAN: Final = np.array([104, 117, 123], np.float32)  # blue, green, red
 
 Band = Literal["ok", "review", "block"]
-Scorer = Callable[[Image.Image], float]
+Scorer = Callable[[Image.Image, Thresholds], float]
+"""Returns the score of a picture. Far below the thresholds, that may be an estimate."""
 
 
 def band(score: float, thresholds: Thresholds) -> Band:
@@ -63,11 +66,11 @@ def band(score: float, thresholds: Thresholds) -> Band:
 
 def detect(scorer: Scorer, picture: Image.Image, thresholds: Thresholds) -> Facts:
     # Use the rounded score for the band too, so that they never contradict each other.
-    score = round(scorer(picture), SCORE_DIGITS)
+    score = round(scorer(picture, thresholds), SCORE_DIGITS)
     return {"unsafe": {"score": score, "band": band(score, thresholds)}}
 
 
-def _open_nsfw_score(session: Session, picture: Image.Image) -> float:
+def _open_nsfw_score(session: Session, picture: Image.Image, _: Thresholds) -> float:
     # As in training: resize the picture to a square, and later crop its centre.
     small = shrink(picture, (RESIZED_SIDE, RESIZED_SIDE), by=BILINEAR)
     # Encode as JPEG, like the training data; without this, scores differ by up to 0.14.
@@ -82,27 +85,66 @@ def _open_nsfw_score(session: Session, picture: Image.Image) -> float:
     return float(unsafe)
 
 
-def _marqo_score(classifier: TimmClassifier, picture: Image.Image) -> float:
-    probability = classifier.score(picture)
+def _onnx_score(classifier: ImageClassifier, picture: Image.Image, _: Thresholds) -> float:
+    return classifier.score(picture)
+
+
+def _marqo_score(probability: float) -> float:
     return float(np.interp(probability, list(MARQO_SCALE), list(MARQO_SCALE.values())))
 
 
-def _checked_scorer(weights: Path, config: Path) -> Scorer:
-    """Load a model with Marqo's architecture, and check that it passes the harmless samples.
+def _is_clearly_ok(estimate: float, thresholds: Thresholds) -> bool:
+    """Return whether the band is ``ok`` even if the probability *estimate* is much too low."""
+    highest_score = round(_marqo_score(upper_bound(estimate)), SCORE_DIGITS)
+    return band(highest_score, thresholds) == "ok"
 
-    This self-check detects swapped classes or a wrong conversion.
+
+class MarqoScorer:
+    """A model with Marqo's architecture, which estimates in int8 before it computes exactly.
+
+    It checks itself on the harmless samples. If it flags one, its classes are swapped or its
+    conversion is wrong, and it raises ModelUnavailableError. If the two versions disagree on one,
+    it makes no estimates.
     """
-    classifier = TimmClassifier(weights, config, model_settings().unsafe_labels)
-    for path in sorted(SAMPLES.glob("*.jpg")):
-        with Image.open(path) as sample:
-            probability = classifier.score(sample.convert("RGB"))
-        if probability >= MARQO_REVIEW:
-            raise ModelUnavailableError(f"failed its self-check: it flags the sample {path.name}")
-    return partial(_marqo_score, classifier)
+
+    def __init__(self, weights: Path, config: Path) -> None:
+        labels = model_settings().unsafe_labels
+        self.exact = TimmClassifier(weights, config, labels)
+        self.estimator: TimmClassifier | None = None
+        self.checks: dict[str, EstimateCheck] = {}  # by the name of the sample
+
+        samples = {}
+        expected = {}
+        for path in sorted(SAMPLES.glob("*.jpg")):
+            with Image.open(path) as sample:
+                samples[path.name] = self.exact.preprocess(sample.convert("RGB"))
+            expected[path.name] = self.exact.predict(samples[path.name])
+            if expected[path.name].probability >= MARQO_REVIEW:
+                message = f"failed its self-check: it flags the sample {path.name}"
+                raise ModelUnavailableError(message)
+
+        with suppress(Exception):  # whatever fails in int8, the exact version can do the work
+            estimator = TimmClassifier(weights, config, labels, int8=True)
+            for name, pixels in samples.items():
+                self.checks[name] = EstimateCheck.of(expected[name], estimator.predict(pixels))
+            if self.checks and all(check.passes for check in self.checks.values()):
+                self.estimator = estimator
+
+    def __call__(self, picture: Image.Image, thresholds: Thresholds) -> float:
+        pixels = self.exact.preprocess(picture)
+        if self.estimator and self._is_worth_estimating(thresholds):
+            estimate = self.estimator.predict(pixels).probability
+            if _is_clearly_ok(estimate, thresholds):
+                return _marqo_score(estimate)
+        return _marqo_score(self.exact.predict(pixels).probability)
+
+    def _is_worth_estimating(self, thresholds: Thresholds) -> bool:
+        """Return False for thresholds so low that even the samples would need both versions."""
+        return any(_is_clearly_ok(check.estimate, thresholds) for check in self.checks.values())
 
 
 def _load_marqo() -> Loaded[Scorer]:
-    scorer = _checked_scorer(NSFW_WEIGHTS.path(), NSFW_CONFIG.path())
+    scorer = MarqoScorer(NSFW_WEIGHTS.path(), NSFW_CONFIG.path())
     return Loaded(scorer, NSFW_WEIGHTS.sha256, MARQO)
 
 
@@ -113,10 +155,11 @@ def _load_open_nsfw() -> Loaded[Scorer]:
 def _load_custom(source: str) -> Loaded[Scorer]:
     folder = classifier_folder(source)
     files = weight_files(folder)
+    scorer: Scorer
     if files == [folder / WEIGHTS]:
-        scorer = _checked_scorer(folder / WEIGHTS, folder / CONFIG)
+        scorer = MarqoScorer(folder / WEIGHTS, folder / CONFIG)
     else:
-        scorer = ImageClassifier(folder, model_settings().unsafe_labels).score
+        scorer = partial(_onnx_score, ImageClassifier(folder, model_settings().unsafe_labels))
     sha256 = sha256_of(*files)
     if sha256 == NSFW_WEIGHTS.sha256:
         return Loaded(scorer, sha256, MARQO)
@@ -150,5 +193,5 @@ def default_model_failure() -> str | None:
 
 
 UNSAFE: Final = Detector(
-    name="unsafe", version=2, available=unsafe_model_reason, load=_load, infer=detect
+    name="unsafe", version=3, available=unsafe_model_reason, load=_load, infer=detect
 )

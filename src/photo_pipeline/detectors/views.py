@@ -1,7 +1,7 @@
 """Check the views of a photo for unsafe content, and hash them for the blocklist.
 
 A view is another picture that the file can show, such as a later frame of an animation. Each takes
-about 20 ms of CPU time. Tags, labels, faces and objects come only from the main picture.
+a run of the NSFW model. Tags, labels, faces and objects come only from the main picture.
 """
 
 from typing import Any

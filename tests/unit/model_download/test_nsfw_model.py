@@ -16,6 +16,7 @@ from photo_pipeline.detectors.inference import nsfw_files
 from photo_pipeline.detectors.inference.classifier import TimmClassifier
 from photo_pipeline.detectors.inference.classifier_files import MARQO, OPEN_NSFW
 from photo_pipeline.detectors.inference.conversion import vit
+from photo_pipeline.detectors.inference.estimates import EstimateCheck
 from photo_pipeline.detectors.models import PROBLEMS, chosen
 from photo_pipeline.detectors.registry import run_detectors
 from photo_pipeline.model_download.download import nsfw_models
@@ -81,10 +82,21 @@ def test_generated_files_have_the_pinned_configuration_and_size():
 def test_model_computes_the_logits_of_timm_and_sees_the_edges(tmp_path):
     write_files(tmp_path, random_model())
     model = TimmClassifier(tmp_path / "model.safetensors", tmp_path / "config.json", ["nsfw"])
-    assert model.logits(random_pixels()).tolist() == pytest.approx(TIMM_LOGITS, abs=1e-4)
+    assert model.predict(random_pixels()).logits.tolist() == pytest.approx(TIMM_LOGITS, abs=1e-4)
     picture = PICTURE.copy()
     picture.paste("red", (0, 0, 10, 48))
     assert model.preprocess(picture)[0, :, 0, 0].tolist() == [1, -1, -1]
+
+
+@pytest.mark.slow
+def test_int8_version_is_close_to_the_exact_model(tmp_path):
+    write_files(tmp_path, random_model())
+    files = tmp_path / "model.safetensors", tmp_path / "config.json"
+    exact = TimmClassifier(*files, ["nsfw"]).predict(random_pixels())
+    estimate = TimmClassifier(*files, ["nsfw"], int8=True).predict(random_pixels())
+    check = EstimateCheck.of(exact, estimate)
+    assert check.passes
+    assert check.estimate != check.exact
 
 
 @pytest.mark.slow
@@ -106,9 +118,8 @@ def test_class_order_comes_from_the_configuration(install, first, names):
     ("probability", "band"), [(0.49, "ok"), (0.5, "review"), (0.89, "review"), (0.9, "block")]
 )
 def test_default_thresholds_apply_to_mapped_scores(probability, band):
-    classifier = SimpleNamespace(score=lambda _: probability)
-    scorer = partial(unsafe._marqo_score, classifier)
-    facts = unsafe.detect(scorer, PICTURE, DetectParameters().wanted["unsafe"])
+    score = unsafe._marqo_score(probability)
+    facts = unsafe.detect(lambda *_: score, PICTURE, DetectParameters().wanted["unsafe"])
     assert facts["unsafe"]["band"] == band
 
 

@@ -8,7 +8,7 @@ import re
 from collections.abc import Collection, Mapping
 from pathlib import Path
 from textwrap import shorten
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -74,10 +74,20 @@ class ImageClassifier:
         return probabilities
 
 
+class Prediction(NamedTuple):
+    """The sum of the probabilities of the classes, and what the model computed it from."""
+
+    probability: float
+    logits: Array
+    features: Array
+
+
 class TimmClassifier:
     """A model of Marqo's architecture, and its classes named *labels*. Raises any error."""
 
-    def __init__(self, weights: Path, config_file: Path, labels: Collection[str]) -> None:
+    def __init__(
+        self, weights: Path, config_file: Path, labels: Collection[str], *, int8: bool = False
+    ) -> None:
         config = _read_json(config_file)
         if config.get("architecture") != vit.ARCHITECTURE:
             raise ValueError(f"it is not timm's {vit.ARCHITECTURE}, and {NO_ONNX}")
@@ -86,7 +96,8 @@ class TimmClassifier:
         self._indexes = list({index for label in labels for index in _find_class(label, names)})
         self._mean = np.array(config["pretrained_cfg"]["mean"], np.float32)
         self._deviation = np.array(config["pretrained_cfg"]["std"], np.float32)
-        self._session = open_session(vit.convert(weights.read_bytes()))
+        model = vit.convert(weights.read_bytes(), int8=int8)
+        self._session = open_session(model, own_memory=False)  # both versions share the heap
 
     def preprocess(self, picture: Image.Image) -> Array:
         """Squeeze *picture* into a square. A centre crop would leave its edges unchecked."""
@@ -94,16 +105,11 @@ class TimmClassifier:
         pixels = (np.asarray(square, np.float32) / 255 - self._mean) / self._deviation
         return np.ascontiguousarray(pixels.transpose(2, 0, 1)[None], np.float32)
 
-    def logits(self, pixels: Array) -> Array:
-        values = run(self._session, pixels)[0].ravel()
-        _check_output(values, self._class_count)
-        return values
-
-    def score(self, picture: Image.Image) -> float:
-        """Return the sum of the probabilities of the classes."""
-        logits = self.logits(self.preprocess(picture))
+    def predict(self, pixels: Array) -> Prediction:
+        logits, features = (output.ravel() for output in run(self._session, pixels))
+        _check_output(logits, self._class_count)
         probabilities = np.exp(logits - np.logaddexp.reduce(logits))
-        return float(probabilities[self._indexes].sum())
+        return Prediction(float(probabilities[self._indexes].sum()), logits, features)
 
 
 def _check_output(values: NDArray[Any], class_count: int) -> None:

@@ -24,12 +24,15 @@ NO_MEMORY: Final = ("bad_alloc", "bad allocation", "Failed to allocate memory")
 """Parts of onnxruntime's messages when it reaches the limit of the address space."""
 
 
-def open_session(model: bytes | Path, *, one_shape: bool = True) -> Session:
+def open_session(
+    model: bytes | Path, *, one_shape: bool = True, own_memory: bool = True
+) -> Session:
     """Load an ONNX *model*. Pass a large model as a path, or its bytes stay in memory too.
 
     The session uses one thread: a second thread doubles the CPU time of small models, and other
     processes use the other cores. Set *one_shape* to False if input shapes vary, or onnxruntime
-    keeps a memory plan for each shape. The memory for the largest input is never freed.
+    keeps a memory plan for each shape. The memory for the largest input is never freed, unless
+    *own_memory* is False: each run then borrows it from the process's heap.
     """
     os.environ.update(NO_TELEMETRY)
     with _discard_stderr():
@@ -39,6 +42,7 @@ def open_session(model: bytes | Path, *, one_shape: bool = True) -> Session:
     options.intra_op_num_threads = options.inter_op_num_threads = 1
     options.log_severity_level = ERRORS_ONLY
     options.enable_mem_pattern = one_shape
+    options.enable_cpu_mem_arena = own_memory
     options.add_session_config_entry("session.intra_op.allow_spinning", "0")
     options.add_session_config_entry("session.inter_op.allow_spinning", "0")
     return onnxruntime.InferenceSession(model, options, providers=list(PROVIDERS))

@@ -3,19 +3,16 @@
 Each function takes a byte range of ``model.safetensors``, in which float32 tensors follow each
 other in the order of their names. The conversion uses only exactly rounded arithmetic, so its
 result is the same on every processor.
-
-onnxruntime's own quantizer ruins this model. In some layers, a few tokens exceed 1000 while the
-rest stay near 2, so a common scale would round the rest to 0. Those layers get a scale per token.
 """
 
 import math
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from photo_pipeline.detectors.inference.conversion import onnx
+from photo_pipeline.detectors.inference.conversion.layers import OPSETS, Layers, Operand, quantize
 from photo_pipeline.detectors.inference.session import Array
 
 WIDTH: Final = 768
@@ -29,20 +26,12 @@ TEXT_TOKENS: Final = 64
 MERGED_TOKENS: Final = 8
 """Each layer of the image model averages this many pairs of similar tokens (Token Merging, Bolya
 et al. 2023). That saves a fifth of the time; with more, search gets measurably worse."""
-MAX_WEIGHT: Final = 63
-"""Weights have 7 bits. With 8 bits, the 16-bit sums of x86 CPUs without VNNI would overflow."""
-MAX_ACTIVATION: Final = 127
-ZERO_POINT: Final = np.uint8(128)
-MAX_NEGATIVE_GELU: Final = np.float32(0.17)
-"""GELU never falls below -0.17, so its largest magnitude is at most its maximum or this value."""
-OPSETS: Final = {"": 18, "com.microsoft": 1}
 TOKEN_ROW: Final = np.dtype([("step", "<f4"), ("values", "i1", WIDTH)])
 """A row of the token table. The embedding is ``step * values``."""
 POSITIONS_BYTES: Final = TEXT_TOKENS * WIDTH * 4
 TABLE_BATCH: Final = 1000  # rows that are converted at once
 
 Shapes = dict[str, tuple[int, ...]]
-Operand = str | NDArray[Any] | np.generic | list[int]  # the name of a node's output, or a constant
 
 
 def convert_image_model(data: memoryview) -> bytes:
@@ -96,7 +85,7 @@ def convert_token_table(data: memoryview) -> bytes:
     for start in range(0, len(table), TABLE_BATCH):
         rows = table[start : start + TABLE_BATCH]
         batch = embeddings[start : start + TABLE_BATCH]
-        rows["values"], rows["step"] = _quantize(batch, limit=127)
+        rows["values"], rows["step"] = quantize(batch, limit=127)
     return b"".join((data[:POSITIONS_BYTES], table.data))
 
 
@@ -125,26 +114,13 @@ def _unpack(data: memoryview, shapes: Shapes) -> dict[str, Array]:
     return {name: part.reshape(shapes[name]) for name, part in zip(names, parts, strict=True)}
 
 
-def _quantize(rows: Array, limit: int) -> tuple[NDArray[np.int8], Array]:
-    """Return *rows* as integers up to *limit*, and each row's step: the value of the integer 1."""
-    steps = np.maximum(np.abs(rows).max(axis=1), np.float32(1e-12)) / np.float32(limit)
-    return np.rint(rows / steps[:, None]).astype(np.int8), steps
-
-
-class _Network:
-    """The layers of both models. Activations have one row per token, and no batch dimension.
-
-    The methods add nodes to an ONNX graph. They take and return the names of node outputs, and *x*
-    is the output of the previous layer.
-    """
+class _Network(Layers):
+    """The layers of both models."""
 
     def __init__(self, weights: Mapping[str, Array], *, always_per_token: bool = False) -> None:
+        super().__init__()
         self._weights = weights
-        self._graph = onnx.Graph()
         self._project = self._int8_per_token if always_per_token else self._int8
-
-    def op(self, kind: str, *operands: Operand, **attributes: onnx.Attribute) -> str:
-        return self._graph.add(kind, self._names(operands), **attributes)
 
     def parameters(self, name: str) -> tuple[Array, Array]:
         return self._weights[f"{name}.weight"], self._weights[f"{name}.bias"]
@@ -162,10 +138,6 @@ class _Network:
 
     def norm(self, x: str, name: str) -> str:
         return self.op("LayerNormalization", x, *self.parameters(name), epsilon=1e-6)
-
-    def exact(self, x: Operand, weight: Array, bias: Array) -> str:
-        """Add a linear layer in float32, without quantization."""
-        return self.op("Gemm", x, weight, bias, transB=1)
 
     def embed_patches(self, pixels: str) -> str:
         op = self.op
@@ -256,9 +228,6 @@ class _Network:
         output = self.exact(self._gelu(hidden), *self.parameters("head.mlp.fc2"))
         return op("Add", x, output)
 
-    def _names(self, operands: tuple[Operand, ...]) -> list[str]:
-        return [x if isinstance(x, str) else self._graph.constant(np.asarray(x)) for x in operands]
-
     def _gelu(self, x: str) -> str:
         return self.op("com.microsoft.FastGelu", x)
 
@@ -267,24 +236,3 @@ class _Network:
         if sizes is not None:
             scores = self.op("Add", scores, self.op("Reshape", self.op("Log", sizes), [-1]))
         return self.op("Softmax", scores)
-
-    def _int8(self, x: str, weight: Array, bias: Array) -> str:
-        """Add a linear layer with one scale for all activations."""
-        values, steps = _quantize(weight, MAX_WEIGHT)
-        # The empty name omits an optional input, the zero point of the weights.
-        return self.op("com.microsoft.DynamicQuantizeMatMul", x, values.T, steps, "", bias)
-
-    def _int8_per_token(
-        self, x: str, weight: Array, bias: Array, *, after_gelu: bool = False
-    ) -> str:
-        """Add a linear layer that quantizes each token with a scale of its own."""
-        op = self.op
-        one = np.float32(1)
-        values, steps = _quantize(weight, MAX_WEIGHT)
-        magnitudes = x if after_gelu else op("Abs", x)
-        peaks = op("ReduceMax", magnitudes, [1])
-        scales = op("Div", op("Max", peaks, MAX_NEGATIVE_GELU), np.float32(MAX_ACTIVATION))
-        scaled = op("Mul", x, op("Reciprocal", scales))
-        levels = op("QuantizeLinear", scaled, one, ZERO_POINT)
-        sums = op("com.microsoft.MatMulIntegerToFloat", levels, values.T, one, steps, ZERO_POINT)
-        return op("Add", op("Mul", sums, scales), bias)

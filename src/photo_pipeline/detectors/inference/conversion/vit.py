@@ -1,7 +1,7 @@
 """Convert the weights of timm's plain Vision Transformer to an ONNX model.
 
-timm's own export needs PyTorch. The model computes in float32, so that its scores are those of its
-makers. ``tests/bench/timm_parity.py`` compares the two.
+timm's own export needs PyTorch. In float32, the model's scores are those of its makers;
+``tests/bench/timm_parity.py`` compares the two. With int8 arithmetic, they are estimates.
 """
 
 import math
@@ -10,7 +10,8 @@ from typing import Final
 import numpy as np
 
 from photo_pipeline.detectors.inference.conversion import onnx
-from photo_pipeline.detectors.inference.conversion.siglip import OPSETS, Operand
+from photo_pipeline.detectors.inference.conversion.layers import OPSETS, Layers
+from photo_pipeline.detectors.inference.session import Array
 
 ARCHITECTURE: Final = "vit_tiny_patch16_384"
 SIDE, PATCH = 384, 16  # pixels
@@ -18,82 +19,86 @@ HEADS: Final = 3
 HEAD_WIDTH: Final = 64
 LAYERS: Final = 12
 WIDTH: Final = HEADS * HEAD_WIDTH
+CLASS_TOKEN: Final = 0  # its row
 
 
-def convert(data: bytes) -> bytes:
-    """Return a model from normalized pixels (1 x 3 x SIDE x SIDE) to one logit per class."""
-    net = _VisionTransformer(data)
+def convert(data: bytes, *, int8: bool = False) -> bytes:
+    """Return a model of normalized pixels (1 x 3 x SIDE x SIDE).
+
+    Its outputs are one logit per class, and the features from which they are computed.
+    """
+    net = _VisionTransformer(data, int8=int8)
     x = net.embed_patches("pixels")
     for layer in range(LAYERS):
-        x = net.attention(x, f"blocks.{layer}")
+        # The head reads only the class token, so the last layer computes no other token.
+        x = net.attention(x, f"blocks.{layer}", only_class_token=layer == LAYERS - 1)
         x = net.feed_forward(x, f"blocks.{layer}")
-    logits = net.classify(x)
-    if net.unused:  # a variant with more layers would get wrong scores
-        raise ValueError(f"{ARCHITECTURE} has no tensor {min(net.unused)}")
-    return onnx.model(
-        name=ARCHITECTURE,
-        nodes=net.graph.nodes,
-        tensors=net.graph.tensors,
-        inputs=[onnx.value("pixels", [1, 3, SIDE, SIDE])],
-        outputs=[onnx.value(logits, [1, "classes"])],
-        opsets=OPSETS,
-    )
+    return net.model(x)
 
 
-class _VisionTransformer:
-    """The layers of the model. Activations have one row per token, and no batch dimension.
-
-    The methods add nodes to an ONNX graph. They take and return the names of node outputs, and *x*
-    is the output of the previous layer.
-    """
-
-    def __init__(self, data: bytes) -> None:
+class _VisionTransformer(Layers):
+    def __init__(self, data: bytes, *, int8: bool) -> None:
         from safetensors.numpy import load  # noqa: PLC0415  # optional
 
-        self.unused = load(data)  # the weights by name; _tensor removes each one that it uses
-        self.graph = onnx.Graph()
+        super().__init__()
+        self._unused = load(data)  # the weights by name; _take removes each one that it returns
+        self._is_int8 = int8
+        self._project = self._int8 if int8 else self.exact
 
     def embed_patches(self, pixels: str) -> str:
-        op = self._op
+        op = self.op
         grid = op("Conv", pixels, *self._parameters("patch_embed.proj"), strides=[PATCH, PATCH])
         patches = op("Transpose", op("Reshape", grid, [WIDTH, -1]), perm=[1, 0])
-        class_token = op("Squeeze", self._tensor("cls_token"), [0])
-        positions = op("Squeeze", self._tensor("pos_embed"), [0])
-        return op("Add", op("Concat", class_token, patches, axis=0), positions)
+        tokens = op("Concat", self._take("cls_token")[0], patches, axis=0)
+        return op("Add", tokens, self._take("pos_embed")[0])
 
-    def attention(self, x: str, block: str) -> str:
-        op = self._op
-        qkv = self._linear(self._norm(x, f"{block}.norm1"), f"{block}.attn.qkv")
+    def attention(self, x: str, block: str, *, only_class_token: bool) -> str:
+        op = self.op
+        weight, bias = self._parameters(f"{block}.attn.qkv")
+        for tensor in (weight, bias):  # scale the queries in advance
+            tensor[:WIDTH] /= math.sqrt(HEAD_WIDTH)
+        qkv = self._project(self._norm(x, f"{block}.norm1"), weight, bias)
         heads = op("Reshape", qkv, [-1, 3 * HEADS, HEAD_WIDTH])
         heads = op("Transpose", heads, perm=[1, 0, 2])
-        queries, keys, values = self.graph.add_many("Split", [heads], 3, num_outputs=3)
-        queries = op("Div", queries, np.float32(math.sqrt(HEAD_WIDTH)))
+        queries, keys, values = self._graph.add_many("Split", [heads], 3, num_outputs=3)
+        if only_class_token:
+            queries = op("Gather", queries, [CLASS_TOKEN], axis=1)
+            x = op("Gather", x, [CLASS_TOKEN])
         scores = op("MatMul", queries, op("Transpose", keys, perm=[0, 2, 1]))
         mixed = op("MatMul", op("Softmax", scores), values)
         mixed = op("Reshape", op("Transpose", mixed, perm=[1, 0, 2]), [-1, WIDTH])
-        return op("Add", x, self._linear(mixed, f"{block}.attn.proj"))
+        return op("Add", x, self._project(mixed, *self._parameters(f"{block}.attn.proj")))
 
     def feed_forward(self, x: str, block: str) -> str:
-        hidden = self._linear(self._norm(x, f"{block}.norm2"), f"{block}.mlp.fc1")
-        hidden = self._op("com.microsoft.Gelu", hidden)
-        return self._op("Add", x, self._linear(hidden, f"{block}.mlp.fc2"))
+        normalized = self._norm(x, f"{block}.norm2")
+        hidden = self._project(normalized, *self._parameters(f"{block}.mlp.fc1"))
+        hidden = self.op("com.microsoft.Gelu", hidden)
+        weight, bias = self._parameters(f"{block}.mlp.fc2")
+        if self._is_int8:
+            return self.op("Add", x, self._int8_per_token(hidden, weight, bias, after_gelu=True))
+        return self.op("Add", x, self.exact(hidden, weight, bias))
 
-    def classify(self, x: str) -> str:
-        class_token = self._op("Gather", x, [0])
-        return self._linear(self._norm(class_token, "norm"), "head")
+    def model(self, class_token: str) -> bytes:
+        """Add the head, and return the ONNX file."""
+        features = self._norm(class_token, "norm")
+        logits = self.exact(features, *self._parameters("head"))
+        if self._unused:  # a variant with more layers would get wrong scores
+            raise ValueError(f"{ARCHITECTURE} has no tensor {min(self._unused)}")
+        return onnx.model(
+            name=ARCHITECTURE,
+            nodes=self._graph.nodes,
+            tensors=self._graph.tensors,
+            inputs=[onnx.value("pixels", [1, 3, SIDE, SIDE])],
+            outputs=[onnx.value(logits, [1, "classes"]), onnx.value(features, [1, WIDTH])],
+            opsets=OPSETS,
+        )
 
     def _norm(self, x: str, name: str) -> str:
-        return self._op("LayerNormalization", x, *self._parameters(name), epsilon=1e-6)
+        return self.op("LayerNormalization", x, *self._parameters(name), epsilon=1e-6)
 
-    def _linear(self, x: str, name: str) -> str:
-        return self._op("Gemm", x, *self._parameters(name), transB=1)
+    def _parameters(self, name: str) -> tuple[Array, Array]:
+        return self._take(f"{name}.weight"), self._take(f"{name}.bias")
 
-    def _parameters(self, name: str) -> tuple[str, str]:
-        return self._tensor(f"{name}.weight"), self._tensor(f"{name}.bias")
-
-    def _tensor(self, name: str) -> str:
-        return self.graph.tensor(self.unused.pop(name))
-
-    def _op(self, kind: str, *operands: Operand, **attributes: onnx.Attribute) -> str:
-        names = [x if isinstance(x, str) else self.graph.constant(np.asarray(x)) for x in operands]
-        return self.graph.add(kind, names, **attributes)
+    def _take(self, name: str) -> Array:
+        tensor: Array = self._unused.pop(name).astype(np.float32)
+        return tensor
