@@ -9,8 +9,9 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
+from photo_pipeline.errors import EmbeddedServerError
 from photo_pipeline.tools.embedded import mongod
-from photo_pipeline.tools.embedded.launch import Launch, exit_problem
+from photo_pipeline.tools.embedded.launch import Launch, exit_problem, failure
 from photo_pipeline.tools.embedded.ports import LOOPBACK
 from photo_pipeline.tools.embedded.process import MAX_START_S, Server
 from support.servers.cluster import (
@@ -29,6 +30,7 @@ from support.waiting import until
 RABBITMQ_PORTS: Final = (5672, 25672, 4369)
 MONGO_PORT: Final = 27017
 ELECTION_TIMEOUT_MS: Final = 10_000  # MongoDB's default, on which the manual's figures depend
+MAX_CLUSTER_ATTEMPTS: Final = 3  # a node restarts to join, which fails rarely on a busy machine
 NO_SPINNING: Final = {"ERL_ZFLAGS": "+sbwt none +sbwtdcpu none +sbwtdio none +S 1:1 +SDio 2"}
 
 # Ask the queue's members, because RabbitMQ's own record of the leader may be outdated.
@@ -90,16 +92,24 @@ async def hosted_cluster(
     scripts = await find_rabbitmq_4()
     binary = await mongod.find_mongod()
     secret = secrets.token_hex(16)
-    launches = [_plan_node(scripts, folder, host, secret) for host in rabbitmq_hosts]
-    nodes = list(map(HostedServer, launches, rabbitmq_hosts))
+    nodes: list[HostedServer] = []
     members = [HostedServer(_plan_member(binary, folder, host), host) for host in mongo_hosts]
     addresses = [_member_address(host) for host in mongo_hosts]
 
     async def start_rabbitmq() -> None:
-        await asyncio.gather(*(node.start() for node in nodes))
-        for launch in launches[1:]:
-            result = await call_node(launch, JOIN.format(node=node_name(rabbitmq_hosts[0].address)))
-            assert result == "{ok, ok}", result
+        for attempt in range(1, MAX_CLUSTER_ATTEMPTS + 1):
+            own_folder = folder / f"cluster-{attempt}"
+            launches = [_plan_node(scripts, own_folder, host, secret) for host in rabbitmq_hosts]
+            nodes[:] = map(HostedServer, launches, rabbitmq_hosts)
+            try:
+                await _form_cluster(nodes, node_name(rabbitmq_hosts[0].address))
+            except EmbeddedServerError as error:
+                if attempt == MAX_CLUSTER_ATTEMPTS:
+                    raise
+                print(f"starting RabbitMQ again: {error}")  # noqa: T201
+                await asyncio.gather(*(node.kill() for node in nodes))
+            else:
+                return
 
     async def start_mongo() -> None:
         await asyncio.gather(*(member.start() for member in members))
@@ -110,14 +120,25 @@ async def hosted_cluster(
             tasks.create_task(start_rabbitmq())
             tasks.create_task(start_mongo())
         yield HostedCluster(
-            amqp_url=cluster_url([launch.url for launch in launches]),
+            amqp_url=cluster_url([node.url for node in nodes]),
             mongo_url=f"mongodb://{','.join(addresses)}/{mongod.DATABASE}?replicaSet={REPLICA_SET}",
             rabbitmq_hosts=rabbitmq_hosts,
             mongo_hosts=mongo_hosts,
-            first_node=launches[0],
+            first_node=nodes[0].launch,
         )
     finally:
         await asyncio.gather(*(server.kill() for server in (*nodes, *members)))
+
+
+async def _form_cluster(nodes: Sequence[HostedServer], first_name: str) -> None:
+    """Start the *nodes*, and join them to the first; raise EmbeddedServerError with a log."""
+    for error in await asyncio.gather(*(node.start() for node in nodes), return_exceptions=True):
+        if error is not None:
+            raise error
+    for node in nodes[1:]:
+        result = await call_node(node.launch, JOIN.format(node=first_name))
+        if result != "{ok, ok}":
+            raise failure(node.launch, f"did not join the cluster ({result})", 0)
 
 
 def _plan_node(scripts: Path, folder: Path, host: Host, secret: str) -> Launch:
