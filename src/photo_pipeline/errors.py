@@ -230,6 +230,10 @@ class SearchUnavailableError(RetryableError):
     """
 
 
+class SearchSlowError(SearchUnavailableError, own_code=False):
+    """The role search is running, but has not responded in time."""
+
+
 class UnexpectedError(RetryableError, code="unexpected_error", http_status=500):
     """An unexpected error occurred.
 
@@ -267,6 +271,10 @@ class FaceModelPendingError(BlurUnavailableError, own_code=False):
 
 class OcrModelPendingError(DetectionUnavailableError, own_code=False):
     """Text must be read, and the OCR model is being downloaded."""
+
+
+class CheckNotRepeatedError(DetectionUnavailableError, own_code=False):
+    """A photo has passed its gate, and another run could not repeat one of the checks."""
 
 
 class BlobUnavailableError(RetryableError, code="storage_unavailable"):

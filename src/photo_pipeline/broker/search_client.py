@@ -16,6 +16,7 @@ from photo_pipeline.domain.trace_context import trace_of
 from photo_pipeline.errors import (
     BrokerUnavailableError,
     MalformedMessageError,
+    SearchSlowError,
     SearchUnavailableError,
 )
 from photo_pipeline.running.lifecycle import run_in_background
@@ -28,6 +29,9 @@ consumer, later requests skip this wait."""
 LOADING_S: Final = SEARCH_TIMEOUT_S - 1
 """How long a request waits for a consumer if this process itself runs the role ``search``, which
 may still be loading."""
+RELOADING_S: Final = 60.0
+"""For this long after a timeout, a missing consumer counts as slow: a replica stops consuming while
+it restarts a text model that was too slow."""
 MAX_TRIES: Final = 3  # a replica may still be downloading its model; a retry may reach another
 
 NOT_RUNNING: Final = (
@@ -50,6 +54,7 @@ class SearchClient:
         self._needed = asyncio.Event()
         self._reply_queue = ""
         self._had_no_consumer = False
+        self._may_reload_until = 0.0
         self.has_local_replica = False  # whether this process runs the role search
         self._counting: asyncio.Task[dict[str, QueueCount]] | None = None
         self._pending: dict[str, asyncio.Future[SearchResponse]] = {}
@@ -103,8 +108,11 @@ class SearchClient:
                 continue
             if not await self._has_consumer() and not future.done():
                 self._had_no_consumer = True
+                if self.has_local_replica or loop.time() < self._may_reload_until:
+                    raise SearchSlowError(NOT_RUNNING)
                 raise SearchUnavailableError(NOT_RUNNING)
-        raise SearchUnavailableError(
+        self._may_reload_until = loop.time() + RELOADING_S
+        raise SearchSlowError(
             f"the role search did not respond within {SEARCH_TIMEOUT_S:g} s; if it is overloaded, "
             "add a replica"
         )

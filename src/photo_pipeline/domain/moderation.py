@@ -4,7 +4,8 @@ A preset with a gate holds (does not serve) photos until detection has passed th
 flags a photo or does not run, a moderator decides.
 
 Photos on the blocklist (``blocklist.py``) and rejected photos are held even without a gate. Only a
-moderator releases a held photo: another run does not, whatever its preset.
+moderator releases a held photo: another run does not, whatever its preset. But a check that could
+not run is no finding: if nothing else holds the photo, the next run judges it like a new one.
 
 In the functions below, *before* is the photo's moderation so far. *known* is the label of the
 blocklist entry that the photo matches, or None if it matches no entry.
@@ -17,7 +18,7 @@ from typing import Any, Final, Literal, Self
 
 from pydantic import BaseModel, Field, model_validator
 
-from photo_pipeline.domain.facts.detect import CODES, RULES, TEXT, UNSAFE, DetectFacts
+from photo_pipeline.domain.facts.detect import UNSAFE, DetectFacts, ReportName
 
 
 class Gate(StrEnum):
@@ -46,6 +47,7 @@ BY_A_PERSON: Final = (Verdict.APPROVED, Verdict.REJECTED)
 
 FLAGGED: Final = "flagged for review by detection"
 _EVERY_PHOTO: Final = "the preset holds every photo for review"
+_NOT_RUN: Final = "detection did not run: "
 _REPORTED: Final = "held because of a report"
 _KNOWN: Final = "known picture: "  # the reason for a blocklisted photo, before the entry's label
 _SIMILAR: Final = "similar to known picture: "
@@ -54,6 +56,8 @@ _LOST_GATE: Final = "moved to a preset without a gate before detection had passe
 # The prefix of a stored text flag's name, by the value of `Flag.checked`. These names cannot be
 # confused with those of real rules, which never contain a colon.
 _TEXT_PREFIXES: Final = {True: "text: ", False: "text not checked: "}
+_DETECTORS: Final[Mapping[str, ReportName]] = {"rule": "rules", "code": "codes", "text": "text"}
+"""The detector that raises each kind of flag."""
 
 
 class DoubtfulLabel(str):
@@ -130,6 +134,12 @@ class Moderation(BaseModel, frozen=True, extra="ignore"):
         exclude_if=lambda held: not held,
         description="True if a report with `hold` has caused this verdict. Missing otherwise.",
     )
+    incomplete: bool = Field(
+        default=False,
+        exclude_if=lambda incomplete: not incomplete,
+        description="True if the photo is held only because a check could not run, so that a later "
+        "run can pass it. Missing otherwise, and in verdicts of releases up to 0.5.0.",
+    )
     version: str | None = Field(
         None,
         exclude_if=lambda version: version is None,
@@ -145,6 +155,26 @@ class Moderation(BaseModel, frozen=True, extra="ignore"):
     def stored(self) -> Self:
         """Return the form for MongoDB and RabbitMQ; see ``Flag.stored``."""
         return self.model_copy(update={"flags": tuple(flag.stored() for flag in self.flags)})
+
+
+def only_lacks_check(moderation: Moderation | None) -> bool:
+    """Return whether the photo is held only because a check could not run."""
+    if moderation is None or moderation.verdict is not Verdict.REVIEW:
+        return False
+    if moderation.incomplete:
+        return True
+    # Releases up to 0.5.0 have only the reason. Trust it only if the unsafe score is missing,
+    # because they let an unchecked rule or text replace the reason of an earlier hold.
+    lacks_score = (moderation.reason or "").startswith(_NOT_RUN)
+    has_finding = any(flag.checked for flag in moderation.flags) or mentioned_label(moderation)
+    return lacks_score and not has_finding and moderation.gate is not Gate.OFF
+
+
+def needs_moderator(moderation: Moderation | None) -> bool:
+    """Return whether the photo is in the review list, and passing another run would not help."""
+    if moderation is None or only_lacks_check(moderation):
+        return False
+    return moderation.verdict in WAITING
 
 
 def awaiting(
@@ -168,6 +198,8 @@ def awaiting(
         if has_left_blocklist(before, known) and before.held_by_report:
             # The blocklist no longer holds the photo, but the report still does.
             before = after_hold(Moderation(gate=before.gate), at)
+        if loses_gate and only_lacks_check(before):
+            before = Moderation(gate=before.gate)  # detection has not passed it
         if before.verdict in WAITING and not has_left_blocklist(before, known):
             still_waiting = before if loses_gate else before.model_copy(update={"gate": gate})
             return still_waiting if known is None else _held_by_blocklist(still_waiting, known, at)
@@ -182,6 +214,9 @@ def after_hold(before: Moderation | None, at: datetime | None) -> Moderation:
     """Return the verdict after a report with ``hold``: only a moderator can release the photo."""
     if before is None:
         before = Moderation(gate=Gate.OFF)
+    if only_lacks_check(before):
+        # Drop the band, from which a dismissal would conclude that the photo has passed.
+        before = before.model_copy(update={"verdict": Verdict.PENDING, "score": None, "band": None})
     if before.released or before.verdict is Verdict.PENDING:
         return for_review(before, _REPORTED, at).model_copy(update={"held_by_report": True})
     if blocklist_label_of(before) and not before.held_by_report:
@@ -193,7 +228,7 @@ def after_hold(before: Moderation | None, at: datetime | None) -> Moderation:
 def for_review(before: Moderation, reason: str, at: datetime | None) -> Moderation:
     """Return the verdict ``review``, without any earlier decision of a moderator."""
     undecided = {"by": None, "statement": None, "version": None}
-    update = {"verdict": Verdict.REVIEW, "reason": reason, "at": at}
+    update = {"verdict": Verdict.REVIEW, "reason": reason, "incomplete": False, "at": at}
     return before.model_copy(update=undecided | update)
 
 
@@ -205,7 +240,7 @@ def after_detection(
     moves: bool = False,
     known: str | None = None,
 ) -> Moderation | None:
-    """Return the verdict from ``judged``, but never release a photo from the review list.
+    """Return the verdict from ``judged``, but never release a photo that needs a moderator.
 
     Return None without a gate, unless the photo is held or has the blocklist label *known*.
     """
@@ -218,10 +253,10 @@ def after_detection(
         without_blocklist = after_detection(before, facts, at, moves=moves)
         return _held_by_blocklist(without_blocklist or before, known, at)
     after = judged(before, facts, at, moves=moves, known=known)
-    passed_or_unscored = after.released or after.band is None
+    found_nothing = after.released or after.band is None or after.incomplete
     # Without a gate, findings hold no photo, even if a report happens to hold it.
     ignores_findings = before.gate is Gate.OFF and before.held_by_report
-    if before.verdict in WAITING and known is None and (passed_or_unscored or ignores_findings):
+    if needs_moderator(before) and known is None and (found_nothing or ignores_findings):
         return _still_waiting(before, after)
     return after
 
@@ -233,9 +268,10 @@ def _still_waiting(before: Moderation, detected: Moderation) -> Moderation:
         # not release the photo. Drop the label, or `awaiting` would take the entry for removed.
         update = {"reason": _WAS_KNOWN, "blocklist_label": None, "held_by_report": False}
         return before.model_copy(update=update)
-    if before.held_by_report and detected.released and before.gate is not Gate.OFF:
-        # A dismissal must know that the photo has passed, even if it loses its gate first.
-        return before.model_copy(update={"score": detected.score, "band": detected.band})
+    if before.held_by_report and before.gate is not Gate.OFF:
+        # A dismissal must know whether the photo has passed, even if it loses its gate first.
+        passed = detected if detected.released else Moderation(gate=before.gate)
+        return before.model_copy(update={"score": passed.score, "band": passed.band})
     return before
 
 
@@ -271,7 +307,22 @@ def judged(
         reason = "; ".join(filter(None, (reason, *_flag_reasons(flags, detection))))
         verdict = Verdict.REVIEW if verdict is Verdict.PASSED else verdict
     update |= {"verdict": verdict, "reason": reason, "at": at, "flags": flags}
+    has_gate = before.gate is not Gate.OFF
+    update["incomplete"] = has_gate and _is_incomplete(detection, flags, moves=moves)
     return before.model_copy(update=update | {"blocklist_label": None, "held_by_report": False})
+
+
+def _is_incomplete(detection: DetectFacts, flags: Sequence[Flag], *, moves: bool) -> bool:
+    """Return whether a check could not run, and the other checks have found nothing."""
+    if any(flag.checked for flag in flags):
+        return False
+    if detection.unsafe is None:
+        return True
+    if detection.unsafe["band"] != "ok" or moves or detection.unchecked:
+        return False
+    # An unchecked flag of a detector that has run means too much text, which is a finding.
+    has_run = [detection.report(_DETECTORS[flag.kind]).has_run for flag in flags]
+    return bool(flags) and not any(has_run)
 
 
 def _verdict_from_score(
@@ -297,12 +348,12 @@ def _verdict_from_score(
             verdict = Verdict.BLOCKED if gate is Gate.BLOCK else Verdict.REVIEW
             return verdict, f"flagged as unsafe by detection{view_note}"
         case _:
-            return Verdict.REVIEW, f"detection did not run: {report.reason or 'no unsafe detector'}"
+            return Verdict.REVIEW, _NOT_RUN + (report.reason or "no unsafe detector")
 
 
 def _flag_reasons(flags: Sequence[Flag], detection: DetectFacts) -> Iterator[str]:
-    kinds = (("rule", RULES, "met"), ("code", CODES, "found"), ("text", TEXT, "found"))
-    for kind, detector, verb in kinds:
+    for kind, detector in _DETECTORS.items():
+        verb = "met" if kind == "rule" else "found"
         of_kind = [flag for flag in flags if flag.kind == kind]
         if names := ", ".join(flag.name for flag in of_kind if flag.checked):
             yield f"{kind} {verb}: {names}"
@@ -314,6 +365,7 @@ def _flag_reasons(flags: Sequence[Flag], detection: DetectFacts) -> Iterator[str
 
 def _held_by_blocklist(before: Moderation, label: str, at: datetime | None) -> Moderation:
     """Return the verdict on a photo that matches a blocklist entry with this *label*."""
+    before = before.model_copy(update={"incomplete": False})
     verdict = Verdict.BLOCKED
     reason = f"{_KNOWN}{label}"
     if isinstance(label, DoubtfulLabel):
@@ -383,6 +435,7 @@ def decided(
         "statement": statement or None,
         "blocklist_label": None,
         "held_by_report": False,
+        "incomplete": False,
         "at": at,
     }
     return before.model_copy(update=update)

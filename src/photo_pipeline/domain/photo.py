@@ -551,6 +551,12 @@ class Photo(OriginalFile):
         return (self.moderation.gate, self.moderation.verdict) != (Gate.OFF, Verdict.PASSED)
 
     @property
+    def has_passed(self) -> bool:
+        """Whether the photo is served because its gate has passed it."""
+        is_passed = self.moderation is not None and self.moderation.verdict is Verdict.PASSED
+        return is_passed and self.moderated
+
+    @property
     def version(self) -> str:
         """A hash of what the user controls in the picture: original, edit and watermark."""
         watermark = self.watermarking

@@ -27,6 +27,8 @@ from photo_pipeline.domain.moderation import (
     has_left_blocklist,
     judged,
     mentioned_label,
+    needs_moderator,
+    only_lacks_check,
 )
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Report
 from photo_pipeline.domain.presets.preset import Preset
@@ -51,10 +53,7 @@ def on_run(
     at: datetime,
 ) -> Moderation | None:
     """Return the verdict with which *photo* starts another run with *preset*."""
-    before = photo.moderation
-    if open_reports(photo).ask_to_hold:
-        # A verdict does not record a hold that was sent while the photo already waited for review.
-        before = after_hold(before, at)
+    before = _with_open_hold(photo, photo.moderation, at)
     initial = awaiting(preset.gate, before, known=blocklist_label, at=at)
     if initial is None:
         return None
@@ -64,6 +63,14 @@ def on_run(
     if photo.moderation and blocklist_label is None and _stays_passed(photo, preset):
         return photo.moderation.model_copy(update={"gate": preset.gate})
     return initial
+
+
+def _with_open_hold(photo: Photo, moderation: Moderation | None, at: datetime) -> Moderation | None:
+    """Return *moderation* with the hold that the open reports of *photo* ask for.
+
+    A verdict does not record a hold that was sent while the photo already waited for review.
+    """
+    return after_hold(moderation, at) if open_reports(photo).ask_to_hold else moderation
 
 
 def _stays_passed(photo: Photo, preset: Preset) -> bool:
@@ -91,6 +98,12 @@ def on_detection(
         # The blocklist may have changed since the upload.
         before = awaiting(before.gate, before, known=blocklist_label, at=at)
     return after_detection(before, facts, at, moves=moves, known=blocklist_label)
+
+
+def missing_check(facts: Mapping[str, Any], at: datetime) -> str | None:
+    """Return why a gate would hold a still photo with these *facts*, if a check is all it lacks."""
+    detected = judged(Moderation(gate=Gate.HOLD), facts, at)
+    return detected.reason if detected.incomplete else None
 
 
 def on_edit(before: Moderation | None, at: datetime) -> Moderation | None:
@@ -124,7 +137,8 @@ def on_replacement(
     """
     # A photo that the blocklist holds stays held, although its new file may match no entry.
     holding_label = blocklist_label or blocklist_label_of(photo.moderation)
-    initial = awaiting(new.preset.gate, new.moderation, known=holding_label, at=at)
+    before = _with_open_hold(photo, new.moderation, at)
+    initial = awaiting(new.preset.gate, before, known=holding_label, at=at)
     return after_detection(initial, new.facts(DETECT), at, moves=new.moves, known=blocklist_label)
 
 
@@ -210,8 +224,9 @@ def _without_decision(photo: Photo, blocklist_label: str | None, at: datetime) -
     if only_decision_held_it:
         return detected.model_copy(update={"verdict": Verdict.PASSED, "reason": None, "flags": ()})
 
-    flagged_by_earlier_run = bool(before.flags) or before.band not in (None, detected.band)
-    if detected.released and flagged_by_earlier_run:
+    had_other_flags = before.flags not in ((), detected.flags)
+    flagged_by_earlier_run = had_other_flags or before.band not in (None, detected.band)
+    if (detected.released or detected.incomplete) and flagged_by_earlier_run:
         # Passing a later run is not enough: a moderator must review the photo.
         return for_review(before, FLAGGED, at)
 
@@ -267,7 +282,8 @@ def _stays_held(moderation: Moderation | None, blocklist_label: str | None) -> b
     """Return whether *moderation* holds its photo, and will still do so in another run."""
     if moderation is None or moderation.verdict not in (*WAITING, Verdict.REJECTED):
         return False
-    return not has_left_blocklist(moderation, blocklist_label)  # the run would release it
+    is_judged_anew = only_lacks_check(moderation) or has_left_blocklist(moderation, blocklist_label)
+    return not is_judged_anew
 
 
 def without_hold(photo: Photo, at: datetime) -> Photo:
@@ -277,7 +293,7 @@ def without_hold(photo: Photo, at: datetime) -> Photo:
 
 def is_held_beyond_reports(photo: Photo, at: datetime) -> bool:
     """Return whether *photo* would wait for a moderator even after a dismissal of its reports."""
-    return _awaits_moderator(on_dismissal(photo, at))
+    return needs_moderator(on_dismissal(photo, at))
 
 
 def begins_to_hold(before: Moderation | None, after: Moderation | None) -> bool:
@@ -301,12 +317,8 @@ def detection_takes_down(
 
 
 def _has_own_hold(moderation: Moderation | None) -> bool:
-    return _awaits_moderator(moderation) and not _is_held_only_by_report(moderation)
+    return needs_moderator(moderation) and not _is_held_only_by_report(moderation)
 
 
 def _is_held_only_by_report(moderation: Moderation | None) -> bool:
     return bool(moderation and moderation.held_by_report and not blocklist_label_of(moderation))
-
-
-def _awaits_moderator(moderation: Moderation | None) -> bool:
-    return moderation is not None and moderation.verdict in WAITING

@@ -15,7 +15,10 @@ from cachetools import FIFOCache
 from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.messages import outcome_of_run, run_of_job
+from photo_pipeline.domain.moderation import only_lacks_check
 from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.presets.owner_edits import adds_restriction
+from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.privacy import privacy_changes, requested_privacy
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.removal.trash import new_trash
@@ -58,17 +61,26 @@ Action = Callable[
 The last argument is the photo's current run and status, or None if the photo no longer exists. An
 action may raise a RetryableError, and is then called again."""
 
+FindGateProblem = Callable[[Preset], Awaitable[str | None]]
+"""Return why the workers cannot run a check that the gate of a preset needs, or None."""
+
 
 class Reprocess:
     """Rerun each photo once its current run has ended, and wait for the outcome."""
 
     def __init__(
-        self, jobs: MongoJobs, photos: Photos, blocklist: MongoBlocklist, outbox: Outbox
+        self,
+        jobs: MongoJobs,
+        photos: Photos,
+        blocklist: MongoBlocklist,
+        outbox: Outbox,
+        find_gate_problem: FindGateProblem,
     ) -> None:
         self._jobs = jobs
         self._photos = photos
         self._blocklist = blocklist
         self._outbox = outbox
+        self._find_gate_problem = find_gate_problem
         self._plans = FIFOCache[tuple[int, datetime], RerunPlan](MAX_PLANS)
 
     async def __call__(
@@ -98,8 +110,8 @@ class Reprocess:
             return None
         job_plan = await self._plan_of(job)
         photo_plan = job_plan.for_photo(photo)
-        if photo_plan.problem:
-            return PhotoResult(Result.FAILED, photo_plan.problem)
+        if problem := photo_plan.problem or await self._why_not_rerun(photo, photo_plan.preset):
+            return PhotoResult(Result.FAILED, problem)
         try:
             change = rerun(
                 photo,
@@ -118,6 +130,14 @@ class Reprocess:
             log.info("photo.requeued", photo_id=photo.id, run=result.photo.run, job=job.id)
             await self._outbox.publish(result.photo)
         return None
+
+    async def _why_not_rerun(self, photo: Photo, preset: Preset) -> str | None:
+        """Return why a run with *preset* would hold a passed photo, although it finds nothing."""
+        if not photo.has_passed:
+            return None
+        if adds_restriction(preset, photo.preset):  # that must not wait for a model
+            return None
+        return await self._find_gate_problem(preset)
 
     async def _restrict_in_trash(self, job: StoredJob, tombstone: Photo) -> bool:
         """Give a restorable photo a stricter preset; return whether it is still deleted."""
@@ -148,9 +168,11 @@ def _end_of_run(photo: Photo, run: int) -> PhotoResult:
     outcome = outcome_of_run(photo, run)
     if outcome is None:
         return SKIPPED
-    if outcome.type is EventType.PHOTO_DONE:
-        return DONE
-    return PhotoResult(Result.FAILED, photo.error.message if photo.error else None)
+    if outcome.type is not EventType.PHOTO_DONE:
+        return PhotoResult(Result.FAILED, photo.error.message if photo.error else None)
+    if photo.moderation and only_lacks_check(photo.moderation):
+        return PhotoResult(Result.FAILED, photo.moderation.reason)
+    return DONE
 
 
 def delete_photos(photos: Photos, outbox: Outbox) -> Action:

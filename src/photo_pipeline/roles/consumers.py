@@ -18,12 +18,14 @@ from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.runs.job import JobAction
 from photo_pipeline.jobs import runner as jobs
 from photo_pipeline.migrations.read_metadata import ReadMetadata
+from photo_pipeline.roles.health_reports import report_detectors
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.roles.stage_models import StageModels
 from photo_pipeline.running.garbage import keep_freed_memory
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
 from photo_pipeline.stages import load
+from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
 from photo_pipeline.storage.mongo.installation.state import MongoStagePauses, MongoSubscriberUses
 from photo_pipeline.worker.consumer import StageConsumer
 from photo_pipeline.worker.dry_run import DryRuns
@@ -60,6 +62,10 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
         fingerprint = classifier_fingerprint() if DETECT in stages else None  # caches it, too
         if fingerprint:
             log.info("model.chosen", model=work.unsafe_model, fingerprint=fingerprint)
+        if DETECT in stages:
+            reports = MongoHealthReports(resources.database, "detectors")
+            reporting = report_detectors(models.missing_detectors, reports, worker)
+            await stack.enter_async_context(run_in_background(reporting))
         runner = StageRunner(
             owners=resources.stores.owners,
             stages=stages,

@@ -1,7 +1,8 @@
 """Report the failing health checks of this process, and the free space of its storages."""
 
 import asyncio
-from contextlib import suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from contextlib import asynccontextmanager, suppress
 from typing import Final, Never
 
 from photo_pipeline.errors import RetryableError, StoreUnavailableError
@@ -17,32 +18,54 @@ CONFIRM_INTERVAL_S: Final = 2.0
 async def report_health(health: Health, reports: MongoHealthReports, process: str) -> Never:
     """Run the checks of ``/readyz`` periodically, and store those that fail twice in a row.
 
-    A single failure is normal while a connection opens. A healthy process writes nothing.
+    A single failure is normal while a connection opens.
     """
     previous_failures: dict[str, str] = {}
-    has_report = False
     delay_s = CONFIRM_INTERVAL_S
-    try:
+    async with _own_report(reports, process) as store:
         while True:
             await asyncio.sleep(delay_s)
             failures = await health.failures()
             repeated_failures = {
                 name: reason for name, reason in failures.items() if name in previous_failures
             }
-            with suppress(StoreUnavailableError):
-                if repeated_failures and "mongodb" not in failures:
-                    has_report = True  # set it first, because an interrupted write may succeed
-                    await reports.record(process, repeated_failures)
-                elif has_report:
-                    await reports.remove(process)
-                    has_report = False
+            await store({} if "mongodb" in failures else repeated_failures)
             is_settled = repeated_failures == failures and "start-up" not in failures
             delay_s = INTERVAL_S if is_settled else CONFIRM_INTERVAL_S
             previous_failures = failures
-    finally:
-        if has_report:
-            with suppress(StoreUnavailableError):
+
+
+async def report_detectors(
+    find_missing: Callable[[], Mapping[str, str]], reports: MongoHealthReports, process: str
+) -> Never:
+    """Store which detectors cannot run in this process, so that jobs leave passed photos alone."""
+    async with _own_report(reports, process) as store:
+        while True:
+            await store(find_missing())
+            await asyncio.sleep(CONFIRM_INTERVAL_S)
+
+
+@asynccontextmanager
+async def _own_report(
+    reports: MongoHealthReports, process: str
+) -> AsyncIterator[Callable[[Mapping[str, str]], Awaitable[None]]]:
+    """Yield a function that stores the failures of *process*. A healthy process writes nothing."""
+    has_report = False
+
+    async def store(reasons: Mapping[str, str]) -> None:
+        nonlocal has_report
+        with suppress(StoreUnavailableError):
+            if reasons:
+                has_report = True  # set it first, because an interrupted write may succeed
+                await reports.record(process, reasons)
+            elif has_report:
                 await reports.remove(process)
+                has_report = False
+
+    try:
+        yield store
+    finally:
+        await store({})
 
 
 async def measure_space(storage: str, blobs: Blobs, reserve_bytes: int, metrics: Metrics) -> None:

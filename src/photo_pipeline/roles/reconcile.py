@@ -19,6 +19,7 @@ from photo_pipeline.jobs.actions import Reprocess, delete_photos, restore_photos
 from photo_pipeline.jobs.copies import RejectCopies
 from photo_pipeline.jobs.emptying import EmptyTrash
 from photo_pipeline.jobs.erasure import Erase
+from photo_pipeline.jobs.gate_problems import GateProblems
 from photo_pipeline.jobs.throttle import Throttle
 from photo_pipeline.migrations import search_keys, tombstones
 from photo_pipeline.outbox import Outbox, erase_dead_letters
@@ -44,6 +45,7 @@ from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
 from photo_pipeline.storage.mongo.access.resumable_uploads import EXPIRY_INTERVAL_S
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
+from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
 from photo_pipeline.storage.mongo.installation.state import (
     MongoSubscriberUses,
     MongoTopologyPrefixes,
@@ -128,6 +130,9 @@ def _job_runner(
     async def had_archive() -> bool:
         return await subscriber_uses.last("archive") is not None
 
+    detector_reports = MongoHealthReports(resources.database, "detectors")
+    gate_problems = GateProblems(detector_reports.failed_checks, resources.search.ask)
+    reprocess = Reprocess(stores.jobs, photos, stores.blocklist, job_outbox, gate_problems)
     erase = Erase(
         stores=stores,
         blobs=blobs,
@@ -140,7 +145,7 @@ def _job_runner(
         jobs=stores.jobs,
         photos=photos,
         actions={
-            JobAction.REPROCESS: Reprocess(stores.jobs, photos, stores.blocklist, job_outbox),
+            JobAction.REPROCESS: reprocess,
             JobAction.DELETE: delete_photos(photos, job_outbox),
             JobAction.RESTORE: restore_photos(photos, blobs, stores.blocklist, job_outbox),
             JobAction.EMPTY_TRASH: EmptyTrash(stores, blobs),

@@ -68,15 +68,21 @@ class StageModels:
     def _find_problems(self) -> dict[str, dict[str, str]]:
         return {name: _stage_problems(name, stage) for name, stage in self._stages.items()}
 
+    def missing_detectors(self) -> Mapping[str, str]:
+        """Return why detectors of the stage ``detect`` cannot run in this process, by name."""
+        reasons = dict(self._problems_by_stage.get(DETECT, {}))
+        if self._ocr_failed:
+            reasons[TEXT] = f"{ModelProblem.NOT_DOWNLOADED.with_remedy} --ocr"
+        return reasons
+
     async def check(self) -> None:
         """Raise DetectionUnavailableError while a stage lacks a model."""
         reasons: dict[str, str] = {}
         for stage_problems in self._problems_by_stage.values():
             reasons.update(stage_problems)
+        reasons.update(self.missing_detectors())
         for model in self._damaged_models:
             reasons[model.needed_for] = ModelProblem.OTHER_HASH
-        if self._ocr_failed:
-            reasons[TEXT] = f"{ModelProblem.NOT_DOWNLOADED.with_remedy} --ocr"
         if reasons:
             listed = ", ".join(f"{_describe(part)} ({why})" for part, why in reasons.items())
             raise DetectionUnavailableError(f"no model for {listed}")

@@ -157,7 +157,8 @@ class StageConsumer:
         stages = self._stages_to_run(attempt, can_detect=missing_model_error is None)
         if not attempt.is_replacement:
             photo = await attempt.detection.prepare(photo)
-        async with aclosing(self.runner.run(photo, stages)) as run:
+        may_retry = attempt.message.attempt <= len(self.failures.retry_delays_s)
+        async with aclosing(self.runner.run(photo, stages, may_retry=may_retry)) as run:
             for stage in stages:
                 is_last = stage == stages[-1]
                 with self.metrics.stage_running.labels(stage).track_inprogress():

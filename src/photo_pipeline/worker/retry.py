@@ -63,6 +63,8 @@ def decide(
             return GiveUp(reason)
     if isinstance(error, errors.PrivacyViolationError | errors.FidelityViolationError):
         return GiveUp(reason)  # stages are deterministic, so a retry would fail too
+    if isinstance(error, errors.CheckNotRepeatedError):
+        return GiveUp(reason)  # an operator must act first
     waits_for_model = isinstance(error, errors.FaceModelPendingError)
     max_attempts = MAX_ATTEMPTS_WITHOUT_MODEL if waits_for_model else len(delays_s) + 1
     if not reason.retryable or attempt >= max_attempts:

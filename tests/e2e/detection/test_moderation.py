@@ -1,5 +1,6 @@
 """A preset with a gate, by real role processes: nothing is public before it has passed."""
 
+import asyncio
 import os
 from pathlib import Path
 from typing import Any
@@ -8,6 +9,7 @@ import aiohttp
 import pytest
 from PIL import Image
 
+from photo_pipeline.client import Client
 from support.outcome_watcher import watching_outcomes
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess, Space
@@ -208,3 +210,44 @@ async def test_without_the_models_all_but_gated_photos_are_processed(
         f"{api.url}/photos/{photo_id}/reprocess", json={"preset": "gated"}
     ) as response:
         assert (response.status, (await response.json())["code"]) == (503, "detection_unavailable")
+
+
+async def test_missing_model_holds_only_new_photos_and_only_until_a_later_run(
+    fleet: Fleet, environment: dict[str, str], tmp_path: Path
+) -> None:
+    api, worker = await asyncio.gather(
+        fleet.start_api("api,reconcile,resize,watermark", environment=environment),
+        fleet.start("detect"),
+    )
+    client = Client(api.url)
+
+    async def reprocessed(*, public: bool) -> Any:
+        body = {"action": "reprocess", "photos": {"public": public}}
+        job_id = (await client.call("POST", "jobs", body=body))["id"]
+
+        async def ended() -> Any:
+            job = await client.call("GET", "jobs", job_id)
+            return job if job["state"] == "done" else None
+
+        return await until(ended)
+
+    passed = await fleet.outcome(api, await fleet.upload(api, PHOTO, preset="gated"))
+    assert await worker.terminate() == 0
+    (tmp_path / "sitecustomize.py").write_text(NOT_INSTALLED)
+    paths = filter(None, [str(tmp_path), os.environ.get("PYTHONPATH")])
+    worker = await fleet.start("detect", environment={"PYTHONPATH": os.pathsep.join(paths)})
+
+    held = await fleet.outcome(
+        api, await fleet.upload(api, SAMPLES / "coffee-gps.jpg", preset="gated")
+    )
+    assert (held["moderation"]["verdict"], held["moderation"]["incomplete"]) == ("review", True)
+    job = await reprocessed(public=True)
+    assert (job["done"], job["failed"]) == (0, 1)
+    assert await fleet.status(api, passed["id"]) == passed
+
+    assert await worker.terminate() == 0
+    await fleet.start("detect")
+    assert (await reprocessed(public=True))["done"] == 1
+    assert (await reprocessed(public=False))["done"] == 1
+    assert (await _get(fleet, api, f"/photos/{held['id']}/640"))[0] == 200
+    assert (await _get(fleet, api, "/review"))[1]["items"] == []

@@ -86,3 +86,7 @@ class FakeJobs:
 
     async def drop_lists(self) -> int:
         return 0
+
+
+async def no_gate_problem(_):
+    """Report that the workers can run every check."""

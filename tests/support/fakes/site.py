@@ -24,6 +24,7 @@ from photo_pipeline.reconcile.retained_files import empty_expired
 from photo_pipeline.settings import read_settings
 from photo_pipeline.takedowns import record_takedowns_of
 from support.api import api_over
+from support.fakes.jobs import no_gate_problem
 from support.fakes.outbox import outbox_of
 from support.owners import Caller
 from support.pipeline import STAGES, World, make_photo
@@ -80,7 +81,9 @@ class FakeSite:
         jobs = self.services.all_stores.jobs
         outbox = outbox_of(world)
         actions = {
-            JobAction.REPROCESS: Reprocess(jobs, world.photos, world.blocklist, outbox),
+            JobAction.REPROCESS: Reprocess(
+                jobs, world.photos, world.blocklist, outbox, no_gate_problem
+            ),
             JobAction.DELETE: delete_photos(world.photos, outbox),
             JobAction.RESTORE: restore_photos(world.photos, world.blobs, world.blocklist, outbox),
             JobAction.EMPTY_TRASH: EmptyTrash(self.services.all_stores, world.blobs),

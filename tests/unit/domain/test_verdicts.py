@@ -1,60 +1,70 @@
 """The whole policy of moderation: the verdict before, the event, and the verdict after."""
 
 import inspect
+import itertools
 
 import pytest
 
 from photo_pipeline.domain import verdicts
-from photo_pipeline.domain.moderation import DoubtfulLabel, Gate, Moderation, Verdict
+from photo_pipeline.domain.moderation import (
+    DoubtfulLabel,
+    Gate,
+    Moderation,
+    Verdict,
+    only_lacks_check,
+)
 from photo_pipeline.domain.photo import Report, StageSlot, utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.reports import Reports
-from photo_pipeline.domain.status import StageStatus
+from photo_pipeline.domain.status import EventType, StageStatus
 from support.pipeline import make_photo
 
 # A column is the verdict before. A photo with "none" has no gate, and all others have the gate
 # `block`. A dot marks what cannot happen. Only "none", "passed" and "approved" are served.
+# "waits" is the verdict `review` of a photo that only lacks a check.
 POLICY = """
-event                        | none     pending  passed   review   blocked  approved rejected
-run                          | none     pending  passed   review   blocked  approved rejected
-run, other picture           | none     pending  pending  review   blocked  approved rejected
-run, with a gate             | pending  pending  passed   review   blocked  approved rejected
-run, without a gate          | none     review   none     review   blocked  none     rejected
-run, on the blocklist        | blocked  pending  pending  blocked  blocked  approved rejected
-detection, clean             | none     passed   passed   review   blocked  approved rejected
-detection, doubtful          | none     review   review   review   review   approved rejected
-detection, unsafe            | none     blocked  blocked  blocked  blocked  approved rejected
-detection, rule met          | none     review   review   review   review   approved rejected
-detection, animation         | none     review   review   review   review   approved rejected
-detection, no score          | none     review   review   review   blocked  approved rejected
-detection, on the blocklist  | blocked  blocked  blocked  blocked  blocked  approved rejected
-detection, near the blocklist| review   review   review   review   blocked  approved rejected
-edit                         | none     pending  none     review   blocked  review   rejected
-new watermark                | none     pending  pending  review   blocked  review   rejected
-replacement, clean           | none     passed   passed   review   blocked  review   rejected
-replacement, unsafe          | none     blocked  blocked  blocked  blocked  blocked  rejected
-replacement, on the blocklist| blocked  blocked  blocked  blocked  blocked  blocked  rejected
-report                       | none     pending  passed   review   blocked  approved rejected
-report with hold             | review   review   review   review   blocked  review   rejected
-hold, dismissal              | none     passed   passed   review   blocked  approved rejected
-hold, edit, dismissal        | none     passed   passed   review   blocked  review   rejected
-hold, unsafe, dismissal      | none     blocked  blocked  blocked  blocked  approved rejected
-hold, near entry, dismissal  | review   review   review   review   blocked  approved rejected
-approval                     | approved approved approved approved approved approved approved
-rejection                    | rejected rejected rejected rejected rejected rejected rejected
-withdrawal, clean            | .        .        .        .        .        passed   passed
-withdrawal, unsafe           | .        .        .        .        .        blocked  blocked
-withdrawal, before detection | .        .        .        .        .        pending  pending
-withdrawal, on the blocklist | .        .        .        .        .        blocked  blocked
-withdrawal, reopens a hold   | .        .        .        .        .        review   review
-restore                      | none     pending  passed   review   blocked  approved rejected
-restore, on the blocklist    | blocked  blocked  blocked  blocked  blocked  approved rejected
-recovery                     | none     pending  passed   review   blocked  approved rejected
-recovery, held meanwhile     | review   review   review   review   blocked  review   rejected
-upload                       | none     .        .        .        .        .        .
-upload, with a gate          | pending  .        .        .        .        .        .
-upload, on the blocklist     | blocked  .        .        .        .        .        .
-upload, near the blocklist   | review   .        .        .        .        .        .
+event                       |none     pending  passed   review   blocked  approved rejected waits
+run                         |none     pending  passed   review   blocked  approved rejected waits
+run, other picture          |none     pending  pending  review   blocked  approved rejected waits
+run, with a gate            |pending  pending  passed   review   blocked  approved rejected waits
+run, without a gate         |none     review   none     review   blocked  none     rejected review
+run, blocklisted            |blocked  pending  pending  blocked  blocked  approved rejected blocked
+detection, clean            |none     passed   passed   review   blocked  approved rejected passed
+detection, doubtful         |none     review   review   review   review   approved rejected review
+detection, unsafe           |none     blocked  blocked  blocked  blocked  approved rejected blocked
+detection, rule met         |none     review   review   review   review   approved rejected review
+detection, animation        |none     review   review   review   review   approved rejected review
+detection, no score         |none     waits    waits    review   blocked  approved rejected waits
+detection, rule unchecked   |none     waits    waits    review   blocked  approved rejected waits
+detection, too much text    |none     review   review   review   review   approved rejected review
+detection, blocklisted      |blocked  blocked  blocked  blocked  blocked  approved rejected blocked
+detection, near an entry    |review   review   review   review   blocked  approved rejected review
+edit                        |none     pending  none     review   blocked  review   rejected waits
+new watermark               |none     pending  pending  review   blocked  review   rejected waits
+replacement, clean          |none     passed   passed   review   blocked  review   rejected passed
+replacement, unsafe         |none     blocked  blocked  blocked  blocked  blocked  rejected blocked
+replacement, blocklisted    |blocked  blocked  blocked  blocked  blocked  blocked  rejected blocked
+report                      |none     pending  passed   review   blocked  approved rejected waits
+report with hold            |review   review   review   review   blocked  review   rejected review
+hold, dismissal             |none     passed   passed   review   blocked  approved rejected passed
+hold, edit, dismissal       |none     passed   passed   review   blocked  review   rejected passed
+hold, unsafe, dismissal     |none     blocked  blocked  blocked  blocked  approved rejected blocked
+hold, near entry, dismissal |review   review   review   review   blocked  approved rejected review
+approval                    |approved approved approved approved approved approved approved approved
+rejection                   |rejected rejected rejected rejected rejected rejected rejected rejected
+withdrawal, clean           |.        .        .        .        .        passed   passed   .
+withdrawal, unsafe          |.        .        .        .        .        blocked  blocked  .
+withdrawal, before detection|.        .        .        .        .        pending  pending  .
+withdrawal, blocklisted     |.        .        .        .        .        blocked  blocked  .
+withdrawal, reopens a hold  |.        .        .        .        .        review   review   .
+restore                     |none     pending  passed   review   blocked  approved rejected waits
+restore, blocklisted        |blocked  blocked  blocked  blocked  blocked  approved rejected blocked
+recovery                    |none     pending  passed   review   blocked  approved rejected waits
+recovery, held meanwhile    |review   review   review   review   blocked  review   rejected review
+upload                      |none     .        .        .        .        .        .        .
+upload, with a gate         |pending  .        .        .        .        .        .        .
+upload, blocklisted         |blocked  .        .        .        .        .        .        .
+upload, near an entry       |review   .        .        .        .        .        .        .
 """
 
 NOW = utc_now()
@@ -66,6 +76,17 @@ CLEAN = {**HAS_RUN, "unsafe": {"score": 0.0, "band": "ok"}}
 DOUBTFUL = {**HAS_RUN, "unsafe": {"score": 0.5, "band": "review"}}
 UNSAFE = {**HAS_RUN, "unsafe": {"score": 1.0, "band": "block"}}
 RULE_MET = {**CLEAN, "flags": [{"kind": "rule", "name": "knife"}]}
+RULE_UNCHECKED = {
+    **CLEAN,
+    "detectors": {**HAS_RUN["detectors"], "rules": {"status": "not_run", "reason": "no model"}},
+    "flags": [{"kind": "rule", "name": "knife", "checked": False}],
+}
+TOO_MUCH_TEXT = {
+    **CLEAN,
+    "detectors": {**HAS_RUN["detectors"], "text": {"status": "run"}},
+    "flags": [{"kind": "text", "name": "phone", "checked": False}],
+}
+PENDING = Moderation(gate=Gate.BLOCK)
 HOLD = Report(hold=True)
 
 
@@ -134,20 +155,22 @@ EVENTS = {
     "run, other picture": lambda before: run(before, stages={**STAGES, "resize": {}}),
     "run, with a gate": lambda before: run(before, gate=Gate.BLOCK),
     "run, without a gate": lambda before: run(before, gate=Gate.OFF),
-    "run, on the blocklist": lambda before: run(before, KNOWN),
+    "run, blocklisted": lambda before: run(before, KNOWN),
     "detection, clean": lambda before: detection(before, CLEAN),
     "detection, doubtful": lambda before: detection(before, DOUBTFUL),
     "detection, unsafe": lambda before: detection(before, UNSAFE),
     "detection, rule met": lambda before: detection(before, RULE_MET),
     "detection, animation": lambda before: detection(before, CLEAN, moves=True),
     "detection, no score": lambda before: detection(before, {}),
-    "detection, on the blocklist": lambda before: detection(before, CLEAN, KNOWN),
-    "detection, near the blocklist": lambda before: detection(before, CLEAN, SIMILAR),
+    "detection, rule unchecked": lambda before: detection(before, RULE_UNCHECKED),
+    "detection, too much text": lambda before: detection(before, TOO_MUCH_TEXT),
+    "detection, blocklisted": lambda before: detection(before, CLEAN, KNOWN),
+    "detection, near an entry": lambda before: detection(before, CLEAN, SIMILAR),
     "edit": lambda before: verdicts.on_edit(before, NOW),
     "new watermark": lambda before: verdicts.on_new_watermark(before, NOW),
     "replacement, clean": lambda before: replacement(before, CLEAN),
     "replacement, unsafe": lambda before: replacement(before, UNSAFE),
-    "replacement, on the blocklist": lambda before: replacement(before, CLEAN, KNOWN),
+    "replacement, blocklisted": lambda before: replacement(before, CLEAN, KNOWN),
     "report": lambda before: verdicts.on_report(before, Report(), NOW),
     "report with hold": lambda before: verdicts.on_report(before, HOLD, NOW),
     "hold, dismissal": dismissal,
@@ -159,16 +182,16 @@ EVENTS = {
     "withdrawal, clean": lambda before: withdrawal(before, CLEAN),
     "withdrawal, unsafe": lambda before: withdrawal(before, UNSAFE),
     "withdrawal, before detection": lambda before: withdrawal(before, None),
-    "withdrawal, on the blocklist": lambda before: withdrawal(before, CLEAN, KNOWN),
+    "withdrawal, blocklisted": lambda before: withdrawal(before, CLEAN, KNOWN),
     "withdrawal, reopens a hold": lambda before: withdrawal(before, CLEAN, report=HOLD),
     "restore": lambda before: verdicts.on_restore(photo_with(before), None, NOW),
-    "restore, on the blocklist": lambda before: verdicts.on_restore(photo_with(before), KNOWN, NOW),
+    "restore, blocklisted": lambda before: verdicts.on_restore(photo_with(before), KNOWN, NOW),
     "recovery": lambda before: recovery(before, None),
     "recovery, held meanwhile": lambda before: recovery(before, Verdict.REVIEW),
     "upload": lambda _: upload(Gate.OFF),
     "upload, with a gate": lambda _: upload(Gate.BLOCK),
-    "upload, on the blocklist": lambda _: upload(Gate.OFF, KNOWN),
-    "upload, near the blocklist": lambda _: upload(Gate.OFF, SIMILAR),
+    "upload, blocklisted": lambda _: upload(Gate.OFF, KNOWN),
+    "upload, near an entry": lambda _: upload(Gate.OFF, SIMILAR),
 }
 
 _CELLS = [line.split("|") for line in POLICY.strip().splitlines()]
@@ -176,9 +199,16 @@ ROWS = {event.strip(): cells.split() for event, cells in _CELLS}
 COLUMNS = ROWS.pop("event")
 
 
+def moderation_of(column):
+    if column == "waits":
+        return detection(PENDING, RULE_UNCHECKED)
+    return None if column == "none" else Moderation(gate=Gate.BLOCK, verdict=Verdict(column))
+
+
 def verdict_after(event, column):
-    before = None if column == "none" else Moderation(gate=Gate.BLOCK, verdict=Verdict(column))
-    after = EVENTS[event](before)
+    after = EVENTS[event](moderation_of(column))
+    if only_lacks_check(after):
+        return "waits"
     return after.verdict.value if after else "none"
 
 
@@ -194,7 +224,7 @@ def test_policy_has_every_verdict_and_every_event():
     rules = [name for name in vars(verdicts) if name.startswith("on_")]
     this_file = inspect.getsource(inspect.getmodule(run))
 
-    assert ["none", *Verdict] == COLUMNS
+    assert ["none", *Verdict, "waits"] == COLUMNS
     assert ROWS.keys() == EVENTS.keys()
     assert [name for name in rules if f"verdicts.{name}(" not in this_file] == []
 
@@ -207,14 +237,14 @@ def test_dismissal_does_not_release_a_blocked_photo_that_got_another_file():
     assert verdicts.on_dismissal(photo, NOW).verdict is Verdict.BLOCKED
 
 
-@pytest.mark.parametrize(("facts", "is_served"), [(CLEAN, True), (DOUBTFUL, False), (None, False)])
-def test_dismissal_after_losing_the_gate_follows_detection(facts, is_served):
+@pytest.mark.parametrize(("facts", "served"), [(CLEAN, True), (DOUBTFUL, False), (None, False)])
+def test_dismissal_after_losing_the_gate_follows_detection(facts, served):
     held = run(verdicts.on_report(None, HOLD, NOW), gate=Gate.BLOCK)
     if facts:
         held = detection(held, facts)
     photo = photo_with(None).model_copy(update={"moderation": run(held, gate=Gate.OFF)})
 
-    assert (verdicts.on_dismissal(photo, NOW) is None) == is_served
+    assert (verdicts.on_dismissal(photo, NOW) is None) == served
 
 
 @pytest.mark.parametrize("facts", [CLEAN, DOUBTFUL])
@@ -229,3 +259,86 @@ def test_recovery_repeats_a_finding_that_has_followed_the_hold_of_a_report(facts
 
     assert verdicts.detection_takes_down(saved, later, first_run=False) == (facts is DOUBTFUL)
     assert verdicts.on_dismissal(photo_with(recovered), NOW).released == (facts is CLEAN)
+
+
+def is_served(moderation):
+    return moderation is None or moderation.released
+
+
+def is_served_in_the_end(moderation, events):
+    """Apply the *events*, dismiss any report, and complete a run that finds nothing."""
+    for event in events:
+        moderation = EVENTS[event](moderation)
+    if moderation and moderation.held_by_report:
+        moderation = verdicts.on_dismissal(photo_with(moderation), NOW)
+    return is_served(detection(run(moderation), CLEAN))
+
+
+@pytest.mark.parametrize("facts", [{}, RULE_UNCHECKED], ids=["no score", "rule unchecked"])
+@pytest.mark.parametrize("column", ["pending", "review", "blocked"])
+def test_check_that_could_not_run_changes_no_later_outcome(column, facts):
+    events = [
+        name
+        for name, cells in ROWS.items()
+        if "." not in cells and "blocklisted" not in name and "near" not in name
+    ]
+    twin = moderation_of(column)
+    unchecked = detection(twin, facts)
+
+    for pair in itertools.product(events, repeat=2):
+        assert is_served_in_the_end(unchecked, pair) == is_served_in_the_end(twin, pair), pair
+
+
+@pytest.mark.parametrize(
+    ("stored", "ends"),
+    [
+        ({"reason": "detection did not run: the NSFW model is not downloaded"}, True),
+        ({"reason": "detection did not run: no model; similar to known picture: spam"}, False),
+        ({"reason": "detection did not run: x", "flags": RULE_MET["flags"]}, False),
+        # This may have replaced another reason.
+        ({"reason": "rule not checked: knife (x)", "flags": RULE_UNCHECKED["flags"]}, False),
+    ],
+)
+def test_hold_of_release_0_5_ends_only_if_it_lacked_just_the_score(stored, ends):
+    held = Moderation.model_validate({"gate": "block", "verdict": "review", **stored})
+
+    assert is_served(detection(run(held), CLEAN)) == ends
+
+
+def test_open_report_keeps_holding_a_photo_whose_verdict_does_not_record_it():
+    held = detection(PENDING, {})
+    photo = photo_with(held)
+    entry = photo.timeline[0].model_copy(update={"type": EventType.PHOTO_REPORTED, "report": HOLD})
+    photo = photo.model_copy(update={"timeline": (*photo.timeline, entry), "report_count": 1})
+
+    rerun = verdicts.on_run(photo, photo.preset, None, reuses_detection=True, at=NOW)
+
+    assert not rerun.released
+    assert not verdicts.on_replacement(photo, photo, None, NOW).released
+
+
+@pytest.mark.parametrize("was_passed", [False, True])
+def test_dismissal_after_losing_the_gate_does_not_release_an_unchecked_photo(was_passed):
+    before = detection(PENDING, CLEAN if was_passed else RULE_UNCHECKED)
+    held = verdicts.on_report(before, HOLD, NOW)
+    if was_passed:
+        held = detection(held, RULE_UNCHECKED)
+    photo = photo_with(None).model_copy(update={"moderation": run(held, gate=Gate.OFF)})
+
+    assert not is_served(verdicts.on_dismissal(photo, NOW))
+
+
+def test_withdrawal_keeps_a_finding_that_a_later_run_could_not_check():
+    approved = decision(detection(PENDING, RULE_MET), approve=True)
+
+    withdrawn = withdrawal(detection(approved, RULE_UNCHECKED), RULE_UNCHECKED)
+
+    assert not is_served(detection(withdrawn, CLEAN))
+
+
+def test_finding_is_a_takedown_but_a_missing_check_is_not():
+    unchecked = detection(PENDING, RULE_UNCHECKED)
+    found = detection(unchecked, RULE_MET)
+
+    assert not verdicts.detection_takes_down(PENDING, unchecked, first_run=False)
+    assert verdicts.detection_takes_down(unchecked, found, first_run=False)

@@ -11,7 +11,7 @@ from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.jobs.actions import MAX_PLANS, SKIPPED, Reprocess, delete_photos
-from support.fakes.jobs import FakeJobs
+from support.fakes.jobs import FakeJobs, no_gate_problem
 from support.fakes.outbox import outbox_of
 from support.pipeline import World, make_photo
 
@@ -25,7 +25,7 @@ def jobs() -> FakeJobs:
 
 @pytest.fixture
 def reprocess(world: World, jobs: FakeJobs) -> Reprocess:
-    return Reprocess(jobs, world.photos, world.blocklist, outbox_of(world))
+    return Reprocess(jobs, world.photos, world.blocklist, outbox_of(world), no_gate_problem)
 
 
 async def _job(

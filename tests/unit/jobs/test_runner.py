@@ -23,7 +23,7 @@ from photo_pipeline.outbox import Outbox
 from photo_pipeline.reconcile.outbox import flush_outbox
 from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import Death, FaultInjector, ProcessKilled
-from support.fakes.jobs import FakeJobs
+from support.fakes.jobs import FakeJobs, no_gate_problem
 from support.pipeline import STAGES, World, make_photo
 
 SLOTS = 2
@@ -41,7 +41,9 @@ def _runner(world: World, jobs: FakeJobs, process: str = "one") -> JobRunner:
         jobs=jobs,
         photos=world.photos,
         actions={
-            JobAction.REPROCESS: Reprocess(jobs, world.photos, world.blocklist, outbox),
+            JobAction.REPROCESS: Reprocess(
+                jobs, world.photos, world.blocklist, outbox, no_gate_problem
+            ),
             JobAction.DELETE: delete_photos(world.photos, outbox),
         },
         throttle=Throttle(tuple(STAGES), count),

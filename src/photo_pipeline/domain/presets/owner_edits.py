@@ -25,7 +25,7 @@ def preset_for_owner(own: Preset, current: Preset) -> Preset:
     """
     if not is_stricter(current, own):
         return own
-    if not _is_stricter_in_some_way(own, current):
+    if not adds_restriction(own, current):
         return current
     fields = own.model_dump() | {
         "gate": max(own.gate, current.gate, key=_GATES.index),
@@ -42,10 +42,10 @@ def is_stricter(new: Preset, old: Preset) -> bool:
     """Return whether the *new* preset has a further restriction, or a gate with other rules."""
     same_moderation = moderation_parameters(new.stages) == moderation_parameters(old.stages)
     has_new_moderation = new.gate is not Gate.OFF and not same_moderation
-    return has_new_moderation or _is_stricter_in_some_way(new, old)
+    return has_new_moderation or adds_restriction(new, old)
 
 
-def _is_stricter_in_some_way(first: Preset, second: Preset) -> bool:
+def adds_restriction(first: Preset, second: Preset) -> bool:
     """Return whether *first* has at least one restriction that goes beyond *second*."""
     if _GATES.index(first.gate) > _GATES.index(second.gate):
         return True

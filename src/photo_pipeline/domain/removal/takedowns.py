@@ -16,7 +16,7 @@ from typing import Final
 from pydantic import BaseModel
 
 from photo_pipeline.domain import verdicts
-from photo_pipeline.domain.moderation import BY_A_PERSON, WAITING, Verdict
+from photo_pipeline.domain.moderation import BY_A_PERSON, Verdict, needs_moderator
 from photo_pipeline.domain.photo import (
     WITH_FILES,
     DeletionJob,
@@ -149,7 +149,7 @@ def _restriction_of(photo: Photo, at: datetime) -> Takedown:
     details = TakedownDetails(
         preset=photo.preset.name,
         preset_version=photo.preset.version,
-        held_as=verdict if verdict in WAITING else None,
+        held_as=verdict if needs_moderator(photo.moderation) else None,
         held_beyond_reports=verdicts.is_held_beyond_reports(photo, at),
         private=photo.private,
         private_by_owner=photo.private_by_owner,

@@ -5,12 +5,15 @@ import time
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
+import structlog
 from cachetools import FIFOCache
 
 from photo_pipeline.detectors.models import siglip_turned_off
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.domain.search.messages import MAX_PHRASES, AskSearch, SearchRequest
-from photo_pipeline.errors import SearchUnavailableError
+from photo_pipeline.errors import SearchSlowError, SearchUnavailableError
+
+log = structlog.get_logger()
 
 MAX_CACHED: Final = 10_000  # 15 MB
 STARTUP_WAIT_S: Final = 10.0
@@ -42,17 +45,24 @@ class PhraseVectors:
             self._cached.update(new_vectors)
         return {phrase: vectors[phrase] for phrase in unique_phrases}
 
-    async def for_sandbox(self, parameters: object) -> Mapping[str, Any]:
+    async def for_sandbox(
+        self, parameters: object, *, may_retry: bool = False
+    ) -> Mapping[str, Any]:
         """Return the parameter ``phrase_vectors``, if a stage with these *parameters* needs it.
 
         The value maps each phrase to its vector in hexadecimal, or is an error message if there are
         no vectors. ``detectors/tags.py`` decodes it. Released versions rely on this format.
+
+        If the stage *may_retry*, raise SearchSlowError while the role is only slow.
         """
         if not isinstance(parameters, DetectParameters) or not parameters.phrases:
             return {}
         try:
             vectors = await self._get_with_retries(parameters.phrases)
         except SearchUnavailableError as error:
+            if may_retry and isinstance(error, SearchSlowError):
+                raise
+            log.warning("phrases.unavailable", error=error.message)
             return {"phrase_vectors": error.message}
         return {"phrase_vectors": {text: vector.hex() for text, vector in vectors.items()}}
 

@@ -7,14 +7,15 @@ from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
 from photo_pipeline.content_credentials.manifest import Certificate
-from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Rendition
+from photo_pipeline.domain import verdicts
+from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Rendition, utc_now
 from photo_pipeline.domain.pictures.content_credentials import Credentials
 from photo_pipeline.domain.pictures.detection_inputs import needs_original
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.stored import checks_text
 from photo_pipeline.domain.stage import ORIGINAL, Output, Picture, Stage
 from photo_pipeline.domain.texts.fields import EMBEDDED
-from photo_pipeline.errors import UnexpectedError
+from photo_pipeline.errors import CheckNotRepeatedError, UnexpectedError
 from photo_pipeline.storage.blobs import Blobs, rendition_key
 from photo_pipeline.storage.edit_files import edit_files
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
@@ -64,11 +65,14 @@ class StageRunner:
     phrase_vectors: PhraseVectors | None = None
     owners: MongoOwners | None = None
 
-    async def run(self, photo: Photo, names: Sequence[str]) -> AsyncGenerator[Results, None]:
+    async def run(
+        self, photo: Photo, names: Sequence[str], *, may_retry: bool = False
+    ) -> AsyncGenerator[Results, None]:
         """Yield the results of each of the stages *names*, without storing them.
 
         Results of an earlier run are reused if inputs, recipe and files are still the same. Raises
-        what ``Sandbox.run_all`` raises.
+        what ``Sandbox.run_all`` raises, CheckNotRepeatedError, and, if the attempt *may_retry*,
+        SearchSlowError.
 
         A stage reads the encoded renditions of earlier stages, not their raw pixels. Pixels would
         give slightly better pictures, but the bytes would then depend on which stages share a
@@ -76,7 +80,8 @@ class StageRunner:
         """
         unstored: dict[str, bytes] = {}
         for group in self._groups(photo, names):
-            async with aclosing(self._run_together(photo, group, unstored)) as run:
+            run = self._run_together(photo, group, unstored, may_retry=may_retry)
+            async with aclosing(run):
                 async for results in run:
                     photo = results.photo
                     unstored |= results.pictures
@@ -104,10 +109,15 @@ class StageRunner:
         return groups
 
     async def _run_together(
-        self, photo: Photo, presets: Mapping[str, Any], unstored: Mapping[str, bytes]
+        self,
+        photo: Photo,
+        presets: Mapping[str, Any],
+        unstored: Mapping[str, bytes],
+        *,
+        may_retry: bool,
     ) -> AsyncGenerator[Results, None]:
         """Run the stages of *presets* in one request; *unstored* are earlier pictures, by key."""
-        photo, plan = await self._plan(photo, presets)
+        photo, plan = await self._plan(photo, presets, may_retry=may_retry)
         sources = {name: source(photo, name) for each in plan.values() for name in each.inputs}
         with ExitStack() as files:
             inputs: dict[str, Input] = {}
@@ -121,6 +131,8 @@ class StageRunner:
                 for name in presets:
                     if planned_step := plan.get(name):
                         output = checked(await anext(outputs), planned_step.writes)
+                        if name == DETECT:
+                            _require_all_checks(photo, output)
                         results = self._results(photo, planned_step, output)
                         photo = results.photo
                         yield results
@@ -128,7 +140,7 @@ class StageRunner:
                         yield Results(photo, reused=True)
 
     async def _plan(
-        self, photo: Photo, presets: Mapping[str, Any]
+        self, photo: Photo, presets: Mapping[str, Any], *, may_retry: bool
     ) -> tuple[Photo, dict[str, _PlannedStep]]:
         """Return the photo, and a step for each stage whose earlier results cannot be reused."""
         plan: dict[str, _PlannedStep] = {}
@@ -147,7 +159,7 @@ class StageRunner:
                 continue
             vectors: Mapping[str, Any] = {}
             if self.phrase_vectors:
-                vectors = await self.phrase_vectors.for_sandbox(parameters)
+                vectors = await self.phrase_vectors.for_sandbox(parameters, may_retry=may_retry)
             for_sandbox = step._replace(parameters={**step.parameters, **vectors})
             names_to_load = [picture for picture in input_names if picture not in planned_outputs]
             if needs_original(name, photo):
@@ -218,6 +230,19 @@ class StageRunner:
             replaced=old_keys.union(old_state.discarded).difference(new_files),
             vector=output.vector,
             earlier_facts=old_state.facts,
+        )
+
+
+def _require_all_checks(photo: Photo, output: Output) -> None:
+    """Raise CheckNotRepeatedError if *output* would hold a passed photo for want of a check.
+
+    The verdict is ``passed`` during a run only if the same picture has passed the same checks.
+    """
+    if not photo.has_passed or photo.pending_candidate:
+        return
+    if reason := verdicts.missing_check(output.facts, utc_now()):
+        raise CheckNotRepeatedError(
+            f"{reason}; the photo keeps its verdict and its earlier results"
         )
 
 

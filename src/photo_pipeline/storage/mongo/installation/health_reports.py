@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from datetime import timedelta
-from typing import Final
+from typing import Final, Literal
 
 import pymongo
 
@@ -11,14 +11,17 @@ from photo_pipeline.running.health.checks import FailedCheck
 from photo_pipeline.storage.mongo.client import READINESS_S, Database, mongo_errors, upsert
 
 LIFETIME: Final = timedelta(seconds=30)  # a killed process cannot remove its report
-_PREFIX: Final = "health "
-_REPORTS: Final = {"_id": {"$regex": f"^{_PREFIX}"}}
+
+ReportKind = Literal["health", "detectors"]
+"""A report lists the failing checks of ``/readyz``, or the detectors that lack their model."""
 
 
 class MongoHealthReports:
     """One record in the collection ``installation`` for each process whose checks fail."""
 
-    def __init__(self, database: Database) -> None:
+    def __init__(self, database: Database, kind: ReportKind = "health") -> None:
+        self._prefix = f"{kind} "
+        self._reports = {"_id": {"$regex": f"^{self._prefix}"}}
         self._collection = database["installation"]
 
     async def ensure_indexes(self) -> None:
@@ -30,22 +33,22 @@ class MongoHealthReports:
         # Store a list, because the name of a check may contain a dot.
         failures = [{"check": check, "reason": reason} for check, reason in reasons.items()]
         report = {"failures": failures, "expires_at": now + LIFETIME}
-        await upsert(self._collection, _PREFIX + process, {"$set": report})
+        await upsert(self._collection, self._prefix + process, {"$set": report})
         with mongo_errors():
-            await self._collection.delete_many({**_REPORTS, "expires_at": {"$lte": now}})
+            await self._collection.delete_many({**self._reports, "expires_at": {"$lte": now}})
 
     async def remove(self, process: str) -> None:
         with mongo_errors(), pymongo.timeout(READINESS_S):  # an outage must not delay a shutdown
-            await self._collection.delete_one({"_id": _PREFIX + process})
+            await self._collection.delete_one({"_id": self._prefix + process})
 
     async def failed_checks(self) -> list[FailedCheck]:
         """Return each check that fails in any process, with the first process's reason."""
-        unexpired = {**_REPORTS, "expires_at": {"$gt": utc_now()}}
+        unexpired = {**self._reports, "expires_at": {"$gt": utc_now()}}
         with mongo_errors():
             reports = await self._collection.find(unexpired).sort("_id").to_list(None)
         checks_by_name: dict[str, FailedCheck] = {}
         for report in reports:
-            process = report["_id"].removeprefix(_PREFIX)
+            process = report["_id"].removeprefix(self._prefix)
             for failure in report["failures"]:
                 name = failure["check"]
                 if name not in checks_by_name:
