@@ -92,7 +92,8 @@ async def observe(fleet: Fleet, source: Path, folder: Path) -> dict[str, Any]:
             results[f"list {search}"] = await _listed(api, terms)
             results[f"delete {search}"] = await _to_delete(api, terms, ids)
         results |= await _received(api, receiver, list(ids.values()))
-        return results | await _replaced(api)
+        results |= await _replaced(api, "a replacement")
+        return results | await _replaced(api, "keep_texts=false", keep_texts="false")
 
 
 async def _upload(api: Caller, name: str) -> str:
@@ -145,7 +146,7 @@ async def _received(api: Caller, receiver: Receiver, ids: Sequence[str]) -> dict
     return results
 
 
-async def _replaced(api: Caller) -> dict[str, Any]:
+async def _replaced(api: Caller, case: str, **fields: str) -> dict[str, Any]:
     """Replace a file that has texts by one without any; return the texts before and afterwards."""
     form = _picture_form("teal", XMP)
     form.add_field("title", "From the form")
@@ -156,20 +157,21 @@ async def _replaced(api: Caller) -> dict[str, Any]:
         return photo if photo["status"] == "done" and photo["sha256"] != other_than else None
 
     before = await until(finished)
-    status = await api.status(f"/photos/{photo_id}/original", "PUT", data=_picture_form("navy"))
+    form = _picture_form("navy", b"", **fields)
+    status = await api.status(f"/photos/{photo_id}/original", "PUT", data=form)
     if status in (404, 405):  # release 0.3.0 cannot replace a file
         return {}
     after = await until(lambda: finished(other_than=before["sha256"]))
     return {
-        **{f"before a replacement: {name}": before[name] for name in TEXTS},
-        **{f"after a replacement: {name}": after[name] for name in TEXTS},
+        **{f"before {case}: {name}": before[name] for name in TEXTS},
+        **{f"after {case}: {name}": after[name] for name in TEXTS},
     }
 
 
-def _picture_form(colour: str, xmp: bytes = b"") -> FormData:
+def _picture_form(colour: str, xmp: bytes = b"", **fields: str) -> FormData:
     file = io.BytesIO()
     Image.new("RGB", (200, 100), colour).save(file, "JPEG", xmp=xmp)
-    form = FormData()
+    form = FormData(fields)
     form.add_field("file", file.getvalue(), filename="lake.jpg")
     return form
 

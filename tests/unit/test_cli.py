@@ -55,6 +55,7 @@ def test_an_empty_value_selects_nothing(
     ("arguments", "message"),
     [
         (("sumbit", "x"), 'Unknown command "sumbit". Did you mean "submit"?'),
+        (("upload", "x"), 'Unknown command "upload". Did you mean "submit"?'),
         (("Verify",), 'Unknown command "Verify". Did you mean "verify"?'),
         (("dead", "lst"), 'Unknown command "lst". Did you mean "list"?'),
         (("dead", "xyz"), "Available commands: list, show, replay, discard."),

@@ -18,6 +18,7 @@ from rich.text import Text
 from photo_pipeline import __version__
 
 WRONG_USE: Final = 2  # the exit status for invalid arguments or settings
+_SUBMIT_SYNONYMS: Final = ("upload", "import", "add")  # cyclopts suggests only similar spellings
 
 Flag = Annotated[bool, Parameter(negative=(), show_default=False)]
 Json = Annotated[Flag, Parameter(help="Print JSON instead of text.")]
@@ -36,6 +37,8 @@ def _format_error(error: CycloptsError) -> Text:
         arguments = error.unused_tokens or [""]
         if error.command_chain:
             message = f"unexpected argument {arguments[0]!r}; see --help"
+        elif arguments[0] in _SUBMIT_SYNONYMS:
+            message = f'Unknown command "{arguments[0]}". Did you mean "submit"?'
         else:  # the default command takes no positional arguments, so this is a misspelt command
             message = str(UnknownCommandError(app=app, unused_tokens=arguments, verbose=False))
     return Text("\n".join(map(printable, f"photo-pipeline: {message}".splitlines())))

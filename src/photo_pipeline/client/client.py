@@ -6,6 +6,7 @@ import hashlib
 import os
 from base64 import b64encode
 from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
+from contextlib import suppress
 from datetime import date
 from http import HTTPStatus
 from pathlib import Path
@@ -28,7 +29,7 @@ from photo_pipeline.client.arguments import (
     id_text,
     query_of,
 )
-from photo_pipeline.client.errors import UnexpectedAnswerError
+from photo_pipeline.client.errors import UnexpectedAnswerError, unsplit_path, wait_timeout
 from photo_pipeline.client.files import File, file_part
 from photo_pipeline.client.ignored import dropped_fields, warn_of_ignored
 from photo_pipeline.client.responses import (
@@ -116,9 +117,17 @@ class Client:
         warn_of_ignored(fields, ignored, uploaded.id)
         return dataclasses.replace(uploaded, ignored=ignored)
 
-    async def replace(self, photo_id: Id, file: File, *, name: str | None = None) -> Uploaded:
-        """Give a photo a new original. After ``wait``, its field ``replacement`` has the result."""
-        return await self._send("PUT", ("photos", photo_id, "original"), file, name, {}, "")
+    async def replace(
+        self, photo_id: Id, file: File, *, name: str | None = None, keep_texts: bool = True
+    ) -> Uploaded:
+        """Give a photo a new original. After ``wait``, its field ``replacement`` has the result.
+
+        The photo keeps the old file's texts that the new file lacks, unless *keep_texts* is false.
+        """
+        fields = {} if keep_texts else {"keep_texts": "false"}
+        uploaded = await self._send("PUT", ("photos", photo_id, "original"), file, name, fields, "")
+        warn_of_ignored(fields, uploaded.ignored, uploaded.id)
+        return uploaded
 
     async def _send(
         self,
@@ -164,12 +173,17 @@ class Client:
 
     async def wait(self, photo_id: Id, *, timeout_s: float | None = 300) -> StatusDocument:
         """Return the status document once it is done, failed or deleted, or raise TimeoutError."""
-        async with asyncio.timeout(timeout_s):
-            while True:
-                photo = await self.status(photo_id, wait_s=MAX_WAIT_S)
-                if photo.status in TERMINAL:
-                    return photo
-                await asyncio.sleep(POLL_INTERVAL_S)  # in case the service responds at once
+        # A response must arrive before the timeout, so that the error can name the status.
+        wait_s = MAX_WAIT_S if timeout_s is None else min(MAX_WAIT_S, timeout_s / 2)
+        photo = None
+        with suppress(TimeoutError):
+            async with asyncio.timeout(timeout_s):
+                while True:
+                    photo = await self.status(photo_id, wait_s=wait_s)
+                    if photo.status in TERMINAL:
+                        return photo
+                    await asyncio.sleep(POLL_INTERVAL_S)  # in case the service responds at once
+        raise wait_timeout(f"photo {photo_id}", photo.status if photo else None, timeout_s)
 
     async def search(
         self,
@@ -396,12 +410,15 @@ class Client:
 
     async def wait_for_job(self, job_id: Id, *, timeout_s: float | None = 300) -> Job:
         """Return a job once it is done or stopped, or raise TimeoutError."""
-        async with asyncio.timeout(timeout_s):
-            while True:
-                job = await self.job(job_id)
-                if job.finished_at is not None:
-                    return job
-                await asyncio.sleep(POLL_INTERVAL_S)
+        job = None
+        with suppress(TimeoutError):
+            async with asyncio.timeout(timeout_s):
+                while True:
+                    job = await self.job(job_id)
+                    if job.finished_at is not None:
+                        return job
+                    await asyncio.sleep(POLL_INTERVAL_S)
+        raise wait_timeout(f"job {job_id}", job.state if job else None, timeout_s)
 
     async def ping(self) -> None:
         """Check that the service responds, with whatever status."""
@@ -416,12 +433,17 @@ class Client:
         query: Mapping[str, str] | Iterable[tuple[str, str]] = (),
         body: Mapping[str, object] | None = None,
     ) -> dict[str, Any]:
-        """Send any other request, such as ``call("GET", "days")``, and return its JSON object."""
+        """Send any other request, and return its JSON object.
+
+        Each segment of the path is an argument: ``call("GET", "owners", "u-1042")``.
+        """
         url = self._http.url(*path, query=query)
         body = body and _with_owner_text(body)
         async with self._http.request(
             method, url, limit_s=MAX_CALL_S, json=body, allow_redirects=False
         ) as response:
+            if response.status == HTTPStatus.NOT_FOUND and (error := unsplit_path(method, path)):
+                raise error
             return await read_object(
                 response, HTTPStatus.OK, HTTPStatus.CREATED, HTTPStatus.ACCEPTED
             )

@@ -2,10 +2,11 @@
 
 import json
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from http import HTTPStatus
 from http.client import responses
 from typing import Any, Final
+from urllib.parse import parse_qsl
 
 import aiohttp
 from aiohttp import hdrs
@@ -110,6 +111,29 @@ def _problem(status: int, body: bytes) -> tuple[str, str]:
     if not isinstance(problem, dict) or not isinstance(problem.get("code"), str):
         return f"http_{status}", f"{phrase} (no problem details; is this a photo pipeline?)"
     return problem["code"], str(problem.get("detail") or problem.get("title") or phrase)
+
+
+def unsplit_path(method: str, path: Sequence[object]) -> RefusedError | None:
+    """Return the error for a ``call`` whose *path* was written as in a URL, or None if it was not.
+
+    Only the first segment shows that mistake, because an id may contain any character.
+    """
+    if not path or not {"/", "?"} & set(str(path[0])):
+        return None
+    written = "/".join(map(str, path))
+    url_path, _, query = written.partition("?")
+    segments = url_path.removeprefix("/").split("/")
+    arguments = [json.dumps(each, ensure_ascii=False) for each in (method, *segments)]
+    if query:
+        arguments.append(f"query={json.dumps(dict(parse_qsl(query)), ensure_ascii=False)}")
+    advice = f"pass each segment as an argument: call({', '.join(arguments)})"
+    return RefusedError("not_found", f"no such path: {written}; {advice}")
+
+
+def wait_timeout(subject: str, status: str | None, timeout_s: float | None) -> TimeoutError:
+    """Return the error for a photo or job that has not finished, with its last known *status*."""
+    reason = f"its last status was {status}" if status else "the service has not responded"
+    return TimeoutError(f"{subject} has not finished within timeout_s={timeout_s}: {reason}")
 
 
 def connection_error(error: Exception) -> UnreachableError:  # noqa: PLR0911  # one return per case

@@ -285,6 +285,7 @@ class Candidate(OriginalFile):
     pipeline: tuple[str, ...]
     stages: Mapping[str, StageSlot] = Field(default_factory=dict)
     fixed_texts: Texts = Field(default_factory=dict)  # by the token that has sent the file
+    keep_texts: bool = Field(default=True, exclude_if=lambda keeps: keeps)
     embedded: Texts | None = None
     vector: bytes | None = None
     earlier_error: PhotoError | None = None  # why the photo had failed before
@@ -296,6 +297,12 @@ class Replacement(_Facts):
     status: ReplacementStatus = Field(description="What has become of the new file.")
     at: datetime = Field(description="When the file was sent.")
     error: PhotoError | None = Field(None, description="Why the photo has kept its old file.")
+    inherited_texts: tuple[str, ...] | None = Field(
+        None,
+        exclude_if=lambda paths: paths is None,
+        description="The fields that have kept a text of an earlier file, such as `creator` or "
+        "`details.people`. Missing unless the status is `done`.",
+    )
     run: SkipJsonSchema[int | None] = Field(None, exclude=True)
 
 
@@ -349,6 +356,8 @@ class Photo(OriginalFile):
     candidate: Candidate | None = Field(None, exclude_if=lambda file: file is None)
     replacement: Replacement | None = Field(None, exclude_if=lambda request: request is None)
     replaced_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
+    texts_dropped_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
+    """The time of the latest replacement that has inherited nothing, at the client's request."""
     former_originals: tuple[FormerOriginal, ...] = Field((), exclude_if=lambda files: not files)
     traceparent: str
     tracestate: str | None = None

@@ -3,7 +3,7 @@
 import json
 from pathlib import Path
 
-from released.meanings import REFUSED, observe
+from released.meanings import REFUSED, TEXTS, observe
 from released.releases import FOLDER, since
 from support.paths import ROOT
 from support.servers.processes import Fleet
@@ -39,7 +39,8 @@ INHERITED = tuple(
     f"after a replacement: {name}"
     for name in ("caption", "creator", "copyright", "taken_at", "details")
 )
-"""0.4.0 drops the texts of a replaced file. 0.5.0 keeps them, and its meaning holds."""
+"""0.4.0 drops the texts of a replaced file. 0.5.0 keeps them, and its meaning holds. The
+field ``keep_texts=false`` asks for the result of 0.4.0."""
 
 
 def _pinned(release: str) -> dict[str, object]:
@@ -57,6 +58,8 @@ async def test_requests_and_messages_keep_their_meaning(fleet: Fleet, tmp_path: 
         if release.name == V0_4:
             expected |= {case: _pinned(V0_5)[case] for case in INHERITED}
         assert {case: today.get(case) for case in expected} == expected, release.name
+    without_texts = {name: today[f"after keep_texts=false: {name}"] for name in TEXTS}
+    assert without_texts == {name: _pinned(V0_4)[f"after a replacement: {name}"] for name in TEXTS}
 
 
 def test_only_contradictions_between_releases_are_exempt() -> None:

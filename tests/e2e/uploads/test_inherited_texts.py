@@ -106,8 +106,18 @@ async def test_photo_keeps_what_its_replacements_lack(fleet: Fleet, url: str) ->
     assert (await client.status(old.id)).renditions == first.renditions
     await client.update(old.id, edit={"flip": True})
     await assert_kept()
-    await replaced(client, old.id, picture(3))
+    last = await replaced(client, old.id, picture(3))
     await assert_kept()
+    assert {path.split(".")[0] for path in last.replacement.inherited_texts} == kept
+
+    await client.replace(old.id, picture(3), keep_texts=False)  # the same file again
+    bare = await client.wait(old.id)
+    assert bare.replacement.inherited_texts == ()
+    assert not any(bare.model_dump(include=texts | {"origin"}).values())
+    assert "Mira" not in bare.facts["watermark"]["text"]
+    await assert_published(client, old.id, {"data_mining": "allowed"})  # by the preset
+    for terms in ({"q": "fog"}, {"creator": "Mira Okafor"}):
+        assert (await client.search(**terms)).items == []
 
 
 async def test_new_file_and_edits_override_the_inherited_texts(url: str) -> None:

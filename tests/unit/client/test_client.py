@@ -9,6 +9,7 @@ from datetime import date
 from pathlib import Path
 from tempfile import SpooledTemporaryFile
 from types import SimpleNamespace
+from unittest.mock import AsyncMock
 from uuid import UUID, uuid4
 
 import pytest
@@ -166,6 +167,35 @@ async def test_photos_follows_the_pages(client: Client, monkeypatch: pytest.Monk
 def test_term_without_a_value_does_not_select_all(terms: dict) -> None:
     with pytest.raises(ValueError, match="needs a value"):
         list(query_of(terms))
+
+
+@pytest.mark.parametrize(
+    ("path", "arguments"),
+    [
+        (["/owners/u-1042"], '"owners", "u-1042"'),
+        (["/owners", "u-1042"], '"owners", "u-1042"'),
+        (["photos?q=red+boat"], '"photos", query={"q": "red boat"}'),
+    ],
+)
+async def test_path_in_one_piece_shows_the_right_call(
+    client: Client, path: list[str], arguments: str
+) -> None:
+    with pytest.raises(RefusedError) as unknown:
+        await client.call("GET", "nothing", "a/b")
+    with pytest.raises(RefusedError) as unsplit:
+        await client.call("GET", *path)
+    assert unknown.value.message == "no such path: /nothing/a%2Fb"
+    assert unsplit.value.message.endswith(f': call("GET", {arguments})')
+    assert unsplit.value.problem_code == unknown.value.problem_code
+
+
+async def test_timeout_names_the_photo_and_its_status(client: Client, monkeypatch) -> None:
+    photo_id = (await client.upload(PHOTO)).id
+    queued = await client.status(photo_id)
+    monkeypatch.setattr(client, "status", status := AsyncMock(return_value=queued))
+    with pytest.raises(TimeoutError, match=f"photo {photo_id} has not .* last status was queued"):
+        await client.wait(photo_id, timeout_s=0.02)
+    assert status.call_args.kwargs["wait_s"] < 0.02  # else no response would arrive in time
 
 
 async def test_update_and_delete(client: Client) -> None:

@@ -139,20 +139,36 @@ AI_LABEL = {"digital_source_type": "trainedAlgorithmicMedia", "ai_system": "Drea
         ({"title": "a", "caption": "a"}, {"caption": "b"}, {"title": "a", "caption": "b"}),
         ({"city": "Vik", "location": "Home", "event": "Fair"}, {}, {"event": "Fair"}),
         ({"make": "Nikon", "lens_model": "50 mm"}, {"model": "Pixel"}, {"model": "Pixel"}),
-        ({"make": "Nikon", "iso": "400"}, {"model": "Pixel"}, {"model": "Pixel"}),
         ({"make": "Nikon", "f_number": "8/1"}, {"iso": "50"}, {"make": "Nikon", "iso": "50"}),
         (AI_LABEL, {"digital_source_type": "trainedAlgorithmicMedia"}, AI_LABEL),
         (AI_LABEL, {"digital_source_type": "print"}, {"digital_source_type": "print"}),
         ({"ai_system": "A", "ai_system_version": "2"}, {"ai_system": "B"}, {"ai_system": "B"}),
     ],
-    ids=["texts", "place", "camera", "shot", "exposure", "still-ai", "no-longer-ai", "other-ai"],
+    ids=["texts", "place", "camera", "exposure", "still-ai", "no-longer-ai", "other-system"],
 )
 def test_replacement_inherits_what_it_does_not_contradict(
     old: dict[str, str], new: dict[str, str], resolved: dict[str, str]
 ) -> None:
     layers = TextLayers(embedded=old).with_new_file("new.png", new)
     assert layers.resolved == resolved
-    assert layers.with_new_file("bare.png", {}).resolved == resolved
+    inheritable = {name: text for name, text in resolved.items() if name != "iso"}
+    assert layers.with_new_file("bare.png", {}).resolved == inheritable
+
+
+def test_inherited_fields_are_those_that_no_other_source_overrides() -> None:
+    old = {"title": "a", "caption": "a", "creator": "a", "people": "a", "make": "a", **AI_LABEL}
+    layers = TextLayers(filename="IMG_20190714_003000.jpg", embedded=old, edits={"creator": ""})
+    layers = layers.with_new_file("new.png", {"caption": "b"})
+    assert layers.inherited_fields == ("camera", "details.people", "origin", "taken_at", "title")
+
+
+def test_replacement_can_drop_the_texts_of_all_earlier_files() -> None:
+    sent = {"sidecar": {"event": "Fair"}, "upload": {"title": "a"}, "edits": {"credit": "b"}}
+    layers = TextLayers(filename="IMG_20190714_003000.jpg", embedded=AI_LABEL, **sent)
+    layers = layers.with_new_file("second.png", {"people": "Ada"})
+    layers = layers.with_new_file("third.png", {"caption": "c"}, keep=False)
+    assert layers.resolved == {"event": "Fair", "title": "a", "credit": "b", "caption": "c"}
+    assert layers.inherited_fields == ()
 
 
 def test_sidecar_cannot_remove_an_inherited_ai_label() -> None:

@@ -39,6 +39,12 @@ class Accepted(BaseModel):
     filename: str = Field(description="The name of the uploaded file.")
     links: LinksDocument
     ignored: Ignored = ()
+    inherited_texts: Sequence[str] | None = Field(
+        None,
+        exclude_if=lambda paths: paths is None,
+        description="Only for a replacement: the fields that keep a text of an earlier file, "
+        "unless the new file has its own. Afterwards, `replacement` has the final list.",
+    )
 
 
 def current_preset(presets: Presets, photo: Photo, name: str | None = None) -> Preset:
@@ -56,6 +62,7 @@ def accepted_response(
     photo: Photo,
     ignored: Ignored = (),
     status: PhotoStatus = PhotoStatus.QUEUED,
+    inherited_texts: Sequence[str] | None = None,
 ) -> web.Response:
     accepted = Accepted(
         id=photo.id,
@@ -63,6 +70,7 @@ def accepted_response(
         filename=photo.filename,
         links=links(photo, request.app[PUBLIC_URL]),
         ignored=ignored,
+        inherited_texts=inherited_texts,
     )
     return json_response(accepted, status=202, headers={hdrs.LOCATION: accepted.links.self})
 

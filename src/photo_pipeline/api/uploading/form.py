@@ -3,7 +3,7 @@
 from base64 import b64decode
 from collections.abc import AsyncIterator, Mapping
 from dataclasses import asdict, dataclass, field
-from typing import Any, Final
+from typing import Any, ClassVar, Final
 
 from aiohttp import hdrs, web
 
@@ -33,11 +33,11 @@ STRICT_FIELDS: Final = ("preset", "focal_point", "metadata", "alt_text")
 lenient: earlier releases ignored unknown fields, so a client may already use the new name."""
 _LENIENT: Final = ("owner", "folder", "batch", "background", "private", SIDECAR, *SENT)
 """Fields whose unusable values are ignored, and named in the response."""
+KEEP_TEXTS: Final = "keep_texts"
 _PATH_FIELDS: Final = ("relativePath", "resumableRelativePath", "flowRelativePath")
 """The path of the file, as Uppy, Resumable.js and Flow.js send it."""
 _TUS_NAMES: Final = ("filename", "name")
 """The keys of ``Upload-Metadata`` that may have the name of the file, by precedence."""
-_KNOWN: Final = frozenset({*STRICT_FIELDS, *_LENIENT, *_PATH_FIELDS})
 _UNSET: Final = ("undefined", "null")
 """JavaScript turns a missing value into these texts, as Uppy does with each unset field."""
 _CHUNK_COUNTS: Final = frozenset(
@@ -59,6 +59,8 @@ class FileLimits:
 class Form:
     """The fields of an upload; the file itself is streamed to the storage."""
 
+    lenient_fields: ClassVar[tuple[str, ...]] = _LENIENT
+
     filename: str = ""  # not empty once the file has arrived
     preset: str | None = None
     focal_point: tuple[float, float] | None = None
@@ -77,6 +79,9 @@ class Form:
     used: set[str] = field(default_factory=set)  # lenient fields that have a value
     ignored: dict[str, str] = field(default_factory=dict)  # reasons by field name
 
+    def knows(self, name: str) -> bool:
+        return name in (*STRICT_FIELDS, *self.lenient_fields, *_PATH_FIELDS)
+
     def ignore(self, name: str, reason: str) -> None:
         # A name may be long, and may hold bytes that are not UTF-8.
         self.ignored[name[:MAX_SHOWN_NAME].encode(errors="replace").decode()] = reason
@@ -87,6 +92,15 @@ class Form:
         if not self.private:  # release 0.5.0 cannot finish an upload that has these fields
             del values["private"], values["private_is_fixed"]
         return values
+
+
+@dataclass(slots=True)
+class ReplacementForm(Form):
+    """The fields of a request that replaces a photo's file."""
+
+    lenient_fields: ClassVar[tuple[str, ...]] = (*_LENIENT, KEEP_TEXTS)
+
+    keep_texts: bool = True
 
 
 async def read_form(
@@ -125,7 +139,7 @@ async def read_tus_metadata(header: str) -> Form:
         form.received.append(name)
         if name in _TUS_NAMES:
             path_by_key[name] = await _read_text(part)
-        elif name in _KNOWN:
+        elif form.knows(name):
             await _read_field(part, form)
         elif value and len(form.received) <= MAX_PARTS:
             _ignore_unknown(form, name)
@@ -167,7 +181,7 @@ async def _read_part(part: Part, form: Form, upload: Upload, limits: FileLimits)
         has_photo = await _receive_file(part, upload, limits)
         if has_photo:
             _set_path(form, part.filename)
-    elif part.name in _KNOWN:
+    elif form.knows(part.name):
         await _read_field(part, form)
     else:
         had_value = await _skip_field(part)
@@ -189,7 +203,7 @@ async def _read_field(part: Part, form: Form) -> None:
 
 
 def _ignore_unknown(form: Form, name: str) -> None:
-    if reason := fields.explain_unknown(name, _LENIENT):
+    if reason := fields.explain_unknown(name, form.lenient_fields):
         form.ignore(name, reason)
 
 
@@ -303,6 +317,8 @@ def _parse_lenient(form: Form, name: str, value: str) -> None:
             form.background = fields.parse_switch(name, value)
         case "private":
             form.private = fields.parse_switch(name, value)
+        case "keep_texts" if isinstance(form, ReplacementForm):
+            form.keep_texts = fields.parse_switch(name, value)
         case "sidecar":
             form.sidecar, ignored = parse_sidecar(load_sidecar(value))
             for ignored_name, reason in ignored.items():

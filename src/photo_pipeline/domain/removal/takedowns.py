@@ -77,6 +77,7 @@ class TakedownDetails(BaseModel, frozen=True, extra="ignore"):
     edit: PhotoEdit | None = None
     original_released: bool = False
     subfolder: str = ""  # where the new original is
+    texts_dropped_at: datetime | None = None  # by this replacement or an earlier one
     sha256: str | None = None
     hash: str | None = None
     unedited_hash: str | None = None
@@ -126,7 +127,9 @@ def takedowns_of(photo: Photo, entry: BlocklistEntry | None = None) -> Iterator[
         yield _restriction_of(photo, photo.taken_down_at)
     if at := photo.replaced_at:
         # Leave out the file's checksum, because the record remains after the photo is erased.
-        details = TakedownDetails(subfolder=photo.subfolder)
+        details = TakedownDetails(
+            subfolder=photo.subfolder, texts_dropped_at=photo.texts_dropped_at
+        )
         yield Takedown(subject=photo.id, kind=TakedownKind.REPLACED, at=at, details=details)
     # A replacement also sets `last_edit`, but it already has its own record.
     if (last_edit := photo.last_edit) and last_edit.at != photo.replaced_at:
@@ -308,6 +311,12 @@ def lacks_change(photo: Photo, record: Takedown) -> bool:
     if record.kind is TakedownKind.REPLACED:
         return follows_file
     return _lacks_verdict(photo, record, follows_edit=follows_edit)
+
+
+def lacks_text_removal(photo: Photo, record: Takedown) -> bool:
+    """Return whether a replacement up to that of *record* has dropped the texts of *photo*."""
+    dropped_at = record.details.texts_dropped_at
+    return dropped_at is not None and (photo.replaced_at is None or photo.replaced_at < dropped_at)
 
 
 def _lacks_verdict(photo: Photo, record: Takedown, *, follows_edit: bool) -> bool:

@@ -4,7 +4,8 @@ The new file is a *candidate* until it has passed every stage. Its run records t
 those of the photo, which is served as before. One update then swaps the candidate in, together with
 its verdict. So a run that fails or is cut off has nothing to undo.
 
-Many editors write no metadata. So if the new file lacks a text, it inherits that of the old file.
+Many editors write no metadata. So if the new file lacks a text, it inherits that of the old file,
+unless the request says ``keep_texts=false``.
 """
 
 from dataclasses import replace
@@ -32,7 +33,7 @@ from photo_pipeline.domain.runs.editing import with_new_picture
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.status import EventType, PhotoStatus, ReplacementStatus
-from photo_pipeline.domain.texts.fields import EMBEDDED, embedded_layer
+from photo_pipeline.domain.texts.fields import EMBEDDED, TextLayers, embedded_layer
 from photo_pipeline.errors import PhotoPipelineError, PreservedError
 
 _UNEDITED: Final = dict.fromkeys(("edit", "last_edit", "focal_point"))
@@ -73,12 +74,8 @@ def with_candidate(photo: Photo, candidate: Candidate | None = None) -> Photo:
         return photo
     facts = candidate.stages.get(RESIZE, StageSlot()).facts
     embedded = embedded_layer(facts, candidate.embedded)
-    layers = photo.layers
-    if photo.embedded is not None:
-        # Inherit only what the old file says. `photo.layers` may also contain the preset's default
-        # for data mining.
-        layers = layers.model_copy(update={EMBEDDED: photo.embedded})
-    layers = layers.with_new_file(candidate.filename, embedded)
+    layers = _layers_of_file(photo)
+    layers = layers.with_new_file(candidate.filename, embedded, keep=candidate.keep_texts)
     # A token's fixed texts override both files, but the token cannot change what others have sent.
     sent_names = layers.sidecar.keys() | layers.upload.keys()
     token_texts = {
@@ -87,6 +84,16 @@ def with_candidate(photo: Photo, candidate: Candidate | None = None) -> Photo:
     layers = layers.adding(upload=token_texts)
     text_fields = layers.stored | layers.shown
     return Photo(**vars(photo) | vars(candidate) | _UNEDITED | text_fields)
+
+
+def _layers_of_file(photo: Photo) -> TextLayers:
+    """Return the text layers of *photo*, with only what its file says in the file's layer.
+
+    In ``photo.layers``, that layer may also contain a default for data mining.
+    """
+    if photo.embedded is None:
+        return photo.layers
+    return photo.layers.model_copy(update={EMBEDDED: photo.embedded})
 
 
 def for_candidate(change: Change) -> Change:
@@ -160,6 +167,9 @@ def candidate_swapped(
     sets |= with_former_originals(photo, replaced_file, awaits_archive=awaits_archive)
     sets["preset"] = new.preset.document(private=photo.private)
     sets["replacement.status"] = ReplacementStatus.DONE
+    sets["replacement.inherited_texts"] = list(_layers_of_file(new).inherited_fields)
+    if photo.candidate and not photo.candidate.keep_texts:
+        sets["texts_dropped_at"] = at
     if new.sha256 == photo.sha256:
         sets["file_since"] = file_since(photo)
     else:

@@ -24,7 +24,12 @@ from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.privacy import Privacy, privacy_changes, privacy_of, with_privacy
 from photo_pipeline.domain.removal.erasure import ERASED, NO_FILE
-from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind, keeps_in_trash
+from photo_pipeline.domain.removal.takedowns import (
+    Takedown,
+    TakedownKind,
+    keeps_in_trash,
+    lacks_text_removal,
+)
 from photo_pipeline.domain.removal.trash import photo_restored, photo_trashed
 from photo_pipeline.domain.review_changes import decision_withdrawn, photo_judged
 from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_new_picture
@@ -175,7 +180,8 @@ def repeated_replacement(
     """
     stages = {name: slot.model_copy(update={"facts": {}}) for name, slot in photo.stages.items()}
     unprocessed = {"stages": stages, "embedded": {}}
-    candidate = Candidate(**vars(photo) | vars(file) | unprocessed)
+    keep_texts = not lacks_text_removal(photo, record)
+    candidate = Candidate(**vars(photo) | vars(file) | unprocessed, keep_texts=keep_texts)
     with_new_file = with_candidate(photo, candidate)
     label = blocklist_label or blocklist_label_of(photo.moderation)  # a blocked photo stays held
     change = repeated_edit(with_new_file, record, label, at=at)
@@ -184,6 +190,8 @@ def repeated_replacement(
     # The backup does not tell whether a held file was approved before it was replaced.
     sets |= with_former_originals(photo, *replaced_files, awaits_archive=has_archive)
     sets |= {"file_since": photo.revision + 1, "swapped_after": photo.revision}
+    if not keep_texts:
+        sets["texts_dropped_at"] = record.details.texts_dropped_at
     return replace(change, sets={**sets, **change.sets})
 
 

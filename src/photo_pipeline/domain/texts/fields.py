@@ -54,8 +54,9 @@ STORED: Final = (
     *(DIGITIZED_AT, DATA_MINING, "constraints", SOURCE_TYPE, AI_SYSTEM, AI_SYSTEM_VERSION, TOLD_BY),
 )
 """The fields of a file that the status document is made from, or that a replacement inherits."""
-_INHERITED: Final = frozenset(STORED).difference(_PLACE)
-"""A user may replace a file to hide where it was taken, so no place is inherited."""
+_INHERITED: Final = frozenset(STORED).difference(_PLACE, EXPOSURE.values())
+"""A user may replace a file to hide where it was taken, so no place is inherited. The exposure
+describes only its own file."""
 GROUPS: Final[Mapping[str, Group]] = {
     **FIELDS,
     **dict.fromkeys((TAKEN_AT, DIGITIZED_AT), Group.CAPTURE_TIME),
@@ -124,6 +125,13 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         }
 
     @property
+    def inherited_fields(self) -> tuple[str, ...]:
+        """The fields of the status document that show an inherited text, as dotted paths."""
+        shown = _by_path(self.shown)
+        own = _by_path(self.model_copy(update={"inherited": {}}).shown)
+        return tuple(sorted(path for path, value in shown.items() if value != own.get(path)))
+
+    @property
     def legacy_texts(self) -> dict[str, str]:
         """The field ``texts``, which processes of earlier releases read and write.
 
@@ -149,12 +157,12 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         edits = {**self.edits, **(edits or {})}
         return self.model_copy(update={"upload": upload, "edits": edits})
 
-    def with_new_file(self, filename: str, embedded: Texts) -> "TextLayers":
-        """Return these layers for a replacement, which inherits the texts of the current file."""
+    def with_new_file(self, filename: str, embedded: Texts, *, keep: bool = True) -> "TextLayers":
+        """Return these layers for a replacement, which may *keep* the texts of earlier files."""
         own = {name: text for name, text in self.embedded.items() if name in _INHERITED}
         if time_in_name := time_in_file_name(self.filename):
             own[_TIME_IN_NAME] = time_in_name
-        inherited = _completed(own, self.inherited)
+        inherited = _completed(own, self.inherited) if keep else {}
         update = {"filename": filename, "inherited": inherited, EMBEDDED: embedded}
         return self.model_copy(update=update)
 
@@ -209,14 +217,18 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         return self.model_copy(update=update)
 
 
+def _by_path(shown: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the *shown* fields, with a path such as ``details.people`` for each detail."""
+    fields = dict(shown)
+    details = fields.pop("details") or {}
+    return fields | {f"details.{name}": text for name, text in details.items()}
+
+
 def _completed(texts: Texts, former: Texts) -> dict[str, str]:
     """Return the *texts* of a file, and those of the *former* file that it does not contradict."""
     outdated: set[str] = set()
-    # Mix neither two cameras nor two exposures.
     if any(name in texts for name in EQUIPMENT.values()):
-        outdated.update(EQUIPMENT.values(), EXPOSURE.values())
-    if any(name in texts for name in EXPOSURE.values()):
-        outdated.update(EXPOSURE.values())
+        outdated.update(EQUIPMENT.values())  # do not mix two cameras
     if AI_SYSTEM in texts:
         outdated.add(AI_SYSTEM_VERSION)
     if SOURCE_TYPE in texts and texts[SOURCE_TYPE] not in AI_SOURCE_TYPES:

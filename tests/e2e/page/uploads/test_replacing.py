@@ -19,12 +19,14 @@ COPIED_ATTRIBUTES = """async () => {
 }"""
 
 
-async def _replace(page: Page, data: bytes) -> None:
+async def _replace(page: Page, data: bytes, *, keep_texts: bool = True) -> None:
     async with page.expect_file_chooser() as chooser:
         await page.get_by_role("button", name="Replace").click()
     file = {"name": "retouched.jpg", "mimeType": "image/jpeg", "buffer": data}
     await (await chooser.value).set_files(file)
     await expect(page.get_by_role("dialog")).to_contain_text("may show the old picture")
+    if not keep_texts:
+        await page.get_by_role("checkbox", name="Keep the texts").uncheck()
     await page.get_by_role("dialog").get_by_role("button", name="Replace").click()
 
 
@@ -77,3 +79,16 @@ async def test_replace_a_file_and_embed_it(fleet: Fleet, browser: Browser, tmp_p
         assert f"{size[0]}w" == width
     assert (image["src"], (int(image["width"]), int(image["height"]))) == (url, size)
     assert size[1] == round(size[0] * 9 / 16)
+
+
+async def test_replacement_can_drop_the_old_texts(fleet: Fleet, browser: Browser, tmp_path):
+    (presets := tmp_path / "presets.toml").write_text(PRESETS)
+    api = await fleet.start_api("api,resize", environment={"PHOTO_PRESETS_FILE": str(presets)})
+    photo_id = await fleet.upload(api, SAMPLES / "coffee-gps.jpg")
+    assert (await fleet.outcome(api, photo_id))["caption"]
+    async with await browser.new_context() as context:
+        page = await context.new_page()
+        await page.goto(f"{api.url}/#/photos/{photo_id}")
+        await _replace(page, CAT, keep_texts=False)
+        await expect(page.get_by_role("heading", name="retouched.jpg")).to_be_visible()
+    assert (await fleet.outcome(api, photo_id))["replacement"]["inherited_texts"] == []

@@ -12,14 +12,16 @@ import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.changes import PurgeCause, photo_done
+from photo_pipeline.domain.changes import PurgeCause, metadata_read, photo_done
 from photo_pipeline.domain.document import status_document
 from photo_pipeline.domain.messages import first_message
 from photo_pipeline.domain.moderation import Gate, Verdict
-from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.photo import OriginalFile, Photo, utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.removal.blocklist import listed_picture
+from photo_pipeline.domain.removal.takedowns import TakedownKind, latest, takedowns_of
+from photo_pipeline.domain.runs.restoring import repeated_replacement
 from photo_pipeline.domain.stage import Output
 from photo_pipeline.domain.status import EventType, PhotoStatus
 from photo_pipeline.errors import StoreUnavailableError, UnreadableImageError
@@ -157,6 +159,70 @@ async def test_photo_gets_the_new_file_and_keeps_what_clients_sent(site: Site) -
     assert after.picture_version != before.picture_version
     assert site.files == recorded_files(site.photo).keys()
     assert site.world.publisher.outcomes[-1].photo.sha256 == _hash(NEW)
+
+
+async def _name_people(site: Site) -> None:
+    """Give the photo the texts that `resize` would have read from its file."""
+    texts = {"creator": "Ada", "people": "Bob", "title": "Of the file"}
+    change = metadata_read(site.photo, texts, at=utc_now())
+    await site.world.photos.apply(site.id, site.photo.run, change)
+
+
+@pytest.mark.parametrize(
+    ("value", "keeps", "ignored"),
+    [("", True, []), ("true", True, []), ("false", False, []), ("never", True, ["keep_texts"])],
+)
+async def test_replacement_names_the_texts_that_it_keeps(
+    site: Site, value: str, keeps: bool, ignored: list[str]
+) -> None:
+    await _name_people(site)
+    data = _form(NEW, keep_texts=value)
+    accepted = await site.call("PUT", "/photos/{id}/original", 202, data=data)
+    assert [each["field"] for each in accepted.get("ignored", ())] == ignored
+    assert site.photo.creator == "Ada"  # until the swap
+    await site.world.run()
+    after = await site.call("GET", "/status/{id}", 200)
+    inherited = ["creator", "details.people"] if keeps else []
+    assert accepted["inherited_texts"] == after["replacement"]["inherited_texts"] == inherited
+    assert (after["title"], after["creator"]) == ("Harbour", "Ada" if keeps else None)
+    assert after["details"] == ({"people": "Bob"} if keeps else {})
+
+
+async def test_upload_does_not_know_keep_texts(site: Site) -> None:
+    accepted = await site.call("POST", "/upload/", 202, data=_form(NEW, keep_texts="false"))
+    (ignored,) = accepted["ignored"]
+    assert ignored["reason"].startswith("unknown field")
+
+
+async def test_failed_replacement_drops_no_text(site: Site) -> None:
+    await _name_people(site)
+    await site.call("PUT", "/photos/{id}/original", 202, data=_form(NEW, keep_texts="false"))
+    site.world.failures["detect"].append(UnreadableImageError("damaged"))
+    await site.world.run()
+    assert (site.photo.replacement.status, site.photo.creator) == ("failed", "Ada")
+    await site.replace(NEW)
+    await site.world.run()
+    assert (site.photo.replacement.status, site.photo.creator) == ("done", "Ada")
+
+
+async def test_recover_drops_only_the_texts_from_before_the_request(site: Site) -> None:
+    await _name_people(site)
+    early_backup = site.photo
+    await site.call("PUT", "/photos/{id}/original", 202, data=_form(NEW, keep_texts="false"))
+    await site.world.run()
+    await _name_people(site)
+    late_backup = site.photo
+    await site.replace(OLD)  # only the record of this replacement is repeated
+    await site.world.run()
+    record = latest(takedowns_of(site.photo), TakedownKind.REPLACED)
+    file = OriginalFile(**vars(site.photo))
+    early, late = (
+        repeated_replacement(backup, record, file, None, at=utc_now()).sets
+        for backup in (early_backup, late_backup)
+    )
+    assert (early["creator"], early["details"], late["creator"]) == (None, None, "Ada")
+    assert "inherited" not in early["text_layers"]
+    assert early["texts_dropped_at"] == site.photo.texts_dropped_at
 
 
 @pytest.mark.slow

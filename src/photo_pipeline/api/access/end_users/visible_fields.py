@@ -34,7 +34,7 @@ FIELDS: Final[Mapping[str, str]] = {
     "PhotoSummary": f"{_PHOTO} stage labels tags score",
     "StageDocument": "name status attempts queued_at started_at finished_at wait_ms work_ms error",
     "TimelineDocument": _CHANGE,
-    "Replacement": "status at error",
+    "Replacement": "status at error inherited_texts",
     "Moderation": "gate verdict statement at",
     "PhotoError": "code stage fingerprint",
     "StageError": "code retryable",
@@ -71,7 +71,8 @@ FIELDS: Final[Mapping[str, str]] = {
     "PresetsDocument": "presets max_upload_bytes aspect_ratios",
     "PresetDocument": "name version description default stages gate serve withheld reserved",
     # Other responses
-    **dict.fromkeys(("Accepted", "AcceptedFromPage"), "id status filename links ignored"),
+    "Accepted": "id status filename links ignored inherited_texts",
+    "AcceptedFromPage": "id status filename links ignored",
     "FollowLinks": "self stream events",
     "IgnoredField": "field reason",
     "UploadTextsResult": "changed kept renditions_outdated ignored",

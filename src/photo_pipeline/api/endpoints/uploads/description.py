@@ -93,6 +93,12 @@ _FIELDS: Final[Json] = {
         "description": "Low priority: the photo is processed only when no other photo is queued.",
         "default": False,
     },
+    "keep_texts": {
+        "type": "boolean",
+        "description": "Keep the embedded texts of the old file that the new file lacks. `false` "
+        "drops them, including the AI label. Form fields, sidecars and edits always stay.",
+        "default": True,
+    },
     "metadata": {
         "type": "object",
         "additionalProperties": True,

@@ -25,7 +25,14 @@ from photo_pipeline.api.uploading.acceptance import (
     preset_for_replacement,
 )
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
-from photo_pipeline.api.uploading.form import STRICT_FIELDS, FileLimits, Form, read_form
+from photo_pipeline.api.uploading.form import (
+    KEEP_TEXTS,
+    STRICT_FIELDS,
+    FileLimits,
+    Form,
+    ReplacementForm,
+    read_form,
+)
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Candidate, Photo
@@ -53,7 +60,7 @@ async def replace_original(request: web.Request) -> web.Response:
     reprocessing.require_finished(photo)
     # Check only the daily limits. The owner's quota is checked once the file's size is known.
     await check_limits(sender, DailyRun(services, sender.owner), owner=None, size=0)
-    form = Form()
+    form = ReplacementForm()
     try:
         candidate = await _receive(request, photo, form, sender)
         photo = await _start_run(request, photo.id, candidate, sender)
@@ -61,14 +68,24 @@ async def replace_original(request: web.Request) -> web.Response:
         await services.all_stores.photos.note_refusal(photo, replacing.refusal(error))
         raise
     services.publish(photo)
-    # Report every form field that the client has sent besides the file.
+    new = replacing.with_candidate(photo)
+    inherited = new.layers.inherited_fields
+    return runs.accepted_response(request, new, _ignored(form), inherited_texts=inherited)
+
+
+def _ignored(form: ReplacementForm) -> runs.Ignored:
+    """Return the fields that the client has sent in vain: all but a valid ``keep_texts``."""
     strict_fields = [name for name in STRICT_FIELDS if getattr(form, name)]
-    unused = sorted({*form.used, *form.ignored, *strict_fields})
-    ignored = [runs.IgnoredField(field=name, reason="only the file is replaced") for name in unused]
-    return runs.accepted_response(request, replacing.with_candidate(photo), ignored)
+    unused = sorted({*form.used, *form.ignored, *strict_fields} - {KEEP_TEXTS})
+    reasons = dict.fromkeys(unused, "only the file is replaced")
+    if KEEP_TEXTS in form.ignored:
+        reasons[KEEP_TEXTS] = form.ignored[KEEP_TEXTS]
+    return runs.ignored_fields(reasons)
 
 
-async def _receive(request: web.Request, photo: Photo, form: Form, sender: Sender) -> Candidate:
+async def _receive(
+    request: web.Request, photo: Photo, form: ReplacementForm, sender: Sender
+) -> Candidate:
     """Read the request into *form*, and store its file as a candidate for *photo*."""
     services = request.app[SERVICES]
     limiter = request.app[UPLOAD_LIMITER]
@@ -90,6 +107,7 @@ async def _receive(request: web.Request, photo: Photo, form: Form, sender: Sende
         width=file.probed.width,
         height=file.probed.height,
         fixed_texts=file.form.texts,
+        keep_texts=form.keep_texts,
         preset=file.preset,
         pipeline=services.plans.stages_of(file.preset),
     )
@@ -132,7 +150,7 @@ API_DOCS[replace_original] = EndpointDoc(
     "`edit` and `focal_point` are reset, and moderation judges the photo as after an edit. If the "
     "file is refused or its run fails, the photo stays as it was, and `replacement` says why.",
     parameters=(ID, IF_MATCH),
-    body=form_body("file"),
+    body=form_body("file", KEEP_TEXTS),
     responses={202: Response("Accepted.", runs.Accepted, STATUS_LOCATION)},
     errors=(
         *REFUSALS,

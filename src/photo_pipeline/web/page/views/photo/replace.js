@@ -14,9 +14,16 @@ export const chooseReplacement = (photo) => pickFiles({}, ([file]) => file && co
 
 /** Ask first, because the old file cannot be brought back. */
 function confirm(photo, file) {
+  let keepsTexts = true;
+  const onChange = ({ currentTarget }) => {
+    keepsTexts = currentTarget.checked;
+  };
   const onClick = () => {
+    const form = new FormData();
+    if (!keepsTexts) form.append("keep_texts", "false");
+    form.append("file", file);
     dialog.close();
-    replace(photo, file);
+    replace(photo, file, form);
   };
   const dialog = openDialog(
     { class: "ask", "aria-labelledby": "replace-title", "aria-describedby": "replace-help" },
@@ -29,6 +36,12 @@ function confirm(photo, file) {
       isRejected(photo) && h("p", { class: "warning" }, t("photo.replace.rejected")),
     ),
     h(
+      "label",
+      { class: "choice" },
+      h("input", { type: "checkbox", defaultChecked: true, onChange }),
+      h("span", {}, h("b", {}, t("photo.replace.keepTexts")), h("small", {}, t("photo.replace.keepTextsHelp"))),
+    ),
+    h(
       "p",
       { class: "row" },
       button(t("photo.replace.cancel"), { onClick: () => dialog.close() }),
@@ -37,12 +50,12 @@ function confirm(photo, file) {
   );
 }
 
-/** Send the file, and show the progress in every view. */
-async function replace(photo, file) {
+/** Send the form with the file, and show the progress in every view. */
+async function replace(photo, file, form) {
   const progress = new ProgressToast(t("photo.replace.sending", { file: file.name }), 1);
   progress.show();
   try {
-    await send(photo, file, (share) => progress.show(share));
+    await send(photo, form, (share) => progress.show(share));
     toast(t("photo.replace.sent", { file: file.name })); // the notice in the photo view reports the rest
     refreshQuietly(photo);
   } catch (error) {
@@ -53,10 +66,8 @@ async function replace(photo, file) {
 }
 
 /** Use XMLHttpRequest, because fetch does not report upload progress. */
-const send = ({ id }, file, onProgress) =>
+const send = ({ id }, form, onProgress) =>
   new Promise((resolve, reject) => {
-    const form = new FormData();
-    form.append("file", file);
     const request = new XMLHttpRequest();
     request.open("PUT", apiUrl(`/photos/${id}/original`));
     request.responseType = "json";
