@@ -94,16 +94,16 @@ class TimmClassifier:
         names = dict(enumerate(config.get("label_names", ())))
         self._class_count = len(names)
         self._indexes = list({index for label in labels for index in _find_class(label, names)})
-        self._mean = np.array(config["pretrained_cfg"]["mean"], np.float32)
-        self._deviation = np.array(config["pretrained_cfg"]["std"], np.float32)
+        self._mean = np.array(config["pretrained_cfg"]["mean"], np.float32).reshape(-1, 1, 1)
+        self._deviation = np.array(config["pretrained_cfg"]["std"], np.float32).reshape(-1, 1, 1)
         model = vit.convert(weights.read_bytes(), int8=int8)
         self._session = open_session(model, own_memory=False)  # both versions share the heap
 
     def preprocess(self, picture: Image.Image) -> Array:
         """Squeeze *picture* into a square. A centre crop would leave its edges unchecked."""
         square = shrink(picture, (vit.SIDE, vit.SIDE), by=BICUBIC)
-        pixels = (np.asarray(square, np.float32) / 255 - self._mean) / self._deviation
-        return np.ascontiguousarray(pixels.transpose(2, 0, 1)[None], np.float32)
+        planes = np.array([[np.asarray(band) for band in square.split()]], np.float32)
+        return np.asarray((planes / 255 - self._mean) / self._deviation, np.float32)
 
     def predict(self, pixels: Array) -> Prediction:
         logits, features = (output.ravel() for output in run(self._session, pixels))

@@ -4,8 +4,10 @@ from collections.abc import Iterator
 from typing import Final
 
 import numpy as np
+from numpy.typing import NDArray
 from PIL import Image
 
+from photo_pipeline.imaging.gain_map.metadata import Gain
 from photo_pipeline.imaging.gain_map.picture import GainMap
 from photo_pipeline.imaging.modes import as_mode
 from photo_pipeline.imaging.scale import BILINEAR
@@ -42,20 +44,29 @@ def _shown(
     base: Image.Image, map_image: Image.Image, gain_map: GainMap, weight: float, headroom: float
 ) -> Image.Image:
     """Apply *weight* of the *map_image* to *base* (ISO 21496-1), and normalise the exposure."""
-    channels = []
+    # A pixel depends only on its levels in both pictures. So compute each formula for the
+    # 256 x 256 pairs of levels, and then look up the pixels.
     channel_gains = (gain_map.numbers.gains * 3)[:3]  # a single Gain applies to all three channels
-    for base_channel, map_channel, gain in zip(
-        base.split(), map_image.split(), channel_gains, strict=False
-    ):
-        # Compute each formula for the 256 levels only, and then look up the pixels.
-        stops = gain.min_stops + (gain.max_stops - gain.min_stops) * _LEVELS ** (1 / gain.gamma)
-        gain_table = 2 ** (weight * stops)
-        linear_table = _LEVELS**GAMMA + gain.offset_sdr
-        sdr_light = linear_table[np.asarray(base_channel)]
-        factors = gain_table[np.asarray(map_channel)]
-        channels.append(sdr_light * factors - gain.offset_hdr)
-    hdr_light = np.dstack(channels).clip(0, 2**headroom)
-    white = float(np.percentile(hdr_light[::4, ::4], WHITE_PERCENTILE)) or 1.0
-    exposed = (hdr_light / white).clip(0, 1)
-    levels = 255 * exposed ** (1 / GAMMA)
-    return Image.fromarray((levels + 0.5).astype(np.uint8))
+    light_tables = [_light_table(gain, weight).clip(0, 2**headroom) for gain in channel_gains]
+    pairs = [
+        np.asarray(base_channel, np.uint16) * len(_LEVELS) + np.asarray(map_channel)
+        for base_channel, map_channel in zip(base.split(), map_image.split(), strict=False)
+    ]
+    channels = list(zip(light_tables, pairs, strict=True))
+    sampled_light = [table.take(pair[::4, ::4]) for table, pair in channels]
+    white = float(np.percentile(sampled_light, WHITE_PERCENTILE)) or 1.0
+    shown = [Image.fromarray(_exposed(table, white).take(pair)) for table, pair in channels]
+    return Image.merge("RGB", shown)
+
+
+def _light_table(gain: Gain, weight: float) -> NDArray[np.float32]:
+    """Return the linear light for each level of the base (rows) and of the map (columns)."""
+    stops = gain.min_stops + (gain.max_stops - gain.min_stops) * _LEVELS ** (1 / gain.gamma)
+    sdr_light = _LEVELS**GAMMA + gain.offset_sdr
+    factors = 2 ** (weight * stops)
+    return np.asarray(np.outer(sdr_light, factors) - gain.offset_hdr, np.float32)
+
+
+def _exposed(light: NDArray[np.float32], white: float) -> NDArray[np.uint8]:
+    levels = 255 * (light / white).clip(0, 1) ** (1 / GAMMA)
+    return (levels + 0.5).astype(np.uint8)

@@ -47,8 +47,12 @@ class _VisionTransformer(Layers):
 
     def embed_patches(self, pixels: str) -> str:
         op = self.op
-        grid = op("Conv", pixels, *self._parameters("patch_embed.proj"), strides=[PATCH, PATCH])
-        patches = op("Transpose", op("Reshape", grid, [WIDTH, -1]), perm=[1, 0])
+        # timm's convolution, as a linear layer over patches: onnxruntime runs that faster.
+        across = SIDE // PATCH
+        grid = op("Reshape", pixels, [3, across, PATCH, across, PATCH])
+        rows = op("Reshape", op("Transpose", grid, perm=[1, 3, 0, 2, 4]), [across**2, -1])
+        kernel, bias = self._parameters("patch_embed.proj")
+        patches = self.exact(rows, kernel.reshape(WIDTH, -1), bias)
         tokens = op("Concat", self._take("cls_token")[0], patches, axis=0)
         return op("Add", tokens, self._take("pos_embed")[0])
 
