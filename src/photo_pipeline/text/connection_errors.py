@@ -32,7 +32,7 @@ _PATTERNS: Final = {
     ConnectionProblem.REFUSED: rf"Errno {ECONNREFUSED}\b",
     ConnectionProblem.NO_ROUTE: rf"Errno ({EHOSTUNREACH}|{ENETUNREACH})\b",
     ConnectionProblem.UNKNOWN_HOST: "not known|No address|name resolution",
-    ConnectionProblem.TIMEOUT: "timed out|TimeoutError",
+    ConnectionProblem.TIMEOUT: "(?<!replication )timed out|TimeoutError",
     ConnectionProblem.CLOSED: "reset by peer|connection closed",
     ConnectionProblem.WRONG_LOGIN: "Login was refused|Authentication failed",
     ConnectionProblem.NO_LOGIN: "requires authentication",

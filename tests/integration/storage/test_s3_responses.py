@@ -179,7 +179,35 @@ async def test_check_names_an_archive_without_a_bucket(serve: Serve, space: Spac
     assert finding.verdict is Severity.FAILED
     assert "s3://elsewhere" in finding.text
     assert "NoSuchBucket" in finding.text
-    assert "PHOTO_ARCHIVE_URL" in finding.remedy
+    assert finding.remedy == "create the bucket, or correct its name in PHOTO_ARCHIVE_URL"
+
+
+@pytest.mark.parametrize(
+    ("code", "remedy"),
+    [
+        ("RequestTimeTooSkewed", "synchronize the clock"),
+        ("InvalidAccessKeyId", "AWS_ACCESS_KEY_ID"),
+    ],
+)
+async def test_check_gives_the_remedy_for_the_reason(
+    serve: Serve, space: Space, code: str, remedy: str
+) -> None:
+    async def response(_: web.Request) -> web.Response:
+        return _error(403, code)
+
+    url = f"s3://photos?endpoint={await serve(response)}"
+    finding = await check_storage(read_settings({**space.environment, "PHOTO_STORAGE_URL": url}))
+    assert code in finding.text
+    assert remedy in finding.remedy
+
+
+async def test_server_without_tls_is_not_called_unreachable(serve: Serve) -> None:
+    async def response(_: web.Request) -> web.Response:
+        return web.Response()
+
+    endpoint = (await serve(response)).replace("http:", "https:")
+    with pytest.raises(StorageDownError, match="no TLS on this port"):
+        await open_blobs(f"s3://photos?endpoint={endpoint}").check()
 
 
 @pytest.mark.parametrize(

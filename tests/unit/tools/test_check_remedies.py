@@ -19,7 +19,10 @@ from photo_pipeline.tools.check import servers
         ("certificate verify failed: self-signed certificate", "SSL_CERT_FILE", True),
         ("certificate verify failed: Hostname mismatch", "correct the host", True),
         ("certificate verify failed: certificate has expired", "renew", True),
-        ("anything else", "start RabbitMQ", False),
+        ("[Errno 111] Connect call failed", "start RabbitMQ", False),
+        ("[SSL: WRONG_VERSION_NUMBER] wrong version number", "turn on TLS in RabbitMQ", False),
+        ("[Errno 104] Connection reset by peer", "correct the port or TLS", False),
+        ("NOT_ALLOWED - queue limit is reached", "correct that in RabbitMQ", False),
     ],
 )
 async def test_rabbitmq_error_has_its_remedy(
@@ -37,13 +40,31 @@ async def test_rabbitmq_error_has_its_remedy(
     assert finding.lasting is lasting
 
 
+async def test_silent_rabbitmq_is_to_be_started(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def time_out(*_: object) -> None:
+        with amqp_errors():
+            raise TimeoutError
+
+    monkeypatch.setattr(servers, "inspect_broker", time_out)
+
+    finding = await servers.check_rabbitmq(BrokerSettings())
+
+    assert finding.remedy.startswith("start RabbitMQ")
+
+
 @pytest.mark.parametrize(
     ("driver_error", "remedy", "lasting"),
     [
         ("Authentication failed.", "authSource", False),
         ("Command update requires authentication", "add a user and password", True),
         ("not authorized on photos to execute command", "readWrite", False),
-        ("anything else", "start MongoDB", False),
+        ("db:27017: [Errno 111] Connection refused", "start MongoDB", False),
+        ("No servers found yet, Timeout: 5s", "start MongoDB", False),
+        ("db:27017: connection closed", "correct the port or TLS", False),
+        ('No replica set members match selector "Primary()", [Errno 111]', "no primary", False),
+        ('No replica set members available for replica set name "rs1"', "replicaSet", False),
+        ("waiting for replication timed out", "correct that in MongoDB", False),
+        ("you are over your space quota", "correct that in MongoDB", False),
     ],
 )
 async def test_mongodb_error_has_its_remedy(

@@ -21,6 +21,7 @@ _REASONS: Final = (
     re.compile(r'message: "(?P<reason>[\w ]+)"'),  # from the OS, such as Connection refused
     re.compile(r"InvalidCertificate\(\s*(?P<reason>[A-Z][a-zA-Z]+?)(?:Context)?\b"),
     re.compile(r'"(?P<reason>dns error)"'),
+    re.compile(r"\b(?P<reason>InvalidContentType)\b"),  # the response to a TLS handshake is HTTP
     re.compile(r"\b(?P<reason>BareRedirect|IncompleteMessage|TimedOut|Timeout|Connect)\b"),
 )
 _PLAIN_WORDS: Final = {
@@ -31,6 +32,7 @@ _PLAIN_WORDS: Final = {
     "Connect": "cannot connect",
     "dns error": "unknown host name",
     "Expired": "expired certificate",
+    "InvalidContentType": "no TLS on this port",
     "NotValidForName": "certificate for another host name",
     "UnknownIssuer": "certificate of an unknown authority",
 }

@@ -28,10 +28,32 @@ class _Remedy(NamedTuple):
     lasting: bool = False
 
 
+_START: Final = _Remedy("start {server}, or correct {variable}")
+_OTHER_REFUSAL: Final = _Remedy("correct that in {server} or in {variable}; its log says more")
+_ANY_SERVER: Final[dict[ConnectionProblem | None, _Remedy]] = {
+    ConnectionProblem.REFUSED: _START,
+    ConnectionProblem.NO_ROUTE: _START,
+    ConnectionProblem.UNKNOWN_HOST: _START,
+    ConnectionProblem.TIMEOUT: _START,
+    ConnectionProblem.NO_TLS: _Remedy(
+        "turn on TLS in {server}, or correct the port or TLS in {variable}"
+    ),
+    ConnectionProblem.CLOSED: _Remedy(
+        "correct the port or TLS in {variable}; the log of {server} says more"
+    ),
+    ConnectionProblem.UNKNOWN_AUTHORITY: _Remedy(
+        "set SSL_CERT_FILE to the CA certificate; see docs/operations/running.md#tls", lasting=True
+    ),
+    ConnectionProblem.WRONG_CERTIFICATE: _Remedy(
+        "correct the host in {variable}, or the certificate", lasting=True
+    ),
+    ConnectionProblem.EXPIRED_CERTIFICATE: _Remedy("renew the certificate", lasting=True),
+}
 _RABBITMQ: Final = {
     ConnectionProblem.WRONG_LOGIN: _Remedy("change them in PHOTO_AMQP_URL"),
     ConnectionProblem.VIRTUAL_HOST_DENIED: _Remedy(
-        "create it with `rabbitmqctl add_vhost`, or correct the end of PHOTO_AMQP_URL"
+        "create it with `rabbitmqctl add_vhost` and `set_permissions`, or correct the end of "
+        "PHOTO_AMQP_URL; RabbitMQ's log names the reason, which may also be a connection limit"
     ),
 }
 _AMQP_REPLY_CODES: Final = {
@@ -53,10 +75,21 @@ _MONGODB: Final = {
         "grant the user the readWrite role on this database"
     ),
 }
+# These match the start of the error, because its end lists the errors of all members.
+_MONGODB_TOPOLOGIES: Final = {
+    "No replica set members available for replica set|.*replica set named": _Remedy(
+        "correct the hosts or replicaSet in PHOTO_MONGO_URL; a new replica set needs rs.initiate()"
+    ),
+    "No replica set members match|No primary available|No servers match|not primary": _Remedy(
+        "MongoDB has no primary: start a majority of its members, and list them in "
+        "PHOTO_MONGO_URL; a new replica set needs rs.initiate()"
+    ),
+    "No .* found yet": _Remedy("start MongoDB, or correct PHOTO_MONGO_URL"),
+}
 
 
 def _rabbitmq_remedy(error: BrokerUnavailableError) -> _Remedy:
-    driver_error = str(error.__cause__)
+    driver_error = str(error.__cause__) or type(error.__cause__).__name__  # a timeout has no text
     problem = connection_problem(driver_error)
     if problem in _RABBITMQ:
         return _RABBITMQ[problem]
@@ -67,23 +100,19 @@ def _rabbitmq_remedy(error: BrokerUnavailableError) -> _Remedy:
 
 
 def _mongodb_remedy(error: StoreUnavailableError) -> _Remedy:
-    problem = connection_problem(str(error.__cause__))
+    driver_error = str(error.__cause__)
+    problem = connection_problem(driver_error)
     if problem in _MONGODB:
         return _MONGODB[problem]
+    for pattern, remedy in _MONGODB_TOPOLOGIES.items():
+        if re.match(pattern, driver_error):
+            return remedy
     return _connection_remedy(problem, "MongoDB", "PHOTO_MONGO_URL")
 
 
 def _connection_remedy(problem: ConnectionProblem | None, server: str, variable: str) -> _Remedy:
-    match problem:
-        case ConnectionProblem.UNKNOWN_AUTHORITY:
-            text = "set SSL_CERT_FILE to the CA certificate; see docs/operations/running.md#tls"
-            return _Remedy(text, lasting=True)
-        case ConnectionProblem.WRONG_CERTIFICATE:
-            return _Remedy(f"correct the host in {variable}, or the certificate", lasting=True)
-        case ConnectionProblem.EXPIRED_CERTIFICATE:
-            return _Remedy("renew the certificate", lasting=True)
-        case _:
-            return _Remedy(f"start {server}, or correct {variable}")
+    remedy = _ANY_SERVER.get(problem, _OTHER_REFUSAL)
+    return remedy._replace(text=remedy.text.format(server=server, variable=variable))
 
 
 async def check_rabbitmq(settings: BrokerSettings, *, optional: bool = False) -> Finding:

@@ -1,5 +1,6 @@
 """Check the photo storage and the archive."""
 
+import re
 from contextlib import suppress
 from datetime import timedelta
 from typing import Final
@@ -25,6 +26,23 @@ from photo_pipeline.storage.photos import Selection
 from photo_pipeline.tools.check.finding import Finding, Severity, failed, ok, warning
 
 _FREE_SPACE: Final = "free up space, for example with photo-pipeline empty-trash"
+_S3_REMEDIES: Final = {
+    "Connection refused|cannot connect|unknown host name|no response in time": (
+        "start the server, or correct the endpoint in {variable}"
+    ),
+    "no TLS on this port": "turn on TLS in the server, or correct the endpoint in {variable}",
+    "unknown authority": "set SSL_CERT_FILE to the CA certificate",
+    "certificate": "correct the endpoint in {variable}, or the server's certificate",
+    "NoSuchBucket": "create the bucket, or correct its name in {variable}",
+    "wrong region|AuthorizationHeaderMalformed|PermanentRedirect": (
+        "correct the region in {variable}"
+    ),
+    "RequestTimeTooSkewed": "synchronize the clock of this machine with NTP",
+    r"SlowDown|InternalError|ServiceUnavailable|5\d\d ": (
+        "the server is overloaded or has a fault; try again, or read its log"
+    ),
+}
+"""Remedies by patterns for the reason. Other errors of S3 mostly concern the credentials."""
 GB: Final = 10**9
 SAMPLE_SIZE: Final = 20  # how many of the oldest photos to look up in the archive
 SETTLED: Final = timedelta(minutes=10)  # a photo of this age is normally archived
@@ -89,7 +107,7 @@ async def _examine(
         why_versions_remain = await blobs.why_deleted_remain() if erases else None
     except BlobUnavailableError as error:
         is_full = isinstance(error, StorageFullError)
-        remedy = _FREE_SPACE if is_full else _remedy(variable, url)
+        remedy = _FREE_SPACE if is_full else _remedy(variable, url, error)
         return failed(f"{url}: {error.message}", remedy), 0
     space_text = "" if free_bytes > UNLIMITED else f", {free_bytes / GB:,.0f} GB free"
     text = f"{url}: writable{space_text}"
@@ -120,10 +138,13 @@ async def _try_to_write(blobs: Blobs) -> int:
     return await require_room(blobs)
 
 
-def _remedy(variable: str, url: str) -> str:
-    if url.startswith("s3:"):
-        return (
-            f"correct {variable} or the credentials in AWS_ACCESS_KEY_ID and "
-            "AWS_SECRET_ACCESS_KEY, or give them the permissions in docs/operations/storage.md"
-        )
-    return f"correct {variable}, or give this process write access"
+def _remedy(variable: str, url: str, error: BlobUnavailableError) -> str:
+    if not url.startswith("s3:"):
+        return f"correct {variable}, or give this process write access"
+    for pattern, remedy in _S3_REMEDIES.items():
+        if re.search(pattern, error.message):
+            return remedy.format(variable=variable)
+    return (
+        f"correct {variable} or the credentials in AWS_ACCESS_KEY_ID and "
+        "AWS_SECRET_ACCESS_KEY, or give them the permissions in docs/operations/storage.md"
+    )
