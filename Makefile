@@ -195,7 +195,7 @@ servers: $(VENV)/.python ## Install RabbitMQ if it is missing (Debian, Ubuntu)
 
 system-test-programs: servers $(NODE_TOOLS)
 	@sh .ci/install-packages awscli chromium-headless-shell curl faketime git iproute2 jq \
-		libfribidi-bin libimage-exiftool-perl nftables nginx openssl rsync varnish
+		libfribidi-bin libimage-exiftool-perl nftables nginx openssl pgbouncer rsync varnish
 
 clean: ## Delete the virtual environments, caches and build results, but keep the photos
 	rm -rf $(VENV) $(VENV)-$(NEWEST_PYTHON) htmlcov .coverage*

@@ -87,7 +87,10 @@ async def problem_of(index):
 
 
 async def until_reports(index, text):
-    async def reports():
-        return text in await problem_of(index)
+    """Return the first problem of *index* that contains *text*."""
 
-    await until(reports)
+    async def reports():
+        problem = await problem_of(index)
+        return text in problem and problem
+
+    return await until(reports)

@@ -18,6 +18,7 @@ from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.search.polling import OVERLAP, Poller
 from photo_pipeline.search.vector_math import Vector, subtract_mean
 from photo_pipeline.storage.mongo.installation.search_progress import MongoSearchProgress
+from photo_pipeline.storage.postgres.errors import explain
 from photo_pipeline.storage.postgres.maintenance import maintain
 from photo_pipeline.storage.postgres.state import IndexState
 from photo_pipeline.storage.postgres.writer import LockedTables, VectorRow, VectorWriter
@@ -28,6 +29,7 @@ log = structlog.get_logger()
 MAX_PAUSE: Final = KEEP_REMOVALS - timedelta(days=1)
 """After a longer time without a poll, MongoDB may forget removals before the index reads them."""
 MAINTENANCE_INTERVAL_S: Final = 600.0
+RETRY_INTERVAL_S: Final = 10.0  # while the maintenance fails or has to wait
 PROGRESS_INTERVAL_S: Final = 10.0
 _IDS_PER_QUERY: Final = 1000
 
@@ -56,14 +58,15 @@ class PgvectorFollower:
         installation: Callable[[], Awaitable[str | None]],
     ) -> None:
         self.poller = Poller(self._poll)
-        self.problem: str | None = None  # why the last poll has failed
+        self.problem: RetryableError | None = None  # why the last poll has failed
+        self.maintenance_problem: str | None = None  # why the last maintenance has failed
         self._url = url
         self._mean = mean
         self._vectors = vectors
         self._progress = progress
         self._installation = installation
         self._writer = VectorWriter(url)
-        self._just_filled = asyncio.Event()
+        self._maintenance_due = asyncio.Event()
 
     async def follow(self) -> Never:
         try:
@@ -74,12 +77,25 @@ class PgvectorFollower:
     async def keep_maintained(self) -> Never:
         """Build the graph once the index is filled, and vacuum it. Polls continue meanwhile."""
         while True:
-            self._just_filled.clear()
-            try:
-                await maintain(self._url)
-            except SearchUnavailableError as error:
-                log.warning("search.maintenance_failed", error=error.message)
-            await wait_for_stop(self._just_filled, MAINTENANCE_INTERVAL_S)
+            self._maintenance_due.clear()
+            pause_s = await self._maintain()
+            await wait_for_stop(self._maintenance_due, pause_s)
+
+    async def _maintain(self) -> float:
+        """Try the maintenance once; return the seconds until the next attempt."""
+        began_at = time.monotonic()
+        try:
+            is_done = await maintain(self._url)
+        except SearchUnavailableError as error:
+            problem = explain(error)
+            if problem != self.maintenance_problem:
+                log.warning("search.maintenance_failed", error=problem)
+            self.maintenance_problem = problem
+            # Repeat a cheap attempt soon, but let the server rest after a long build.
+            duration_s = time.monotonic() - began_at
+            return min(RETRY_INTERVAL_S + duration_s, MAINTENANCE_INTERVAL_S)
+        self.maintenance_problem = None
+        return MAINTENANCE_INTERVAL_S if is_done else RETRY_INTERVAL_S
 
     async def _poll(self) -> None:
         try:
@@ -90,10 +106,12 @@ class PgvectorFollower:
                 if tables is not None:
                     await self._update(tables, installation)
         except RetryableError as error:
-            if error.message != self.problem:
-                log.warning("search.index_stale", error=error.message)
-            self.problem = error.message
+            if self.problem is None or explain(error) != explain(self.problem):
+                log.warning("search.index_stale", error=explain(error))
+            self.problem = error
         else:
+            if self.problem is not None:  # the maintenance has probably failed for the same reason
+                self._maintenance_due.set()
             self.problem = None
 
     async def _update(self, tables: LockedTables, installation: str) -> None:
@@ -116,7 +134,7 @@ class PgvectorFollower:
         if not state.is_filled:
             final_state = await tables.state(installation)
             log.info("search.index_loaded", photos=final_state.size)
-            self._just_filled.set()
+            self._maintenance_due.set()
 
     async def _remove_unknown(self, tables: LockedTables) -> None:
         """Remove the rows that have no vector in MongoDB, and count the others."""

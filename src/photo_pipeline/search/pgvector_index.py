@@ -15,12 +15,14 @@ from photo_pipeline.search.polling import POLL_INTERVAL_S
 from photo_pipeline.search.ranking import Query, Ranking
 from photo_pipeline.search.vector_math import Vector
 from photo_pipeline.storage.mongo.installation.search_progress import MongoSearchProgress
+from photo_pipeline.storage.postgres.errors import explain
 from photo_pipeline.storage.postgres.reader import MAX_SAMPLE, RowQuery, Scan, VectorReader
 from photo_pipeline.storage.postgres.state import IndexState
 from photo_pipeline.storage.vectors import Vectors
 
 MAX_EXACT: Final = 20_000  # comparing this many vectors costs as much as a walk through the graph
 MAX_LAG: Final = timedelta(seconds=30)  # an index that is further behind is incomplete
+_BEING_CREATED: Final = "the search index is being created; try again in a moment"
 
 
 class PgvectorIndex:
@@ -42,7 +44,7 @@ class PgvectorIndex:
         self._follower = follower
         self._vectors = vectors
         self._installation = installation
-        self._outage: str | None = None
+        self._outage: SearchUnavailableError | None = None
 
     async def wait_until_loaded(self) -> None:
         """Return at once, because all replicas share this index."""
@@ -50,13 +52,14 @@ class PgvectorIndex:
     async def rank(self, query: Query) -> Ranking:
         # Fail at once, so that requests for the vectors of phrases do not wait behind this one.
         if self._outage is not None:
-            raise SearchUnavailableError(self._outage)
+            raise SearchUnavailableError(self._outage.message)
         # Wait for the latest photos only if the follower can catch up quickly.
         if self._follower.problem is None and utc_now() - self.indexed_until <= MAX_LAG:
             await self._follower.poller.catch_up()
         state = await self._refresh_state()
         if state is None:
-            raise SearchUnavailableError(self._why_no_tables())
+            problem = self._follower.problem
+            raise SearchUnavailableError(problem.message if problem else _BEING_CREATED)
         scan = _choose_scan(query, state)
         rows = await self._reader.nearest(_as_row_query(query, self.mean), scan)
         hits = [(score, photo_id) for score, photo_id in rows if score >= query.min_score]
@@ -69,18 +72,32 @@ class PgvectorIndex:
     async def check_server(self) -> None:
         """Raise SearchUnavailableError if the latest attempt to use PostgreSQL has failed."""
         if self._outage is not None:
-            raise SearchUnavailableError(self._outage)
+            raise SearchUnavailableError(explain(self._outage))
 
     async def check(self) -> None:
-        """Raise SearchUnavailableError with the reason, unless the index is complete."""
+        """Raise SearchUnavailableError with cause and remedy, unless the index is complete."""
         await self.check_server()
+        try:
+            problem = await self._find_problem()
+        except SearchUnavailableError as error:
+            problem = explain(error)
+        if problem is not None:
+            raise SearchUnavailableError(problem)
+
+    async def _find_problem(self) -> str | None:
         state = await self._refresh_state()
+        poll_error = self._follower.problem
         if state is None:
-            raise SearchUnavailableError(self._why_no_tables())
-        if self._follower.problem is not None:
-            raise SearchUnavailableError(f"not updated: {self._follower.problem}")
-        if unfinished := await describe_unfinished(state, self._reader, self._vectors):
-            raise SearchUnavailableError(unfinished)
+            return explain(poll_error) if poll_error else _BEING_CREATED
+        if poll_error is not None:
+            return f"not updated: {explain(poll_error)}"
+        unfinished = await describe_unfinished(state, self._reader, self._vectors)
+        failure = self._follower.maintenance_problem
+        if failure is None:
+            return unfinished
+        task = "vacuum the index" if state.has_graph else "build the graph"
+        problem = f"the last attempt to {task} failed: {failure}"
+        return f"{unfinished}; {problem}" if unfinished else problem
 
     async def watch(self) -> Never:
         """Notice when PostgreSQL fails and returns, and keep the metrics up to date."""
@@ -97,16 +114,13 @@ class PgvectorIndex:
             if state is not None:
                 raise_if_foreign(state, installation)
         except SearchUnavailableError as error:
-            self._outage = error.message
+            self._outage = error
             raise
         self._outage = None
         if state is not None:
             self.size = state.size
             self.indexed_until = state.indexed_until or state.polled_at
         return state
-
-    def _why_no_tables(self) -> str:
-        return self._follower.problem or "the search index is being created; try again in a moment"
 
 
 async def describe_unfinished(
@@ -117,9 +131,12 @@ async def describe_unfinished(
         return f"filling: {state.size:,} of about {await vectors.estimate_count():,} vectors"
     if not _is_current(state):
         return f"behind: it lacks the changes since {state.indexed_until:%Y-%m-%d %H:%M:%S} UTC"
-    if not state.has_graph and state.size > MAX_EXACT:
-        return f"building the graph: {await reader.graph_progress():,} of {state.size:,} vectors"
-    return None
+    if state.has_graph or state.size <= MAX_EXACT:
+        return None
+    progress = await reader.graph_progress()
+    if progress is None:
+        return "the graph is missing"
+    return f"building the graph: {progress:,} of {state.size:,} vectors"
 
 
 def _is_current(state: IndexState) -> bool:

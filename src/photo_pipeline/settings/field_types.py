@@ -13,6 +13,7 @@ from urllib.parse import urlsplit
 from pydantic import AfterValidator, BeforeValidator, Field, SecretStr
 from yarl import URL
 
+from photo_pipeline.settings.postgres_url import socket_folder
 from photo_pipeline.settings.s3_url import FORM as S3_FORM
 from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.text.user_input import (
@@ -152,6 +153,13 @@ def _has_host(url: str) -> bool:
         return False
 
 
+def _has_host_or_socket(url: str) -> bool:
+    try:
+        return _has_host(url) or socket_folder(url) is not None
+    except ValueError:  # its text may have a part of the password
+        return False
+
+
 def _has_valid_query(url: str) -> bool:
     query = urlsplit(url).query
     return not query or all("=" in parameter for parameter in query.split("&"))
@@ -184,7 +192,11 @@ PostgresUrl = Annotated[
     str,
     _with_scheme("postgresql", "postgres"),
     AfterValidator(_join_hosts),
-    _WITH_HOST,
+    _check(
+        lambda url: all(map(_has_host_or_socket, each_host(url))),
+        "must be a valid URL with a host, or with ?host=/folder for a socket; special characters "
+        "need percent-encoding",
+    ),
     _check(_has_encoded_password, "must have special characters percent-encoded: %40 for @"),
     _check(_has_valid_query, "must have parameters of the form ?name=value&name=value"),
 ]

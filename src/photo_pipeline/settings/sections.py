@@ -298,8 +298,8 @@ class SearchSettings(Section):
 
     search_url: PostgresUrl | None = None
     """A PostgreSQL database with pgvector for the index, such as
-    `postgresql://user:password@host/database`. It may list several hosts. Without it, the index is
-    in memory. See docs/operations/pgvector.md."""
+    `postgresql://user:password@host/database`. It may list several hosts, or name a socket. Without
+    it, the index is in memory. See docs/operations/pgvector.md."""
     search_max_photos: int = Field(1_000_000, ge=1)
     """The largest number of photos in the in-memory index."""
     min_match: float = Field(-8, ge=-16, le=10)

@@ -100,9 +100,13 @@ async def test_existing_library_moves_to_postgres_and_outlasts_an_outage(site, p
     assert await site.metric(search, 'photo_search_vectors{state="indexed"}') == 3
 
     await postgres.kill()
-    problem = await site.api.json("/photos?about=a+cat", "GET", 503)
-    assert problem["code"] == "search_unavailable"
-    assert "PostgreSQL, which has the search index, is unavailable" in problem["detail"]
+
+    async def reports_the_outage():  # before that, the dying server may have closed a connection
+        problem = await site.api.json("/photos?about=a+cat", "GET", 503)
+        assert problem["code"] == "search_unavailable"
+        return problem["detail"].endswith("PostgreSQL, which has the search index, is unavailable")
+
+    await until(reports_the_outage)
     async with site.fleet.http.get(f"{search.url}/readyz") as response:
         assert response.status == 200
         assert "PostgreSQL" in (await response.json())["checks"]["search index"]

@@ -1,4 +1,4 @@
-"""Run PostgreSQL servers with pgvector on 127.0.0.1."""
+"""Run PostgreSQL servers with pgvector, and PgBouncer, on 127.0.0.1."""
 
 import asyncio
 import os
@@ -6,7 +6,7 @@ import shutil
 import signal
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from uuid import uuid4
@@ -34,6 +34,7 @@ class Postgres:
     folder: Path
     port: int
     settings: tuple[str, ...]
+    max_file_bytes: int | None = None
     process: asyncio.subprocess.Process | None = None
 
     def url(self, database="postgres"):
@@ -59,8 +60,10 @@ class Postgres:
     async def start(self):
         settings = (*SETTINGS, *self.settings, f"port={self.port}")
         log = self.folder.with_suffix(".log")
+        limit = ("prlimit", f"--fsize={self.max_file_bytes}") if self.max_file_bytes else ()
         with log.open("ab") as output:
             self.process = await asyncio.create_subprocess_exec(
+                *limit,
                 *(self.programs / "postgres", "-D", self.folder),
                 *(f"--{setting}" for setting in settings),
                 stdout=output,
@@ -118,13 +121,13 @@ class PostgresServers:
         if IS_ROOT:
             folder.chmod(0o755)
 
-    async def start(self, *settings, replica_of=None):
+    async def start(self, *settings, replica_of=None, max_file_bytes=None):
         """Start a new server, or a streaming replica."""
         data = self.folder / f"server-{len(self.started)}"
         data.mkdir(mode=0o700)
         if IS_ROOT:
             shutil.chown(data, ACCOUNT["user"])
-        server = Postgres(self.programs, data, next(own_ports()), settings)
+        server = Postgres(self.programs, data, next(own_ports()), settings, max_file_bytes)
         self.started.append(server)
         if replica_of is None:
             password_file = data.with_suffix(".password")
@@ -163,3 +166,36 @@ async def fetch_value(url, query):
         return await connection.fetchval(query)
     finally:
         await connection.close()
+
+
+@asynccontextmanager
+async def pgbouncer(server: Postgres, *, ignored_parameters=()) -> AsyncIterator[int]:
+    """Run PgBouncer in session mode in front of *server*, and yield its port."""
+    port = next(own_ports())
+    users = server.folder.with_name(f"pgbouncer-{port}.users")
+    users.write_text(f'"{USER}" "{PASSWORD}"\n')
+    config = users.with_suffix(".ini")
+    config.write_text(
+        f"[databases]\n* = host=127.0.0.1 port={server.port}\n"
+        f"[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\n"
+        f"auth_type = scram-sha-256\nauth_file = {users}\npool_mode = session\n"
+        f"ignore_startup_parameters = {','.join(ignored_parameters)}\n"
+    )
+    for file in (users, config):
+        file.chmod(0o644)
+    program = shutil.which("pgbouncer") or "/usr/sbin/pgbouncer"
+    process = await asyncio.create_subprocess_exec(program, "--quiet", config, **ACCOUNT)
+
+    async def accepts_queries():
+        assert process.returncode is None
+        with suppress(OSError):
+            return await fetch_value(replace(server, port=port).url(), "SELECT true")
+        return False
+
+    try:
+        await until(accepts_queries)
+        yield port
+    finally:
+        with suppress(ProcessLookupError):
+            process.kill()
+        await process.wait()

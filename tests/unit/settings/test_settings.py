@@ -484,6 +484,10 @@ def test_url_is_reloaded_from_its_file(tmp_path: Path) -> None:
     [
         "mysql://h/photos",
         "postgresql:///photos",
+        "postgresql://u:topsecret@/photos?host=folder",
+        "postgresql://u:topsecret@:5432/photos?host=/folder",
+        "postgresql://u:topsecret@%2Ffolder:port/photos",
+        "postgresql://u:[topsecret@/photos?host=/folder",
         "postgresql://u:topsecret@h/photos?sslmode",
         "postgresql://u:a@b:topsecret@h/photos",
         "postgresql://u:123/topsecret@h/photos",
@@ -494,6 +498,18 @@ def test_unusable_search_url_is_refused_without_showing_it(url):
     with pytest.raises(SettingsError, match="PHOTO_SEARCH_URL") as refused:
         read_settings({"PHOTO_SEARCH_URL": url})
     assert "topsecret" not in refused.value.message
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        "postgresql://u:p@/photos?host=/cloudsql/project:region:instance",
+        "postgresql:///photos?host=%2Frun%2Fpostgresql&port=5433",
+        f"postgresql://u:p@%2Fcloudsql%2F{'project' * 10}%3Aregion%3Ainstance/photos",
+    ],
+)
+def test_search_url_may_name_a_socket(url):
+    assert read_settings({"PHOTO_SEARCH_URL": url}).search.search_url == url
 
 
 def test_search_url_may_list_hosts():

@@ -1,50 +1,43 @@
-"""Hold one connection to PostgreSQL, and translate the driver's errors.
+"""Hold one connection to PostgreSQL.
 
 asyncpg's pool does not cope with a server that stops responding: it waits for that server before it
 takes a connection back, and its time limit ends before it tries the other hosts of a URL.
 """
 
 import asyncio
-import ssl
 from collections.abc import AsyncIterator, Mapping
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from typing import Final, TypeAlias
 
 import asyncpg
 from asyncpg.connect_utils import SessionAttribute
 
-from photo_pipeline.errors import SearchUnavailableError
 from photo_pipeline.settings import each_host
+from photo_pipeline.settings.postgres_url import socket_folder, url_parameter
+from photo_pipeline.storage.postgres.errors import DRIVER_ERRORS, SqlNames, most_telling, translate
 
 CONNECT_TIMEOUT_S: Final = 3.0  # for each host
 
 Connection: TypeAlias = "asyncpg.Connection[asyncpg.Record]"
 
-_DRIVER_ERRORS: Final = (
-    OSError,  # includes TimeoutError
-    asyncpg.PostgresError,
-    asyncpg.InterfaceError,
-    asyncpg.InternalClientError,
-)
-
-# The first match counts. Clients read these texts, so they name no host or user.
-_MEANINGS: Final = (
-    ((TimeoutError, asyncpg.QueryCanceledError), "does not respond in time"),
-    (asyncpg.TargetServerAttributeNotMatched, "has no primary"),
-    (
-        asyncpg.InvalidAuthorizationSpecificationError,
-        "refuses the user or the password in PHOTO_SEARCH_URL",
-    ),
-    (asyncpg.InvalidCatalogNameError, "lacks the database that PHOTO_SEARCH_URL names"),
-    (
-        (ssl.SSLError, FileNotFoundError),
-        "cannot be verified; correct the host or sslrootcert in PHOTO_SEARCH_URL",
-    ),
-    (
-        (OSError, asyncpg.PostgresConnectionError, asyncpg.CannotConnectNowError),
-        "is unavailable; start it, or correct PHOTO_SEARCH_URL",
-    ),
-)
+# Poolers refuse or drop settings that are sent as startup parameters.
+_APPLY_SETTINGS: Final = """
+    SELECT set_config(name, value, false) FROM unnest($1::text[], $2::text[]) AS given (name, value)
+"""
+_READ_NAMES: Final = """
+    SELECT quote_ident(current_user) AS user, quote_ident(current_schema()) AS schema,
+        (SELECT extnamespace::regnamespace::text FROM pg_extension WHERE extname = 'vector')
+        AS pgvector_schema
+"""
+# Providers install pgvector in a schema of its own, which the user's search path may lack.
+_FIND_PGVECTOR: Final = """
+    SELECT set_config(
+        'search_path',
+        concat_ws(', ', nullif(current_setting('search_path'), ''), extnamespace::regnamespace),
+        false
+    )
+    FROM pg_extension WHERE extname = 'vector' AND to_regtype('halfvec') IS NULL
+"""
 
 
 class PostgresSession:
@@ -58,7 +51,8 @@ class PostgresSession:
         self, url: str, settings: Mapping[str, str], *, writes: bool, timeout_s: float
     ) -> None:
         self._url = url
-        self._settings = {"application_name": "photo-pipeline", **settings}
+        self._settings = settings
+        self._names = SqlNames()
         self._writes = writes
         self._timeout_s = timeout_s
         self._connection: Connection | None = None
@@ -74,9 +68,8 @@ class PostgresSession:
                 yield self._connection
             except BaseException as error:
                 self.close()  # the server then ends the transaction, and releases the locks
-                if isinstance(error, _DRIVER_ERRORS):
-                    message = f"PostgreSQL, which has the search index, {_describe(error)}"
-                    raise SearchUnavailableError(message) from error
+                if isinstance(error, DRIVER_ERRORS):
+                    raise translate(error, self._names) from error
                 raise
 
     @asynccontextmanager
@@ -95,34 +88,51 @@ class PostgresSession:
             self._connection = None
 
     async def _connect(self) -> Connection:
-        *other_urls, last_url = each_host(self._url)
-        for url in other_urls:
-            with suppress(*_DRIVER_ERRORS):
+        errors: list[Exception] = []
+        for url in each_host(self._url):
+            try:
                 return await self._connect_to(url)
-        return await self._connect_to(last_url)
+            except DRIVER_ERRORS as error:
+                errors.append(error)
+        raise most_telling(errors)
 
     async def _connect_to(self, url: str) -> Connection:
+        connection = await self._open(url)
         try:
-            return await self._open(url)
-        except _DRIVER_ERRORS:  # some are also ValueErrors, which the next clause would hide
+            # A pooler accepts a client even if it has no server for it.
+            async with asyncio.timeout(CONNECT_TIMEOUT_S):
+                await self._set_up(connection)
+        except BaseException:
+            connection.terminate()
             raise
-        except ValueError:  # its text may have a part of the password
-            raise asyncpg.ClientConfigurationError("PHOTO_SEARCH_URL is invalid") from None
+        return connection
 
     async def _open(self, url: str) -> Connection:
         host_kind = SessionAttribute.read_write if self._writes else SessionAttribute.any
-        return await asyncpg.connect(
-            url,
-            timeout=CONNECT_TIMEOUT_S,
-            command_timeout=self._timeout_s,
-            server_settings=self._settings,
-            target_session_attrs=host_kind,
-        )
+        # libpq verifies the server with the system's CAs then. asyncpg would look for a file.
+        trusts_system = url_parameter(url, "sslrootcert") == "system"
+        try:
+            return await asyncpg.connect(
+                url,
+                timeout=CONNECT_TIMEOUT_S,
+                command_timeout=self._timeout_s,
+                server_settings={"application_name": "photo-pipeline"},
+                target_session_attrs=host_kind,
+                ssl=True if trusts_system else None,
+            )
+        except (FileNotFoundError, PermissionError) as error:
+            if folder := socket_folder(url):  # otherwise the file is a certificate
+                raise ConnectionError(f"the socket in {folder}: {error.strerror}") from error
+            raise
+        except DRIVER_ERRORS:  # some are also ValueErrors, which the next clause would hide
+            raise
+        except ValueError:  # its text may have a part of the password
+            raise asyncpg.ClientConfigurationError("the driver cannot parse it") from None
 
-
-def _describe(error: BaseException) -> str:
-    for error_classes, meaning in _MEANINGS:
-        if isinstance(error, error_classes):
-            return meaning
-    first_line, _, _ = str(error).partition("\n")
-    return f"reports: {first_line}"
+    async def _set_up(self, connection: Connection) -> None:
+        names = list(self._settings)
+        values = list(self._settings.values())
+        await connection.execute(_APPLY_SETTINGS, names, values)
+        [row] = await connection.fetch(_READ_NAMES)
+        self._names = SqlNames(**{kind: name for kind, name in row.items() if name is not None})
+        await connection.execute(_FIND_PGVECTOR)

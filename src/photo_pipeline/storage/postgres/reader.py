@@ -48,9 +48,8 @@ _FILTERS: Final = """
 """
 _AFTER: Final = "$6::float8 IS NULL OR score < $6 OR (score = $6 AND id < $7)"
 
-_READ_EXTENSION: Final = """
-    SELECT coalesce(installed_version, default_version) AS version,
-        installed_version IS NOT NULL OR current_setting('is_superuser') = 'on' AS may_use
+_READ_PGVECTOR_VERSION: Final = """
+    SELECT coalesce(installed_version, default_version)
     FROM pg_available_extensions WHERE name = 'vector'
 """
 
@@ -105,7 +104,6 @@ class PostgresServer:
 
     version: str
     pgvector: str | None  # the version of that extension, if the server has it
-    may_use_pgvector: bool  # the database has the extension, or this user is a superuser
 
 
 class VectorReader:
@@ -121,10 +119,16 @@ class VectorReader:
         # Retry once: the connection's host may have just failed, and a new connection tries the
         # other hosts too.
         with suppress(SearchUnavailableError):
-            async with self._session.use() as connection:
-                return await read_state(connection)
+            return await self._read_state()
+        return await self._read_state()
+
+    async def _read_state(self) -> IndexState | None:
         async with self._session.use() as connection:
-            return await read_state(connection)
+            state = await read_state(connection)
+            if state is None:
+                # pgvector may be missing too, and only a new connection looks for its schema.
+                self._session.close()
+        return state
 
     async def nearest(self, query: RowQuery, scan: Scan) -> list[Hit]:
         """Return the hits of *query*, best first."""
@@ -147,21 +151,17 @@ class VectorReader:
             )
         return [(score / _SCALE, photo_id) for score, photo_id in rows]
 
-    async def graph_progress(self) -> int:
-        """Return how many vectors the graph has while it is being built."""
+    async def graph_progress(self) -> int | None:
+        """Return how many vectors the graph has so far, or None if this host does not build it."""
         async with self._session.use() as connection:
-            done = await connection.fetchval(
+            done: int | None = await connection.fetchval(
                 "SELECT max(tuples_done) FROM pg_stat_progress_create_index "
                 "WHERE datname = current_database() AND relid = 'photo_vectors'::regclass"
             )
-        return int(done or 0)
+        return done
 
     async def server(self) -> PostgresServer:
         async with self._session.use() as connection:
-            extension = await connection.fetchrow(_READ_EXTENSION)
+            pgvector = await connection.fetchval(_READ_PGVECTOR_VERSION)
             version, _, _ = connection.get_settings().server_version.partition(" ")
-        if extension is None:
-            return PostgresServer(version=version, pgvector=None, may_use_pgvector=False)
-        return PostgresServer(
-            version=version, pgvector=extension["version"], may_use_pgvector=extension["may_use"]
-        )
+        return PostgresServer(version=version, pgvector=pgvector)

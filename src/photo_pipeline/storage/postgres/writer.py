@@ -39,6 +39,20 @@ _CREATE_TABLES: Final = f"""
         vacuumed_at timestamptz NOT NULL DEFAULT now()
     )
 """
+# These need the same privileges as the role's work. The table has another name than the real one,
+# so that a role which is starting does not wait for it.
+_TRY_TO_CREATE: Final = f"""
+    BEGIN;
+    CREATE EXTENSION IF NOT EXISTS vector;
+    CREATE TABLE photo_vectors_dry_run (vector halfvec({DIMENSIONS}));
+    CREATE INDEX ON photo_vectors_dry_run USING hnsw (vector halfvec_ip_ops);
+    ROLLBACK
+"""
+_TRY_TO_WRITE: Final = """
+    DELETE FROM photo_vectors WHERE false;
+    INSERT INTO photo_vectors SELECT id, changed_at, vector::halfvec FROM photo_vectors WHERE false;
+    UPDATE photo_vectors_state SET size = size WHERE false
+"""
 # pgvector's binary format begins with two 16-bit numbers: the dimensions, and an unused zero.
 _HALFVEC_HEADER: Final = struct.pack(">HH", DIMENSIONS, 0)
 
@@ -152,6 +166,15 @@ class VectorWriter:
 
     def close(self) -> None:
         self._session.close()
+
+    async def dry_run(self) -> None:
+        """Try what the role has to do, but change nothing; raise SearchUnavailableError."""
+        async with self._session.use() as connection:
+            state = await read_state(connection)
+            if state is None or not state.has_graph:
+                await connection.execute(_TRY_TO_CREATE)
+            if state is not None:
+                await connection.execute(_TRY_TO_WRITE)
 
     @asynccontextmanager
     async def lock(self) -> AsyncIterator[LockedTables | None]:

@@ -31,7 +31,7 @@ async def running_findings(settings: Settings, own: Mapping[str, Finding]) -> di
         return {}  # the check of MongoDB reports an outage
     findings = {}
     for failure in failures:
-        if not _repeats_postgres_outage(failure, failures, own):
+        if not _repeats_postgres_problem(failure, failures, own):
             text = f"{failure.reason} (reported by {', '.join(failure.processes)})"
             findings[f"running: {failure.check}"] = warning(text, "")
     if own["RabbitMQ"].verdict is not Severity.FAILED:
@@ -42,13 +42,14 @@ async def running_findings(settings: Settings, own: Mapping[str, Finding]) -> di
     return findings
 
 
-def _repeats_postgres_outage(
+def _repeats_postgres_problem(
     failure: FailedCheck, failures: Sequence[FailedCheck], own: Mapping[str, Finding]
 ) -> bool:
-    if failure.check == "search index":
-        return any(other.check == "postgresql" for other in failures)
-    if failure.check == "postgresql" and "PostgreSQL" in own:
-        return failure.reason in own["PostgreSQL"].text
+    if failure.check == "search index" and any(other.check == "postgresql" for other in failures):
+        return True
+    if failure.check in ("search index", "postgresql") and "PostgreSQL" in own:
+        finding = own["PostgreSQL"]
+        return failure.reason in f"{finding.text}; {finding.remedy}"
     return False
 
 

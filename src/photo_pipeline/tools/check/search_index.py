@@ -6,7 +6,8 @@ from typing import Final
 
 from photo_pipeline.errors import SearchUnavailableError, StoreUnavailableError
 from photo_pipeline.roles.resources import mongo_stores
-from photo_pipeline.settings import StoreSettings
+from photo_pipeline.settings import StoreSettings, each_host
+from photo_pipeline.settings.postgres_url import socket_folder
 from photo_pipeline.storage.backends import needing_pgvector
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.server_time import synchronize_clock
@@ -16,6 +17,9 @@ from photo_pipeline.tools.check.settings_list import hosts_of
 MIN_POSTGRESQL: Final = (14,)  # for idle_session_timeout
 MIN_PGVECTOR: Final = (0, 8)  # for iterative scans
 _MANUAL: Final = "see docs/operations/pgvector.md"
+_UNFINISHED: Final = (
+    "keep the role search running; if its work fails, a line `running` below says why"
+)
 
 
 async def check_search_index(url: str, store: StoreSettings) -> Finding:
@@ -23,26 +27,32 @@ async def check_search_index(url: str, store: StoreSettings) -> Finding:
 
     An outage is only a warning, because the role starts without PostgreSQL.
     """
+    with needing_pgvector():
+        from photo_pipeline.storage.postgres.errors import PostgresFailedError  # noqa: PLC0415
     try:
         return await _inspect(url, store)
+    except PostgresFailedError as error:
+        return warning(f"{_location(url)}: {error.cause}", error.remedy)
     except SearchUnavailableError as error:
-        text = f"{hosts_of(url)}: {error.message}; searches by description get 503"
-        return warning(text, _MANUAL)
+        return warning(f"{_location(url)}: {error.message}", _MANUAL)
+
+
+def _location(url: str) -> str:
+    return ",".join(socket_folder(each) or hosts_of(each) for each in each_host(url))
 
 
 async def _inspect(url: str, store: StoreSettings) -> Finding:
-    with needing_pgvector():
-        from photo_pipeline.search.pgvector_follower import raise_if_foreign  # noqa: PLC0415
-        from photo_pipeline.search.pgvector_index import describe_unfinished  # noqa: PLC0415
-        from photo_pipeline.storage.postgres.reader import VectorReader  # noqa: PLC0415
-    with closing(VectorReader(url)) as reader:
+    from photo_pipeline.search.pgvector_follower import raise_if_foreign  # noqa: PLC0415
+    from photo_pipeline.search.pgvector_index import describe_unfinished  # noqa: PLC0415
+    from photo_pipeline.storage.postgres.reader import VectorReader  # noqa: PLC0415
+    from photo_pipeline.storage.postgres.writer import VectorWriter  # noqa: PLC0415
+
+    with closing(VectorReader(url)) as reader, closing(VectorWriter(url)) as writer:
         server = await reader.server()
-        text = f"{server.version} at {hosts_of(url)}, pgvector {server.pgvector or 'missing'}"
+        text = f"{server.version} at {_location(url)}, pgvector {server.pgvector or 'missing'}"
         if _numbers(server.version) < MIN_POSTGRESQL or _numbers(server.pgvector) < MIN_PGVECTOR:
             return failed(text, "use PostgreSQL 14 and pgvector 0.8, or newer ones", lasting=True)
-        if not server.may_use_pgvector:
-            remedy = "as a superuser, run in this database: CREATE EXTENSION vector"
-            return warning(f"{text}; the database lacks the extension", remedy)
+        await writer.dry_run()
         state = await reader.state()
         if state is None:
             return ok(f"{text}; the role search will create and fill the index")
@@ -52,7 +62,7 @@ async def _inspect(url: str, store: StoreSettings) -> Finding:
                 stores = mongo_stores(database)
                 raise_if_foreign(state, await stores.erasures.storage_id())
                 if unfinished := await describe_unfinished(state, reader, stores.photos.vectors):
-                    return warning(f"{text}; {unfinished}", "keep the role search running")
+                    return warning(f"{text}; {unfinished}", _UNFINISHED)
         return ok(f"{text}; {state.size:,} vectors")
 
 
