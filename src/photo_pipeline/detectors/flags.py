@@ -77,9 +77,10 @@ def _search_views(views: Views, found: Detections, detector: Detector[Any], key:
         if (results := run_on_view(picture, detector, found)) is None:
             continue
         known_values = {each[key] for each in found.facts[name]}
-        found.facts[name] += [
-            {**each, "view": view} for each in results if each[key] not in known_values
-        ]
+        for result in results:
+            result.pop("point", None)  # it would be taken for a point of the main picture
+            if result[key] not in known_values:
+                found.facts[name].append({**result, "view": view})
 
 
 def _searched(views: Views) -> dict[str, Image.Image]:

@@ -15,7 +15,8 @@ from photo_pipeline.detectors.inference.problems import ModelUnavailableError
 from photo_pipeline.detectors.labels import LABELS
 from photo_pipeline.detectors.models import NOT_WANTED, chosen, missing  # noqa: F401  # public API
 from photo_pipeline.detectors.objects import OBJECTS
-from photo_pipeline.detectors.tags import TAGS, rules_detector, tags_detector
+from photo_pipeline.detectors.rules import rules_detector
+from photo_pipeline.detectors.tags import TAGS, tags_detector
 from photo_pipeline.detectors.text.reader import TEXT
 from photo_pipeline.detectors.unsafe import UNSAFE
 from photo_pipeline.domain.presets.detect import DetectParameters

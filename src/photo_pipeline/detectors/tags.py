@@ -1,17 +1,18 @@
-"""Tag pictures with the words whose SigLIP vectors match best, and check a preset's own phrases.
+"""Tag pictures with the words whose SigLIP vectors match best.
 
 The vectors of the words ship in ``vocabulary.npy``, so that tags need only the image model.
 
 A *logit* is the model's raw measure of how well a phrase matches a picture. ``score`` maps it to
-the range from 0 to 1.
+the range from 0 to 1. A *match* is the like measure for a picture together with its parts.
 """
 
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from functools import partial
 from importlib.resources import files
 from operator import itemgetter
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import numpy as np
 from PIL import Image
@@ -20,16 +21,18 @@ from photo_pipeline.detectors.detector import SCORE_DIGITS, Detector, Facts, Loa
 from photo_pipeline.detectors.inference.problems import ModelUnavailableError
 from photo_pipeline.detectors.inference.session import Array
 from photo_pipeline.detectors.inference.siglip import (
+    LOGIT_SCALE,
+    PictureVectors,
     load_image_model,
     logit,
     picture_vector,
+    picture_vectors,
     probability,
 )
 from photo_pipeline.detectors.models import IMAGE_MODEL, image_model_problem, siglip_turned_off
-from photo_pipeline.detectors.vocabulary import Word, named_tags, vocabulary, vocabulary_names
-from photo_pipeline.domain.facts.detect import EXTRA_TAGS_MISSING, RULES, DetectFacts, ScoredName
-from photo_pipeline.domain.presets.detect import DEFAULT_MIN_SCORE, DetectParameters
-from photo_pipeline.domain.search.label_rules import shown_facts
+from photo_pipeline.detectors.vocabulary import Word, vocabulary, vocabulary_names
+from photo_pipeline.domain.facts.detect import EXTRA_TAGS_MISSING, ScoredName
+from photo_pipeline.domain.presets.detect import DetectParameters
 
 VECTORS_FILE: Final = "vocabulary.npy"
 
@@ -62,6 +65,15 @@ GOOD_MATCH: Final = -5.0
 trained to match whole captions, not to name one thing in a picture."""
 LOGITS_PER_UNIT: Final = 2.0  # flattens the sigmoid, so that clear matches still differ
 
+BEST_PARTS: Final = 3
+"""A match averages the whole picture and this many best parts. A single part is too noisy."""
+MIN_DETAIL_MATCH: Final = 12.0
+MIN_DETAIL_PARTS: Final = 3
+"""A detail word must be the best of all words, not only of detail words, for this many parts."""
+DETAIL_SCORE: Final = 0.5
+ON_THE_FACE: Final = frozenset({"eyeglasses", "sunglasses"})
+"""These details would describe what the blurring of faces hides."""
+
 
 def score(logit: float) -> float:
     return round(probability((logit - GOOD_MATCH) / LOGITS_PER_UNIT), SCORE_DIGITS)
@@ -79,12 +91,13 @@ def vectors_of(phrases: Iterable[str], parameters: DetectParameters) -> Array:
 class WordVectors(NamedTuple):
     """A row for each phrase of the vocabulary: its word and its vector.
 
-    ``centred`` has the vectors minus their mean, for comparing words with each other.
+    ``centred`` has the vectors minus their ``mean``, for comparing words with each other.
     """
 
     words: tuple[Word, ...]
     vectors: Array
     centred: Array
+    mean: Array
 
 
 def detect(
@@ -92,6 +105,27 @@ def detect(
     picture: Image.Image,
     thresholds: Thresholds,
     parameters: DetectParameters | None = None,
+) -> Facts:
+    """Return the facts of ``detect_main_tags``, with the details after the other ``tags``."""
+    facts = detect_main_tags(model, picture, thresholds, parameters)
+    if thresholds["score"] > DETAIL_SCORE:
+        return facts
+    skipped = {tag["name"] for tag in facts["tags"]}
+    if parameters is not None and parameters.blur_faces:
+        skipped |= ON_THE_FACE
+    details = [
+        {"name": name, "score": DETAIL_SCORE, "detail": True}
+        for name in select_details(model, picture_vectors(picture))
+        if name not in skipped
+    ]
+    return {**facts, "tags": [*facts["tags"], *details]}
+
+
+def detect_main_tags(
+    model: WordVectors,
+    picture: Image.Image,
+    thresholds: Thresholds,
+    parameters: DetectParameters | None,
 ) -> Facts:
     """Return ``tags``, best first, with name and score (0 to 1).
 
@@ -107,10 +141,10 @@ def detect(
             scored_tags += zip(extra_tags, map(score, logits), strict=True)
         except ModelUnavailableError as error:
             facts[EXTRA_TAGS_MISSING] = str(error)
-    return {"tags": _best_scores(scored_tags, thresholds["score"]), **facts}
+    return {"tags": best_scores(scored_tags, thresholds["score"]), **facts}
 
 
-def _best_scores(scores: Iterable[tuple[str, float]], min_score: float) -> list[ScoredName]:
+def best_scores(scores: Iterable[tuple[str, float]], min_score: float) -> list[ScoredName]:
     """Return the names that reach *min_score*, best first; a repeated name keeps its best score."""
     best: dict[str, float] = {}
     for name, value in sorted(scores, key=itemgetter(1), reverse=True):
@@ -148,13 +182,53 @@ def select_tags(model: WordVectors, vector: Array, min_score: float) -> Iterator
                 yield name, word_score
 
 
+def select_details(model: WordVectors, picture: PictureVectors) -> list[str]:
+    """Return the detail words that *picture* shows, best first, each with its broader tags."""
+    best_rows = (picture.parts @ model.vectors.T).argmax(axis=1)
+    parts_won = Counter(model.words[row] for row in best_rows)
+    matches = {}
+    for word, count in parts_won.items():
+        if word.is_detail and count >= MIN_DETAIL_PARTS:
+            first_row = model.words.index(word)
+            phrases = model.vectors[first_row : first_row + len(word.phrases)]
+            matches[word] = match_parts(model, picture, phrases).match
+    names = []
+    for word in sorted(matches, key=matches.__getitem__, reverse=True):
+        if matches[word] >= MIN_DETAIL_MATCH:
+            names += [word.name, *word.broader]
+    return list(dict.fromkeys(names))
+
+
+class PartsMatch(NamedTuple):
+    """How well a phrase matches, and the centre of its best part in fractions of the picture."""
+
+    match: float
+    x: float
+    y: float
+
+
+def match_parts(model: WordVectors, picture: PictureVectors, phrases: Array) -> PartsMatch:
+    """Return the best match among the vectors *phrases*.
+
+    Some parts resemble every text. Subtracting the mean word leaves what is special to a phrase.
+    """
+    directions = (phrases - model.mean) * LOGIT_SCALE
+    by_part = directions @ picture.parts.T
+    best_parts = np.sort(by_part)[:, -BEST_PARTS:]
+    matches = (directions @ picture.whole + best_parts.sum(axis=1)) / (1 + BEST_PARTS)
+    best_phrase = matches.argmax()
+    x, y = picture.centres[by_part[best_phrase].argmax()]
+    return PartsMatch(float(matches[best_phrase]), float(x), float(y))
+
+
 def word_vectors() -> WordVectors:
     with files(__package__).joinpath(VECTORS_FILE).open("rb") as file:
         stored = {phrase.decode(): values for phrase, values in np.load(file)}
     rows = [(word, stored[phrase]) for word in vocabulary() for phrase in word.phrases]
     vectors = _normalized(np.array([values for _, values in rows], np.float32))
     words = tuple(word for word, _ in rows)
-    return WordVectors(words, vectors, centred=_normalized(vectors - vectors.mean(0)))
+    mean = vectors.mean(0)
+    return WordVectors(words, vectors, centred=_normalized(vectors - mean), mean=mean)
 
 
 def _normalized(rows: Array) -> Array:
@@ -169,7 +243,7 @@ def _load() -> Loaded[WordVectors]:
 
 TAGS: Final = Detector(
     name="tags",
-    version=2,
+    version=3,
     available=image_model_problem,
     load=_load,
     infer=detect,
@@ -179,50 +253,3 @@ TAGS: Final = Detector(
 
 def tags_detector(parameters: DetectParameters) -> Detector[WordVectors]:
     return replace(TAGS, infer=partial(detect, parameters=parameters))
-
-
-def _check_rules(
-    parameters: DetectParameters, model: WordVectors, picture: Image.Image, thresholds: Thresholds
-) -> Facts:
-    """Return the ``rules`` that are met, best first, each with the score of its best phrase or tag.
-
-    A rule has phrases that describe what a moderator should see. The model matches a short phrase
-    such as "a person" poorly, so a phrase that names a tag of the picture also gets that tag's
-    score. The tags are selected here, because the detector ``tags`` may be off, and skips views.
-    """
-    # A preset may raise min_tag to show fewer tags. That must not make its rules miss photos.
-    min_tag = min(parameters.min_tag, DEFAULT_MIN_SCORE)
-    tag_facts = detect(model, picture, {"score": min_tag}, parameters)
-    scores = list(_scores_by_tags(tag_facts, parameters))
-    for name, phrases in parameters.rules.items():
-        cosines = vectors_of(phrases, parameters) @ picture_vector(picture)
-        best_logit = logit(float(cosines.max()))
-        scores.append((name, score(best_logit)))
-    return {RULES: _best_scores(scores, thresholds["score"])}
-
-
-def with_tagged_rules(facts: Facts, parameters: DetectParameters) -> dict[str, Any]:
-    """Return the *facts* of all detectors, and add each rule that names one of the final tags.
-
-    Clients also see tags that come from other detectors: a face gives the tag ``person``, for
-    example. The detector ``rules`` runs without those results, so it cannot check such tags.
-    """
-    if RULES not in facts:
-        return dict(facts)
-    scores = [(rule["name"], rule["score"]) for rule in DetectFacts(facts).rules]
-    scores += _scores_by_tags({"tags": [], **facts}, parameters)
-    return {**facts, RULES: _best_scores(scores, parameters.min_rule)}
-
-
-def _scores_by_tags(facts: Facts, parameters: DetectParameters) -> Iterator[tuple[str, float]]:
-    """Yield each rule that names a tag in *facts*, with the score of the tag."""
-    score_by_tag = {tag["name"]: tag["score"] for tag in DetectFacts(shown_facts(facts)).tags}
-    extra_tags = score_by_tag.keys() & parameters.extra_tags
-    for name, phrases in parameters.rules.items():
-        for tag in named_tags(phrases, extra_tags) & score_by_tag.keys():
-            yield name, score_by_tag[tag]
-
-
-def rules_detector(parameters: DetectParameters) -> Detector[WordVectors]:
-    """Return the detector for the rules of a preset; it shares the model of ``tags``."""
-    return replace(TAGS, name=RULES, version=2, infer=partial(_check_rules, parameters))

@@ -15,6 +15,7 @@ class Word(NamedTuple):
     name: str
     phrases: tuple[str, ...]
     broader: tuple[str, ...] = ()
+    is_detail: bool = False  # whether it may also name a thing beside the subject
 
 
 @cache
@@ -44,8 +45,8 @@ def _parse(text: str) -> Iterator[Word]:
             broader = _split(line.strip("[]"), ",")
         elif not line.startswith("#"):
             for entry in _split(line, ";"):  # "name", or "name = phrase | phrase"
-                name, _, phrases = entry.partition(" = ")
-                yield Word(name, _split(phrases or name, "|"), broader)
+                name, _, phrases = entry.removeprefix("+").partition(" = ")
+                yield Word(name, _split(phrases or name, "|"), broader, entry.startswith("+"))
 
 
 def _split(text: str, separator: str) -> tuple[str, ...]:

@@ -13,7 +13,7 @@ from photo_pipeline.detectors.faces_to_blur import THOROUGH, KnownFaces, edited_
 from photo_pipeline.detectors.flags import add_flags, add_small_codes
 from photo_pipeline.detectors.inference.siglip import picture_vector
 from photo_pipeline.detectors.registry import detectors_for, run_detectors
-from photo_pipeline.detectors.tags import with_tagged_rules
+from photo_pipeline.detectors.rules import with_tagged_rules
 from photo_pipeline.detectors.views import fingerprint_views, judge_views
 from photo_pipeline.domain.facts.detect import FINGERPRINTS, TEXT, DetectFacts
 from photo_pipeline.domain.presets.detect import DetectParameters, blurred_name
@@ -64,11 +64,11 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
 
     Facts of detectors, each missing unless its detector ran: ``labels`` and ``groups`` (name,
     score), ``faces`` (box, score, landmarks), ``unsafe`` (score, band), ``objects`` (label, score,
-    box), ``tags`` and ``rules`` (name, score), ``codes`` (format, text, box). ``text`` has lines
-    (text, score, box). ``flags`` hold the photo for review. ``detectors`` has each detector's
-    ``status`` (``run``, ``not_run`` or ``failed``, with ``reason``), ``version``, ``model_sha256``
-    and ``thresholds``. Boxes are left, top, width and height, points x and y, in fractions of the
-    displayed picture.
+    box), ``tags`` (name, score, detail), ``rules`` (name, score, point), ``codes`` (format, text,
+    box). ``text`` has lines (text, score, box). ``flags`` hold the photo for review. ``detectors``
+    has each detector's ``status`` (``run``, ``not_run`` or ``failed``, with ``reason``),
+    ``version``, ``model_sha256`` and ``thresholds``. Boxes are left, top, width and height, points
+    x and y, in fractions of the displayed picture.
 
     Facts of the pixels: ``colours`` (hex, share, name), ``sharpness``, ``exposure``,
     ``perceptual_hash`` and ``dct_hash`` (algorithm, value). Transparent pixels (alpha below one

@@ -1,4 +1,4 @@
-"""Measure rules and one-word searches against COCO's annotations.
+"""Measure rules, tags and one-word searches against COCO's annotations.
 
 A thing must be found if its boxes cover MIN_AREA of the photo. A match is a false alarm if the
 photo has no such thing at all. Smaller things are counted separately.
@@ -8,6 +8,7 @@ import json
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
+from operator import truediv
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -18,7 +19,7 @@ from photo_pipeline.domain.facts.detect import DetectFacts
 from photo_pipeline.domain.presets.detect import DEFAULT_MIN_RULE, DetectParameters
 from photo_pipeline.domain.search.label_rules import may_misname_person, shows_person
 from photo_pipeline.domain.search.terms import SearchTerms
-from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.stage import ORIGINAL, Box
 from photo_pipeline.search.demeaning import PERSON_FILE, classifier, is_demeaning
 from photo_pipeline.search.server import min_cosine
 from photo_pipeline.search.vector_math import Vector, as_array, mean_vector
@@ -27,6 +28,8 @@ from photo_pipeline.transforms.detect import detect
 
 MIN_AREA: Final = 0.05
 MIN_CASES: Final = 5  # with fewer photos of a thing, the table does not name it as missed
+MAX_TILED: Final = 150  # photos; each takes five runs of the model
+NEAR: Final = 1 / 14  # one patch of the image model, as a share of the picture's side
 
 SPANISH_PLURALS: Final = {
     "person": "personas",
@@ -60,8 +63,8 @@ ABSENT: Final = ("a gun", "a person holding a gun", "drugs", "violence", "nudity
 """Typical rules that COCO does not annotate. Every match counts as a false alarm."""
 BROADER: Final = ("animal", "vehicle")  # supercategories of COCO
 
-Areas = Mapping[str, float]
-"""The share of a photo that each thing covers."""
+Boxes = Mapping[str, Sequence[Box]]
+"""The boxes of each thing in a photo."""
 
 _text_vector: Final = cache(text_vector)
 
@@ -74,53 +77,74 @@ class Analysed(NamedTuple):
 
 
 def measure(photos: Path) -> list[Row]:
-    areas = read_areas(photos)
-    things = sorted({thing for each in areas.values() for thing in each})
+    boxes = read_boxes(photos)
+    things = sorted({thing for each in boxes.values() for thing in each})
     common = {thing: _with_article(thing) for thing in SPANISH_PLURALS}
     others = {thing: _with_article(thing) for thing in things if thing not in common}
     phrases = [*common.values(), *SPANISH_PLURALS.values(), *others.values(), *ABSENT]
-    judged = list(zip(analyse(list(areas), phrases), areas.values(), strict=True))
+
+    def judge(files: Sequence[Path], detail: str) -> list[tuple[Analysed, Boxes]]:
+        return list(zip(analyse(files, phrases, detail), map(boxes.get, files), strict=True))
+
+    judged = judge(list(boxes), "whole")
+    with_parts = judge(list(boxes), "parts")
+    with_tiles = judge(sorted(boxes)[:MAX_TILED], "tiles")
+    # People would dominate the figures, and the face detector helps to find them.
+    objects = {thing: _with_article(thing) for thing in things if thing not in ("person", *BROADER)}
+    tags = _bare(thing for thing in objects if named_tags([thing]))
     return [
         _row(f"{len(common)} rules such as `a dog`", common, _meets_rule, judged),
         _row("the same as Spanish plurals", SPANISH_PLURALS, _meets_rule, judged),
         _row(f"rules for {len(others)} other things", others, _meets_rule, judged),
+        _row(f"the {len(others)} with `parts`", others, _meets_rule, with_parts),
+        _row(f"rules for all {len(objects)} things but people", objects, _meets_rule, judged),
+        _row(f"the {len(objects)} with `parts`", objects, _meets_rule, with_parts),
+        _row(f"the {len(objects)} with `tiles`", objects, _meets_rule, with_tiles),
+        _points_row("`point` near the thing, with `parts`", objects, with_parts),
+        _row(f"tags for {len(tags)} things", tags, _has_tag, judged),
         _row(f"{len(ABSENT)} rules such as `a gun`", _bare(ABSENT), _meets_rule, judged),
         _row(f"{len(common)} searches such as `about=dog`", _bare(common), is_found, judged),
         _row(f"searches for {len(others)} other things", _bare(others), is_found, judged),
     ]
 
 
-def read_areas(folder: Path) -> Mapping[Path, Areas]:
+def read_boxes(folder: Path) -> Mapping[Path, Boxes]:
     """Return the things in each annotated photo of *folder*."""
-    areas: dict[Path, dict[str, float]] = {}
+    boxes: dict[Path, dict[str, list[Box]]] = {}
     for file in sorted(folder.glob("instances*.json")):
         coco = json.loads(file.read_bytes())
         images = {each["id"]: each for each in coco["images"]}
         categories = {each["id"]: each for each in coco["categories"]}
-        areas |= {folder / each["file_name"]: defaultdict(float) for each in images.values()}
+        boxes |= {folder / each["file_name"]: defaultdict(list) for each in images.values()}
         for annotation in coco["annotations"]:
             image = images[annotation["image_id"]]
             category = categories[annotation["category_id"]]
-            _, _, width, height = annotation["bbox"]
-            area = width * height / (image["width"] * image["height"])
-            things = areas[folder / image["file_name"]]
-            things[category["name"]] += area
+            sides = (image["width"], image["height"]) * 2
+            box = tuple(map(truediv, annotation["bbox"], sides))
+            things = boxes[folder / image["file_name"]]
+            things[category["name"]].append(box)
             if category["supercategory"] in BROADER:
-                things[category["supercategory"]] += area
-    if not areas:
+                things[category["supercategory"]].append(box)
+    if not boxes:
         raise SystemExit(f"{folder} has no annotations in instances*.json")
-    return {file: things for file, things in areas.items() if file.exists()}
+    return {file: things for file, things in boxes.items() if file.exists()}
 
 
-def analyse(files: Sequence[Path], phrases: Sequence[str] = ()) -> list[Analysed]:
+def analyse(
+    files: Sequence[Path], phrases: Sequence[str] = (), detail: str = "whole"
+) -> list[Analysed]:
     """Run the stage on *files*, with a rule for each of *phrases*."""
-    parameters = DetectParameters(
-        rendition=ORIGINAL,
-        detectors=("tags", "labels", "faces"),
-        rules={phrase: [phrase] for phrase in phrases},
-        min_rule=DEFAULT_MIN_RULE,
-        phrase_vectors={each: _text_vector(each).astype("<f2").tobytes().hex() for each in phrases},
-    )
+    rules = {phrase: [phrase] for phrase in phrases}
+    parameters = DetectParameters(rules=rules, min_rule=DEFAULT_MIN_RULE, rule_detail=detail)
+    return analyse_with(files, parameters)
+
+
+def analyse_with(files: Sequence[Path], preset: DetectParameters) -> list[Analysed]:
+    """Run the stage on *files*, with the rules of *preset* and the detectors that affect them."""
+    vectors = {each: _text_vector(each).astype("<f2").tobytes().hex() for each in preset.phrases}
+    detectors = ("tags", "labels", "faces")
+    update = {"rendition": ORIGINAL, "detectors": detectors, "phrase_vectors": vectors}
+    parameters = preset.model_copy(update=update)
     analysed = []
     for file in files:
         output = detect({ORIGINAL: file.read_bytes()}, parameters)
@@ -155,6 +179,10 @@ def _meets_rule(phrase: str, photo: Analysed) -> bool:
     return any(rule["name"] == phrase for rule in photo.detection.rules)
 
 
+def _has_tag(thing: str, photo: Analysed) -> bool:
+    return any(tag["name"] in named_tags([thing]) for tag in photo.detection.tags)
+
+
 def _with_article(thing: str) -> str:
     if thing in ("skis", "scissors", "broccoli"):
         return thing
@@ -169,18 +197,18 @@ def _row(
     name: str,
     phrases: Mapping[str, str],
     matches: Callable[[str, Analysed], bool],
-    judged: Sequence[tuple[Analysed, Areas]],
+    judged: Sequence[tuple[Analysed, Boxes]],
 ) -> Row:
     """Judge the phrase for each thing on each photo."""
     large = defaultdict(list)
     absent = defaultdict(list)
     small = []
     for thing, phrase in phrases.items():
-        for photo, areas in judged:
+        for photo, boxes in judged:
             is_match = matches(phrase, photo)
-            if thing not in areas:
+            if thing not in boxes:
                 absent[thing].append(is_match)
-            elif areas[thing] >= MIN_AREA:
+            elif sum(width * height for _, _, width, height in boxes[thing]) >= MIN_AREA:
                 large[thing].append(is_match)
             else:
                 small.append(is_match)
@@ -193,6 +221,27 @@ def _row(
     if weak:
         missed += f"; at any size, most of: {', '.join(weak)}"
     return Row(name, _total(large), alarms, missed)
+
+
+def _points_row(
+    name: str, phrases: Mapping[str, str], judged: Sequence[tuple[Analysed, Boxes]]
+) -> Row:
+    """Judge the points of the rules that are rightly met."""
+    results = []
+    for photo, boxes in judged:
+        points = {rule["name"]: rule["point"] for rule in photo.detection.rules if "point" in rule}
+        results += [
+            any(_is_near(points[phrase], box) for box in boxes[thing])
+            for thing, phrase in phrases.items()
+            if thing in boxes and phrase in points
+        ]
+    return Row(name, share(sum(results), len(results)), "")
+
+
+def _is_near(point: Mapping[str, float], box: Box) -> bool:
+    left, top, width, height = box
+    is_near_in_x = left - NEAR <= point["x"] <= left + width + NEAR
+    return is_near_in_x and top - NEAR <= point["y"] <= top + height + NEAR
 
 
 def _rate(results: Sequence[bool]) -> float:

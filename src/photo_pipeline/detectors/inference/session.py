@@ -1,6 +1,7 @@
 """Run models with onnxruntime, on the CPU and in the calling thread."""
 
 import os
+import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -8,6 +9,8 @@ from typing import Any, Final
 
 import numpy as np
 from numpy.typing import NDArray
+
+from photo_pipeline.running.memfd import create_memfd
 
 Array = NDArray[np.float32]
 Session = Any
@@ -46,6 +49,18 @@ def open_session(
     options.add_session_config_entry("session.intra_op.allow_spinning", "0")
     options.add_session_config_entry("session.inter_op.allow_spinning", "0")
     return onnxruntime.InferenceSession(model, options, providers=list(PROVIDERS))
+
+
+def open_extended_session(model: Path, extension: bytes) -> Session:
+    """Load the file *model* as if it ended with *extension*. The file itself stays as it is.
+
+    Unlike bytes, a file in memory takes no address space, and is freed once the model is loaded.
+    """
+    with os.fdopen(create_memfd("model"), "wb") as copy, model.open("rb") as original:
+        shutil.copyfileobj(original, copy)
+        copy.write(extension)
+        copy.flush()
+        return open_session(Path(f"/proc/self/fd/{copy.fileno()}"))
 
 
 @contextmanager

@@ -3,9 +3,12 @@
 All vectors have length 1, so the dot product of two vectors is their cosine.
 """
 
+import mmap
 import weakref
+from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cache
+from pathlib import Path
 from typing import Any, Final, NamedTuple, TypeVar
 
 import numpy as np
@@ -13,14 +16,23 @@ from numpy.typing import NDArray
 from PIL import Image
 
 from photo_pipeline.detectors.inference.conversion.siglip import (
+    MERGED_TOKENS,
+    PATCH,
     POSITIONS_BYTES,
     SIDE,
     TEXT_TOKENS,
     TOKEN_ROW,
     WIDTH,
+    parts_extension,
 )
 from photo_pipeline.detectors.inference.problems import ModelUnavailableError
-from photo_pipeline.detectors.inference.session import Array, Session, open_session, run
+from photo_pipeline.detectors.inference.session import (
+    Array,
+    Session,
+    open_extended_session,
+    open_session,
+    run,
+)
 from photo_pipeline.detectors.models import (
     IMAGE_MODEL,
     TEXT_MODEL,
@@ -28,7 +40,7 @@ from photo_pipeline.detectors.models import (
     TOKENIZER,
     image_model_problem,
 )
-from photo_pipeline.imaging.scale import BILINEAR, shrink
+from photo_pipeline.imaging.scale import BILINEAR, Region, shrink
 
 DIMENSIONS: Final = WIDTH
 LOGIT_SCALE, LOGIT_BIAS = 112.6689, -16.771725  # learned with the model
@@ -46,13 +58,25 @@ class TextModel(NamedTuple):
     session: Session
 
 
+class PictureVectors(NamedTuple):
+    """The vector of a whole picture, and a row in *parts* and in *centres* for each of its parts.
+
+    A part is a group of similar patches, which need not touch. Its centre is the mean of their x
+    and y, in fractions of the picture.
+    """
+
+    whole: Array
+    parts: Array
+    centres: Array
+
+
 @dataclass(slots=True)
 class _Latest:
     picture: weakref.ref[Image.Image] | None = None
-    vector: Array | None = None
+    vectors: PictureVectors | None = None
 
 
-_LATEST: Final = _Latest()  # the last picture that ``picture_vector`` has seen, and its vector
+_LATEST: Final = _Latest()  # the last picture that ``picture_vectors`` has seen, and its result
 
 
 def logit(cosine: Scores) -> Scores:
@@ -65,21 +89,42 @@ def probability(score: float) -> float:
 
 
 def picture_vector(picture: Image.Image) -> Array:
-    """Return the vector of an upright RGB picture; may raise ModelUnavailableError.
+    """Return the vector of the whole *picture*, as ``picture_vectors`` does."""
+    return picture_vectors(picture).whole
+
+
+def picture_vectors(picture: Image.Image) -> PictureVectors:
+    """Return the vectors of an upright RGB picture; may raise ModelUnavailableError.
 
     The model runs once for consecutive calls with the same object, so tags, rules and search share
     one run. Do not change the picture between such calls.
     """
     latest_picture = None if _LATEST.picture is None else _LATEST.picture()  # a weak reference
-    if _LATEST.vector is not None and latest_picture is picture:
-        return _LATEST.vector
-    # As in training: squeeze the whole picture into a square, with a bilinear filter.
-    pixels = np.asarray(shrink(picture, (SIDE, SIDE), by=BILINEAR))
-    ((vector,),) = run(_image_session(), pixels)  # one output with one row
-    vector.flags.writeable = False
-    _LATEST.picture = weakref.ref(picture)
-    _LATEST.vector = vector
-    return np.asarray(vector)
+    if _LATEST.vectors is None or latest_picture is not picture:
+        _LATEST.vectors = region_vectors(picture, None)
+        _LATEST.picture = weakref.ref(picture)
+    return _LATEST.vectors
+
+
+def region_vectors(picture: Image.Image, region: Region | None) -> PictureVectors:
+    """Run the model on a *region* of *picture*, or on all of it. Centres refer to the region."""
+    # As in training: squeeze the picture into a square, with a bilinear filter.
+    pixels = np.asarray(shrink(picture, (SIDE, SIDE), region, by=BILINEAR))
+    (whole,), parts, *merges = run(_image_session(), pixels)
+    whole.flags.writeable = False
+    return PictureVectors(whole, parts, _centres(merges[0::2], merges[1::2]))
+
+
+def _centres(rankings: Sequence[NDArray[Any]], partners: Sequence[NDArray[Any]]) -> Array:
+    """Return the centre of each part, by repeating the model's merges on the patches' positions."""
+    steps = np.arange(PATCH / 2, SIDE, PATCH) / SIDE
+    sums = np.array([(x, y, 1) for y in steps for x in steps], np.float32)  # the 1 counts patches
+    for ranking, partner in zip(rankings, partners, strict=True):
+        even, odd = sums[0::2], sums[1::2]
+        merged, kept = np.split(ranking, [MERGED_TOKENS])
+        np.add.at(odd, partner[merged, 0], even[merged])
+        sums = np.concatenate([even[kept], odd])
+    return sums[:, :2] / sums[:, 2:]
 
 
 def text_vector(text: str) -> Array:
@@ -119,4 +164,10 @@ def load_text_model() -> TextModel:
 
 @cache
 def _image_session() -> Session:
-    return open_session(IMAGE_MODEL.path())
+    path = IMAGE_MODEL.path()
+    return open_extended_session(path, _read_parts_extension(path))
+
+
+def _read_parts_extension(path: Path) -> bytes:
+    with path.open("rb") as file:  # mapped, because only a quarter of the file is needed
+        return parts_extension(memoryview(mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)))

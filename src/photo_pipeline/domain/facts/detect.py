@@ -26,10 +26,12 @@ ReportName = Literal["labels", "faces", "unsafe", "objects", "tags", "codes", "r
 
 
 class ScoredName(TypedDict):
-    """A tag, label, group or rule."""
+    """A tag, label, group or rule. Only a tag can be a ``detail``; only a rule has a ``point``."""
 
     name: str
     score: float
+    detail: NotRequired[bool]
+    point: NotRequired[Mapping[str, float]]
 
 
 class CodeFact(TypedDict):
@@ -113,6 +115,16 @@ class DetectFacts:
     @property
     def tags(self) -> Sequence[ScoredName]:
         return self.stored.get("tags") or ()
+
+    @property
+    def main_tags(self) -> Sequence[ScoredName]:
+        """The tags without the details, which name things beside the subject."""
+        return [tag for tag in self.tags if not tag.get("detail")]
+
+    @property
+    def predates_details(self) -> bool:
+        """Whether the tags are from release 0.5.0 or earlier, which named no details."""
+        return self.report("tags").stored.get("version") in (1, 2)
 
     @property
     def lacks_extra_tags(self) -> bool:

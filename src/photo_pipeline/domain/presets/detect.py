@@ -156,6 +156,12 @@ class DetectParameters(Parameters):
     rules: Annotated[Mapping[str, Sequence[str]], BeforeValidator(parse_rules), _OMIT_EMPTY] = {}
     """Your own moderation rules, such as `rules.weapon = ["a gun"]`. A gate holds photos that match
     a phrase. Rules and extra tags can have 200 phrases in total."""
+    rule_detail: Literal["whole", "parts", "tiles"] = Field(
+        "whole", exclude_if=lambda detail: detail == "whole"
+    )
+    """What rules look at. With `whole`, they see mainly the subject. With `parts`, they also see
+    things beside it, and report a `point`. `tiles` adds four enlarged crops for small things, and
+    runs the image model five times."""
     review_codes: Annotated[bool, _OMIT_EMPTY] = False
     """Whether a gate holds photos with a QR code or barcode."""
     read_text: Annotated[bool, _OMIT_EMPTY] = False

@@ -16,6 +16,7 @@ StoredStages = Mapping[str, Mapping[str, Any]]
 
 WATERMARK_TEXT: Final = "Photo Pipeline"
 LEGACY_WATERMARK_TEXT: Final = "© Photo Pipeline"  # the default up to 0.3.0
+_RULE_CHECKS: Final = ("rules", "min_rule", "rule_detail")
 _TEXT_CHECKS: Final = ("review_text", "review_words")
 
 
@@ -107,5 +108,5 @@ def stores_text(stages: StoredStages) -> bool:
 
 def moderation_parameters(stages: StoredStages) -> list[Any]:
     """Return the values of the parameters of ``detect`` that affect the verdict."""
-    names = ("detectors", "review", "block", "rules", "min_rule", "review_codes", *_TEXT_CHECKS)
+    names = ("detectors", "review", "block", "review_codes", *_RULE_CHECKS, *_TEXT_CHECKS)
     return [stages.get("detect", {}).get(name) for name in names]

@@ -72,9 +72,11 @@ def shown_facts(facts: Mapping[str, Any]) -> dict[str, Any]:
     if shows_person(facts):
         withheld = _WITH_PERSON_AND_ANIMAL if _shows_animal(detection) else _WITH_PERSON_ALONE
         if detection.is_tagged and PERSON not in _names(detection.tags):
-            # Add `person` last and with the lowest score, because the person may be only a detail.
-            score = min((tag["score"] for tag in detection.tags), default=MIN_LIKELY_SCORE)
-            shown["tags"] = [*detection.tags, {"name": PERSON, "score": score}]
+            # `person` is the last main tag, with the lowest score, because the person may be small.
+            main_tags = detection.main_tags
+            details = detection.tags[len(main_tags) :]
+            score = min((tag["score"] for tag in main_tags), default=MIN_LIKELY_SCORE)
+            shown["tags"] = [*main_tags, {"name": PERSON, "score": score}, *details]
     for kind in facts.keys() & {"labels", "groups"}:
         shown[kind] = [
             each for each in facts[kind] if each["name"] not in withheld or each["name"] in _allowed

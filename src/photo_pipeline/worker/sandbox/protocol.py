@@ -8,7 +8,6 @@ with the descriptors of stored files that the child may read. A pipe would copy 
 and wake both sides for each piece. For a photo of 4 MB, that takes 12 ms of CPU instead of 2 ms.
 """
 
-import ctypes
 import fcntl
 import json
 import os
@@ -16,6 +15,8 @@ import socket
 import struct
 from collections.abc import Mapping, Sequence
 from typing import Any, BinaryIO, Final, NamedTuple
+
+from photo_pipeline.running.memfd import create_memfd
 
 MAX_HEADER_BYTES: Final = 4 * 1024 * 1024  # facts are small; pictures travel as blobs
 MAX_REQUEST_BYTES: Final = 64 * 1024 * 1024  # a request's header may contain a preset's logos
@@ -27,14 +28,10 @@ if it cannot allocate thread-local storage."""
 _LENGTH: Final = struct.Struct("!I")  # a packet begins with the length of its header, in 4 bytes
 _PAYLOAD: Final = b"\0"  # a message needs at least one byte beside its descriptors
 
-# Python builds for old systems, such as conda-forge's, lack memfd_create and these constants. So we
-# call the C library, with the values from <linux/fcntl.h> and <linux/memfd.h>.
+# Python builds for old systems, such as conda-forge's, lack these constants of <linux/fcntl.h>.
 _ADD_SEALS: Final = 1033
 _GET_SEALS: Final = 1034
 _SEALS: Final = 0x2 | 0x4 | 0x8  # against shrinking, growing and writing
-_CLOSE_ON_EXEC: Final = 0x1
-_ALLOW_SEALING: Final = 0x2
-_LIBC: Final = ctypes.CDLL(None, use_errno=True)
 
 
 class SandboxPacket(NamedTuple):
@@ -48,19 +45,12 @@ def send(channel: socket.socket, packet: SandboxPacket, files: Sequence[BinaryIO
     """Send *packet*, and *files* that the receiver may read."""
     sizes = [len(blob) for blob in packet.blobs]
     header_json = json.dumps({**packet.header, "sizes": sizes}).encode()
-    with os.fdopen(_create_file(), "wb") as file:
+    with os.fdopen(create_memfd("packet"), "wb") as file:
         file.writelines([_LENGTH.pack(len(header_json)), header_json, *packet.blobs])
         file.flush()
         # Seal the file, so that it cannot change while the receiver reads it.
         fcntl.fcntl(file, _ADD_SEALS, _SEALS)
         socket.send_fds(channel, [_PAYLOAD], [f.fileno() for f in (file, *files)])
-
-
-def _create_file() -> int:
-    descriptor: int = _LIBC.memfd_create(b"packet", _CLOSE_ON_EXEC | _ALLOW_SEALING)
-    if descriptor < 0:
-        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
-    return descriptor
 
 
 def receive(channel: socket.socket) -> list[BinaryIO]:

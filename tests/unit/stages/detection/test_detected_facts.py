@@ -155,7 +155,7 @@ def test_every_detector_reports_version_model_and_thresholds() -> None:
     }
     for name, report in reports.items():
         assert report["status"] == "run"
-        assert report["version"] == {"labels": 4, "faces": 5, "unsafe": 2, "tags": 2}[name]
+        assert report["version"] == {"labels": 4, "faces": 5, "unsafe": 2, "tags": 3}[name]
         assert len(report["model_sha256"]) == 64, name
     assert {name: report["thresholds"] for name, report in reports.items()} == {
         "labels": {"label": 0.15, "group": 0.4},
@@ -186,6 +186,12 @@ def test_facts_are_incomplete_if_a_detector_could_run_now(
     report: dict[str, str], complete: bool
 ) -> None:
     assert STAGE.complete({"detectors": {**ALL_RAN, "faces": report}}) is complete
+
+
+@pytest.mark.parametrize(("version", "complete"), [(2, False), (3, True)])
+def test_reprocessing_adds_details_to_earlier_tags(version: int, complete: bool) -> None:
+    reports = {**ALL_RAN, "tags": {"status": "run", "version": version}}
+    assert STAGE.complete({"detectors": reports}) is complete
 
 
 def test_facts_are_incomplete_once_an_object_model_is_configured(tmp_path: Path) -> None:

@@ -9,6 +9,7 @@ from PIL import Image
 from photo_pipeline.detectors import models
 from photo_pipeline.detectors.inference import siglip
 from photo_pipeline.detectors.inference.problems import ModelProblem, ModelUnavailableError
+from photo_pipeline.detectors.inference.session import open_session, run
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.settings import MIB, WorkSettings
 from photo_pipeline.worker.sandbox.executor import Step, sandbox
@@ -60,6 +61,16 @@ def test_case_and_words_beyond_the_limit_are_ignored() -> None:
     long = "a dog " * 40
     assert np.array_equal(siglip.text_vector(long), siglip.text_vector(long + "and a cat"))
     assert np.linalg.norm(siglip.text_vector("")) == pytest.approx(1, abs=1e-4)
+
+
+def test_parts_leave_the_vector_of_the_model_file_unchanged() -> None:
+    """Stored vectors come from the file alone."""
+    picture = _picture("coffee-gps.jpg").resize((224, 224))
+    ((expected,),) = run(open_session(models.IMAGE_MODEL.path()), np.asarray(picture))
+    vectors = siglip.picture_vectors(picture)
+    assert np.array_equal(vectors.whole, expected)
+    assert np.linalg.norm(vectors.parts, axis=1) == pytest.approx(np.ones(100), abs=1e-4)
+    assert vectors.centres.shape == (100, 2)
 
 
 def test_model_runs_once_per_picture() -> None:

@@ -18,9 +18,12 @@ from generators.embed_vocabulary import embed
 from photo_pipeline.detectors.inference.siglip import LOGIT_BIAS, LOGIT_SCALE, text_vector
 from photo_pipeline.detectors.tags import BONUS, WordVectors, select_tags, word_vectors
 from photo_pipeline.detectors.vocabulary import Word, vocabulary
+from photo_pipeline.domain.facts.detect import DetectFacts
+from photo_pipeline.domain.search.label_rules import PEOPLE
 from photo_pipeline.domain.search.terms import SearchTerms, as_tag
 from photo_pipeline.domain.search.vectors import VECTOR_BYTES
 from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.stages.detect import STAGE, DetectParameters, detect
 from support.paths import SAMPLES
 from support.pictures import save
@@ -41,6 +44,13 @@ SAMPLE_TAGS: Final = {  # those that a sample must get, and further true ones (m
     "photographer-gray.jpg": ("person, photographer", "tripod, camera"),
     "rocket-adobe-rgb.jpg": ("rocket", "sky, night"),
 }
+SAMPLE_DETAILS: Final = {  # further true words
+    "astronaut.jpg": "flag, helmet",
+    "coffee-gps.jpg": "spoon, table",
+    "mountains-orientation-3.jpg": "clouds, rocks",
+    "rocket-adobe-rgb.jpg": "tower, building",
+}
+MIN_TRUE_DETAILS: Final = 8  # of about 13
 MAX_FALSE_TAGS: Final = 3
 """In all samples together, of about 30 tags. The model's 8-bit arithmetic amplifies differences in
 rounding, so the processor decides whether the fig gets "flower", or the photographer "binoculars".
@@ -66,6 +76,10 @@ def _facts(photo: str | bytes, *, vectors: bool = True, **typed: Any) -> Any:
         parameters = parameters.model_copy(update={"phrase_vectors": known})
     data = (SAMPLES / photo).read_bytes() if isinstance(photo, str) else photo
     return detect({ORIGINAL: data}, parameters).facts
+
+
+def _sample(name: str) -> Image.Image:
+    return open_upright((SAMPLES / name).read_bytes(), 800)
 
 
 def _names(found: list[dict[str, Any]]) -> list[str]:
@@ -94,10 +108,21 @@ def test_samples_get_few_false_tags() -> None:
     false_tags = [
         (sample, tag)
         for sample, true_tags in SAMPLE_TAGS.items()
-        for tag in _sample_facts(sample)["tags"]
+        for tag in DetectFacts(_sample_facts(sample)).main_tags
         if tag["name"] not in ", ".join(true_tags).split(", ")
     ]
     assert len(false_tags) <= MAX_FALSE_TAGS, false_tags
+
+
+def test_samples_get_mostly_true_details() -> None:
+    is_true = [
+        tag["name"] in f"{', '.join(true_tags)}, {SAMPLE_DETAILS.get(sample)}".split(", ")
+        for sample, true_tags in SAMPLE_TAGS.items()
+        for tag in _sample_facts(sample)["tags"]
+        if tag.get("detail")
+    ]
+    assert sum(is_true) >= MIN_TRUE_DETAILS
+    assert sum(is_true) > 2 * is_true.count(False)
 
 
 def test_tags_of_the_subjects_have_high_scores_on_average() -> None:
@@ -131,7 +156,7 @@ def test_selection_follows_logits_and_similarity(
     """The vectors are made up, because the model's own vary too much to test these limits."""
     words = tuple(Word(name, (name,)) for name in logits)
     centred = np.array([[1, 0], [similarity, np.sqrt(1 - similarity**2)]], np.float32)
-    model = WordVectors(words, np.eye(2, dtype=np.float32), centred)
+    model = WordVectors(words, np.eye(2, dtype=np.float32), centred, np.zeros(2, np.float32))
     cosines = (np.array([*logits.values()], np.float32) - LOGIT_BIAS) / LOGIT_SCALE
     assert [name for name, _ in select_tags(model, cosines, 0.5)] == expected
 
@@ -146,6 +171,15 @@ def test_vocabulary_is_large_consistent_and_harmless() -> None:
     assert {*BONUS, *(name for word in vocabulary() for name in word.broader)} <= set(names)
     assert all(as_tag(name) == name and "," not in name for name in names)
     assert not list(filter(NEVER_SAID.search, names))
+
+
+def test_details_imply_no_person_or_animal_and_cannot_insult() -> None:
+    """Either would also change which of ImageNet's labels are shown."""
+    details = [word for word in vocabulary() if word.is_detail]
+    names = {name for word in details for name in (word.name, *word.broader)}
+    assert len(details) > 150
+    assert names.isdisjoint({*PEOPLE, "animal"})
+    assert names.isdisjoint({"doll", "toilet", "towel", "curtain", "blanket", "tent", "stroller"})
 
 
 def test_shipped_vectors_are_those_of_the_text_model() -> None:
@@ -187,12 +221,35 @@ def test_rules_without_vectors_flag_a_photo_as_not_checked() -> None:
     assert not STAGE.complete(facts)
 
 
-def test_rules_see_what_transparency_hides() -> None:
+@pytest.mark.parametrize(
+    ("rule_detail", "left", "top"), [("parts", 0.55, 0.05), ("tiles", 0.05, 0.55)]
+)
+def test_point_lies_on_a_thing_beside_the_subject(
+    rule_detail: str, left: float, top: float
+) -> None:
+    scene = _sample("mountains-orientation-3.jpg").resize((800, 600))
+    scene.paste(_sample("coffee-gps.jpg").resize((320, 240)), (int(left * 800), int(top * 600)))
+    rules = {"drink": ["a cup of coffee"]}
+    facts = _facts(save(scene, "JPEG"), rules=rules, min_rule=0.18, rule_detail=rule_detail)
+    (rule,) = facts["rules"]
+    assert left < rule["point"]["x"] < left + 0.4
+    assert top < rule["point"]["y"] < top + 0.4
+
+
+@pytest.mark.parametrize("size", [(1, 1), (1, 900)])
+def test_tiles_work_for_the_smallest_pictures(size: tuple[int, int]) -> None:
+    facts = _facts(save(Image.new("RGB", size), "PNG"), rules=RULES, rule_detail="tiles")
+    assert facts["detectors"]["rules"]["status"] == "run"
+
+
+@pytest.mark.parametrize("rule_detail", ["whole", "parts"])
+def test_rules_see_what_transparency_hides(rule_detail: str) -> None:
     with Image.open(SAMPLES / "cat-small.jpg") as cat:
         hidden = cat.convert("RGBA")
     hidden.putalpha(0)
-    (rule,) = _facts(save(hidden, "PNG"), rules=RULES)["rules"]
+    (rule,) = _facts(save(hidden, "PNG"), rules=RULES, rule_detail=rule_detail)["rules"]
     assert (rule["name"], rule["view"]) == ("pets", "without_alpha")
+    assert "point" not in rule
 
 
 def _rules_by_tags(photo: str | bytes, *phrases: str, **typed: Any) -> Any:

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from photo_pipeline.running.memfd import create_memfd
 from photo_pipeline.worker.sandbox import protocol
 from photo_pipeline.worker.sandbox.protocol import SandboxPacket
 
@@ -60,7 +61,7 @@ SEALS = SHRINK | GROW | WRITE
 
 
 def _frame(content: bytes, seals: int = SEALS) -> int:
-    descriptor = protocol._create_file()
+    descriptor = create_memfd("packet")
     os.write(descriptor, content)
     fcntl.fcntl(descriptor, protocol._ADD_SEALS, seals)
     return descriptor

@@ -36,8 +36,8 @@ class Layers:
     is the output of the previous layer.
     """
 
-    def __init__(self) -> None:
-        self._graph = onnx.Graph()
+    def __init__(self, graph: onnx.Graph | None = None) -> None:
+        self._graph = graph or onnx.Graph()
 
     def op(self, kind: str, *operands: Operand, **attributes: onnx.Attribute) -> str:
         return self._graph.add(kind, self._names(operands), **attributes)

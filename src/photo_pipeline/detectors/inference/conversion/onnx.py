@@ -1,4 +1,4 @@
-"""Write ONNX files with a minimal encoder for Protocol Buffers.
+"""Write and read ONNX files with a minimal codec for Protocol Buffers.
 
 The first argument of ``_number``, ``_text`` and ``_bytes`` is a field number from ``onnx.proto3``
 (ONNX IR version 8). The package ``onnx`` is not used, because converted models are verified by
@@ -6,8 +6,8 @@ their hash: their bytes must not change with the version of a library.
 """
 
 import struct
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from typing import Any, Final, NamedTuple, TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
@@ -26,6 +26,15 @@ _GRAPH, _INPUT, _OUTPUT, _VALUE_INFO = 7, 11, 12, 13  # fields of ModelProto and
 
 Attribute = int | float | str | Sequence[int]
 Dimension = int | str  # a fixed size, or the name of a variable size
+_Encoded = TypeVar("_Encoded", bytes, memoryview)
+
+
+class GraphNode(NamedTuple):
+    """A node that was read from a model: its operator, and the names of its values."""
+
+    kind: str
+    inputs: list[str]
+    outputs: list[str]
 
 
 def tensor(name: str, values: NDArray[Any]) -> bytes:
@@ -111,10 +120,47 @@ def with_input_shape(data: bytes, shape: Sequence[Dimension]) -> bytes:
     )
 
 
-class Graph:
-    """A graph under construction, which gives each node and tensor a unique name."""
+def read_nodes(data: memoryview) -> list[GraphNode]:
+    """Return the nodes of a model, in their order."""
+    return [
+        GraphNode(kind=_texts(each, 4)[0], inputs=_texts(each, 1), outputs=_texts(each, 2))
+        for each in _all(_first(data, _GRAPH), 1)
+    ]
 
-    def __init__(self) -> None:
+
+def read_floats(data: memoryview, names: Collection[str]) -> dict[str, NDArray[np.float32]]:
+    """Return copies of the float32 tensors *names* of a model that this module has written."""
+    arrays = {}
+    for each in _all(_first(data, _GRAPH), 5):
+        (name,) = _texts(each, 8)
+        if name in names:
+            dims = (encoded for field, _, encoded in _fields(each) if field == 1)
+            shape = [_read_varint(encoded, 1)[0] for encoded in dims]  # after the key's one byte
+            arrays[name] = np.frombuffer(_first(each, 9), "<f4").reshape(shape).copy()
+    return arrays
+
+
+def extension(*, nodes: Iterable[bytes], tensors: Iterable[bytes], outputs: Iterable[str]) -> bytes:
+    """Return bytes that add to the graph of a model when they are appended to its file.
+
+    Protocol Buffers merge a message that occurs twice, and concatenate its lists.
+    """
+    graph = (
+        b"".join(_bytes(1, part) for part in nodes)
+        + b"".join(_bytes(5, part) for part in tensors)
+        + b"".join(_bytes(_OUTPUT, _text(1, name)) for name in outputs)
+    )
+    return _bytes(_GRAPH, graph)
+
+
+class Graph:
+    """A graph under construction, which gives each node and tensor a unique name.
+
+    A *prefix* keeps these names apart from those of a graph that this graph extends.
+    """
+
+    def __init__(self, prefix: str = "") -> None:
+        self._prefix = prefix
         self.nodes: list[bytes] = []
         self.tensors: list[bytes] = []
 
@@ -124,25 +170,25 @@ class Graph:
 
     def constant(self, values: NDArray[Any]) -> str:
         """Add a constant of any of the TYPES, and return its name."""
-        name = f"w{len(self.tensors)}"
+        name = f"{self._prefix}w{len(self.tensors)}"
         self.tensors.append(tensor(name, values))
         return name
 
     def add(self, kind: str, inputs: Sequence[str], **attributes: Attribute) -> str:
         """Add a node of the operator *kind*, and return the name of its output."""
-        name = f"t{len(self.nodes)}"
+        name = f"{self._prefix}t{len(self.nodes)}"
         self.nodes.append(node(kind, inputs, name, **attributes))
         return name
 
     def add_many(
         self, kind: str, inputs: Sequence[str], count: int, **attributes: Attribute
     ) -> list[str]:
-        names = [f"t{len(self.nodes)}.{index}" for index in range(count)]
+        names = [f"{self._prefix}t{len(self.nodes)}.{index}" for index in range(count)]
         self.nodes.append(node(kind, inputs, *names, **attributes))
         return names
 
 
-def _fields(message: bytes) -> Iterator[tuple[int, bytes, bytes]]:
+def _fields(message: _Encoded) -> Iterator[tuple[int, _Encoded, _Encoded]]:
     """Yield number, content and complete encoding of each field; only varints and bytes occur."""
     start = 0
     while start < len(message):
@@ -154,11 +200,19 @@ def _fields(message: bytes) -> Iterator[tuple[int, bytes, bytes]]:
         start = end
 
 
-def _first(message: bytes, field: int) -> bytes:
-    return next(content for number, content, _ in _fields(message) if number == field)
+def _all(message: _Encoded, field: int) -> Iterator[_Encoded]:
+    return (content for number, content, _ in _fields(message) if number == field)
 
 
-def _read_varint(data: bytes, start: int) -> tuple[int, int]:
+def _first(message: _Encoded, field: int) -> _Encoded:
+    return next(_all(message, field))
+
+
+def _texts(message: memoryview, field: int) -> list[str]:
+    return [str(content, "utf-8") for content in _all(message, field)]
+
+
+def _read_varint(data: bytes | memoryview, start: int) -> tuple[int, int]:
     """Return the number at *start*, and the position after it."""
     end = next(i for i in range(start, len(data)) if data[i] < _MORE) + 1
     parts = ((byte & _SEVEN_BITS) << (7 * i) for i, byte in enumerate(data[start:end]))

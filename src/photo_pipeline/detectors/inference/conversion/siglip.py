@@ -6,6 +6,7 @@ result is the same on every processor.
 """
 
 import math
+from collections import defaultdict
 from collections.abc import Mapping
 from typing import Final
 
@@ -58,6 +59,34 @@ def convert_image_model(data: memoryview) -> bytes:
         x = net.feed_forward(x, name)
     x = net.pool(net.norm(x, "post_layernorm"), sizes)
     return net.model("siglip2-image", onnx.value("pixels", [SIDE, SIDE, 3], "uint8"), x)
+
+
+def parts_extension(image_model: memoryview) -> bytes:
+    """Return an ``onnx.extension`` that makes the converted *image_model* describe its tokens too.
+
+    The further outputs are a unit vector for each of the last tokens, and then two outputs for each
+    layer's merge: the ranking of the even tokens, and the partner of each even token. The extension
+    derives from the converted file, so that installations keep that file and its hash.
+    """
+    nodes = defaultdict(list)
+    for node in onnx.read_nodes(image_model):
+        nodes[node.kind].append(node)
+    # The file has no layer names. These nodes are the last of their kinds, from `_Network.pool`.
+    *_, post_norm, head_norm = nodes["LayerNormalization"]
+    *_, out, fc1, fc2 = nodes["Gemm"]
+    *_, to_value = nodes["MatMul"]
+    *_, add_value_bias, _residual = nodes["Add"]
+    stored_names = {"value.weight": to_value.inputs[0], "value.bias": add_value_bias.inputs[1]}
+    for layer, node in {"out": out, "norm": head_norm, "fc1": fc1, "fc2": fc2}.items():
+        _, stored_names[f"{layer}.weight"], stored_names[f"{layer}.bias"] = node.inputs
+    stored = onnx.read_floats(image_model, stored_names.values())
+
+    graph = onnx.Graph(prefix="parts.")
+    net = _Network({name: stored[each] for name, each in stored_names.items()}, graph=graph)
+    outputs = [net.op("LpNormalization", net.pool_each(post_norm.outputs[0]))]
+    for ranking, partners in zip(nodes["TopK"], nodes["ArgMax"], strict=True):
+        outputs += [ranking.outputs[1], partners.outputs[0]]
+    return onnx.extension(nodes=graph.nodes, tensors=graph.tensors, outputs=outputs)
 
 
 def convert_text_model(data: memoryview) -> bytes:
@@ -117,8 +146,14 @@ def _unpack(data: memoryview, shapes: Shapes) -> dict[str, Array]:
 class _Network(Layers):
     """The layers of both models."""
 
-    def __init__(self, weights: Mapping[str, Array], *, always_per_token: bool = False) -> None:
-        super().__init__()
+    def __init__(
+        self,
+        weights: Mapping[str, Array],
+        *,
+        always_per_token: bool = False,
+        graph: onnx.Graph | None = None,
+    ) -> None:
+        super().__init__(graph)
         self._weights = weights
         self._project = self._int8_per_token if always_per_token else self._int8
 
@@ -227,6 +262,19 @@ class _Network(Layers):
         hidden = self.exact(self.norm(x, "head.layernorm"), *self.parameters("head.mlp.fc1"))
         output = self.exact(self._gelu(hidden), *self.parameters("head.mlp.fc2"))
         return op("Add", x, output)
+
+    def pool_each(self, x: str) -> str:
+        """Add the head for each token alone, which makes the tokens comparable with texts.
+
+        Attention over a single token returns that token's value, so it is one linear layer.
+        """
+        to_value, value_bias = self.parameters("value")
+        out, out_bias = self.parameters("out")
+        weight = out @ to_value.reshape(WIDTH, WIDTH)
+        x = self._int8_per_token(x, weight, out @ value_bias + out_bias)
+        hidden = self._gelu(self._int8(self.norm(x, "norm"), *self.parameters("fc1")))
+        output = self._int8_per_token(hidden, *self.parameters("fc2"), after_gelu=True)
+        return self.op("Add", x, output)
 
     def _gelu(self, x: str) -> str:
         return self.op("com.microsoft.FastGelu", x)
