@@ -20,10 +20,12 @@ AUTOSCALING: Final = ROOT / "deploy" / "components" / "autoscaling" / "stages.ya
 DAY_S: Final = 86_400
 COLUMNS: Final = (10_000, 100_000, 1_000_000)  # uploads a day
 STAGES: Final = ("resize", "watermark", "detect")
+HDR_SHARE: Final = 0.5
+"""The share of photos with a gain map, in the plan and in the benchmark of the models."""
 MINIMUM: Final = {"resize": 3, "watermark": 2, "detect": 2, "api": 2}
 """The replicas of ``deploy/base``, with which the loss of a node goes unnoticed."""
 OTHERS: Final = 7  # 2 notify, 2 archive, 1 monitor and 2 reconcile
-MEMORY_MIB: Final = {"resize": 151, "watermark": 159, "detect": 456, "api": 87, "others": 65}
+MEMORY_MIB: Final = {"resize": 151, "watermark": 159, "detect": 466, "api": 87, "others": 65}
 """The PSS of a process and its child after the sample photos; 154 MiB of detect are its model."""
 TARGET_WAIT_S: Final = 10.0
 """The autoscaler adds a replica for as many waiting photos as one processes in this time."""
@@ -51,17 +53,22 @@ def on_processor(given: Figures, kind: str) -> Figures:
     return given | {"`detect` per photo": given[f"`detect` per photo, {kind}"]}
 
 
+def mixed_ms(stages: Figures, name: str) -> float:
+    """Return the mean time of the work *name*, for photos with and without a gain map."""
+    return (1 - HDR_SHARE) * stages[name] + HDR_SHARE * stages[f"{name}, HDR"]
+
+
 def measured(results: Mapping[str, Any]) -> dict[str, str]:
     """Return the cells of the inputs that follow from ``make bench``."""
     stages, way = results["stages"]["M"]["cpu_ms"], "ours, separate, tags"
     messages = results["messages"]["ways"]["ours, separate"]["cpu_ms"] / len(STAGES)
     photo, view = results["models"]["ways"][way], results["delivery"]["cases"]["library"]["ours"]
     own_kind = processor_kind(results["stages"])
-    detect = stages["detect: and its models"] / DETECT_FACTORS[own_kind]
+    detect = mixed_ms(stages, "detect: and its models") / DETECT_FACTORS[own_kind]
     size = results["first-view"]["ours"]["sizes"]["cpu_ms"]["ours, watermarked"]
     times = {
-        "`resize` per photo": round(stages["resize"] + messages),
-        "`watermark` per photo": round(stages["watermark"] + messages),
+        "`resize` per photo": round(mixed_ms(stages, "resize") + messages),
+        "`watermark` per photo": round(mixed_ms(stages, "watermark") + messages),
         "`resize` per size": round(size),
         "`api` per photo": round(results["models"]["latency"][way]["upload_p50_ms"]),
         "RabbitMQ per photo": round(photo["broker_ms"]),
@@ -73,7 +80,7 @@ def measured(results: Mapping[str, Any]) -> dict[str, str]:
     for kind, factor in DETECT_FACTORS.items():
         note = "" if kind == own_kind else ", estimated"
         cells[f"`detect` per photo, {kind}"] = f"{detect * factor + messages:.0f} ms{note}"
-    return cells
+    return cells | {"HDR photos": f"{HDR_SHARE:.0%}"}
 
 
 def needs(given: Figures, uploads_per_day: float) -> Figures:

@@ -24,6 +24,7 @@ import aiohttp
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench.backlog import BATCH_SIZE
+from bench.nsfw_model import write_nsfw_model
 from bench.ours import in_space, outcome, upload
 from bench.photos import make_photos
 from bench.processes import Role, running
@@ -113,6 +114,7 @@ async def main() -> None:
         both = await stack.enter_async_context(servers.embedded_servers(folder / "servers"))
         http = await stack.enter_async_context(aiohttp.ClientSession())
         environment = in_space(both, folder, "jobs")
+        environment["PHOTO_UNSAFE_MODEL"] = write_nsfw_model(folder)
         Path(environment["PHOTO_PRESETS_FILE"]).write_text(presets(models=arguments.models))
         api = await stack.enter_async_context(running("api", environment, http))
         await stack.enter_async_context(running("reconcile", environment, http))

@@ -12,6 +12,9 @@ from typing import Final
 import numpy as np
 from PIL import Image, ImageDraw, ImageOps
 
+from support.hdr_photos import NUMBERS, xmp
+from support.pictures import save
+
 SAMPLES: Final = Path(__file__).parents[2] / "samples"
 SOURCES: Final = (
     "dandelion-16mp.jpg",
@@ -21,6 +24,7 @@ SOURCES: Final = (
 )
 SHARE: Final = (0.6, 0.95)
 """Minimum and maximum share of a source in a crop."""
+GAIN_MAP_REDUCTION: Final = 4  # of each side
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,20 +45,25 @@ SETS: Final = {
 DIFFERENT: Final = {"S": 12, "M": 6, "L": 4}
 
 
-def make_photos(name: str, count: int, seed: int = 1) -> list[bytes]:
-    """Return *count* JPEGs of the set *name*; every third is rotated (EXIF orientation 6)."""
+def make_photos(name: str, count: int, seed: int = 1, hdr_share: float = 0) -> list[bytes]:
+    """Return *count* JPEGs of the set *name*; every third is rotated (EXIF orientation 6).
+
+    The photos with a gain map are evenly spread among them.
+    """
     chance = np.random.default_rng([seed, ord(name)])
     sources = [Image.open(SAMPLES / source).convert("RGB") for source in SOURCES]
-    return [
-        _photo(SETS[name], sources[i % len(sources)], chance, turned=i % 3 == 2)
-        for i in range(count)
-    ]
+    photos = []
+    for i in range(count):
+        is_hdr = int((i + 1) * hdr_share) > int(i * hdr_share)
+        source = sources[i % len(sources)]
+        photos.append(_photo(SETS[name], source, chance, turned=i % 3 == 2, hdr=is_hdr))
+    return photos
 
 
-def photo_files(name: str, count: int, folder: Path) -> list[Path]:
+def photo_files(name: str, count: int, folder: Path, hdr_share: float = 0) -> list[Path]:
     """Return *count* files of the set *name*; many are the same, because creating them is slow."""
     made = []
-    for i, data in enumerate(make_photos(name, min(count, DIFFERENT[name]))):
+    for i, data in enumerate(make_photos(name, min(count, DIFFERENT[name]), hdr_share=hdr_share)):
         made.append(folder / f"{name}-{i}.jpg")
         made[-1].write_bytes(data)
     return [made[i % len(made)] for i in range(count)]
@@ -89,7 +98,7 @@ def make_chart(size: tuple[int, int]) -> bytes:
 
 
 def _photo(
-    kind: PhotoSet, source: Image.Image, chance: np.random.Generator, *, turned: bool
+    kind: PhotoSet, source: Image.Image, chance: np.random.Generator, *, turned: bool, hdr: bool
 ) -> bytes:
     share = chance.uniform(*SHARE)
     width = min(source.width, source.height * kind.width / kind.height) * share
@@ -112,6 +121,10 @@ def _photo(
     if turned:
         exif[0x0112] = 6
     exif[0x010F] = "Bench"
-    out = io.BytesIO()
-    Image.fromarray(noisy).save(out, "JPEG", quality=kind.quality, exif=exif)
-    return out.getvalue()
+    photo = Image.fromarray(noisy)
+    if not hdr:
+        return save(photo, "JPEG", quality=kind.quality, exif=exif)
+    # Like a phone's gain map, this one brightens the highlights most.
+    gains = photo.convert("L").reduce(GAIN_MAP_REDUCTION).point(lambda level: level**2 // 255)
+    gain_map = save(gains, "JPEG", quality=kind.quality, xmp=xmp(**NUMBERS))
+    return save(photo, "JPEG", quality=kind.quality, exif=exif, xmp=xmp()) + gain_map

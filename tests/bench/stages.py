@@ -10,6 +10,7 @@ import io
 import json
 import statistics
 import sys
+import tempfile
 import time
 from collections.abc import Callable, Mapping
 from pathlib import Path
@@ -21,6 +22,7 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench import certifying, rivals
 from bench.likeness import psnr, ssim
+from bench.nsfw_model import write_nsfw_model
 from bench.photos import SETS, make_photos
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.stages import load
@@ -41,10 +43,11 @@ def run_stage(name: str, known: Renditions, **preset: Any) -> dict[str, bytes]:
     return {p.name: p.data for p in stage.transform(inputs, parameters).pictures}
 
 
-def measure(photos: list[bytes], rounds: int) -> dict[str, float]:
+def measure(photos: list[bytes], hdr_photos: list[bytes], rounds: int) -> dict[str, float]:
     """Return the CPU milliseconds per photo of each implementation, medians over *rounds*."""
     logo = Image.new("RGBA", (400, 80), (255, 255, 255, 150))
     made = [run_stage("resize", {ORIGINAL: photo}) for photo in photos]
+    made_hdr = [run_stage("resize", {ORIGINAL: photo}) for photo in hdr_photos]
     ways: dict[str, Callable[[int], Any]] = {
         "resize: plain Pillow": lambda i: rivals.plain_resize(photos[i]),
         "resize: libvips": lambda i: rivals.vips_resize(photos[i]),
@@ -56,6 +59,9 @@ def measure(photos: list[bytes], rounds: int) -> dict[str, float]:
         "detect": lambda i: run_stage("detect", made[i], detectors=()),
         "detect: and its models": lambda i: run_stage("detect", made[i]),
         "detect: and blurring": lambda i: run_stage("detect", made[i], blur_faces=("1280",)),
+        "resize, HDR": lambda i: run_stage("resize", {ORIGINAL: hdr_photos[i]}),
+        "watermark, HDR": lambda i: run_stage("watermark", made_hdr[i]),
+        "detect: and its models, HDR": lambda i: run_stage("detect", made_hdr[i]),
     }
     for work in ways.values():
         work(0)  # loads libraries and models
@@ -91,9 +97,10 @@ def likeness(photos: list[bytes]) -> dict[str, dict[str, tuple[float, float]]]:
     return {side: {way: min(all_) for way, all_ in ways.items()} for side, ways in found.items()}
 
 
-def report(name: str, photos: list[bytes], rounds: int) -> dict[str, Any]:
-    """Return the times, ratios and similarities of one set of photos."""
-    times = measure(photos, rounds)
+def report(name: str, count: int, rounds: int) -> dict[str, Any]:
+    """Return the times, ratios and similarities of *count* photos of the set *name*."""
+    photos = make_photos(name, count)
+    times = measure(photos, make_photos(name, count, hdr_share=1), rounds)
     total = {
         way: sum(times[f"{stage}{way}"] for stage in ("resize", "watermark", "detect"))
         for way in (": plain Pillow", "")
@@ -140,12 +147,12 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=ROUNDS)
     parser.add_argument("--json", type=Path, help="write the results to this file")
     arguments = parser.parse_args()
-    change_model_settings(understanding="tags")
     reports = {}
-    for name in arguments.sets.split(","):
-        photos = make_photos(name, arguments.photos or PHOTOS[name])
-        reports[name] = report(name, photos, arguments.rounds)
-        show(reports[name])
+    with tempfile.TemporaryDirectory(prefix="photo-bench-") as folder:
+        change_model_settings(understanding="tags", unsafe_model=write_nsfw_model(Path(folder)))
+        for name in arguments.sets.split(","):
+            reports[name] = report(name, arguments.photos or PHOTOS[name], arguments.rounds)
+            show(reports[name])
     if arguments.json:
         arguments.json.write_text(json.dumps(reports, indent=2) + "\n", encoding="utf-8")
 

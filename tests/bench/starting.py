@@ -17,6 +17,7 @@ import aiohttp
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
+from bench.nsfw_model import write_nsfw_model
 from bench.ours import in_space
 from bench.processes import SOURCE, cpu_ms, pss_mb, running
 from photo_pipeline.tools.embedded.servers import embedded_servers
@@ -31,6 +32,7 @@ async def measure(sources: dict[str, Path], rounds: int, folder: Path) -> dict[s
     starts = defaultdict(list)
     async with embedded_servers(folder / "servers") as servers, aiohttp.ClientSession() as http:
         space = in_space(servers, folder, "starting") | {"PHOTO_PRESETS_FILE": ""}
+        space["PHOTO_UNSAFE_MODEL"] = write_nsfw_model(folder)
         for tree, source in [*sources.items()] * (rounds + 1):
             own = {**space, "PYTHONPATH": str(source), "PYTHONDONTWRITEBYTECODE": ""}
             for name in ROLES:

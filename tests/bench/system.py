@@ -29,7 +29,9 @@ from PIL import Image
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench import floor, ours, report
+from bench.capacity import HDR_SHARE
 from bench.command import run_command
+from bench.nsfw_model import write_nsfw_model
 from bench.peers.running import MESSAGES_ONLY, WITH_PICTURES, Peer, running_peer
 from bench.photos import SETS, photo_files
 from bench.processes import SOURCE, load_of_others
@@ -69,9 +71,9 @@ class Bench:
     frameworks: Sequence[str]
     sources: Mapping[str, Path]
 
-    def photos(self, name: str) -> list[Path]:
+    def photos(self, name: str, hdr_share: float = 0) -> list[Path]:
         """Return the photos of one turn, from the set *name*."""
-        return photo_files(name, self.count or PHOTOS[name], self.folder)
+        return photo_files(name, self.count or PHOTOS[name], self.folder, hdr_share)
 
     async def start_ours(
         self,
@@ -158,11 +160,14 @@ async def with_pictures(bench: Bench) -> dict[str, Any]:
 
 async def with_models(bench: Bench) -> dict[str, Any]:
     """Measure our own roles with each choice of models, also one photo at a time."""
-    photos = bench.photos("M")
+    photos = bench.photos("M", HDR_SHARE)
+    nsfw_model = write_nsfw_model(bench.folder.parent)
     async with AsyncExitStack() as stack:
         running = {}
         for models, settings in MODELS.items():
-            pipelines = await bench.start_ours(models, stack, **settings)
+            pipelines = await bench.start_ours(
+                models, stack, PHOTO_UNSAFE_MODEL=nsfw_model, **settings
+            )
             running |= {f"{way}, {models}": each for way, each in pipelines.items()}
         for each in running.values():
             await each.workers(photos[:FEW])

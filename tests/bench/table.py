@@ -52,6 +52,12 @@ def _conditions(results: Results) -> str:
     return _paragraph(*sentences)
 
 
+def _with_note(block: str, part: Results) -> str:
+    """Append the remark on outdated results *part*. A new run of that part has none."""
+    note = part["conditions"].get("note")
+    return f"{block}\n\n{_paragraph(note)}" if note else block
+
+
 def delivery_rows(results: Results) -> dict[str, Mapping[str, float]]:
     """Return the cost of each kind of request, by its title."""
     cases, library = results["delivery"]["cases"], results["delivery"]["library"]
@@ -168,7 +174,7 @@ def _models(results: Results) -> str:
         ]
         for models, title in titles.items()
     )
-    return _table(("Models", "Photos/s", "CPU, ms", "Latency, ms"), rows)
+    return _with_note(_table(("Models", "Photos/s", "CPU, ms", "Latency, ms"), rows), found)
 
 
 def _s3(results: Results) -> str:
@@ -189,14 +195,18 @@ def _stages(results: Results) -> str:
         "detect: and its models": "`detect`",
         "detect: and blurring": "`detect` with `blur_faces`",
     }
-    rows = ((title, f"{cpu[way]:.0f}") for way, title in titles.items())
+    rows = (
+        (title, f"{cpu[way]:.0f}", _optional(cpu.get(f"{way}, HDR", 0), 0))
+        for way, title in titles.items()
+    )
+    table = _with_note(_table(("Stage", "CPU, ms", "HDR photo, ms"), rows), results["stages"])
     similarity = min(ways["ours"][0] for ways in found["likeness_to_plain"].values())
     others = _paragraph(
         f"For the same four renditions, libvips takes {cpu['resize: libvips']:.0f} ms and plain "
         f"Pillow {cpu['resize: plain Pillow']:.0f} ms. Our renditions and Pillow's have a "
         f"structural similarity of at least {int(similarity * 1000) / 1000}."
     )
-    return f"{_table(('Stage', 'CPU, ms'), rows)}\n\n{others}"
+    return f"{table}\n\n{others}"
 
 
 def _start(results: Results) -> str:
@@ -204,7 +214,7 @@ def _start(results: Results) -> str:
         (f"`{role}`", f"{each['ready_s']:.1f}", f"{each['idle_mb']:.0f}")
         for role, each in results["start"]["ours"].items()
     )
-    return _table(("Role", "Ready after, s", "Idle memory, MB"), rows)
+    return _with_note(_table(("Role", "Ready after, s", "Idle memory, MB"), rows), results["start"])
 
 
 def _headlines(results: Results) -> str:
@@ -221,7 +231,7 @@ def _headlines(results: Results) -> str:
         ("The same, with the models for tags, faces and NSFW", speed("tags")),
         (f"Serve a stored picture, among {library:,} photos", f"{served['cpu_ms']:.1f} ms of CPU"),
     )
-    return _table(("Task", "Result"), rows, align="---")
+    return _with_note(_table(("Task", "Result"), rows, align="---"), results["models"])
 
 
 _QUALITY_TITLES: Final = {

@@ -36,11 +36,21 @@ def test_table_follows_from_the_inputs() -> None:
 def test_other_kind_of_processor_is_estimated(vnni: bool, cells: list[str]) -> None:
     results = json.loads(capacity.RESULTS.read_bytes())
     results["stages"]["conditions"]["vnni"] = vnni
-    results["stages"]["M"]["cpu_ms"]["detect: and its models"] = 300
+    for name in ("detect: and its models", "detect: and its models, HDR"):
+        results["stages"]["M"]["cpu_ms"][name] = 300
     results["messages"]["ways"]["ours, separate"]["cpu_ms"] = 0
     page = capacity.updated(TEXT, capacity.measured(results))
     assert re.findall(r"\| `detect` per photo, with\w* VNNI \| (.*) \|", page) == cells
     assert f" | {'25 / 50' if vnni else '13 / 25'} |\n| `api` processes" in page
+
+
+def test_stage_times_include_the_share_of_hdr_photos(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(capacity, "HDR_SHARE", 0.25)
+    results = json.loads(capacity.RESULTS.read_bytes())
+    results["stages"]["M"]["cpu_ms"] |= {"resize": 100, "resize, HDR": 200}
+    results["messages"]["ways"]["ours, separate"]["cpu_ms"] = 0
+    cells = capacity.measured(results)
+    assert (cells["HDR photos"], cells["`resize` per photo"]) == ("25%", "125 ms")
 
 
 def test_first_views_need_resize_processes() -> None:

@@ -9,12 +9,14 @@ import pytest
 from aiohttp import web
 from pytest_aiohttp import AiohttpServer
 
+from bench import photos
 from bench.load import Load, View
 from bench.rate_curve import match_score
 from bench.report import compared
 from bench.run import conditions
 from bench.table import BLOCKS, PAGES, RESULTS, quality_headlines, with_results
 from bench.turns import Turn
+from photo_pipeline.imaging.gain_map.picture import read_gain_map
 from support.paths import ROOT
 
 BENCH = ROOT / "tests" / "bench"
@@ -55,6 +57,22 @@ def test_headline_for_serving_is_that_of_the_large_library() -> None:
     results["delivery"]["library"] = 5000
     results["delivery"]["cases"]["library"]["ours"]["cpu_ms"] = 7.5
     assert "among 5,000 photos | 7.5 ms of CPU |" in BLOCKS["headlines"](results)
+
+
+def test_note_on_outdated_results_ends_with_a_new_run() -> None:
+    results = json.loads(RESULTS.read_text())
+    results["models"]["conditions"]["note"] = "Measured long ago."
+    assert BLOCKS["headlines"](results).endswith("|\n\nMeasured long ago.")
+    results["models"]["conditions"] = conditions("")
+    assert BLOCKS["headlines"](results).endswith("|")
+
+
+@pytest.mark.slow
+def test_share_of_the_photos_has_a_gain_map(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(photos, "SOURCES", ("cat-small.jpg",))
+    monkeypatch.setitem(photos.SETS, "S", photos.PhotoSet(120, 80, 85, 3.0))
+    made = photos.make_photos("S", 6, hdr_share=0.5)
+    assert [read_gain_map(data, 30) is not None for data in made] == [False, True] * 3
 
 
 def test_quality_headlines_copy_recall_and_false_alarms() -> None:

@@ -56,7 +56,7 @@ spec:
         protocol: amqp
         queueName: watermark
         mode: QueueLength
-        value: "500"
+        value: "409"
 ---
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
@@ -65,7 +65,7 @@ metadata:
 spec:
   scaleTargetRef: {name: detect}
   minReplicaCount: 2
-  maxReplicaCount: 50
+  maxReplicaCount: 80
   pollingInterval: 15
   # If KEDA cannot reach RabbitMQ, keep the current replicas, and at least the usual number.
   fallback: {failureThreshold: 4, replicas: 2, behavior: currentReplicasIfHigher}
@@ -81,4 +81,4 @@ spec:
         protocol: amqp
         queueName: detect
         mode: QueueLength
-        value: "19"
+        value: "12"
