@@ -70,6 +70,11 @@ jobs:
             --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
             --label "org.opencontainers.image.revision=$GITHUB_SHA" .
           docker run --rm --read-only --tmpfs /tmp "$IMAGE" --version
+      # The build succeeds without the OCR model, but `detect` may be unable to download it later.
+      - name: Check that the image has all models
+        run: |
+          docker run --rm --read-only --tmpfs /tmp --network none \
+            --env HF_HUB_OFFLINE=1 --env PHOTO_UNDERSTANDING=search "$IMAGE" download-models --ocr
       - name: Push the image
         env:
           GH_TOKEN: ${{ github.token }}

@@ -104,3 +104,12 @@ def test_release_needs_the_tag_of_the_version(tag: str, output: str, tmp_path: P
     }
     result = subprocess.run(["bash", "-ec", script], cwd=ROOT, env=environment, check=False)
     assert (result.returncode, outputs.read_text()) == (0 if output else 1, output)
+
+
+def test_release_checks_the_models_without_a_network_before_the_push() -> None:
+    scripts = [step.get("run", "") for step in JOBS["release/images"]["steps"]]
+    (check,) = (script for script in scripts if '"$IMAGE" download-models --ocr' in script)
+    (push,) = (script for script in scripts if "docker push" in script)
+    assert scripts.index(check) < scripts.index(push)
+    assert "--network none" in check
+    assert "PHOTO_UNDERSTANDING=search" in check

@@ -23,6 +23,7 @@ for (const [checks, waiting, expected] of [
   [["search index"], [], "The search index is incomplete."],
   [["search index", "postgresql"], [], "Search cannot use PostgreSQL."],
   [["models"], ["detect"], "A detection model is missing."],
+  [["fallback model"], ["detect"], "Detection uses a fallback model. No worker is running for Detect."],
   [["models"], ["resize"], "A detection model is missing. No worker is running for Resize."],
 ]) {
   test(`headline with the failed checks [${checks}] and messages for [${waiting}]`, () => {

@@ -25,6 +25,7 @@ class Loaded(Generic[M]):
     model: M
     sha256: str | None
     name: str | None = None  # if the detector can run different models
+    fallback_cause: str | None = None  # why the preferred model is not used
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

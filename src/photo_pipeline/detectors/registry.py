@@ -11,14 +11,21 @@ from photo_pipeline.detectors.codes import CODES
 from photo_pipeline.detectors.detector import Detector, Thresholds
 from photo_pipeline.detectors.faces import FACES
 from photo_pipeline.detectors.inference.classifier_files import custom_classifier
-from photo_pipeline.detectors.inference.problems import ModelUnavailableError
+from photo_pipeline.detectors.inference.model_settings import model_settings
+from photo_pipeline.detectors.inference.problems import (
+    DOWNLOAD_REMEDY,
+    LoadFailure,
+    LoadReport,
+    ModelProblem,
+    ModelUnavailableError,
+)
 from photo_pipeline.detectors.labels import LABELS
 from photo_pipeline.detectors.models import NOT_WANTED, chosen, missing  # noqa: F401  # public API
 from photo_pipeline.detectors.objects import OBJECTS
 from photo_pipeline.detectors.rules import rules_detector
 from photo_pipeline.detectors.tags import TAGS, tags_detector
 from photo_pipeline.detectors.text.reader import TEXT
-from photo_pipeline.detectors.unsafe import UNSAFE
+from photo_pipeline.detectors.unsafe import UNSAFE, built_in_model_remedy
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.imaging.decode.out_of_memory import raise_if_out_of_memory
@@ -40,15 +47,39 @@ class Detections:
     timings_ms: dict[str, float] = field(default_factory=dict)
 
 
-def warm() -> None:
-    """Load the available models. Raises SettingsError if PHOTO_UNSAFE_MODEL cannot be loaded."""
+def warm() -> LoadReport:
+    """Load the available models, and report each that fails or that a fallback replaces.
+
+    Raises SettingsError if PHOTO_UNSAFE_MODEL cannot be loaded.
+    """
+    failures = []
     for detector in (*DETECTORS, TEXT):
         try:
-            detector.loaded()
+            loaded = detector.loaded()
         except ModelUnavailableError as error:
             source = custom_classifier() if detector is UNSAFE else None
             if source:
                 raise SettingsError(f"PHOTO_UNSAFE_MODEL: {source}: {error}") from None
+            if not detector.available():  # the worker itself notices a missing file or package
+                failures.append(_failure(detector, str(error)))
+        else:
+            if loaded.fallback_cause:
+                failures.append(_failure(detector, loaded.fallback_cause, loaded.name))
+    return LoadReport(tuple(failures))
+
+
+def _failure(detector: Detector[Any], cause: str, fallback: str | None = None) -> LoadFailure:
+    if detector is UNSAFE:
+        remedy = built_in_model_remedy()
+    elif detector is OBJECTS:
+        remedy = "correct PHOTO_OBJECT_MODEL, or raise PHOTO_STAGE_MEMORY_BYTES"
+    elif detector is TEXT and model_settings().ocr_model:
+        remedy = "correct PHOTO_OCR_MODEL"
+    elif cause == ModelProblem.OTHER_HASH:
+        remedy = f"{DOWNLOAD_REMEDY} --ocr" if detector is TEXT else DOWNLOAD_REMEDY
+    else:  # the file is intact, so the memory or a library is at fault
+        remedy = "raise PHOTO_STAGE_MEMORY_BYTES, or reinstall photo-pipeline[detect]"
+    return LoadFailure(detector.name, cause[:MAX_REASON], remedy, fallback)
 
 
 def detectors_for(parameters: DetectParameters) -> tuple[Detector[Any], ...]:

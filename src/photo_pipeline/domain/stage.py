@@ -189,7 +189,7 @@ class Stage(Generic[P]):
     writes: Callable[[P], tuple[str, ...]] = lambda _: ()
     """Name the renditions that ``transform`` makes."""
 
-    warm: Callable[[], None] = lambda: None
+    warm: Callable[[], object] = lambda: None
     """Prepare a child process before its first photo, such as by loading a model."""
 
     confined: bool | None = None

@@ -20,7 +20,7 @@ from photo_pipeline.jobs import runner as jobs
 from photo_pipeline.migrations.read_metadata import ReadMetadata
 from photo_pipeline.roles.health_reports import report_detectors
 from photo_pipeline.roles.resources import Resources
-from photo_pipeline.roles.stage_models import StageModels
+from photo_pipeline.roles.stage_models import StageModels, check_fallbacks
 from photo_pipeline.running.garbage import keep_freed_memory
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
@@ -64,7 +64,9 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
             log.info("model.chosen", model=work.unsafe_model, fingerprint=fingerprint)
         if DETECT in stages:
             reports = MongoHealthReports(resources.database, "detectors")
-            reporting = report_detectors(models.missing_detectors, reports, worker)
+            reporting = report_detectors(
+                partial(models.missing_detectors, executor), reports, worker
+            )
             await stack.enter_async_context(run_in_background(reporting))
         runner = StageRunner(
             owners=resources.stores.owners,
@@ -95,7 +97,9 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
         if RESIZE in stages:
             await stack.enter_async_context(_making_sizes(executor, resources))
             await stack.enter_async_context(_reading_metadata(executor, resources))
-        stack.enter_context(resources.health.watching("models", models.check, optional=True))
+        for name, check in (("models", models.check), ("fallback model", check_fallbacks)):
+            watching = resources.health.watching(name, partial(check, executor), optional=True)
+            stack.enter_context(watching)
         # Start the download last, so that a shutdown cancels it first.
         await stack.enter_async_context(run_in_background(models.download(executor)))
         yield

@@ -1,4 +1,4 @@
-"""Download the models that a worker's stages lack, and use each model when it arrives."""
+"""Download and report the models that a worker's stages lack, and use each when it arrives."""
 
 import asyncio
 from collections.abc import Collection, Iterable, Mapping
@@ -68,19 +68,24 @@ class StageModels:
     def _find_problems(self) -> dict[str, dict[str, str]]:
         return {name: _stage_problems(name, stage) for name, stage in self._stages.items()}
 
-    def missing_detectors(self) -> Mapping[str, str]:
+    def missing_detectors(self, executor: Sandbox) -> Mapping[str, str]:
         """Return why detectors of the stage ``detect`` cannot run in this process, by name."""
-        reasons = dict(self._problems_by_stage.get(DETECT, {}))
+        reasons = {
+            failure.detector: failure.with_remedy
+            for failure in executor.load_failures
+            if not failure.fallback
+        }
+        reasons.update(self._problems_by_stage.get(DETECT, {}))
         if self._ocr_failed:
             reasons[TEXT] = f"{ModelProblem.NOT_DOWNLOADED.with_remedy} --ocr"
         return reasons
 
-    async def check(self) -> None:
-        """Raise DetectionUnavailableError while a stage lacks a model."""
+    async def check(self, executor: Sandbox) -> None:
+        """Raise DetectionUnavailableError while a stage lacks a model, or could not load it."""
         reasons: dict[str, str] = {}
         for stage_problems in self._problems_by_stage.values():
             reasons.update(stage_problems)
-        reasons.update(self.missing_detectors())
+        reasons.update(self.missing_detectors(executor))
         for model in self._damaged_models:
             reasons[model.needed_for] = ModelProblem.OTHER_HASH
         if reasons:
@@ -119,6 +124,16 @@ class StageModels:
 
         await self._pauses.ocr_wanted.wait()
         await keep_downloading(self._ocr_downloads, use_model)
+
+
+async def check_fallbacks(executor: Sandbox) -> None:
+    """Raise DetectionUnavailableError while a fallback replaces the model of a detector."""
+    for failure in executor.load_failures:
+        if failure.fallback:
+            raise DetectionUnavailableError(
+                f"{failure.fallback} replaces the model for {_describe(failure.detector)} "
+                f"({failure.with_remedy})"
+            )
 
 
 def _describe(part: str) -> str:

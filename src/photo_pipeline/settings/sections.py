@@ -259,7 +259,7 @@ class WorkSettings(Section):
     or `open-nsfw`. Default: `Marqo/nsfw-image-detection-384`. See docs/reference/detection.md."""
     unsafe_labels: Phrases = Field(("nsfw",), min_length=1)
     """The classes of that classifier whose probabilities add up to the NSFW score, separated by
-    commas, in any letter case."""
+    commas, in any letter case. The built-in models ignore it."""
     ocr_model: FilePath | None = None
     """A folder with `det.onnx`, `rec.onnx` and `rec.yml` of PP-OCR, which reads text in pictures.
     Default: the model is downloaded when a preset needs it. See docs/reference/detection.md."""

@@ -5,6 +5,7 @@ from typing import Any, Final
 
 from photo_pipeline.detectors.inference.model_files import missing_runtime
 from photo_pipeline.detectors.inference.nsfw_files import is_superseded
+from photo_pipeline.detectors.inference.problems import LoadReport
 from photo_pipeline.detectors.models import NOT_WANTED, PROBLEMS, chosen, missing
 from photo_pipeline.domain.facts.detect import TEXT, UNSAFE, DetectFacts
 from photo_pipeline.domain.presets.detect import (
@@ -34,11 +35,11 @@ def check(
     return work.check(inputs, outputs, parameters)
 
 
-def _warm() -> None:
+def _warm() -> LoadReport:
     import photo_pipeline.transforms.detect  # noqa: F401
     from photo_pipeline.detectors.registry import warm
 
-    warm()
+    return warm()
 
 
 def _facts_are_current(facts: Mapping[str, Any]) -> bool:

@@ -3,10 +3,10 @@
 import sys
 
 from photo_pipeline.detectors.inference.model_files import missing_runtime
-from photo_pipeline.detectors.inference.nsfw_files import NSFW_REMEDY, open_nsfw_problem
+from photo_pipeline.detectors.inference.nsfw_files import open_nsfw_problem
 from photo_pipeline.detectors.inference.ocr_files import OCR_REMEDY
 from photo_pipeline.detectors.models import verification_problem
-from photo_pipeline.detectors.unsafe import UNSAFE, default_model_failure
+from photo_pipeline.detectors.unsafe import UNSAFE, built_in_model_remedy, default_model_failure
 from photo_pipeline.model_download import download
 from photo_pipeline.roles.presets_file import any_preset_reads_text
 from photo_pipeline.settings import Settings
@@ -28,7 +28,7 @@ async def download_models(settings: Settings, *, ocr: bool) -> int:
     using_fallback: dict[str, str] = {}
     nsfw_failure = None if missing_runtime() else default_model_failure()
     if nsfw_failure:
-        message = f"{nsfw_failure}; try again, or {NSFW_REMEDY}"
+        message = f"{nsfw_failure}; {built_in_model_remedy(download='try again')}"
         if open_nsfw_problem():  # the fallback model, Open-NSFW, is unavailable too
             missing[UNSAFE.name] = message
         else:

@@ -1,6 +1,7 @@
 """The reasons why a model cannot be used, and their remedies."""
 
 from enum import StrEnum
+from typing import Final, NamedTuple
 
 
 class ModelProblem(StrEnum):
@@ -26,6 +27,28 @@ class ModelProblem(StrEnum):
     @property
     def with_remedy(self) -> str:
         return f"{self}: {self.remedy}" if self.remedy else self.value
+
+
+DOWNLOAD_REMEDY: Final = f"run {ModelProblem.NOT_DOWNLOADED.remedy}"
+
+
+class LoadFailure(NamedTuple):
+    """Why the model of a detector did not load. ``fallback`` names the model that runs instead."""
+
+    detector: str
+    cause: str
+    remedy: str
+    fallback: str | None = None
+
+    @property
+    def with_remedy(self) -> str:
+        return f"{self.cause}; to fix: {self.remedy}, then restart the role"
+
+
+class LoadReport(NamedTuple):
+    """The result of a stage's ``warm``, which the child process passes on to its worker."""
+
+    failures: tuple[LoadFailure, ...]
 
 
 class ModelUnavailableError(Exception):

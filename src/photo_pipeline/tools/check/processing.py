@@ -81,6 +81,11 @@ async def check_stages(stages: Sequence[str], settings: WorkSettings) -> Finding
             }
     except RetryableError as error:
         return failed(error.message, "give the process more memory, or lower PHOTO_CONCURRENCY")
+    # The check of the NSFW model reports its fallback.
+    if failures := [each for each in pool.load_failures if not each.fallback]:
+        causes = ", ".join(f"{each.detector} ({each.cause})" for each in failures)
+        remedies = dict.fromkeys(each.remedy for each in failures)
+        return warning(f"some models do not load: {causes}", "; ".join(remedies))
     if pool.missing_barriers:
         barriers = " and ".join(sorted(pool.missing_barriers))
         return warning(
@@ -98,13 +103,16 @@ async def check_stages(stages: Sequence[str], settings: WorkSettings) -> Finding
 
 async def check_nsfw_model() -> Finding:
     """Load the default NSFW model, which includes its self-check."""
-    from photo_pipeline.detectors.unsafe import default_model_failure  # noqa: PLC0415  # NumPy
+    from photo_pipeline.detectors.unsafe import (  # noqa: PLC0415  # NumPy
+        built_in_model_remedy,
+        default_model_failure,
+    )
 
     problem = unsafe_model_problem()
     if problem and problem is not ModelProblem.NOT_DOWNLOADED:
         return warning(f"no photo gets a score: {problem}", problem.remedy or NSFW_REMEDY)
     if failure := await asyncio.to_thread(default_model_failure):
-        return warning(failure, f"run photo-pipeline download-models, or {NSFW_REMEDY}")
+        return warning(failure, await asyncio.to_thread(built_in_model_remedy))
     return ok(model_settings().unsafe_model or MARQO)
 
 

@@ -22,6 +22,7 @@ from typing import Any, BinaryIO, Final
 from photo_pipeline.content_credentials.embedding import removed as without_manifest
 from photo_pipeline.content_credentials.reading import use_trust_list
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
+from photo_pipeline.detectors.inference.problems import LoadReport
 from photo_pipeline.domain.dead_letters.error_origin import origin_of
 from photo_pipeline.domain.stage import ORIGINAL, Stage
 from photo_pipeline.errors import (
@@ -71,8 +72,7 @@ def main() -> None:
     use_trust_list(settings.c2pa_trust_file)
     stages = {name: load(name) for name in arguments.stage}
     try:
-        for stage in stages.values():
-            stage.warm()
+        results = [stage.warm() for stage in stages.values()]
     except SettingsError as error:
         protocol.send(channel, SandboxPacket({"invalid_setting": error.message}))
         return
@@ -80,7 +80,10 @@ def main() -> None:
     heap = memory.ChildHeap()
     # Confine last, because models may be anywhere, and loading one may write to the cache folder.
     missing_barriers = confine() if arguments.confined else ()
-    protocol.send(channel, SandboxPacket({"missing_barriers": missing_barriers}))
+    reports = [each for each in results if isinstance(each, LoadReport)]
+    load_failures = [failure for report in reports for failure in report.failures]
+    ready = {"missing_barriers": missing_barriers, "load_failures": load_failures}
+    protocol.send(channel, SandboxPacket(ready))
 
     while files := protocol.receive(channel):
         for response in _answers(stages, files):

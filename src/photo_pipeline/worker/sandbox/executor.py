@@ -20,6 +20,7 @@ from pydantic import TypeAdapter
 
 from photo_pipeline.content_credentials.reading import use_trust_list
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
+from photo_pipeline.detectors.inference.problems import LoadFailure
 from photo_pipeline.domain.photo import RESIZE
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, Output
@@ -52,6 +53,11 @@ class Sandbox:
     pools: Mapping[str, ChildPool]
     missing_barriers: frozenset[str]
     """Barriers that should confine child processes, but that this system does not have."""
+
+    @property
+    def load_failures(self) -> list[LoadFailure]:
+        """The models that the latest child processes could not load."""
+        return [failure for pool in set(self.pools.values()) for failure in pool.load_failures]
 
     async def run_all(
         self, inputs: Mapping[str, Input], steps: Sequence[Step], *, upload: bool = True

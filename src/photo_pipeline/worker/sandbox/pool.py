@@ -3,13 +3,20 @@
 import asyncio
 import time
 from collections.abc import AsyncGenerator, AsyncIterator, Sequence
-from contextlib import asynccontextmanager
-from typing import BinaryIO, Final
+from contextlib import asynccontextmanager, suppress
+from typing import TYPE_CHECKING, BinaryIO, Final
+
+import structlog
 
 from photo_pipeline import errors
 from photo_pipeline.settings import WorkSettings
 from photo_pipeline.worker.sandbox.process import ChildProcess, start_child
 from photo_pipeline.worker.sandbox.protocol import SandboxPacket
+
+if TYPE_CHECKING:
+    from photo_pipeline.detectors.inference.problems import LoadFailure
+
+log = structlog.get_logger()
 
 # A memory error leaves the child's address space fragmented, so that child is replaced too.
 _FATAL: Final = (errors.DecoderCrashedError, errors.MemoryLimitError, errors.StageTimeoutError)
@@ -28,6 +35,8 @@ class ChildPool:
         self._free_slots: asyncio.Queue[asyncio.Task[ChildProcess]] = asyncio.Queue()
         self._slots: set[asyncio.Task[ChildProcess]] = set()
         self._stopping: set[asyncio.Task[None]] = set()
+        self._renewing: set[asyncio.Task[None]] = set()
+        self.load_failures: Sequence[LoadFailure] = ()  # of the latest child process
         self.last_upload_at = float("-inf")
         self._renewed_at = float("-inf")
         self.non_upload_work_s = 0.0  # the children's total time for on-demand sizes and metadata
@@ -35,10 +44,18 @@ class ChildPool:
             self._free_slots.put_nowait(self._start())
 
     def _start(self) -> asyncio.Task[ChildProcess]:
-        starting = start_child(self._stages, self._settings, confined=self._confined)
-        slot = asyncio.create_task(starting)
+        slot = asyncio.create_task(self._start_child())
         self._slots.add(slot)
         return slot
+
+    async def _start_child(self) -> ChildProcess:
+        child = await start_child(self._stages, self._settings, confined=self._confined)
+        if child.started_at >= self._renewed_at:  # otherwise its results are outdated
+            for failure in child.load_failures:
+                if failure not in self.load_failures:
+                    log.warning("model.load_failed", **failure._asdict())
+            self.load_failures = child.load_failures
+        return child
 
     async def ready(self) -> frozenset[str]:
         """Wait until every child process is warm; raise if one cannot start.
@@ -49,8 +66,19 @@ class ChildPool:
         return frozenset(name for child in children for name in child.missing_barriers)
 
     def renew(self) -> None:
-        """Replace each child process before its next photo."""
+        """Replace each child process before its next photo.
+
+        One child is replaced as soon as it is free, so that ``load_failures`` needs no photo.
+        """
         self._renewed_at = time.monotonic()
+        renewing = asyncio.create_task(self._renew_one())
+        self._renewing.add(renewing)
+        renewing.add_done_callback(self._renewing.discard)
+
+    async def _renew_one(self) -> None:
+        with suppress(errors.SandboxUnavailableError):  # the next photo tries again, and reports it
+            slot, _ = await self._take_child()
+            self._free_slots.put_nowait(slot)
 
     async def responses(
         self,
@@ -157,6 +185,9 @@ class ChildPool:
         return self._start()
 
     async def close(self) -> None:
+        for renewing in self._renewing:
+            renewing.cancel()
+        await asyncio.gather(*self._renewing, return_exceptions=True)
         await asyncio.gather(*self._stopping, *(_end(slot) for slot in self._slots))
 
 

@@ -232,7 +232,7 @@ def test_all_stages_of_the_package_are_confined() -> None:
 async def test_the_check_names_a_missing_barrier(monkeypatch: pytest.MonkeyPatch) -> None:
     @asynccontextmanager
     async def incomplete(*_: object) -> AsyncIterator[SimpleNamespace]:
-        yield SimpleNamespace(missing_barriers=frozenset({"landlock"}))
+        yield SimpleNamespace(missing_barriers=frozenset({"landlock"}), load_failures=[])
 
     monkeypatch.setattr(processing, "sandbox", incomplete)
     found = await processing.check_stages(["resize"], WorkSettings())

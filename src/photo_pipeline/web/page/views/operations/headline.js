@@ -20,6 +20,7 @@ const CHECKS = [
   { check: "status feed", text: "broker", cause: "rabbitmq" },
   { check: "postgresql", text: "postgresql" },
   { check: "models", text: "models" },
+  { check: "fallback model", text: "fallbackModel" },
   { check: "text model", text: "textModel" },
   { check: "search index", text: "searchIndex", cause: "postgresql" },
   { check: "search capacity", text: "searchFull" },
