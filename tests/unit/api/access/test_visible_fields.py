@@ -38,7 +38,7 @@ HIDDEN = {
     "TimelineDocument": "worker by key_id by_owner job reason statement",
     "StatusEvent": "worker by key_id by_owner job reason statement",
     "StatusHint": "worker by key_id by_owner job reason statement earlier",
-    "Moderation": "score band reason by flags blocklist_label held_by_report version",
+    "Moderation": "score band reason by flags blocklist_label held_by_report version incomplete",
     "PhotoError": "message",
     "StageError": "message",
     "Replacement": "run",
