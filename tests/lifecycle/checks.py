@@ -29,7 +29,7 @@ from lifecycle.model import (
     Upload,
 )
 from lifecycle.outside import Attempt, Response
-from lifecycle.pictures import NOTICE, SIGN, read_crop, read_quadrants
+from lifecycle.pictures import NOTICE, SIGN, has_profile, read_crop, read_quadrants
 from lifecycle.service import Service
 from support.tus import VERSION
 
@@ -81,6 +81,7 @@ class Checks:
             others = self._turns.sample(others, SAMPLED_REQUESTS)
         responses = self.requests(photo, [(VISITOR, url) for url in listed or public] + others)
         self._copyright(photo, responses[: len(listed)])
+        self._gamut(photo, responses[: len(listed)])
         self._version(photo, document)
         self._text(photo, document)
         self._twin(photo)
@@ -118,6 +119,13 @@ class Checks:
             if response.status == 200:
                 notices = set(re.findall(rf"{NOTICE}\d{{4}}", response.body.decode("latin-1")))
                 assert notices == expected, f"a rendition of {photo} has {notices}"
+
+    def _gamut(self, photo: Photo, renditions: list[Response]) -> None:
+        """Check that only a preset with ``wide_gamut`` keeps the Display P3 of a JPEG."""
+        is_wide = photo.file.is_jpeg and photo.rules.watermarked
+        for response in renditions:
+            if response.status == 200:
+                assert has_profile(response.body) == is_wide, f"{photo} has the wrong gamut"
 
     def _unfinished(self, photo: Photo) -> dict[str, Any]:
         document = self.service.call(BACK_END, "GET", f"/status/{photo.id}")

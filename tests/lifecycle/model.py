@@ -43,7 +43,7 @@ TRASH_ACTIONS = ("restore", "empty_trash")
 class Preset(NamedTuple):
     detected: str | None = None  # the verdict of its gate
     signed: bool = False
-    watermarked: bool = False  # and the pictures without a watermark are withheld
+    watermarked: bool = False  # in a wide gamut, and the other pictures are withheld
     credited: bool = False  # the watermark shows the creator
     reads_text: bool = False
 

@@ -9,6 +9,8 @@ from typing import NamedTuple
 
 from PIL import ExifTags, Image, ImageChops, ImageDraw
 
+from support.wide_gamut import display_p3
+
 SIDE = 64
 BLOCK = 8
 SIGN = "SALE"
@@ -35,7 +37,7 @@ class File(NamedTuple):
 
     @property
     def is_jpeg(self) -> bool:
-        """Whether it is a JPEG that is larger than its rendition, and so the source of sizes."""
+        """Whether it is a Display P3 JPEG, larger than its rendition and so the source of sizes."""
         return self.seed > 0 and self.seed % 4 == 0
 
     @property
@@ -72,7 +74,7 @@ def _make_picture(seed: int, layout: str) -> bytes:
         exif[ExifTags.Base.Make] = "Camera"
         exif[ExifTags.Base.Copyright] = File(seed).copyright
         larger = picture.resize((2 * SIDE, 2 * SIDE), Image.Resampling.NEAREST)
-        larger.save(file, "JPEG", quality=90, subsampling=0, exif=exif)
+        larger.save(file, "JPEG", quality=90, subsampling=0, exif=exif, icc_profile=display_p3())
     else:
         picture.save(file, "PNG")
     return file.getvalue()
@@ -99,6 +101,11 @@ def read_crop(data: bytes) -> set[tuple[tuple[int, int], str]]:
         (picture.size, "".join(_name_colour(picture.getpixel(xy)) for xy in corners))
         for corners in readings
     }
+
+
+def has_profile(data: bytes) -> bool:
+    with Image.open(io.BytesIO(data)) as opened:
+        return bool(opened.info.get("icc_profile"))
 
 
 def _name_colour(pixel: tuple[int, int, int]) -> str:

@@ -27,7 +27,7 @@ def judge_views(views: Views, found: Detections) -> None:
     """
     fact_name = UNSAFE.name
     for view_name, picture in views.pictures.items():
-        view_facts: dict[str, Any] = {"name": view_name, "dct_hash": phash(picture.convert("L"))}
+        view_facts: dict[str, Any] = {"name": view_name, "dct_hash": phash(views.luma(view_name))}
         found.facts.setdefault("views", []).append(view_facts)
         # No screen shows a gain map alone, and the model flags a tenth of harmless gain maps.
         if fact_name not in found.facts or view_name == MAP_ALONE:
@@ -48,7 +48,7 @@ def fingerprint_views(luma: Image.Image, views: Views) -> dict[str, str]:
     the pictures that can become blocklist entries get one: the main and the unedited picture.
     """
     by_view = {MAIN_VIEW: fingerprint(luma)}
-    for name, picture in views.pictures.items():
-        grey = picture.convert("L")
+    for name in views.pictures:
+        grey = views.luma(name)
         by_view[name] = fingerprint(grey) if name == UNEDITED_VIEW else Fingerprint(detail(grey))
     return {name: each.encode() for name, each in by_view.items()}

@@ -14,7 +14,8 @@ from 30 to 95 and sizes from 16 px. The worst correct rendition had an SSIM of 0
 difference of 3.4 (for pure noise: 0.97 and 2.0).
 
 Photographs that are inverted, rotated, mirrored, half grey, too bright or have swapped channels
-break a limit. Wide-gamut colours that are misread as sRGB differ by only 1 to 4, so they pass."""
+break a limit. Wide-gamut colours that are misread as sRGB differ by only 1 to 4, so the colour
+profile is checked separately."""
 
 
 class _Receipt(BaseModel):
@@ -51,7 +52,7 @@ class FidelityReceipt(_Receipt):
     def deviations(self) -> tuple[str, ...]:
         """The limits that the rendition exceeds."""
         if self == UNLIKE:
-            return ("cannot be compared: not decodable, or other proportions",)
+            return ("cannot be compared: not decodable, or other proportions or colour space",)
         if self.ssim is None:
             return ()
         exceeded = []
@@ -65,7 +66,7 @@ class FidelityReceipt(_Receipt):
 
 
 UNLIKE: Final = FidelityReceipt(ssim=-1.0, colour_difference=100.0)
-"""The receipt of a rendition that cannot be decoded or has the wrong aspect ratio."""
+"""The receipt of a rendition that cannot be decoded, or has the wrong aspect ratio or gamut."""
 
 
 class Receipt(_Receipt):

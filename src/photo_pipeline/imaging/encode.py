@@ -17,6 +17,7 @@ from photo_pipeline.domain.stage import Picture
 from photo_pipeline.imaging import modes
 from photo_pipeline.imaging.containers.chunks import has_palette, is_lossless_webp
 from photo_pipeline.imaging.decode.animation import Frames
+from photo_pipeline.imaging.decode.colour import Gamut
 from photo_pipeline.imaging.decode.header import only_our_errors
 from photo_pipeline.imaging.decode.out_of_memory import raise_if_out_of_memory
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
@@ -86,6 +87,11 @@ def like(source: bytes, encoding: Encoding) -> Encoding:
         elif is_lossless_webp(source) or has_palette(source):
             return ExactEncoding.model_validate({"format": format_})
     return encoding.model_copy(update={"format": format_, **settings})
+
+
+def with_background_in(gamut: Gamut, encoding: E) -> E:
+    """Convert the background of *encoding*, which presets give in sRGB, to *gamut*."""
+    return encoding.model_copy(update={"background": gamut.from_srgb(encoding.background)})
 
 
 def _jpeg_settings(source: bytes) -> dict[str, Any]:
@@ -164,12 +170,16 @@ NO_FIELDS: Final[Fields] = MappingProxyType({})
 
 
 def encode(
-    name: str, image: Image.Image, encoding: Encoding, fields: Fields = NO_FIELDS
+    name: str,
+    image: Image.Image,
+    encoding: Encoding,
+    fields: Fields = NO_FIELDS,
+    gamut: Gamut = Gamut.SRGB,
 ) -> Picture:
-    """Encode *image* (RGB or RGBA, sRGB) as the picture *name*.
+    """Encode *image* (RGB or RGBA) as the picture *name*.
 
-    Writes *fields* as EXIF and XMP, but no other metadata and no colour profile, because every
-    program assumes sRGB. Erases the colours of fully transparent pixels.
+    The pixels and the background are in *gamut*. Writes *fields* as EXIF and XMP, but no other
+    metadata, and no colour profile for sRGB. Erases the colours of fully transparent pixels.
     """
     format_ = written_format(encoding, image)
     if format_ == "jpeg":
@@ -178,11 +188,16 @@ def encode(
     image = modes.without_hidden_colours(image)
     if format_ == "png" and _is_exact(encoding):
         image = modes.with_palette(image)
-    return _saved(name, image, format_, options)
+    return _saved(name, image, format_, options, gamut)
 
 
 def no_larger_than(
-    source: bytes, picture: Picture, image: Image.Image, encoding: Encoding, fields: Fields
+    source: bytes,
+    picture: Picture,
+    image: Image.Image,
+    encoding: Encoding,
+    fields: Fields,
+    gamut: Gamut = Gamut.SRGB,
 ) -> Picture:
     """Encode *image* again if its *picture* is larger than the JPEG *source* with the same pixels.
 
@@ -196,7 +211,7 @@ def no_larger_than(
         settings["chroma"] = "4:4:4"
     for trial in _stronger_compressions(_quality_of_jpeg(source)):
         trial_encoding = Encoding(format="jpeg", **settings | trial)
-        trial_picture = encode(picture.name, image, trial_encoding, fields)
+        trial_picture = encode(picture.name, image, trial_encoding, fields, gamut)
         if len(trial_picture.data) <= len(source):
             return trial_picture
     return picture
@@ -214,7 +229,11 @@ def _stronger_compressions(source_quality: int) -> list[dict[str, int]]:
 
 
 def encode_animation(
-    name: str, frames: Frames, encoding: Encoding, fields: Fields = NO_FIELDS
+    name: str,
+    frames: Frames,
+    encoding: Encoding,
+    fields: Fields = NO_FIELDS,
+    gamut: Gamut = Gamut.SRGB,
 ) -> Picture:
     """Encode *frames* as an animated WebP; ignores the format and chroma of *encoding*."""
     first, *others = map(modes.without_hidden_colours, frames.images)
@@ -225,7 +244,7 @@ def encode_animation(
         "loop": frames.loop,
         "minimize_size": False,
     }
-    picture = _saved(name, first, "webp", options | save_options("webp", fields))
+    picture = _saved(name, first, "webp", options | save_options("webp", fields), gamut)
     return replace(picture, moving=True)
 
 
@@ -234,10 +253,13 @@ def flat(image: Image.Image, background: str) -> Image.Image:
     return modes.on_background(image, background)
 
 
-def _saved(name: str, image: Image.Image, format_: str, options: dict[str, Any]) -> Picture:
+def _saved(
+    name: str, image: Image.Image, format_: str, options: dict[str, Any], gamut: Gamut
+) -> Picture:
     out = io.BytesIO()
     with _larger_buffer(image, options):
-        image.save(out, FORMATS[format_].pillow, **options)
+        # Pass the profile even if it is None, or Pillow would copy it from ``image.info``.
+        image.save(out, FORMATS[format_].pillow, icc_profile=gamut.profile, **options)
     if format_ == "webp":  # without memory, the lossless encoder may return a truncated file
         raise_if_out_of_memory()
     return Picture(
@@ -279,7 +301,7 @@ def _jpeg(encoding: Encoding) -> dict[str, Any]:
 
 def _png(encoding: Encoding) -> dict[str, Any]:
     level = PNG_LEVEL if encoding.effort is None else encoding.effort
-    return {"compress_level": level, "icc_profile": None, "transparency": None}
+    return {"compress_level": level, "transparency": None}
 
 
 def _webp(encoding: Encoding) -> dict[str, Any]:
@@ -292,7 +314,7 @@ def _webp(encoding: Encoding) -> dict[str, Any]:
         quality = LOSSLESS_EFFORT
         if encoding.effort is not None:
             quality = round(encoding.effort * 100 / MAX_EFFORT)
-    return {"lossless": lossless, "quality": quality, "method": method, "icc_profile": None}
+    return {"lossless": lossless, "quality": quality, "method": method}
 
 
 def _avif(encoding: Encoding) -> dict[str, Any]:
@@ -300,7 +322,6 @@ def _avif(encoding: Encoding) -> dict[str, Any]:
     return {
         "quality": encoding.quality or QUALITY["avif"],
         "speed": speed,
-        "icc_profile": None,
         "subsampling": encoding.chroma,
         "max_threads": 1,  # one core for each photo: other photos use the others
         "autotiling": False,  # tiles only help several threads, and cost 1 % more bytes

@@ -13,6 +13,7 @@ from PIL import Image, ImageChops, ImageFilter
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.encoding import AUTO, Encoding
 from photo_pipeline.domain.stage import Picture
+from photo_pipeline.imaging.decode.colour import Gamut
 from photo_pipeline.imaging.encode import NO_FIELDS, ExactEncoding, Fields, encode
 from photo_pipeline.imaging.modes import is_transparent, without_hidden_colours
 from photo_pipeline.moved_names import forward_moved_names
@@ -113,6 +114,7 @@ def encode_graphic(
     image: Image.Image,
     encoding: Encoding,
     fields: Fields = NO_FIELDS,
+    gamut: Gamut = Gamut.SRGB,
     *,
     scaled: bool = False,
 ) -> Picture:
@@ -127,16 +129,17 @@ def encode_graphic(
         encoding = encoding.model_copy(update={"chroma": "4:4:4"})
     exact_encoding = ExactEncoding(**encoding.model_dump(include=set(Encoding.model_fields)))
     if encoding.format == "png":
-        return encode(name, image, exact_encoding, fields)
-    default_picture = encode(name, image, encoding, fields)
+        return encode(name, image, exact_encoding, fields, gamut)
+    default_picture = encode(name, image, encoding, fields, gamut)
     may_be_lossless = is_auto or (encoding.format == "webp" and encoding.quality is None)
     is_small_png = default_picture.format == "png" and len(default_picture.data) <= SMALL_BYTES
     if not may_be_lossless or is_small_png or max(image.size) > FORMATS["webp"].max_side:
         return default_picture
     pixels = _with_fewer_shades(image) if scaled else image
-    lossless = encode(name, pixels, exact_encoding.model_copy(update={"format": "webp"}), fields)
+    exact_webp = exact_encoding.model_copy(update={"format": "webp"})
+    lossless = encode(name, pixels, exact_webp, fields, gamut)
     if default_picture.format == "png" and len(lossless.data) > LARGE_BYTES:
-        lossy = encode_photo(name, image, encoding, fields)
+        lossy = encode_photo(name, image, encoding, fields, gamut)
         if len(lossless.data) > MAX_LARGE_RATIO * len(lossy.data):
             return lossy
     is_small_enough = len(lossless.data) <= MAX_LOSSLESS_RATIO * len(default_picture.data)
@@ -144,7 +147,11 @@ def encode_graphic(
 
 
 def encode_photo(
-    name: str, image: Image.Image, encoding: Encoding, fields: Fields = NO_FIELDS
+    name: str,
+    image: Image.Image,
+    encoding: Encoding,
+    fields: Fields = NO_FIELDS,
+    gamut: Gamut = Gamut.SRGB,
 ) -> Picture:
     """Encode a photograph like ``encode``, but as WebP if it is transparent.
 
@@ -153,4 +160,4 @@ def encode_photo(
     fits = max(image.size) <= FORMATS["webp"].max_side
     if encoding.format == AUTO and fits and is_transparent(image):
         encoding = encoding.model_copy(update={"format": "webp"})
-    return encode(name, image, encoding, fields)
+    return encode(name, image, encoding, fields, gamut)

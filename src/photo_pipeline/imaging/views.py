@@ -19,11 +19,12 @@ from photo_pipeline.domain.pictures.edit import UNEDITED_VIEW, PhotoEdit
 from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.imaging.containers.tiff import MAX_PREVIEWS, is_reduced
 from photo_pipeline.imaging.decode.animation import holdable, is_animated, open_frames
+from photo_pipeline.imaging.decode.colour import Gamut, to_srgb
 from photo_pipeline.imaging.decode.colour_spaces.icc_profiles import hdr_light
 from photo_pipeline.imaging.decode.header import only_our_errors, reopened
 from photo_pipeline.imaging.decode.opening import open_noted
 from photo_pipeline.imaging.gain_map.container import split
-from photo_pipeline.imaging.gain_map.display import hdr_views
+from photo_pipeline.imaging.gain_map.display import MAP_ALONE, hdr_views
 from photo_pipeline.imaging.gain_map.luminance import from_luminance
 from photo_pipeline.imaging.gain_map.picture import GainMap, read_any_gain_map
 from photo_pipeline.imaging.modes import as_mode, on_background, on_grey
@@ -49,37 +50,52 @@ View = tuple[str, Image.Image]
 
 @dataclass(slots=True)
 class Views:
-    """RGB pictures by name, and the parts of the file that could not be rendered."""
+    """RGB pictures by name, and the parts of the file that could not be rendered.
+
+    ``gamuts`` has the gamut of each picture that may not be in sRGB.
+    """
 
     pictures: dict[str, Image.Image] = field(default_factory=dict)
     missing: list[str] = field(default_factory=list)
+    gamuts: dict[str, Gamut] = field(default_factory=dict)
+
+    def luma(self, name: str) -> Image.Image:
+        """Return a picture for hashes: the luma of its sRGB values, which no preset changes."""
+        gamut = self.gamuts.get(name, Gamut.SRGB)
+        return to_srgb(self.pictures[name], gamut.profile).convert("L")
 
 
 def other_views(
-    original: bytes, rendition: bytes, image: Image.Image, edit: PhotoEdit | None = None
+    original: bytes,
+    rendition: bytes,
+    image: Image.Image,
+    edit: PhotoEdit | None = None,
+    gamut: Gamut = Gamut.SRGB,
 ) -> Views:
     """Return the views of *original* other than *image*, the decoded *rendition* of it.
 
-    Like *image*, the views show the *edit*. If the file has only one view, only its header is read.
-    Raises MemoryError.
+    The views that a rendition can show have the *edit* and the *gamut* of *image*. If the file has
+    only one view, only its header is read. Raises MemoryError.
     """
     views = Views()
-    # These generators render nothing until ``update`` consumes them, so each part fails alone.
-    parts = (
-        ("gain_map", _hdr(original, rendition, image, edit)),
-        ("transparency", _transparency(original, rendition, image, edit)),
-        ("frames", _frames(original, image, edit)),
-        (UNEDITED_VIEW, _unedited(original, edit)),
-        *_dng_pictures(original),
-    )
-    for part, part_views in parts:
-        try:
-            views.pictures.update(part_views)
-        except PhotoPipelineError:
-            views.missing.append(part)
+    _render(views, "gain_map", _hdr(original, rendition, image, edit))
+    _render(views, "transparency", _transparency(original, rendition, image, edit, gamut))
+    _render(views, "frames", _frames(original, image, edit, gamut))
+    views.gamuts = {name: gamut for name in views.pictures if name != MAP_ALONE}
+    _render(views, UNEDITED_VIEW, _unedited(original, edit))
+    for part, part_views in _dng_pictures(original):
+        _render(views, part, part_views)
     if _has_more_pages(original):
         views.missing.append("pages")
     return views
+
+
+def _render(views: Views, part: str, part_views: Iterator[View]) -> None:
+    """Add *part_views* to *views*. The generator renders only now, so each part fails alone."""
+    try:
+        views.pictures.update(part_views)
+    except PhotoPipelineError:
+        views.missing.append(part)
 
 
 def logo_views(picture: bytes) -> Views:
@@ -113,14 +129,14 @@ def _gain_map(data: bytes, edit: PhotoEdit | None) -> GainMap | None:
 
 
 def _transparency(
-    original: bytes, rendition: bytes, image: Image.Image, edit: PhotoEdit | None
+    original: bytes, rendition: bytes, image: Image.Image, edit: PhotoEdit | None, gamut: Gamut
 ) -> Iterator[View]:
     # A JPEG rendition is RGB even if the original is transparent.
     is_opaque = image.mode == "RGB" and reopened(rendition).format != "JPEG"
     if is_opaque or not reopened(original).has_transparency_data:
         return
     # Decode at full size, because resampling would erase the colours of transparent pixels.
-    full_size = open_noted(original, edit=edit).image
+    full_size = open_noted(original, edit=edit, wide_gamut=gamut is Gamut.P3).image
     if full_size.mode == "RGBA":
         size = fit(full_size.size, SIDE)
         small = shrink(full_size, size)
@@ -128,14 +144,16 @@ def _transparency(
         yield "without_alpha", shrink(as_mode(full_size, "RGB"), size)
 
 
-def _frames(original: bytes, image: Image.Image, edit: PhotoEdit | None) -> Iterator[View]:
+def _frames(
+    original: bytes, image: Image.Image, edit: PhotoEdit | None, gamut: Gamut
+) -> Iterator[View]:
     size = fit(image.size, FRAME_SIDE)
     if not is_animated(original):
         return
     fits_in_memory = holdable(original, size)
     if not fits_in_memory:
         return  # it exceeds a limit at every size, so all its renditions are stills
-    frames = open_frames(original, size, edit=edit)
+    frames = open_frames(original, size, edit=edit, gamut=gamut)
     end_times_ms = list(accumulate(frames.durations_ms))
     duration_ms = end_times_ms[-1]
     last_index = len(end_times_ms) - 1

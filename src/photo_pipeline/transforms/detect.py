@@ -35,17 +35,25 @@ from photo_pipeline.imaging.analysis.palette import dominant_colours
 from photo_pipeline.imaging.analysis.perceptual_hash import dhash, phash
 from photo_pipeline.imaging.analysis.sharpness import sharpness
 from photo_pipeline.imaging.blur import hide
+from photo_pipeline.imaging.checks.colour_profile import rendition_gamut
 from photo_pipeline.imaging.checks.fidelity import Made, Reference
 from photo_pipeline.imaging.checks.receipts import Expected, certified, receipts
-from photo_pipeline.imaging.decode.opening import displayed_size, open_noted, open_upright
-from photo_pipeline.imaging.encode import encode, like
+from photo_pipeline.imaging.decode.colour import Gamut
+from photo_pipeline.imaging.decode.opening import (
+    Opened,
+    displayed_size,
+    open_noted,
+    open_stored,
+    open_upright,
+)
+from photo_pipeline.imaging.encode import encode, like, with_background_in
 from photo_pipeline.imaging.gain_map.display import hdr_views
 from photo_pipeline.imaging.gain_map.picture import GainMap
 from photo_pipeline.imaging.gain_map.renditions import gain_map_for, without_gain_map
 from photo_pipeline.imaging.metadata.file_metadata import Metadata, read_metadata
 from photo_pipeline.imaging.modes import GREY, as_mode, on_background, on_grey, visible_mask
 from photo_pipeline.imaging.scale import fit, shrink
-from photo_pipeline.imaging.views import BACKGROUNDS, Views, logo_views, other_views
+from photo_pipeline.imaging.views import BACKGROUNDS, logo_views, other_views
 
 DETECTOR_SIDE: Final = 1280
 """A larger rendition is reduced to this longest side for the detectors, which use 1024 at most."""
@@ -75,6 +83,9 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     half) are left out of colours and exposure; otherwise the photo is composited on middle grey.
     ``fingerprints`` serve only the blocklist, and status documents omit them.
 
+    These facts come from sRGB values. But detectors get the Display P3 values of a picture with a
+    wide gamut, because sRGB can merge colours that a wide-gamut screen shows apart.
+
     A view is another picture that viewers may see, such as the photo on black or the owner's logo.
     Their facts are ``views`` (name, dct_hash, unsafe), and ``unchecked``, the parts of the file
     that could not be rendered. ``unsafe`` has the worst view's score. Views come from the original
@@ -90,8 +101,11 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     MemoryError and the errors of ``certified``.
     """
     data = inputs[parameters.rendition]
-    work_image = _open(data, parameters, WORK_SIDE, ROUNDING)
-    large_image = _open(data, parameters, DETECTOR_SIDE) if parameters.wanted else work_image
+    work_image = _open(data, parameters, WORK_SIDE, ROUNDING).image
+    large = Opened(work_image, notes=())
+    if parameters.wanted:
+        large = _open(data, parameters, DETECTOR_SIDE, wide_gamut=True)
+    large_image = large.image
 
     # Run the detectors on the photo.
     opaque_large_image = on_grey(large_image)
@@ -102,15 +116,16 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     vector = picture_vector(opaque_large_image).astype(_FLOAT16).tobytes() if is_tagged else None
 
     # Check the other views, and flag what needs a review.
-    views = other_views(inputs.get(ORIGINAL, data), data, work_image, parameters.edit)
+    base_image = work_image if large.gamut is Gamut.SRGB else large_image
+    views = other_views(inputs.get(ORIGINAL, data), data, base_image, parameters.edit, large.gamut)
     if logo := parameters.drawn_logo:
         logo_file = b64decode(logo.data) if logo.data else inputs[logo.rendition]
         logo_only = logo_views(logo_file)
-        views = Views(views.pictures | logo_only.pictures, views.missing + logo_only.missing)
+        views.pictures |= logo_only.pictures
+        views.missing += logo_only.missing
     judge_views(views, detections)
     if parameters.review_codes and ORIGINAL in inputs:  # find codes that any rendition could show
-        original = open_noted(inputs[ORIGINAL], MAX_SIDE, edit=parameters.edit).image
-        add_small_codes(on_grey(original), detections)
+        add_small_codes(_open_original(inputs, parameters, MAX_SIDE), detections)
     add_flags(views, detections, parameters, detectors, _picture_to_read(inputs, parameters))
 
     # Make the copies with blurred faces.
@@ -154,7 +169,7 @@ def check(
     expected = {}
     data = inputs.get(parameters.rendition)
     if parameters.blur_faces and data is not None:
-        picture = _open(data, parameters, DETECTOR_SIDE)
+        picture = _open(data, parameters, DETECTOR_SIDE, wide_gamut=True).image
         face_detector = {FACES.name: parameters.wanted[FACES.name]}
         detections = run_detectors(on_grey(picture), face_detector)
         known_faces.insert(0, _known_faces(picture, detections.facts))
@@ -162,17 +177,29 @@ def check(
     for name, blurred in _blur_all(sources, known_faces, parameters).items():
         if (copy := outputs.get(blurred_name(name))) is not None:
             metadata = _metadata(sources[name])
-            expected[blurred_name(name)] = _expected(copy, metadata, blurred.image, parameters)
+            expected[blurred_name(name)] = _expected(copy, metadata, blurred, parameters)
     return receipts(expected)
 
 
 def _open(
-    data: bytes, parameters: DetectParameters, box: int, tolerance: float = 0.0
-) -> Image.Image:
+    data: bytes,
+    parameters: DetectParameters,
+    box: int,
+    tolerance: float = 0.0,
+    *,
+    wide_gamut: bool = False,
+) -> Opened:
     """Decode the picture to analyse. Only the original still needs the photo's edit applied."""
     if parameters.edit and parameters.rendition == ORIGINAL:
-        return open_noted(data, box, tolerance, edit=parameters.edit).image
-    return open_upright(data, box, tolerance)
+        return open_noted(data, box, tolerance, edit=parameters.edit, wide_gamut=wide_gamut)
+    return open_stored(data, box, tolerance, wide_gamut=wide_gamut)
+
+
+def _open_original(
+    inputs: Mapping[str, bytes], parameters: DetectParameters, box: int
+) -> Image.Image:
+    """Decode the edited original for a detector."""
+    return on_grey(open_noted(inputs[ORIGINAL], box, edit=parameters.edit, wide_gamut=True).image)
 
 
 def _picture_to_read(
@@ -182,8 +209,8 @@ def _picture_to_read(
     if TEXT not in parameters.wanted:
         return None
     if ORIGINAL not in inputs:
-        return on_grey(open_upright(inputs[parameters.rendition], TEXT_SIDE))
-    return on_grey(open_noted(inputs[ORIGINAL], TEXT_SIDE, edit=parameters.edit).image)
+        return on_grey(open_stored(inputs[parameters.rendition], TEXT_SIDE, wide_gamut=True).image)
+    return _open_original(inputs, parameters, TEXT_SIDE)
 
 
 def _faces_before_crop(
@@ -205,6 +232,7 @@ class Blurred(NamedTuple):
     image: Image.Image
     faces: tuple[Box, ...]
     ms: float
+    gamut: Gamut = Gamut.SRGB
 
 
 def _known_faces(picture: Image.Image, facts: Facts) -> KnownFaces:
@@ -230,14 +258,15 @@ def _blur(data: bytes, known: Iterable[KnownFaces], parameters: DetectParameters
     A transparent rendition is searched without its alpha channel, and then on each background,
     because the alpha channel alone can show a face.
     """
-    image = open_upright(data, first_frame=True)
+    gamut = rendition_gamut(data)
+    image = open_stored(data, first_frame=True, wide_gamut=gamut is Gamut.P3).image
     opaque_search = faces_to_hide(as_mode(image, "RGB"), parameters.blur_score)
     faces = opaque_search.faces
     for known_faces in known:
         faces += known_faces.missed(image.size, faces)
     hide(image, faces)
     if image.mode != "RGBA":
-        return Blurred(image, faces, opaque_search.cost_ms)
+        return Blurred(image, faces, opaque_search.cost_ms, gamut)
     cost_ms = opaque_search.cost_ms
     for background in (GREY, *BACKGROUNDS):
         background_search = faces_to_hide(on_background(image, background), parameters.blur_score)
@@ -247,7 +276,7 @@ def _blur(data: bytes, known: Iterable[KnownFaces], parameters: DetectParameters
         image.putalpha(alpha)
         faces += background_search.faces
         cost_ms += background_search.cost_ms
-    return Blurred(image, faces, cost_ms)
+    return Blurred(image, faces, cost_ms, gamut)
 
 
 def _blur_gain_map(gain_map: GainMap, blurred: Blurred, score: float) -> Blurred:
@@ -265,7 +294,7 @@ def _blur_gain_map(gain_map: GainMap, blurred: Blurred, score: float) -> Blurred
         hide(gain_map.image, found.faces)
         faces += KnownFaces(view.size, found.faces).missed(view.size, faces)  # only the new faces
         cost_ms += found.cost_ms
-    return Blurred(blurred.image, faces, cost_ms)
+    return blurred._replace(faces=faces, ms=cost_ms)
 
 
 def _encode_copies(
@@ -276,16 +305,18 @@ def _encode_copies(
     expected = {}
     updated_copies = dict(copies)
     for name, blurred in copies.items():
-        encoding = like(inputs[name], parameters.blur_encoding)
+        encoding = with_background_in(blurred.gamut, like(inputs[name], parameters.blur_encoding))
         metadata = _metadata(inputs[name])
-        picture = encode(blurred_name(name), blurred.image, encoding, metadata.fields)
+        picture = encode(
+            blurred_name(name), blurred.image, encoding, metadata.fields, blurred.gamut
+        )
         if gain_map := gain_map_for(picture, inputs[name]):
             updated_copies[name] = _blur_gain_map(gain_map, blurred, parameters.blur_score)
             picture = gain_map.joined_to(picture)
         if updated_copies[name].faces:
             picture = replace(picture, edits=("c2pa.filtered",))
         pictures.append(picture)
-        expected[picture.name] = _expected(picture.data, metadata, blurred.image, parameters)
+        expected[picture.name] = _expected(picture.data, metadata, blurred, parameters)
     return certified(pictures, expected), updated_copies
 
 
@@ -297,7 +328,8 @@ def _metadata(data: bytes) -> Metadata:
 
 
 def _expected(
-    data: bytes, metadata: Metadata, blurred: Image.Image, parameters: DetectParameters
+    data: bytes, metadata: Metadata, blurred: Blurred, parameters: DetectParameters
 ) -> Expected:
-    made = Made(data, Reference(blurred), background=parameters.blur_encoding.background)
-    return Expected(made, metadata, metadata.fields)
+    background = blurred.gamut.from_srgb(parameters.blur_encoding.background)
+    made = Made(data, Reference(blurred.image), background=background)
+    return Expected(made, metadata, metadata.fields, blurred.gamut)

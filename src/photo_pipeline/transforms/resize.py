@@ -38,9 +38,16 @@ from photo_pipeline.domain.texts.fields import EMBEDDED
 from photo_pipeline.imaging.checks.fidelity import Made, Reference
 from photo_pipeline.imaging.checks.receipts import Expected, certified, receipts
 from photo_pipeline.imaging.decode import animation
+from photo_pipeline.imaging.decode.colour import Gamut, to_srgb
 from photo_pipeline.imaging.decode.opening import Opened, displayed_size, open_noted
 from photo_pipeline.imaging.decode.out_of_memory import raise_if_out_of_memory
-from photo_pipeline.imaging.encode import encode, encode_animation, no_better_than, no_larger_than
+from photo_pipeline.imaging.encode import (
+    encode,
+    encode_animation,
+    no_better_than,
+    no_larger_than,
+    with_background_in,
+)
 from photo_pipeline.imaging.gain_map.renditions import GainMaps
 from photo_pipeline.imaging.graphics import encode_graphic, encode_photo, is_graphic
 from photo_pipeline.imaging.metadata.upload import Upload, fitted, read_upload
@@ -70,8 +77,9 @@ def resize(
 ) -> Output:
     """Make the renditions of *original*, and facts about it.
 
-    Renditions are upright, in sRGB, and have only the metadata that ``metadata`` keeps: that of
-    *texts_file*, or else of the original. Each has a receipt. The facts are:
+    Renditions are upright, and in sRGB unless ``wide_gamut`` keeps Display P3. They have only the
+    metadata that ``metadata`` keeps: that of *texts_file*, or else of the original. Each has a
+    receipt. The facts are:
 
     - ``width`` and ``height`` in pixels, as displayed, and ``placeholder``, a tiny WebP as data URI
     - ``animated``, ``transparent`` and ``graphic``, only if true
@@ -89,7 +97,9 @@ def resize(
     longest_side = max(plan.longest_side for plan in source.plans)
     gain_maps = GainMaps(notes)
     if parameters.hdr:
-        gain_maps.find(source.data, source.image, source.light, longest_side, source.edit)
+        gain_maps.find(
+            source.data, source.image, source.light, longest_side, source.edit, source.gamut
+        )
 
     stills = _Stills(source, notes, gain_maps)
     pictures: dict[str, Picture] = {}
@@ -105,7 +115,8 @@ def resize(
             if plan.is_on_ground:  # the rendition has padding
                 images = on_ground(frames.images, plan.size, source.image)
                 frames = replace(frames, images=images)
-            pictures[name] = encode_animation(name, frames, plan.rendition, source.fields(plan))
+            fields = source.fields(plan)
+            pictures[name] = encode_animation(name, frames, plan.rendition, fields, source.gamut)
         else:
             pictures[name] = stills.make(plan)
         expected[name] = source.expected(pictures[name].data, plan, first_frame)
@@ -178,6 +189,7 @@ class _Source:
     edit: PhotoEdit | None
     displayed: tuple[int, int]
     image: Image.Image
+    gamut: Gamut
     light: Image.Image | None
     notes: Sequence[Note]
     upload: Upload
@@ -200,11 +212,14 @@ class _Source:
             is_padded = plan.is_on_ground
             region = plan.box if is_padded else WHOLE  # the frame is cropped, but not padded
         made = Made(data, reference, region, plan.rendition.background)
-        return Expected(made, self.upload.metadata, self.fields(plan))
+        return Expected(made, self.upload.metadata, self.fields(plan), self.gamut)
 
     def frames(self, plan: Framed) -> animation.Frames:
         """Decode the frames of the animation for *plan*, without its padding."""
-        return animation.open_frames(self.data, plan.photo.size, plan.photo.region, edit=self.edit)
+        photo = plan.photo
+        return animation.open_frames(
+            self.data, photo.size, photo.region, edit=self.edit, gamut=self.gamut
+        )
 
     def fields(self, plan: Framed) -> Mapping[str, str]:
         return fitted(self.kept, plan.size, is_whole=plan.region == WHOLE and not self.edit)
@@ -219,8 +234,9 @@ def _read(
     texts = upload if texts_file is None else read_upload(texts_file)
     framing = parameters.framing or _measure(opened.image, displayed, parameters)
     subject = Subject(focal_point=parameters.focal_point)
+    wanted = [with_background_in(opened.gamut, rendition) for rendition in parameters.wanted]
     plans = framed(
-        parameters.wanted, displayed, subject, opened.image, framing=framing, ratio=parameters.ratio
+        wanted, displayed, subject, opened.image, framing=framing, ratio=parameters.ratio
     )
     if box := parameters.watermark_box:
         # Move each crop so that it does not cut the watermark, but still shows the subject.
@@ -236,6 +252,7 @@ def _read(
         edit=parameters.edit,
         displayed=displayed,
         image=opened.image,
+        gamut=opened.gamut,
         light=opened.light,
         notes=opened.notes,
         upload=upload,
@@ -312,7 +329,8 @@ class _Stills:
                 raise_if_out_of_memory()
                 self._notes.append(Note("format_replaced", f"{rendition.name} is a PNG: {error}"))
                 png = rendition.model_copy(update={"format": "png"})
-                self._encoded[key] = encode(rendition.name, image, png, source.fields(plan))
+                fields = source.fields(plan)
+                self._encoded[key] = encode(rendition.name, image, png, fields, source.gamut)
         return replace(self._encoded[key], name=rendition.name)
 
     def _encode(self, plan: Framed, image: Image.Image) -> Picture:
@@ -324,14 +342,14 @@ class _Stills:
         if source.framing.graphic:
             has_soft_edges = is_resampled or source.may_be_scaled
             picture = encode_graphic(
-                rendition.name, image, rendition, fields, scaled=has_soft_edges
+                rendition.name, image, rendition, fields, source.gamut, scaled=has_soft_edges
             )
         else:
             encoding = rendition if is_resampled else no_better_than(source.data, rendition, image)
-            picture = encode_photo(rendition.name, image, encoding, fields)
+            picture = encode_photo(rendition.name, image, encoding, fields, source.gamut)
         if is_resampled:
             return picture
-        return no_larger_than(source.data, picture, image, rendition, fields)
+        return no_larger_than(source.data, picture, image, rendition, fields, source.gamut)
 
 
 def _labels(upload: Upload, wanted: MetadataParameters) -> dict[str, Any]:
@@ -353,7 +371,13 @@ def _open(original: bytes, displayed: tuple[int, int], parameters: ResizeParamet
     """Open the photo, no larger than the largest rendition requires."""
     plans = framed(parameters.wanted, displayed, Subject())
     largest = max(plans, key=lambda plan: plan.longest_side)
-    decode = partial(open_noted, original, edit=parameters.edit, first_frame=parameters.first_frame)
+    decode = partial(
+        open_noted,
+        original,
+        edit=parameters.edit,
+        first_frame=parameters.first_frame,
+        wide_gamut=parameters.wide_gamut,
+    )
     if largest.longest_side >= max(displayed):
         return decode()
     if largest.region == WHOLE:
@@ -387,6 +411,7 @@ def _limit_notes(source: _Source, plan: Framed, *, is_animated: bool) -> list[No
 
 def _facts(source: _Source, smallest: Image.Image, notes: Sequence[Note]) -> dict[str, Any]:
     tiny = shrink(smallest, fit(smallest.size, PLACEHOLDER_SIDE))
+    tiny = to_srgb(tiny, source.gamut.profile)  # a profile would triple the placeholder's size
     data = b64encode(encode("placeholder", tiny, PLACEHOLDER).data).decode()
     width, height = source.displayed
     facts: dict[str, Any] = {

@@ -9,10 +9,12 @@ from photo_pipeline.domain.pictures.personal_watermark import logo_digest
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, Note, Output, Picture
+from photo_pipeline.imaging.checks.colour_profile import rendition_gamut
 from photo_pipeline.imaging.checks.fidelity import Made
 from photo_pipeline.imaging.checks.receipts import Expected, certified, receipts
+from photo_pipeline.imaging.decode.colour import Gamut
 from photo_pipeline.imaging.decode.opening import displayed_size
-from photo_pipeline.imaging.encode import like
+from photo_pipeline.imaging.encode import like, with_background_in
 from photo_pipeline.imaging.gain_map.renditions import gain_map_for, without_gain_map
 from photo_pipeline.imaging.metadata.file_metadata import Metadata, read_metadata
 from photo_pipeline.imaging.metadata.upload import read_upload
@@ -54,9 +56,9 @@ def watermark(
 ) -> Output:
     """Make a watermarked copy of each rendition, named ``<rendition>-watermarked``.
 
-    Copies keep size, format, metadata and gain map, but the gain map is neutral under the
-    watermark. The copy of an original has only the metadata that renditions keep by default. Each
-    copy has a receipt. Unless *must_mark* is set, an illegible watermark is omitted.
+    Copies keep size, format, gamut, metadata and gain map, but the gain map is neutral under the
+    watermark. The copy of an original is in sRGB, and has only the metadata that renditions keep by
+    default. Each copy has a receipt. Unless *must_mark* is set, an illegible watermark is omitted.
 
     The fact ``marks`` has, by rendition, the ``tone``, the resulting ``opacity`` and ``contrast``,
     and the ``box`` (left, top, width and height in fractions). ``text`` is the text of the first
@@ -91,13 +93,14 @@ def _make_copy(
     choice = choose(preset_style, size, photo.placeholder_values, photo.owner_logo_data)
     style = choice.style
     metadata = _metadata(name, data, photo)
-    encoding = like(data, style.encoding)
+    gamut = _gamut(name, data)
+    encoding = with_background_in(gamut, like(data, style.encoding))
 
     canvas: _Canvas
     if must_mark or is_legible(size, style):
-        canvas, picture = _mark_and_encode(copy_name, data, style, encoding, metadata)
+        canvas, picture = _mark_and_encode(copy_name, data, style, encoding, metadata, gamut)
     else:
-        canvas = unmarked(data, style)
+        canvas = unmarked(data, style, gamut)
         picture = canvas.encoded(copy_name, encoding, metadata.fields)
 
     if canvas.mark is not None:
@@ -106,21 +109,26 @@ def _make_copy(
         if canvas.mark is not None:
             gain_map.cover(covering(canvas.mark, canvas.size))
         picture = gain_map.joined_to(picture)
-    expected = _expected(picture.data, canvas, encoding, metadata)
+    expected = _expected(picture.data, canvas, encoding, metadata, gamut)
     return _WatermarkedCopy(picture, expected, choice, canvas.mark, canvas.size)
 
 
 def _mark_and_encode(
-    copy_name: str, data: bytes, style: WatermarkStyle, encoding: Encoding, metadata: Metadata
+    copy_name: str,
+    data: bytes,
+    style: WatermarkStyle,
+    encoding: Encoding,
+    metadata: Metadata,
+    gamut: Gamut,
 ) -> tuple[_Canvas, Picture]:
     """Draw the watermark onto *data*; return the decoded pixels and the encoded copy."""
     # First try to encode only the rows that the watermark covers, and to copy the other rows.
     # That works for a JPEG made by ``resize``, unless ``encoding`` differs.
-    if rows := mark_rows(data, style):
+    if rows := mark_rows(data, style, gamut):
         picture = rows.encoded(copy_name, encoding, metadata.fields)
         if picture is not None:
             return rows, picture
-    frames = mark_all(data, style)
+    frames = mark_all(data, style, gamut)
     return frames, frames.encoded(copy_name, encoding, metadata.fields)
 
 
@@ -191,21 +199,23 @@ def check(
         source = without_gain_map(source)
         size = displayed_size(source)
         style = choose(preset_style, size, photo.placeholder_values, photo.owner_logo_data).style
+        gamut = _gamut(name, source)
         canvas: _Canvas
         if must_mark or is_legible(size, style):
-            canvas = mark_rows(source, style) or mark_all(source, style)
+            canvas = mark_rows(source, style, gamut) or mark_all(source, style, gamut)
         else:
-            canvas = unmarked(source, style)
-        encoding = like(source, style.encoding)
-        expected[copy_name] = _expected(
-            stored_copy, canvas, encoding, _metadata(name, source, photo)
-        )
+            canvas = unmarked(source, style, gamut)
+        encoding = with_background_in(gamut, like(source, style.encoding))
+        metadata = _metadata(name, source, photo)
+        expected[copy_name] = _expected(stored_copy, canvas, encoding, metadata, gamut)
     return receipts(expected)
 
 
-def _expected(data: bytes, marked: _Canvas, encoding: Encoding, metadata: Metadata) -> Expected:
+def _expected(
+    data: bytes, marked: _Canvas, encoding: Encoding, metadata: Metadata, gamut: Gamut
+) -> Expected:
     made = Made(data, marked.reference(), background=encoding.background)
-    return Expected(made, metadata, metadata.fields)
+    return Expected(made, metadata, metadata.fields, gamut)
 
 
 def _metadata(name: str, data: bytes, photo: PhotoInputs) -> Metadata:
@@ -214,6 +224,14 @@ def _metadata(name: str, data: bytes, photo: PhotoInputs) -> Metadata:
         return read_metadata(data)  # ``resize`` has already filtered the fields
     upload = read_upload(data)
     return replace(upload.metadata, fields=upload.fields_to_write(photo.original_metadata))
+
+
+def _gamut(name: str, data: bytes) -> Gamut:
+    """Return the gamut for the copy of the picture *name*.
+
+    An original has our profile if somebody uploads a rendition. That must not override the preset.
+    """
+    return Gamut.SRGB if name == ORIGINAL else rendition_gamut(data)
 
 
 def _box(size: tuple[int, int], mark: Mark) -> list[float]:

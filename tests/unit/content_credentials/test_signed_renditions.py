@@ -19,6 +19,7 @@ from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pictures.formats import FORMATS, recognise
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.stage import ORIGINAL, Output
+from photo_pipeline.imaging.decode.colour_spaces.icc_profiles import DISPLAY_P3_PROFILE
 from photo_pipeline.imaging.decode.opening import displayed_size
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata
 from photo_pipeline.stages import load
@@ -152,6 +153,25 @@ async def test_independent_validators_accept_all_signed_samples(
             judged += 1
         assert all(rendition.credentials is None for rendition in unsigned_photo.renditions)
     assert judged >= 60
+
+
+async def test_signed_renditions_keep_display_p3(files: Files, certificate: Certificate) -> None:
+    tables = [
+        {"name": format_, "width": 200, "format": format_, "credentials": "embedded"}
+        for format_ in ("jpeg", "png", "webp", "avif")
+    ]
+    preset = {
+        "resize": {"sizes": [], "renditions": tables, "wide_gamut": True},
+        "watermark": {"renditions": [table["name"] for table in tables]},
+    }
+    data = (ROOT / "tests/golden/icc-p3.jpg").read_bytes()
+    photo, made = await make(data, certificate, fused=False, preset=preset)
+    assert len(made) == 8
+    for rendition in photo.renditions:
+        file, sidecar = made[rendition.name]
+        verdict = judge(file, rendition.content_type, files.root.read_text(), sidecar)
+        assert verdict[:2] == ("Trusted", "valid"), rendition.name
+        assert Image.open(io.BytesIO(file)).info["icc_profile"] == DISPLAY_P3_PROFILE
 
 
 async def test_fused_and_separate_stages_give_the_same_bytes(

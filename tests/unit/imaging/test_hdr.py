@@ -17,7 +17,9 @@ from pillow_heif import from_pillow
 
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.stage import ORIGINAL
-from photo_pipeline.imaging.decode.opening import open_upright
+from photo_pipeline.imaging.decode.colour import Gamut
+from photo_pipeline.imaging.decode.opening import open_noted, open_upright
+from photo_pipeline.imaging.gain_map.luminance import from_luminance
 from photo_pipeline.stages.resize import ResizeParameters, resize
 from support.hdr_photos import SIZE, brightest, scene, shown_light, spot
 from support.pictures import save
@@ -161,3 +163,16 @@ def test_highlights_follow_an_edit() -> None:
 def test_hdr_picture_without_highlights_has_no_gain_map() -> None:
     picture = with_cicp(scene().point(lambda value: value // 2), 16)
     assert "hdr" not in resize({ORIGINAL: picture}, ResizeParameters(sizes=(800,))).facts
+
+
+def test_gain_of_a_wide_gamut_rendition_follows_the_luminance_of_display_p3() -> None:
+    """Display P3 red at four times its SDR luminance. The weights of sRGB would add 0.1 stops."""
+    red_in_bt2020 = np.array([0.7538, 0.0457, 0.0])
+    colour = tuple(np.rint(pq(red_in_bt2020 * 4 * WHITE) * 255).astype(int))
+    opened = open_noted(with_cicp(Image.new("RGB", (8, 8), colour), 16), wide_gamut=True)
+    assert opened.gamut is Gamut.P3
+    assert opened.light is not None
+    gain_map = from_luminance(opened.light, Image.new("RGB", (8, 8), "red"), opened.gamut)
+    assert gain_map is not None
+    expected = np.log2((opened.light.getpixel((0, 0)) + 1 / 64) / (0.229 + 1 / 64))
+    assert gain_map.headroom == pytest.approx(expected, abs=0.02)

@@ -102,10 +102,10 @@ def test_a_watermark_in_another_format_respects_its_limits() -> None:
 def test_encoder_error_affects_only_its_rendition(monkeypatch: pytest.MonkeyPatch) -> None:
     encode = graphics.encode
 
-    def broken(name: str, image: Any, encoding: Any, fields: Any) -> Any:
+    def broken(name: str, image: Any, encoding: Any, *others: Any) -> Any:
         if encoding.format == "avif":
             raise ValueError("out of memory")
-        return encode(name, image, encoding, fields)
+        return encode(name, image, encoding, *others)
 
     monkeypatch.setattr(graphics, "encode", broken)
     tables = [{"name": f, "longest_side": 200, "format": f} for f in ("jpeg", "avif")]

@@ -27,6 +27,7 @@ from photo_pipeline.domain.presets.rendition import MAX_SIDE, RenditionParameter
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.domain.presets.stored import (
     default_focal_point,
+    keeps_wide_gamut,
     on_demand_options,
     sets_quality,
 )
@@ -262,6 +263,10 @@ class SizedPicture:
         """The parameters with which ``resize`` makes the picture from its source."""
         parameters: dict[str, Any] = json.loads(self._parameters_json)
         parameters["metadata"].pop("alt_text", None)  # the preset's would override the source's
+        # This stays out of the hash, which release 0.5.0 must compute too. The hash of the source
+        # already depends on the gamut.
+        if keeps_wide_gamut(self.photo.preset.stages):
+            parameters["wide_gamut"] = True
         if self.fills_box:
             parameters["focal_point"] = _focal_point(self.photo)
             parameters["framing"] = self.found_framing or self.recorded_framing

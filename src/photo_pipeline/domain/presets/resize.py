@@ -36,9 +36,11 @@ class ResizeParameters(Parameters):
     `2048` of a 4000 px photo is therefore 2000 px. 0 gives exact sizes. Renditions with
     `fit = "fill"` are always exact.
     """
-    # Omitted unless false, so that the versions of older presets and recipe hashes stay valid.
+    # These two omit their defaults, so that older preset versions and recipe hashes stay valid.
     hdr: bool = Field(default=True, exclude_if=lambda hdr: hdr)
     """Whether JPEGs of 640 px or more keep the gain map of an HDR photo."""
+    wide_gamut: bool = Field(default=False, exclude_if=lambda wide: not wide)
+    """Whether the renditions of a photo with a wide gamut are in Display P3 instead of sRGB."""
     metadata: MetadataParameters = MetadataParameters()
     """Which metadata the renditions keep."""
     focal_point: tuple[Fraction, Fraction] | None = None

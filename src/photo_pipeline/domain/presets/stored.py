@@ -24,6 +24,10 @@ def keeps_hdr(stages: StoredStages) -> bool:
     return bool(stages.get("resize", {}).get("hdr", True))
 
 
+def keeps_wide_gamut(stages: StoredStages) -> bool:
+    return bool(stages.get("resize", {}).get("wide_gamut"))
+
+
 def kept_groups(stages: StoredStages) -> Sequence[str]:
     groups = listed_groups(stages.get("resize", {}))
     return MetadataParameters().keep if groups is None else groups

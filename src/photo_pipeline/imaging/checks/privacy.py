@@ -12,7 +12,9 @@ from typing import Final
 
 from photo_pipeline.domain.presets.metadata import Group
 from photo_pipeline.domain.receipt import PrivacyReceipt
+from photo_pipeline.imaging.checks.colour_profile import is_our_profile
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind
+from photo_pipeline.imaging.decode.colour import Gamut
 from photo_pipeline.imaging.metadata.exif import has_hidden_bytes
 from photo_pipeline.imaging.metadata.file_metadata import Metadata, block_items, file_blocks
 from photo_pipeline.imaging.metadata.items import Item
@@ -21,13 +23,18 @@ STANDARDS: Final = frozenset({BlockKind.EXIF, BlockKind.XMP})  # Only these may 
 
 
 def privacy(
-    data: bytes, source: Metadata, expected: Mapping[str, str], gain_map: bytes = b""
+    data: bytes,
+    source: Metadata,
+    expected: Mapping[str, str],
+    gain_map: bytes = b"",
+    gamut: Gamut = Gamut.SRGB,
 ) -> PrivacyReceipt:
     """Return the receipt of the rendition *data*, made from a photo with metadata *source*.
 
     *expected* are the fields that the rendition should contain, with their values. Its *gain_map*,
-    from ``gain_map.container.split``, must contain no metadata. The receipt's ``found`` counts all
-    other metadata by group, and is empty for a clean rendition.
+    from ``gain_map.container.split``, must contain no metadata. If its *gamut* is Display P3, it
+    may have our colour profile. The receipt's ``found`` counts all other metadata by group, and is
+    empty for a clean rendition.
     """
     kept_fields: dict[str, str] = {}
     leaks: list[str] = []
@@ -37,6 +44,9 @@ def privacy(
         for block in file_blocks(gain_map, every_byte=True):
             leaks += (str(item.group) for item in _checked(block))
     for block in file_blocks(data, every_byte=True):
+        if gamut is Gamut.P3 and is_our_profile(block):
+            rendition_groups.add(Group.ICC_PROFILE)
+            continue
         for item in _checked(block):
             rendition_groups.add(item.group)
             if block.kind in STANDARDS and item.field and expected.get(item.field) == item.value:

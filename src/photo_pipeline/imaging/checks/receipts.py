@@ -6,9 +6,11 @@ from dataclasses import dataclass, replace
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import Picture
 from photo_pipeline.errors import FidelityViolationError, PrivacyViolationError
+from photo_pipeline.imaging.checks.colour_profile import rendition_gamut
 from photo_pipeline.imaging.checks.fidelity import Made, compare, sample
 from photo_pipeline.imaging.checks.padding import crop_padding
 from photo_pipeline.imaging.checks.privacy import privacy
+from photo_pipeline.imaging.decode.colour import Gamut
 from photo_pipeline.imaging.gain_map.container import split
 from photo_pipeline.imaging.metadata.file_metadata import Metadata
 
@@ -17,12 +19,14 @@ from photo_pipeline.imaging.metadata.file_metadata import Metadata
 class Expected:
     """An encoded rendition, with what it should show and which metadata it should contain.
 
-    *source* is the metadata of the stage's input, and *fields* are the fields to keep.
+    *source* is the metadata of the stage's input, and *fields* are the fields to keep. *gamut*
+    is the colour space of the reference, which the rendition must declare.
     """
 
     made: Made
     source: Metadata
     fields: Mapping[str, str]
+    gamut: Gamut = Gamut.SRGB
 
 
 def receipts(expected: Mapping[str, Expected]) -> dict[str, Receipt]:
@@ -45,11 +49,15 @@ def _check_all(renditions: Iterable[Expected]) -> list[Receipt]:
     for each in renditions:
         picture_bytes, gain_map = split(each.made.data)
         picture = crop_padding(replace(each.made, data=picture_bytes))
+        # The comparison ignores profiles. An unexpected one fails the privacy check.
+        if each.gamut is Gamut.P3 and rendition_gamut(picture_bytes) is not Gamut.P3:
+            picture = replace(picture, data=b"")  # an empty file fails the fidelity check
         pictures.append(picture)
         # Call ``sample`` before ``privacy``: it finds the segments of a watermarked JPEG faster,
         # and caches them for ``privacy``.
         samples.append(sample(picture))
-        privacy_receipts.append(privacy(picture_bytes, each.source, each.fields, gain_map))
+        privacy_receipt = privacy(picture_bytes, each.source, each.fields, gain_map, each.gamut)
+        privacy_receipts.append(privacy_receipt)
     fidelity_receipts = compare(pictures, samples)
     return [
         Receipt(privacy=privacy_receipt, fidelity=fidelity_receipt)

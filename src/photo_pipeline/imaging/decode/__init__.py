@@ -1,1 +1,1 @@
-"""Decode an uploaded file into an upright sRGB picture."""
+"""Decode an uploaded file into an upright picture in sRGB or Display P3."""

@@ -10,7 +10,7 @@ from PIL.ImageFile import ImageFile
 
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.imaging.decode import orientation
-from photo_pipeline.imaging.decode.colour import to_srgb
+from photo_pipeline.imaging.decode.colour import Gamut, to_gamut
 from photo_pipeline.imaging.decode.edit import apply_edit
 from photo_pipeline.imaging.decode.header import only_our_errors, reopened
 from photo_pipeline.imaging.decode.readers.gif import MAX_FRAMES
@@ -42,7 +42,7 @@ and only before the first frame."""
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Frames:
-    """An animation: pictures (RGB or RGBA, sRGB) of one size, and how long to show each.
+    """An animation: pictures (RGB or RGBA) of one size, and how long to show each.
 
     ``loop`` is the play count; 0 means forever.
     """
@@ -89,8 +89,9 @@ def open_frames(
     crop: Region = (0, 0, 1, 1),
     *,
     edit: PhotoEdit | None = None,
+    gamut: Gamut = Gamut.SRGB,
 ) -> Frames:
-    """Decode every frame, upright and in sRGB, and resample its part *crop* to *size*.
+    """Decode every frame, upright and in *gamut*, and resample its part *crop* to *size*.
 
     *crop* is left, top, right and bottom in fractions of the displayed picture, after the *edit*.
     Raises UnreadableImageError, TooManyPixelsError or MemoryError.
@@ -98,7 +99,7 @@ def open_frames(
     source = reopened(data)
     exif_orientation = orientation.orientation(source)
     with only_our_errors():
-        timed_frames = list(_shown(source, exif_orientation, size, crop, edit))
+        timed_frames = list(_shown(source, exif_orientation, size, crop, edit, gamut))
         play_count = _plays(source, data)
     transparent = any(image.mode == "RGBA" for image, _ in timed_frames)
     return Frames(
@@ -130,6 +131,7 @@ def _shown(
     size: tuple[int, int],
     crop: Region,
     edit: PhotoEdit | None,
+    gamut: Gamut,
 ) -> Iterator[tuple[Image.Image, int]]:
     for number in _played(source):
         source.seek(number)
@@ -140,7 +142,7 @@ def _shown(
         width, height = frame.size
         left, top, right, bottom = crop
         region = (left * width, top * height, right * width, bottom * height)
-        image = to_srgb(shrink(frame, size, region), source.info.get("icc_profile"))
+        image = to_gamut(shrink(frame, size, region), source.info.get("icc_profile"), gamut)
         image = as_mode(image, "RGBA" if image.mode.endswith("A") else "RGB")
         image.info = {}
         if duration < MIN_DURATION_MS:

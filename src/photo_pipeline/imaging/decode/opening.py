@@ -1,7 +1,8 @@
-"""Decode a file into an upright sRGB picture."""
+"""Decode a file into an upright picture in sRGB or Display P3."""
 
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Final
 
 from PIL import Image, ImageChops
@@ -14,7 +15,7 @@ from photo_pipeline.domain.stage import Note
 from photo_pipeline.errors import PhotoPipelineError, UnreadableImageError
 from photo_pipeline.imaging.containers.jpeg_segments import EOI
 from photo_pipeline.imaging.decode import orientation, pixel_shape
-from photo_pipeline.imaging.decode.colour import is_usable, to_srgb
+from photo_pipeline.imaging.decode.colour import Gamut, fitting_gamut, is_usable, to_gamut
 from photo_pipeline.imaging.decode.colour_spaces.luminance import luminance
 from photo_pipeline.imaging.decode.colour_spaces.sixteen_bits import deep_colours
 from photo_pipeline.imaging.decode.edit import ORIENTATIONS, cut, size_of, turned
@@ -49,6 +50,7 @@ class Opened:
     image: Image.Image
     notes: tuple[Note, ...]
     light: Image.Image | None = None
+    gamut: Gamut = Gamut.SRGB
 
 
 def open_noted(
@@ -58,19 +60,21 @@ def open_noted(
     *,
     edit: PhotoEdit | None = None,
     first_frame: bool = False,
+    wide_gamut: bool = False,
 ) -> Opened:
-    """Decode an upload like ``open_upright``, and add notes on accepted defects.
+    """Decode an upload like ``open_stored``, and add notes on accepted defects.
 
     Refuses a truncated file, even if its decoder fills in the missing pixels. A file that lacks
     only its end marker, but no pixel, is accepted. *box* applies after the *edit*.
     """
+    decode = partial(_open, box=box, tolerance=tolerance, edit=edit, wide_gamut=wide_gamut)
     try:
-        return _open(data, box, tolerance, edit, strict=True, first_frame=first_frame)
+        return decode(data, strict=True, first_frame=first_frame)
     except UnreadableImageError:
         if not _lacks_only_eoi(data):
             raise
         # Retry with an end marker.
-        opened = _open(data.rstrip(b"\xff") + EOI, box, tolerance, edit, strict=False)
+        opened = decode(data.rstrip(b"\xff") + EOI, strict=False)
         note = Note("truncated_accepted", "The end of the file is missing, but no pixel.")
         return replace(opened, notes=(note, *opened.notes))
 
@@ -90,7 +94,24 @@ def open_upright(
     Raises UnreadableImageError for damaged files and unknown formats, TooManyPixelsError above the
     limit set by ``limit_pixels`` (else Pillow's default), and MemoryError.
     """
-    return _open(data, box, tolerance, None, strict=False, first_frame=first_frame).image
+    return open_stored(data, box, tolerance, first_frame=first_frame).image
+
+
+def open_stored(
+    data: bytes,
+    box: int | None = None,
+    tolerance: float = 0.0,
+    *,
+    first_frame: bool = False,
+    wide_gamut: bool = False,
+) -> Opened:
+    """Decode a rendition or an accepted upload like ``open_upright``.
+
+    With *wide_gamut*, a picture whose profile has colours that sRGB lacks is in Display P3.
+    """
+    return _open(
+        data, box, tolerance, None, strict=False, first_frame=first_frame, wide_gamut=wide_gamut
+    )
 
 
 def _open(
@@ -100,6 +121,7 @@ def _open(
     edit: PhotoEdit | None,
     *,
     strict: bool,
+    wide_gamut: bool,
     first_frame: bool = False,
 ) -> Opened:
     source = reopened(data)
@@ -128,9 +150,10 @@ def _open(
             if box is not None:
                 size = fit(size, box)
         profile = source.info.get("icc_profile")  # Pillow stores None for an incomplete profile
+        gamut = fitting_gamut(profile, image.mode) if wide_gamut else Gamut.SRGB
         hdr = luminance(cut(image, stored_crop) if stored_crop else image, size, profile or b"")
         if deep_colour:
-            deep_colour.convert(image, data)
+            deep_colour.convert(image, data, gamut)
         if stored_crop:
             image = plain(cut(image, stored_crop))  # drops the alpha if the crop is opaque
         if is_negative(source):
@@ -141,12 +164,12 @@ def _open(
     notes: tuple[Note, ...] = ()
     if "icc_profile" in source.info and not is_usable(profile or b"", image.mode):
         notes = (Note("profile_ignored", "The colour profile is damaged or does not match."),)
-    image = to_srgb(image, None if deep_colour else profile)
+    image = to_gamut(image, None if deep_colour else profile, gamut)
     image = turned(orientation.upright(image, turn), edit)
     hdr = hdr and turned(orientation.upright(hdr, turn), edit)
     image = as_mode(image, "RGBA" if image.mode.endswith("A") else "RGB")
     image.info = {}
-    return Opened(image, notes, hdr)
+    return Opened(image, notes, hdr, gamut)
 
 
 def _lacks_only_eoi(data: bytes) -> bool:

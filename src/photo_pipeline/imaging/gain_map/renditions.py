@@ -10,6 +10,7 @@ from photo_pipeline.domain.pictures.detection_inputs import MIN_HDR_SIDE
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.stage import HDR, Note, Picture
 from photo_pipeline.errors import PhotoPipelineError
+from photo_pipeline.imaging.decode.colour import Gamut
 from photo_pipeline.imaging.decode.colour_spaces.luminance import MAP_REDUCTION
 from photo_pipeline.imaging.gain_map.container import split
 from photo_pipeline.imaging.gain_map.luminance import from_luminance
@@ -33,14 +34,16 @@ class GainMaps:
         light: Image.Image | None,
         side: float,
         edit: PhotoEdit | None = None,
+        gamut: Gamut = Gamut.SRGB,
     ) -> None:
         """Read the gain map of the file *photo*, or compute that of an HDR picture.
 
-        *picture* is the tone-mapped photo, and *light* its HDR luminance, if any. *side* is the
-        photo's longest side at the largest rendition's scale. All three are taken after the *edit*.
+        *picture* is the tone-mapped photo in *gamut*, and *light* its HDR luminance, if any. *side*
+        is the photo's longest side at the largest rendition's scale. All three are taken after the
+        *edit*.
         """
         if light is not None:
-            self._photo_map = from_luminance(light, picture)
+            self._photo_map = from_luminance(light, picture, gamut)
             return
         try:
             self._photo_map = read_gain_map(photo, side / MAP_REDUCTION, edit)

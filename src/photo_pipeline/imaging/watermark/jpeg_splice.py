@@ -12,6 +12,7 @@ from PIL import Image
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.stage import Picture
 from photo_pipeline.imaging.containers.jpeg_segments import EOI, MARKER_BYTES
+from photo_pipeline.imaging.decode.colour import Gamut
 from photo_pipeline.imaging.decode.header import only_our_errors, reopened
 from photo_pipeline.imaging.decode.jpeg.strips import SEPARATORS, Strips, strips
 from photo_pipeline.imaging.decode.orientation import UPRIGHT, orientation
@@ -51,6 +52,7 @@ class McuRows:
     source: Strips
     numbers: range
     image: Image.Image
+    gamut: Gamut = Gamut.SRGB
 
     @property
     def top(self) -> int:
@@ -63,24 +65,26 @@ class McuRows:
         return drawn
 
 
-def open_rows(data: bytes, top: int, bottom: int) -> McuRows | None:
+def open_rows(data: bytes, top: int, bottom: int, gamut: Gamut = Gamut.SRGB) -> McuRows | None:
     """Decode the rows of a picture that contain the pixels from *top* to before *bottom*.
 
     Returns None if the file cannot be cut into strips, or if its pixels are not displayed as
-    stored, because of a rotation or colour profile. Raises the errors of ``open_upright``.
+    stored, because of a rotation or another colour profile than that of *gamut*. Raises the errors
+    of ``open_upright``.
     """
     source = strips(data)
     if source is None:
         return None
     image = reopened(data)
-    if "icc_profile" in image.info or orientation(image) != UPRIGHT:
+    is_in_gamut = image.info.get("icc_profile", b"") == (gamut.profile or b"")
+    if not is_in_gamut or orientation(image) != UPRIGHT:
         return None
     _, picture_height = source.size
     first = max(0, top // source.height)
     last = (min(bottom, picture_height) - 1) // source.height
     numbers = range(first, last + 1)
     with only_our_errors():
-        return McuRows(source, numbers, source.decoded(numbers, 1))
+        return McuRows(source, numbers, source.decoded(numbers, 1), gamut)
 
 
 def with_rows(name: str, rows: McuRows, encoding: Encoding, fields: Fields) -> Picture | None:
@@ -89,7 +93,7 @@ def with_rows(name: str, rows: McuRows, encoding: Encoding, fields: Fields) -> P
     Returns None if *encoding* differs from the JPEG's. The whole picture must then be encoded.
     """
     old = rows.source
-    data = encode(name, rows.image, encoding, fields).data
+    data = encode(name, rows.image, encoding, fields, rows.gamut).data
     new = strips(data)
     if new is None or new.coding != old.coding:
         return None

@@ -33,6 +33,7 @@ from support.dng import dng
 from support.jpeg_xl import jxl
 from support.paths import ROOT
 from support.pictures import gaussian_noise, save
+from support.wide_gamut import display_p3, p3_to_srgb, srgb_profile
 
 RED, GREEN, BLUE = (255, 0, 0), (0, 160, 0), (0, 0, 255)
 GRID = ((RED, GREEN, BLUE), ((255, 255, 0), (255, 255, 255), (0, 0, 0)))  # 3 x 2, no symmetry
@@ -575,51 +576,6 @@ def test_the_first_frame_of_an_animation_is_taken(format_: str) -> None:
 
 
 # --- colour ----------------------------------------------------------------------------------
-
-P3_IN_D50 = {  # ICC "Display P3" colorants
-    b"rXYZ": (0.51512, 0.2412, -0.00105),
-    b"gXYZ": (0.29198, 0.69225, 0.04189),
-    b"bXYZ": (0.1571, 0.06657, 0.78407),
-}
-XYZ_D50_TO_SRGB = (
-    (3.1338561, -1.6168667, -0.4906146),
-    (-0.9787684, 1.9161415, 0.0334540),
-    (0.0719453, -0.2289914, 1.4052427),
-)
-
-
-def srgb_profile() -> bytes:
-    return ImageCms.ImageCmsProfile(ImageCms.createProfile("sRGB")).tobytes()
-
-
-def display_p3() -> bytes:
-    """Put the colorants of P3 into an sRGB profile: both have the same curve."""
-    profile = bytearray(srgb_profile())
-    (count,) = struct.unpack_from(">I", profile, 128)
-    for i in range(count):
-        tag, offset, _ = struct.unpack_from(">4sII", profile, 132 + 12 * i)
-        if tag in P3_IN_D50:
-            fixed = [round(value * 65536) for value in P3_IN_D50[tag]]
-            struct.pack_into(">3i", profile, offset + 8, *fixed)
-    return bytes(profile)
-
-
-def p3_to_srgb(colour: tuple[int, ...]) -> tuple[int, ...]:
-    """Convert by the formulas of IEC 61966-2-1, without Pillow."""
-
-    def linear(value: float) -> float:
-        return value / 12.92 if value <= 0.04045 else ((value + 0.055) / 1.055) ** 2.4
-
-    def encoded(value: float) -> int:
-        value = min(1.0, max(0.0, value))
-        value = 12.92 * value if value <= 0.0031308 else 1.055 * value ** (1 / 2.4) - 0.055
-        return round(255 * value)
-
-    light = [linear(value / 255) for value in colour]
-    columns = [P3_IN_D50[tag] for tag in (b"rXYZ", b"gXYZ", b"bXYZ")]
-    xyz = [sum(columns[c][i] * light[c] for c in range(3)) for i in range(3)]
-    return tuple(encoded(sum(row[i] * xyz[i] for i in range(3))) for row in XYZ_D50_TO_SRGB)
-
 
 COLOURS = ((200, 100, 50), (60, 140, 90), (128, 128, 128), (255, 255, 255), (0, 0, 0))
 

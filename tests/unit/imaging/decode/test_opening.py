@@ -14,6 +14,7 @@ from PIL.JpegImagePlugin import JpegImageFile
 
 from photo_pipeline.errors import UnreadableImageError, UnsupportedFormatError
 from photo_pipeline.imaging.decode import opening
+from photo_pipeline.imaging.decode.colour import Gamut
 from photo_pipeline.imaging.decode.jpeg.truncation import hold_back_end
 from photo_pipeline.imaging.decode.opening import Opened, open_noted, open_upright
 from photo_pipeline.imaging.decode.probe import probe
@@ -189,6 +190,19 @@ def test_linear_16_bit_colours_have_no_banding() -> None:
     half_clear = np.concatenate([values, np.full((1, 600, 1), 0x8080)], 2)
     found = np.asarray(open_upright(png_16(half_clear, 1)))
     assert np.array_equal(found, np.insert(opaque, 3, 128, 2))
+
+
+def test_16_bit_colours_can_keep_a_wide_gamut() -> None:
+    with Image.open(GOLDEN / "icc-prophoto.png") as image:
+        profile = image.info["icc_profile"]
+    values = np.array([[(30000, 26000, 22000), (20000, 45000, 20000)]])
+    deep = open_noted(tiff_16(values, profile), wide_gamut=True)
+    shallow_file = save(
+        Image.fromarray((values / 257).round().astype(np.uint8)), icc_profile=profile
+    )
+    shallow = open_noted(shallow_file, wide_gamut=True)
+    assert deep.gamut is shallow.gamut is Gamut.P3
+    assert np.abs(np.asarray(deep.image, int) - np.asarray(shallow.image)).max() <= 2
 
 
 def test_wide_colours_of_16_bits_are_exact() -> None:

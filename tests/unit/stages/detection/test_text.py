@@ -8,11 +8,13 @@ from PIL import Image, ImageDraw
 from photo_pipeline.detectors.detector import _load_once
 from photo_pipeline.detectors.text import reader
 from photo_pipeline.domain.moderation import Flag
+from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.stages.detect import DetectParameters, detect
 from support.models import change_model_settings
 from support.notices import PHONE, notice
 from support.ocr_model import ocr_model_folder
-from support.pictures import raw_png
+from support.pictures import raw_png, save
+from support.wide_gamut import display_p3, in_merged_colours
 
 pytestmark = pytest.mark.slow
 
@@ -56,6 +58,14 @@ def test_a_long_line_is_read_to_its_end() -> None:
 def test_text_that_only_a_view_shows_is_flagged() -> None:
     (line,) = _facts(notice(PHONE, ink="#808080", paper="#80808000"))["text"][:1]
     assert (line["view"], line["flags"]) == ("on_black", ["phone"])
+
+
+def test_text_that_only_a_wide_gamut_screen_shows_is_flagged() -> None:
+    original = save(in_merged_colours(notice(PHONE)), icc_profile=display_p3())
+    parameters = DetectParameters(detectors=(), rendition="original", review_text="phone")
+    assert _flags(detect({"original": original}, parameters).facts) == {"phone": True}
+    clipped = raw_png(open_upright(original))
+    assert _flags(detect({"original": clipped}, parameters).facts) == {}
 
 
 def test_text_that_was_cropped_away_is_not_read() -> None:

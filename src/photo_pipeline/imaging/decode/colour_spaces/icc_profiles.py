@@ -11,11 +11,12 @@ Vector = tuple[float, float, float]
 
 D65: Final = (0.3127, 0.3290)
 SRGB: Final = 1
+P3: Final = 12
 SRGB_TRANSFER: Final = 13  # the H.273 code point of the sRGB curve
 PRIMARIES: Final = {
     SRGB: (*D65, 0.640, 0.330, 0.300, 0.600, 0.150, 0.060),
     9: (*D65, 0.708, 0.292, 0.170, 0.797, 0.131, 0.046),  # Rec. 2020
-    12: (*D65, 0.680, 0.320, 0.265, 0.690, 0.150, 0.060),  # Display P3
+    P3: (*D65, 0.680, 0.320, 0.265, 0.690, 0.150, 0.060),  # Display P3
 }
 """The xy chromaticities of white, red, green and blue, by ITU-T H.273 code point."""
 ADOBE_RGB: Final = (*D65, 0.640, 0.330, 0.210, 0.710, 0.150, 0.060)
@@ -132,11 +133,37 @@ def profile_from_chromaticities(primaries: Sequence[float], gamma: float | None)
     Without *gamma* it has the curve of sRGB.
     """
     try:
-        kind, parameters = (SRGB_LIKE, SRGB_CURVE) if gamma is None else (GAMMA, (gamma,))
-        curve = struct.pack(">4s4xH2x", b"para", kind) + _fixed(*parameters)
-        return _profile(_tags(primaries, curve))
+        return _profile(_tags(primaries, _parametric_curve(gamma)))
     except (ZeroDivisionError, struct.error):
         return None
+
+
+def _parametric_curve(gamma: float | None) -> bytes:
+    kind, parameters = (SRGB_LIKE, SRGB_CURVE) if gamma is None else (GAMMA, (gamma,))
+    return struct.pack(">4s4xH2x", b"para", kind) + _fixed(*parameters)
+
+
+def _display_p3() -> bytes:
+    """Return a profile for other programs, with all tags that ICC.1:2022, 8.4.3 requires."""
+    x, y = D65
+    white = (x / y, 1.0, (1 - x - y) / y)
+    columns = [_adapted(axis, white) for axis in ((1, 0, 0), (0, 1, 0), (0, 0, 1))]
+    adaptation = [value for row in zip(*columns, strict=True) for value in row]
+    required_tags = {
+        b"desc": _text("Display P3"),
+        b"cprt": _text("No copyright"),
+        b"wtpt": b"XYZ \0\0\0\0" + _fixed(*D50),
+        b"chad": b"sf32\0\0\0\0" + _fixed(*adaptation),
+    }
+    return _profile(required_tags | _tags(PRIMARIES[P3], _parametric_curve(None)))
+
+
+def _text(text: str) -> bytes:
+    """Return a tag with an English *text*, whose length must be even to keep the tags aligned."""
+    letters = text.encode("utf-16-be")
+    record_count, record_bytes, letters_at = 1, 12, 28
+    head = struct.pack(">4s4xII", b"mluc", record_count, record_bytes)
+    return head + struct.pack(">4sII", b"enUS", len(letters), letters_at) + letters
 
 
 def _tags(primaries: Sequence[float], curve: bytes) -> dict[bytes, bytes]:
@@ -178,14 +205,23 @@ def _fixed(*values: float) -> bytes:
 def _profile(tags: dict[bytes, bytes]) -> bytes:
     at = TAGS_AT + TAG_BYTES * len(tags)
     table = struct.pack(">I", len(tags))
+    offsets: dict[bytes, int] = {}  # equal tags share their bytes
     for name, value in tags.items():
-        table += name + struct.pack(">II", at, len(value))
-        at += len(value)
+        if value not in offsets:
+            offsets[value] = at
+            at += len(value)
+        table += name + struct.pack(">II", offsets[value], len(value))
     size = at
     version = 0x04300000  # 4.3
     class_and_spaces = b"mntrRGB XYZ "  # a display profile, from RGB to XYZ
+    created = (2026, 1, 1)  # a required field
     signature = b"acsp"
-    head = struct.pack(">I4xI12s12x4s", size, version, class_and_spaces, signature)
+    head = struct.pack(">I4xI12s3H6x4s", size, version, class_and_spaces, *created, signature)
     head = head.ljust(_ILLUMINANT_AT, b"\0") + _fixed(*D50)
     head += bytes(48)  # the header's remaining fields stay empty
-    return head + table + b"".join(tags.values())
+    return head + table + b"".join(offsets)
+
+
+SRGB_PROFILE: Final = _profile(_tags(PRIMARIES[SRGB], _parametric_curve(None)))
+DISPLAY_P3_PROFILE: Final = _display_p3()
+"""The only profile that is published. Stored renditions are recognised by it: never change it."""

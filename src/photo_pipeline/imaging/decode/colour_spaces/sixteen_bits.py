@@ -1,4 +1,4 @@
-"""Convert 16-bit channels to sRGB without the banding that 8 bits cause in linear colours."""
+"""Convert the colours of 16-bit channels without the banding that 8 bits cause in linear ones."""
 
 import struct
 from dataclasses import dataclass
@@ -11,15 +11,13 @@ from PIL.ImageFile import ImageFile
 from PIL.TiffImagePlugin import PLANAR_CONFIGURATION, TiffImageFile
 
 from photo_pipeline.imaging.cielab import LINEAR
-from photo_pipeline.imaging.decode.colour import is_usable
+from photo_pipeline.imaging.decode.colour import Gamut, is_usable
 from photo_pipeline.imaging.decode.colour_spaces.icc_profiles import (
     FIXED_ONE,
     MAX_TAGS,
-    PRIMARIES,
-    SRGB,
+    SRGB_PROFILE,
     TAG_BYTES,
     TAGS_AT,
-    profile_from_chromaticities,
 )
 from photo_pipeline.imaging.decode.header import reopened
 
@@ -38,7 +36,6 @@ BAND_PIXELS: Final = 1 << 16  # How many pixels are converted at once.
 MAX_MID_LIGHT: Final = 0.25
 """If the middle value has more linear light than this, 8 bits show banding. It has 0.5 in linear
 colour spaces, 0.29 in ProPhoto RGB, and 0.22 in sRGB and Adobe RGB."""
-SRGB_PROFILE: Final = profile_from_chromaticities(PRIMARIES[SRGB], None) or b""
 
 # The positions of fields within the tags of an ICC profile.
 _XYZ_VALUES: Final = slice(8, 20)
@@ -49,13 +46,15 @@ _CURV_POINTS_AT: Final = 12
 
 @dataclass(frozen=True, slots=True)
 class DeepColours:
-    """The curve of each channel, and the matrix from linear RGB to linear sRGB."""
+    """The curve of each channel, and the matrix from linear RGB to XYZ."""
 
     curves: tuple[Curve, ...]
-    matrix: NDArray[np.float32]
+    to_xyz: NDArray[np.float64]
 
-    def convert(self, image: Image.Image, data: bytes) -> None:
-        """Convert *image* (RGB or RGBA, decoded from the file *data*) to sRGB in place."""
+    def convert(self, image: Image.Image, data: bytes, gamut: Gamut = Gamut.SRGB) -> None:
+        """Convert *image* (RGB or RGBA, decoded from the file *data*) to *gamut* in place."""
+        from_xyz = np.linalg.inv(_to_xyz(_tags(gamut.profile or SRGB_PROFILE)))
+        matrix = (self.to_xyz @ from_xyz).astype(np.float32)
         low_bytes = _low_bytes(data)
         rows = max(1, BAND_PIXELS // image.width)
         for top in range(0, image.height, rows):
@@ -63,17 +62,17 @@ class DeepColours:
             high = np.asarray(image.crop(band)).astype(np.uint16)
             low = np.asarray(low_bytes.crop(band)).astype(np.uint16)
             values = (high[..., :3] << 8) | low[..., :3]
-            converted = Image.fromarray(self._to_srgb(values))
+            converted = Image.fromarray(self._converted(values, matrix))
             if image.mode == "RGBA":
                 converted.putalpha(image.crop(band).getchannel("A"))
             image.paste(converted, band)
 
-    def _to_srgb(self, values: NDArray[Any]) -> NDArray[np.uint8]:
-        """Convert 16-bit RGB *values* in the file's colour space to 8-bit sRGB."""
+    def _converted(self, values: NDArray[Any], matrix: NDArray[np.float32]) -> NDArray[np.uint8]:
+        """Convert 16-bit RGB *values* to 8 bits with the curve of sRGB, which Display P3 shares."""
         channels = [curve[values[..., channel]] for channel, curve in enumerate(self.curves)]
         linear_rgb = np.stack(channels, axis=-1)
-        linear_srgb = np.clip(linear_rgb @ self.matrix, 0, 1)
-        table_indices = (linear_srgb * (len(VALUES) - 1) + 0.5).astype(np.uint16)
+        in_gamut = np.clip(linear_rgb @ matrix, 0, 1)
+        table_indices = (in_gamut * (len(VALUES) - 1) + 0.5).astype(np.uint16)
         return np.asarray(LINEAR_TO_SRGB[table_indices])
 
 
@@ -90,11 +89,11 @@ def deep_colours(source: ImageFile) -> DeepColours | None:
     try:
         tags = _tags(profile)
         curves = tuple(_curve(tags[name]) for name in (b"rTRC", b"gTRC", b"bTRC"))
-        matrix = _to_xyz(tags) @ np.linalg.inv(_to_xyz(_tags(SRGB_PROFILE)))
+        to_xyz = _to_xyz(tags)
     except (KeyError, ValueError, struct.error):
         return None
     has_banding = max(curve[len(curve) // 2] for curve in curves) > MAX_MID_LIGHT
-    return DeepColours(curves, matrix.astype(np.float32)) if has_banding else None
+    return DeepColours(curves, to_xyz) if has_banding else None
 
 
 def _layout(source: ImageFile) -> tuple[object, ...]:
