@@ -1,12 +1,14 @@
 """The owners in memory."""
 
-from collections.abc import AsyncIterator, Mapping
+import re
+from collections.abc import AsyncIterator, Collection, Mapping, Sequence
 from contextlib import asynccontextmanager
 from datetime import datetime
 from typing import Any
 
 from photo_pipeline.domain.owners import StoredOwner, Usage
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.search.name_patterns import name_patterns
 from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.storage.mongo.access.credentials import StoredToken
 from photo_pipeline.storage.mongo.owners.usage import Reservation
@@ -34,9 +36,21 @@ class FakeOwners:
         usage = Usage(len(own), sum(photo.bytes for photo in own))
         return self.owners[owner].model_copy(update={"usage": usage})
 
-    async def page(self, after: str | None, limit: int) -> list[StoredOwner]:
-        ids = sorted(owner for owner in self.owners if after is None or owner > after)
-        return [found for owner in ids[:limit] if (found := await self.describe(owner))]
+    async def page(
+        self, after: str | None, limit: int, *, ids: Sequence[str] = (), name: str | None = None
+    ) -> list[StoredOwner]:
+        patterns = [] if name is None else name_patterns(name)
+        matching = sorted(
+            owner.id
+            for owner in self.owners.values()
+            if after is None or owner.id > after
+            if not ids or owner.id in ids
+            if all(re.search(each, owner.name or "", re.IGNORECASE) for each in patterns)
+        )
+        return [found for owner in matching[:limit] if (found := await self.describe(owner))]
+
+    async def names(self, ids: Collection[str]) -> dict[str, str]:
+        return {each.id: each.name for each in self.owners.values() if each.id in ids and each.name}
 
     async def put(self, owner: str, fields: Mapping[str, Any]) -> None:
         self.owners[owner] = self.owners.get(owner, StoredOwner(id=owner)).model_copy(update=fields)

@@ -18,9 +18,10 @@ from photo_pipeline.api.http import paging
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.erasure import start_owner_erasure
 from photo_pipeline.api.services.job_document import JobDocument
-from photo_pipeline.domain.owners import MAX_NAME_LENGTH, StoredOwner, parse_owner
+from photo_pipeline.domain.owners import MAX_NAME_LENGTH, OwnerId, StoredOwner, parse_owner
+from photo_pipeline.domain.search.name_patterns import MAX_QUERY_LENGTH
 from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import read_body, read_query
+from photo_pipeline.http.validation import MAX_VALUES, read_body, read_query
 from photo_pipeline.imaging.decode.probe import probe
 from photo_pipeline.imaging.metadata.items import one_line
 from photo_pipeline.imaging.watermark.logo import MAX_LOGO_BYTES, MAX_LOGO_PIXELS
@@ -142,6 +143,15 @@ class OwnerQuery(paging.PageQuery):
     cursor: Annotated[str | None, BeforeValidator(_parse_cursor)] = Field(
         None, description=paging.CURSOR
     )
+    id: tuple[OwnerId, ...] = Field(
+        (), max_length=MAX_VALUES, description="Only this owner. Repeat it for several owners."
+    )
+    q: str | None = Field(
+        None,
+        max_length=MAX_QUERY_LENGTH,
+        description="Only owners whose name has words that begin with these, whatever their case "
+        "and accents.",
+    )
 
 
 def owner_in_path(request: web.Request) -> str:
@@ -156,7 +166,8 @@ def owner_in_path(request: web.Request) -> str:
 async def list_owners(request: web.Request) -> web.Response:
     """List owners."""
     query = read_query(request, OwnerQuery)
-    read = partial(request.app[SERVICES].stores.owners.page, query.cursor)
+    store = request.app[SERVICES].stores.owners
+    read = partial(store.page, query.cursor, ids=query.id, name=query.q)
     owners, cursor = await paging.read_page(read, query.limit, _cursor)
     page = OwnerPage(items=list(map(OwnerDocument.of, owners)), next_cursor=cursor)
     return paging.page_response(request, "/owners", page, cursor)

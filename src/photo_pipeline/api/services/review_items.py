@@ -20,12 +20,14 @@ async def review_items(request: web.Request, photos: Sequence[Photo]) -> list[Re
 
     If a photo has an owner, the owner counts as its uploader, because all owners share one API key.
     """
-    counts = request.app[SERVICES].all_stores.photos.counts
+    stores = request.app[SERVICES].all_stores
+    counts = stores.photos.counts
     public_url = request.app[PUBLIC_URL]
     owners = {photo.owner for photo in photos if photo.owner}
     names = {photo.uploaded_by for photo in photos if photo.uploaded_by and not photo.owner}
     owner_counts = await _count_each(counts.of_owner, owners)
     name_counts = await _count_each(counts.of_uploader, names)
+    owner_names = await stores.owners.names(owners)
 
     def uploader_counts(photo: Photo) -> Mapping[Verdict, int] | None:
         if photo.owner:
@@ -34,10 +36,12 @@ async def review_items(request: web.Request, photos: Sequence[Photo]) -> list[Re
             return name_counts[photo.uploaded_by]
         return None
 
-    return [
-        review_item(photo, photo.moderation or _UNMODERATED, public_url, uploader_counts(photo))
-        for photo in photos
-    ]
+    def item(photo: Photo) -> ReviewItem:
+        moderation = photo.moderation or _UNMODERATED
+        owner_name = owner_names.get(photo.owner) if photo.owner else None
+        return review_item(photo, moderation, public_url, uploader_counts(photo), owner_name)
+
+    return list(map(item, photos))
 
 
 async def _count_each(

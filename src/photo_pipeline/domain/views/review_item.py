@@ -125,6 +125,11 @@ class ReviewItem(TolerantModel, extra="ignore"):
         ),
     )
     owner: str | None = Field(None, description=OWNER_MEANS)
+    owner_name: str | None = Field(
+        None,
+        exclude_if=lambda name: name is None,
+        description="The owner's display name. Missing if there is none.",
+    )
     uploaded_by: str | None = Field(None, description=document.UPLOADED_BY_MEANS)
     same_uploader: OtherPhotos | None = Field(
         None,
@@ -171,6 +176,7 @@ def review_item(
     moderation: Moderation,
     public_url: PublicUrl,
     of_uploader: Mapping[Verdict, int] | None = None,
+    owner_name: str | None = None,
 ) -> ReviewItem:
     """Return what moderators see of *photo*; *of_uploader* counts its uploader's photos."""
     detection = DetectFacts(shown_facts(photo.facts(DETECT)))
@@ -193,6 +199,7 @@ def review_item(
         "thresholds": _thresholds(detection),
         "pictures": {name: public_url.http(f"/review/{photo.id}/{name}") for name in names},
         "whole": whole,
+        "owner_name": owner_name,
         "same_uploader": of_uploader and _count_other_photos(moderation, of_uploader),
         "keywords": photo.keywords or (),
         "labels": [label["name"] for label in detection.labels],

@@ -1,12 +1,13 @@
 """Store owners in MongoDB."""
 
 from base64 import b64encode
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Final
 
 from photo_pipeline.domain.owners import StoredOwner, Usage, owner_hash
 from photo_pipeline.domain.pictures.personal_watermark import logo_digest
+from photo_pipeline.domain.search.name_patterns import name_patterns
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.owners.former_logos import FormerLogos
@@ -43,13 +44,34 @@ class MongoOwners:
         verified = await self._usage.verify(found, recount_old=True)
         return StoredOwner.model_validate(verified)
 
-    async def page(self, after: str | None, limit: int) -> list[StoredOwner]:
-        """Return at most *limit* owners as ``describe`` does, sorted by id."""
-        matching: Document = {} if after is None else {"_id": {"$gt": after}}
+    async def page(
+        self, after: str | None, limit: int, *, ids: Sequence[str] = (), name: str | None = None
+    ) -> list[StoredOwner]:
+        """Return at most *limit* owners as ``describe`` does, sorted by id.
+
+        *ids* and the words of a *name* narrow the list. No index serves the search for a name.
+        """
+        conditions: list[Document] = []
+        if after is not None:
+            conditions.append({"_id": {"$gt": after}})
+        if ids:
+            conditions.append({"_id": {"$in": list(ids)}})
+        if name is not None:
+            patterns = name_patterns(name)
+            conditions += [{"name": {"$regex": each, "$options": "i"}} for each in patterns]
+        matching: Document = {"$and": conditions} if conditions else {}
         found = await client.find_all(
             self._collection, matching, WITHOUT_LOGO, sort=[("_id", 1)], limit=limit
         )
         return [StoredOwner.model_validate(await self._usage.verify(each)) for each in found]
+
+    async def names(self, ids: Collection[str]) -> dict[str, str]:
+        """Return the names of those owners who have one, by id."""
+        if not ids:
+            return {}
+        named: Document = {"_id": {"$in": list(ids)}, "name": {"$type": "string"}}
+        found = await client.find_all(self._collection, named, {"name": True})
+        return {each["_id"]: each["name"] for each in found}
 
     async def put(self, owner: str, fields: Mapping[str, Any]) -> None:
         """Set these *fields* of an owner, and keep the others."""

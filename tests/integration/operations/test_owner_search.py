@@ -1,0 +1,56 @@
+"""Owners are listed by id and found by name, in MongoDB and in its fake alike."""
+
+import unicodedata
+
+import pytest
+
+from photo_pipeline.domain.search.name_patterns import MAX_QUERY_LENGTH
+from photo_pipeline.storage.mongo.client import Database
+from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
+from support.fakes.owners import FakeOwners
+
+NAMES = {
+    "a": "Ada Lovelace",
+    "b": "José Müller-Ørsted",
+    "c": unicodedata.normalize("NFD", "Müller (Studio)"),
+    "d": "Ελένη",
+    "e": "山田太郎",
+    "f,g": None,
+}
+FOUND = {
+    "ada": "a",
+    "LOVE ad": "a",
+    "lace": "",
+    "ada muller": "",
+    "jose orsted": "b",
+    "muller": "bc",
+    "MÜLL": "bc",
+    "(studio": "c",
+    "ελενη": "d",
+    "太郎": "e",
+    ".*": "",
+    "\0": "",
+    "": "",
+    "a" * MAX_QUERY_LENGTH: "",
+}
+
+
+@pytest.fixture(params=["real", "fake"])
+async def owners(request: pytest.FixtureRequest, database: Database) -> MongoOwners | FakeOwners:
+    store = MongoOwners(database) if request.param == "real" else FakeOwners()
+    for owner, name in NAMES.items():
+        await store.put(owner, {"name": name})
+    return store
+
+
+async def test_name_is_found_by_the_beginnings_of_its_words(owners: MongoOwners) -> None:
+    for query, expected in FOUND.items():
+        found = await owners.page(None, 9, name=query)
+        assert "".join(owner.id for owner in found) == expected, query
+    assert [owner.id for owner in await owners.page("b", 9, name="muller")] == ["c"]
+
+
+async def test_owners_and_names_are_read_by_id(owners: MongoOwners) -> None:
+    ids = ["f,g", "a", "unknown"]
+    assert [owner.id for owner in await owners.page(None, 9, ids=ids)] == ["a", "f,g"]
+    assert await owners.names(ids) == {"a": "Ada Lovelace"}
