@@ -168,6 +168,18 @@ async def swipe(
     await session.send("Input.dispatchTouchEvent", lifted)
 
 
+async def pinch(page: Page, middle: tuple[float, float], begin: float, end: float) -> None:
+    """Move two fingers around *middle*, from the distance *begin* to the distance *end*."""
+    session = await page.context.new_cdp_session(page)
+    x, y = middle
+    for step in range(6):
+        reach = (begin + (end - begin) * step / 5) / 2
+        points = [{"x": x - reach, "y": y, "id": 0}, {"x": x + reach, "y": y, "id": 1}]
+        kind = "touchMove" if step else "touchStart"
+        await session.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": points})
+    await session.send("Input.dispatchTouchEvent", {"type": "touchEnd", "touchPoints": []})
+
+
 class Cable:
     """A TCP proxy between a browser and a server, whose connections can be cut."""
 

@@ -59,7 +59,7 @@ async def _fill(fleet: Fleet, api: RoleProcess, folder: Path) -> list[View]:
         View("photos?color=pink&status=failed", "No matching photos"),
         View(f"photos/{ready}", "Renditions", shows=".collapsible.time"),
         View(f"photos/{ready}", "Copy as HTML", "h", DIALOG),
-        View(f"photos/{ready}", "Credits", "Escape unfold", ".collapsible.time[open]"),
+        View(f"photos/{ready}", "Texts", "Escape t unfold", ".facts:has(#text-title) .time[open]"),
         View(f"photos/{failed}", "The file is damaged"),
         View(f"photos/{held}", "Awaiting review"),
         View("photos/unknown", "Photo not found"),

@@ -39,14 +39,18 @@ async def test_photos_are_grouped_by_local_day_with_undated_ones_last(
     await expect(days).to_have_text(["14 July 2019", "5 May 2005", "1 March 1998", "No date"])
 
     await page.get_by_role("link", name="dawn.jpg").click()
+    creator = page.get_by_role("link", name="Ada")
+    await expect(creator).to_have_attribute("href", "#/photos?creator=Ada")
+    await page.get_by_role("button", name="Edit texts").click()
     await expect(page.get_by_label("Date taken")).to_have_value("2019-07-14 00:30:00+13:00")
-    await expect(page.get_by_role("link", name="Photos by Ada")).to_be_visible()
     reader = {"name": "reader", "scopes": ["read"]}
     await page.route("**/session", lambda route: route.fulfill(json=reader))
     await page.goto(f"{api.url}/?reader#/photos?order=taken")
     await page.get_by_role("link", name="dawn.jpg").click()
-    shown = ["<i>Dawn</i>", "Ada", "14 July 2019 at 00:30", "NIKON D750"]
+    shown = ["<i>Dawn</i>", "Ada", "14 July 2019 at 00:30"]
     await expect(page.locator(".credits dd")).to_have_text(shown)
+    await expect(page.locator(".camera")).to_have_text("NIKON D750")
+    await expect(page.get_by_role("button", name="Edit texts")).to_have_count(0)
     assert await violations(page) == []
     await page.keyboard.press("ArrowRight")
     await expect(page.get_by_role("heading", name="new.jpg")).to_be_visible()

@@ -206,6 +206,25 @@ async def test_photos_are_found_by_name_folder_and_day(
     assert seen.complaints == []
 
 
+async def test_tile_gets_its_picture_after_a_lost_connection(page: Page) -> None:
+    async with gallery(1) as service:
+        is_cut = True
+        sockets: list[WebSocketRoute] = []
+
+        async def load_picture(route: Route) -> None:
+            await (route.abort() if is_cut else route.continue_())
+
+        await page.route(re.compile(r"/photos/.*\?v="), load_picture)
+        await page.route_web_socket("**/ws*", lambda socket: sockets.append(socket))  # noqa: PLW0108
+        async with page.expect_event("requestfailed"):
+            await page.goto(service.url)
+        await expect(page.locator(".tile.ready:not(:has(img))")).to_be_visible()
+        await until(lambda: sockets)
+        is_cut = False
+        await sockets[0].close()
+        await expect(page.locator(".tile img")).to_have_js_property("naturalWidth", 160)
+
+
 async def test_after_a_deletion_the_next_photo_has_the_focus(page: Page, seen: Seen) -> None:
     async with gallery(4) as service:
         await page.goto(service.url)

@@ -56,6 +56,8 @@ async def test_token_opens_its_owners_gallery(
         ada = await operator.token("ada", creator="Ada", batch="")
         grace = await operator.token("grace")
         await grace.upload(CAT.read_bytes(), filename="grace.jpg")
+        urls: list[str] = []
+        page.on("request", lambda request: urls.append(request.url))
         await _sign_in(page, ada)
         await expect(page.get_by_role("heading", name="Drop photos anywhere")).to_be_visible()
         await drop(page, [CAT])
@@ -71,6 +73,7 @@ async def test_token_opens_its_owners_gallery(
         await page.keyboard.press("Enter")
 
         await page.get_by_role("link", name="two.jpg").click()
+        await page.get_by_role("button", name="Edit texts").click()
         await page.get_by_label("Caption").fill("Asleep")
         await page.keyboard.press("Enter")
         await expect(page.get_by_text("Saved", exact=True)).to_be_visible()
@@ -108,9 +111,35 @@ async def test_token_opens_its_owners_gallery(
 
         await _check_rejected_photo(page, ada, operator)
         await ada.upload(CAT.read_bytes(), filename="ada.jpg")
+        assert [url for url in urls if "/owners" in url] == []
         await _sign_in(page, operator)
         await expect(tiles).to_have_text(["ada.jpg", "grace.jpg"])
         await _check_filter_by_owner(page)
+
+
+async def test_owner_is_found_and_shown_by_name_with_the_quota(page: Page, seen: Seen) -> None:
+    changes = {0: {"owner": "u-1107", "bytes": 2_000_000}, 1: {"owner": "u-1108"}}
+    async with gallery(2, changes=changes) as service:
+        owners = service.services.stores.owners
+        await owners.put("u-1107", {"name": "<b>Zoë</b>", "max_photos": 1, "max_bytes": 5 * 10**9})
+        await owners.put("u-1108", {"name": "Grace"})
+        await page.goto(service.url)
+        await page.locator("#search").fill("zoe")
+        offered = page.get_by_role("group", name="Owner").get_by_role("option")
+        await expect(offered).to_contain_text(["<b>Zoë</b> (u-1107)"])
+        await offered.click()
+        await expect(page.locator(TILES)).to_have_text(["IMG_0000.jpg"])
+        await page.reload()  # the name is not known yet
+        await expect(page.locator(".search .chip")).to_have_text("Owner <b>Zoë</b> (u-1107)")
+        usage = page.get_by_role("region", name="Usage and quota")
+        await expect(usage.get_by_role("heading")).to_have_text("<b>Zoë</b> u-1107")
+        await expect(usage.locator("p")).to_have_text(["1 of 1 photo · full", "2.0 MB of 5.0 GB"])
+        assert await violations(page) == []
+
+        await page.goto(f"{service.url}/#/photos?q=grace")
+        await page.get_by_role("button", name="1 photo of the owner Grace (u-1108)").click()
+        await expect(usage.locator("p").first).to_have_text("1 photo · no quota")
+        assert seen.complaints == []
 
 
 async def test_owner_is_changed_and_search_offers_owner_and_batch(page: Page, seen: Seen) -> None:

@@ -1,17 +1,20 @@
 """One photo: on a phone, with its texts, and with the photos beside it."""
 
 import json
+import math
 import re
 from collections.abc import AsyncIterator, Awaitable, Callable
 from datetime import timedelta
 
 import pytest
-from playwright.async_api import Browser, Page, expect
+from playwright.async_api import Browser, Page, Route, expect
 
 from photo_pipeline.domain.changes import photo_edited
-from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.photo import Photo, StageSlot, utc_now
 from photo_pipeline.domain.runs.job import JobState
-from support.browser import swipe, watch
+from photo_pipeline.domain.status import StageStatus
+from photo_pipeline.domain.texts.camera import Camera
+from support.browser import pinch, swipe, violations, watch
 from support.gallery import Gallery, gallery
 from support.waiting import until
 
@@ -31,6 +34,7 @@ async def open_photo(browser: Browser) -> AsyncIterator[Open]:
         contexts.append(context)
         page = await context.new_page()
         watched.append(watch(page))
+        await page.route("**/similar?*", lambda route: route.fulfill(json={"items": []}))
         await page.goto(f"{service.url}/#/photos/{service.ids[number]}")
         await _shows(page, number)
         return page
@@ -45,6 +49,114 @@ async def open_photo(browser: Browser) -> AsyncIterator[Open]:
 
 async def _shows(page: Page, number: int) -> None:
     await expect(page.get_by_role("heading", name=f"IMG_{number:04}.jpg")).to_be_visible()
+
+
+async def _zoom(page: Page) -> tuple[float, float, float]:
+    """Return the picture's scale, and which point of it is a quarter into its frame."""
+    frame = await page.locator(".picture").bounding_box()
+    image = await page.locator(".picture img").bounding_box()
+    x = (frame["x"] + frame["width"] / 4 - image["x"]) / image["width"]
+    y = (frame["y"] + frame["height"] / 4 - image["y"]) / image["height"]
+    return image["width"] / frame["width"], x, y
+
+
+async def _expect_zoom(page: Page, scale: float, x: float = 0.25, y: float = 0.25) -> None:
+    async def is_reached() -> bool:
+        return await _zoom(page) == pytest.approx((scale, x, y), abs=0.01)
+
+    await until(is_reached)
+
+
+async def test_picture_zooms_by_click_wheel_and_keys(open_photo: Open) -> None:
+    async with gallery(2) as service:
+        page = await open_photo(service, 0)
+        await expect(page.get_by_role("link", name="Older photo")).to_be_visible()
+        frame = await page.locator(".picture").bounding_box()
+        x, y = frame["x"] + frame["width"] / 4, frame["y"] + frame["height"] / 4
+        await page.mouse.click(x, y)
+        await _expect_zoom(page, 3)
+        await page.mouse.down()
+        await page.mouse.move(x - frame["width"] * 0.3, y)
+        await page.mouse.up()  # the end of a drag is no click
+        await _expect_zoom(page, 3, x=0.35)
+        await page.keyboard.press("ArrowRight")  # to another part, not to the next photo
+        await _expect_zoom(page, 3, x=0.35 + 0.25 / 3)
+        await page.keyboard.press("Escape")
+        await _expect_zoom(page, 1)
+
+        await page.mouse.move(x, y)
+        await page.mouse.wheel(0, -300)
+        await _expect_zoom(page, math.e)
+        await page.keyboard.press("-")
+        await _expect_zoom(page, 1)
+        await page.keyboard.press("+")
+        await expect(page.get_by_role("button", name="Zoom out")).to_be_visible()
+        await page.get_by_role("link", name="Older photo").click()
+        await _shows(page, 1)
+        await _expect_zoom(page, 1)
+
+
+async def test_zoom_shows_the_original_unless_the_photo_is_edited(open_photo: Open) -> None:
+    async def add_edit(route: Route) -> None:
+        document = await (await route.fetch()).json()
+        await route.fulfill(json=document | {"edit": {"rotate": 180}})
+
+    async with gallery(1) as service:
+        page = await open_photo(service, 0)
+        image = page.locator(".enlarged img")
+        await page.get_by_role("button", name="Zoom in").click()
+        await expect(image).to_have_attribute("src", re.compile("/original"))
+
+        await page.route("**/status/*", add_edit)
+        await page.reload()
+        await expect(page.locator(".results")).to_be_visible()
+        urls: list[str] = []
+        page.on("request", lambda request: urls.append(request.url))
+        await page.get_by_role("button", name="Zoom in").click()
+        await expect(image).to_have_attribute("src", re.compile("/160"))
+        assert [url for url in urls if "/original" in url] == []
+
+
+async def test_pinch_zooms_and_a_finger_then_pans(open_photo: Open) -> None:
+    async with gallery(2) as service:
+        page = await open_photo(service, 0, **PHONE)
+        await expect(page.get_by_role("link", name="Older photo")).to_be_visible()
+        frame = await page.locator(".picture").bounding_box()
+        x, y = frame["x"] + frame["width"] / 4, frame["y"] + frame["height"] / 4
+        await pinch(page, (x, y), 40, 160)
+        await _expect_zoom(page, 4)
+        await swipe(page, (300, y), (300 - frame["width"] * 0.4, y))
+        await _expect_zoom(page, 4, x=0.35)
+        await _shows(page, 0)
+        assert await page.evaluate("visualViewport.scale") == 1
+
+
+@pytest.mark.parametrize("device", [DESKTOP, PHONE], ids=["desktop", "phone"])
+async def test_first_screen_shows_the_results_and_no_field(
+    open_photo: Open, device: dict[str, object]
+) -> None:
+    camera = Camera(model="D750", exposure_s=0.004, f_number=2.8, iso=400, focal_length_mm=85)
+    detected = StageSlot(status=StageStatus.DONE, facts={"tags": [{"name": "cat", "score": 0.9}]})
+    fields = {"owner": "u-1107", "camera": camera, "caption": "Asleep", "detected": detected}
+    async with gallery(1, changes={0: fields}) as service:
+        await service.services.stores.owners.put("u-1107", {"name": "Ada Lovelace"})
+        page = await open_photo(service, 0, **device)
+        stages = page.locator(".results li")
+        await expect(stages).to_contain_text(["up to 160 px", "Watermark", "1 tag"])
+        for shown in (
+            page.locator(".picture"),
+            page.get_by_text("1/250 s · f/2.8 · ISO 400 · 85 mm"),
+            page.get_by_role("heading", name="Public"),
+            page.get_by_role("link", name="Ada Lovelace u-1107"),
+            *await stages.all(),
+            page.get_by_role("link", name="cat"),
+        ):
+            await expect(shown).to_be_in_viewport(ratio=0.99)
+        await expect(page.locator(".credits dd")).to_have_text(["Asleep"])
+        await expect(page.get_by_role("textbox")).to_have_count(0)
+        await page.get_by_role("button", name="Edit texts").click()
+        await expect(page.get_by_label("Caption")).to_have_value("Asleep")
+        assert await violations(page) == []
 
 
 async def test_swipe_changes_the_photo_and_other_gestures_do_not(open_photo: Open) -> None:
@@ -82,7 +194,9 @@ async def test_phone_shows_actions_first_and_large_enough(open_photo: Open) -> N
         await expect(page.get_by_role("dialog")).to_have_accessible_name("Reprocess IMG_0000.jpg")
         await page.keyboard.press("Escape")
         for name in ("Edit", "Replace", "Copy as HTML", "Reject", "More"):
-            await expect(page.get_by_role("button", name=name)).to_be_in_viewport(ratio=1)
+            action = page.get_by_role("button", name=name, exact=True)
+            await expect(action).to_be_in_viewport(ratio=1)
+        await page.get_by_role("button", name="Add texts").tap()
         table = page.get_by_role("table")
         await expect(table).to_be_hidden()
         for summary in await page.locator(".collapsible summary").all():
@@ -127,7 +241,7 @@ async def test_texts_are_saved_and_survive_changes_of_the_photo(open_photo: Open
             await until(same)
 
         alt_text = page.get_by_role("textbox", name="Alt text")
-        await alt_text.wait_for()
+        await page.get_by_role("button", name="Add texts").wait_for()
         await page.keyboard.press("t")
         await expect(alt_text).to_be_focused()
         await page.keyboard.type("Two cats")
@@ -170,6 +284,7 @@ async def test_typing_and_a_pressed_button_survive_status_updates(open_photo: Op
             await page.evaluate("dispatchEvent(new Event('online'))")  # connect, and read again
             await expect(page.get_by_role("textbox", name="Headline")).to_have_value(headline)
 
+        await page.get_by_role("button", name="Add texts").click()
         caption = page.get_by_role("textbox", name="Caption")
         await caption.fill("Two !")
         await page.keyboard.press("ArrowLeft")
@@ -201,11 +316,17 @@ async def test_credits_date_and_metadata_are_edited(open_photo: Open) -> None:
             await field.blur()
             await expect(field).to_have_accessible_description(re.compile(status))
 
+        await page.get_by_role("button", name="Add texts").click()
         await write("Title", "Dawn")
         await write("Creator", "Ada")
         await write("Copyright", "© Ada")
         await write("Date taken", "last summer", "use a date such as")
+        await page.get_by_role("button", name="Done").click()  # an unsaved text keeps its field
         await write("Date taken", "2019-07-14 18:30")
+        await page.get_by_role("button", name="Done").click()
+        texts = ["Dawn", "Ada", "© Ada", re.compile("July 2019|July 14, 2019")]
+        await expect(page.locator(".credits dd")).to_have_text(texts)
+        await expect(page.get_by_role("textbox")).to_have_count(0)
         photo = await stored()
         assert (photo.title, photo.creator, photo.copyright) == ("Dawn", "Ada", "© Ada")
         assert photo.taken_at == "2019-07-14T18:30:00"

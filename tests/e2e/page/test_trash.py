@@ -170,6 +170,7 @@ async def test_trash_shows_pictures_and_is_emptied_by_owner(
     api = await fleet.start_api(ROLES, environment=light_preset | TRASH)
     client = Client(api.url)
     names = ["evidence.jpg", "plain.jpg", "late.jpg"]
+    await client.set_owner("ada", name="Ada Lovelace")
     evidence, plain, late = [(await client.upload(CAT, name=n, owner="ada")).id for n in names]
     others = await _upload(client, "one.jpg", "two.jpg")
     for photo_id in (evidence, plain, late):
@@ -188,6 +189,7 @@ async def test_trash_shows_pictures_and_is_emptied_by_owner(
         await page.emulate_media(color_scheme=scheme)
         assert await violations(page) == []
 
+    await expect(page.get_by_role("link", name="Owner Ada Lovelace ada").first).to_be_visible()
     await page.get_by_label("Owner").fill("ada")
     await page.keyboard.press("Enter")
     await expect(rows).to_have_text(["plain.jpg", "evidence.jpg"])

@@ -13,7 +13,7 @@ import { counts, followCounts, onCounts } from "./service/counts.js";
 import { listOf } from "./service/lists.js";
 import { readPresets } from "./service/presets.js";
 import { isOutdated, may, notice, readSession, tokenOwner } from "./service/session.js";
-import { connect, onStream } from "./service/stream.js";
+import { connect, connectionCount, onStream } from "./service/stream.js";
 import { reportBatch } from "./uploads/batches.js";
 import { acceptDrops, choose, openMenu } from "./uploads/choose.js";
 import { showDock } from "./uploads/dock.js";
@@ -110,12 +110,10 @@ const line = document.getElementById("connection");
 const showDisconnected = (at) =>
   render([icon("wait"), h("span", {}, t("frame.reconnecting", { time: exactClock(at) }))], line);
 
-let connections = 0;
 async function showConnected() {
   render(null, line);
-  connections += 1;
   // The service may have been upgraded while the connection was down.
-  if (connections === 1 || !(await isOutdated())) return;
+  if (connectionCount() === 1 || !(await isOutdated())) return;
   const reload = button(t("frame.reload"), { kind: "plain", onClick: () => location.reload() });
   render([icon("again"), h("span", {}, t("frame.outdated")), reload], line);
 }

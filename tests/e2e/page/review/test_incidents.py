@@ -493,7 +493,7 @@ async def test_preserved_photo_keeps_its_owner_and_history_until_it_is_erased(
     await expect(page.locator(".log b")).to_have_text(["evidence.jpg"])
     await desk.check_view()
     await page.get_by_role("link", name="evidence.jpg").click()
-    await expect(page.locator(".credits dd")).to_have_text(owner)
+    await expect(page.locator(".owner a")).to_have_text(owner)
     await page.get_by_role("heading", name="History").click()
     await expect(page.locator(".history .quote")).to_have_text(REASON)
     await desk.check_view()

@@ -209,6 +209,16 @@ async def test_review_shows_the_owner_and_earlier_rejections(
     assert seen.complaints == []
 
 
+async def test_moderator_without_the_scope_read_sees_the_owners_name(site: Site) -> None:
+    await site.client.put("/owners/u-1107", json={"name": "Ada Lovelace"})
+    await site.add("new.jpg", owner="u-1107")
+    await site.add("old.jpg", "reject", owner="u-1107")
+    await site.open("review", scopes="review")
+    await expect(site.page.locator(".known dd").first).to_have_text("Ada Lovelace u-1107")
+    await site.page.get_by_role("link", name="Show all rejections").click()
+    await expect(site.page.get_by_role("link", name="Ada Lovelace u-1107")).to_be_visible()
+
+
 async def test_review_shows_a_users_watermark_text_as_text(site: Site) -> None:
     photo_id = await site.add("signed.jpg")
     slot = StageSlot(facts={"user_texts": ["<b>Cheap pills</b>"]}).model_dump(mode="python")

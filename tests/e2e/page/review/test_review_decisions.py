@@ -114,6 +114,32 @@ async def test_held_photo_shows_its_uploader_and_can_be_zoomed(
     assert seen.complaints == []
 
 
+async def test_point_of_a_rule_is_marked_and_follows_the_zoom(
+    held: PageService, page: Page
+) -> None:
+    point = {"x": 0.4, "y": 0.6}
+    rules = {"knife": point, "fork": point, "casino": None}
+    held.extra_fields["rules"] = [
+        {"name": name, "score": 0.9, "point": at} for name, at in rules.items()
+    ]
+    await page.goto(f"{held.url}/#/review")
+    await expect(page.get_by_alt_text("Hidden picture")).to_be_visible()
+    await expect(page.locator(".rule-point")).to_have_count(0)
+    await page.keyboard.press("Space")
+    await _shown(page, "photo-0")
+    await expect(page.locator(".rule-point")).to_have_text(["knife, fork"])
+    mark = page.get_by_role("img", name="knife, fork match 40 % from the left and 60 % from")
+    assert await violations(page) == []
+    for key, button in (("-", "Zoom in"), ("+", "Zoom out")):
+        await page.keyboard.press(key)
+        await expect(page.get_by_role("button", name=button)).to_be_visible()
+        box = await mark.bounding_box()
+        image = await page.get_by_alt_text("photo-0.jpg").bounding_box()
+        x = (box["x"] + box["width"] / 2 - image["x"]) / image["width"]
+        y = (box["y"] + box["height"] / 2 - image["y"]) / image["height"]
+        assert {"x": x, "y": y} == pytest.approx(point, abs=0.005)
+
+
 async def test_review_reason_is_shown(held: PageService, page: Page) -> None:
     because = {
         "similar to known picture: ad": "It looks like a picture on the blocklist: ad.",

@@ -57,6 +57,7 @@ async def test_replace_a_file_and_embed_it(fleet: Fleet, browser: Browser, tmp_p
         await expect(page.get_by_role("heading", name="retouched.jpg")).to_be_visible()
         await expect(page.locator(f'.picture img[src$="{new}"]')).to_be_visible()
         await expect(page.locator(".facts .notice")).to_have_count(0)
+        await page.get_by_role("button", name="Edit texts").click()
         await expect(page.get_by_label("Caption")).to_have_value(re.compile("Coffee"))  # inherited
         await expect(page.get_by_text("is being processed")).to_have_count(0)
 

@@ -1,6 +1,8 @@
 // The hooks that views share. All effects are layout effects, so that no event is missed before the first paint.
 
+import { connectionCount, onStream } from "../service/stream.js";
 import { useLayoutEffect, useMemo, useState } from "./preact.js";
+
 /** Return a function that renders the component again, for data that changes outside of Preact. */
 export function useRedraw() {
   const [, setCount] = useState(0);
@@ -47,12 +49,20 @@ export function useFocusFallback(scope, focusOther) {
 
 /**
  * Return the `props` of an image of *photo*, which shows the placeholder until it has loaded, and whether it
- * `isBroken`. The next revision of the photo tries again.
+ * `isBroken`. The next revision of the photo tries again, and so does the next connection to the API.
  */
 export function useImage(src, { placeholder = null, revision = 0 }) {
-  const attempt = useMemo(() => Symbol("attempt"), [src, revision]);
+  const [retries, setRetries] = useState(0);
+  const attempt = useMemo(() => ({ connection: connectionCount() }), [src, revision, retries]);
   const [isLoaded, setLoaded] = useState(false);
   const [failedAttempt, setFailedAttempt] = useState(null);
+  const isBroken = attempt === failedAttempt;
+  useLayoutEffect(() => {
+    if (!isBroken) return undefined;
+    const retry = () => setRetries(retries + 1);
+    if (attempt.connection < connectionCount()) retry(); // a request may fail long after its connection was lost
+    return onStream("connected", retry);
+  }, [isBroken]);
   /** @type {Record<string, unknown>} */
   const props = {
     src,
@@ -62,5 +72,5 @@ export function useImage(src, { placeholder = null, revision = 0 }) {
     onLoad: () => setLoaded(true),
     onError: () => setFailedAttempt(attempt),
   };
-  return { props, isBroken: attempt === failedAttempt };
+  return { props, isBroken };
 }

@@ -63,8 +63,10 @@ export function duration(ms) {
   return min % 60 ? `${Math.floor(min / 60)} h ${min % 60} min` : `${min / 60} h`;
 }
 
-export const size = (bytes) =>
-  bytes < 999_500 ? `${Math.max(1, Math.round(bytes / 1000))} kB` : `${decimal(bytes / 1e6)} MB`;
+export function size(bytes) {
+  if (bytes < 999_500) return `${Math.max(Math.sign(bytes), Math.round(bytes / 1000))} kB`;
+  return bytes < 999_950_000 ? `${decimal(bytes / 1e6)} MB` : `${decimal(bytes / 1e9)} GB`;
+}
 
 const date = (options) => (at) => format("DateTimeFormat", options).format(new Date(at));
 export const clock = date({ hour: "2-digit", minute: "2-digit" });

@@ -47,9 +47,11 @@ export const inProgress = (photo) => photo.status === "queued" || photo.status =
 export const held = (photo) => Boolean(photo.moderation) && !["passed", "approved"].includes(photo.moderation.verdict);
 export const isRejected = (photo) => photo.moderation?.verdict === "rejected";
 
+export const isUncropped = (one, photo) => Math.abs(one.width / one.height - photo.width / photo.height) < 0.02;
+
 /** The rendition to show at a width of so many pixels: the smallest that is large enough. */
 export function rendition(photo, pixels) {
-  const whole = photo.renditions.filter((one) => Math.abs(one.width / one.height - photo.width / photo.height) < 0.02);
+  const whole = photo.renditions.filter((one) => isUncropped(one, photo));
   const clean = whole.filter((one) => one.stage === "resize");
   const same = whole.filter((one) => one.stage in BUILT_IN_STAGES); // a third-party stage may show something else
   const fitting = [clean, same, whole, photo.renditions].find((some) => some.length) ?? [];

@@ -23,6 +23,10 @@ let latest = null; // the time of the newest event received
 let failures = 0;
 let timer = 0;
 let disconnectedAt = 0;
+let connections = 0;
+
+/** How many connections this tab has opened. */
+export const connectionCount = () => connections;
 
 export function connect() {
   clearTimeout(timer);
@@ -33,6 +37,7 @@ export function connect() {
   opened.addEventListener("open", () => {
     failures = 0;
     disconnectedAt = 0;
+    connections += 1;
     emit("connected");
   });
   opened.addEventListener("message", (event) => receive(JSON.parse(event.data)));

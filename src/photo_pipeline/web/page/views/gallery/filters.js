@@ -1,6 +1,7 @@
 // The filters of the gallery: one field for everything that the API can search. They are part of the URL.
 
 import { useRedraw } from "../../parts/hooks.js";
+import { useOwnerNames } from "../../parts/owner.js";
 import { h, useLayoutEffect, useMemo, useRef, useState } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { button, count, go, icon, keyHint } from "../../parts/ui.js";
@@ -130,6 +131,7 @@ function SearchField({ filters }) {
   const [text, setText] = useState("");
   const [isOpen, setOpen] = useState(false);
   const [pickedKey, setPickedKey] = useState(null); // of the suggestion that the user has highlighted
+  useOwnerNames();
 
   const chips = chipsOf(filters);
   const typed = text.trim();

@@ -21,6 +21,7 @@ import { Rail } from "./rail.js";
 import { actionRunner } from "./selection/actions.js";
 import { selectionBar } from "./selection/bar.js";
 import { GalleryState } from "./state.js";
+import { usageSection } from "./usage.js";
 
 /** @param {Route} route */
 export function GalleryView({ query }) {
@@ -60,6 +61,7 @@ export function GalleryView({ query }) {
     { ref: controller.root, class: "photos" },
     h("h1", { class: "unseen" }, t("gallery.name")),
     h("div", { class: "filters" }, filterField(filters), summary(filters)),
+    usageSection(filters),
     h(
       "div",
       { ref: controller.gallery, class: classes("gallery", !selection.isEmpty && "selecting") },

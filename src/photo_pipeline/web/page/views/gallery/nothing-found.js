@@ -1,10 +1,12 @@
 // Explains an empty result: the terms that match nothing, and how many photos there are without each.
 
 import { useLoaded } from "../../parts/hooks.js";
+import { useOwnerNames } from "../../parts/owner.js";
 import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { button, listed } from "../../parts/ui.js";
 import { isDescriptionSearchOff } from "../../service/matches.js";
+import { ownerText } from "../../service/owners.js";
 import { partsOf } from "../../service/words.js";
 import { show } from "./filters.js";
 import { countFound, findIds, withheldLabels } from "./searching.js";
@@ -38,7 +40,7 @@ async function explain(terms) {
   return { missing, ways: ways.filter(({ n }) => n).sort((a, b) => b.n - a.n) };
 }
 
-/** The owners and batches whose id was searched as a word, each with the `rest` of the filters. */
+/** The owners and batches whose name or id was searched as a word, each with the `rest` of the filters. */
 async function findSearchedIds(filters) {
   const searched = filters.filter(({ kind }) => kind === "q").slice(0, MAX_TERMS);
   const searches = searched.map(async (words) => {
@@ -52,8 +54,10 @@ async function findSearchedIds(filters) {
 /** Buttons for the photos of those owners and batches. */
 export function IdOffers({ filters }) {
   const found = useLoaded(() => findSearchedIds(filters)) ?? [];
+  useOwnerNames();
   function offer({ filter, rest }) {
-    const text = t(`search.of.${filter.kind}`, { id: filter.value, n: filter.n });
+    const id = filter.kind === "owner" ? ownerText(filter.value) : filter.value;
+    const text = t(`search.of.${filter.kind}`, { id, n: filter.n });
     return button(text, { kind: "main", onClick: () => show([...rest, filter]) });
   }
   return h("span", { class: "row", hidden: !found.length }, found.map(offer));

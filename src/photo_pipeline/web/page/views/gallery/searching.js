@@ -3,6 +3,7 @@
 import { language } from "../../parts/text.js";
 import { fetchJson } from "../../service/api.js";
 import { PARTIAL, queryOf } from "../../service/lists.js";
+import { findOwners } from "../../service/owners.js";
 import { tokenOwner } from "../../service/session.js";
 import { excludes, partsOf } from "../../service/words.js";
 import { daysAsFilters } from "./terms.js";
@@ -13,6 +14,7 @@ const TIMEOUT_MS = 500; // after Enter, for the response whether a file has this
 const PHOTOS = 3;
 const LABELS = 6;
 const DAYS = 4;
+const OWNERS = 5;
 const MAX_BATCH_LENGTH = 64; // characters: the API's limit
 
 const LIKE_A_NAME = /\d|\.\w{3,4}$/;
@@ -114,16 +116,21 @@ async function findDays(filters, typed) {
   return {};
 }
 
-/** Suggest the owner and the batch whose id is exactly what was typed. */
+/** Suggest the owners with the *typed* name, and the owner and the batch with exactly that id. */
 export async function findIds(filters, typed) {
-  const kinds = [!tokenOwner() && "owner", typed.length <= MAX_BATCH_LENGTH && "batch"];
-  const suggestions = kinds
-    .filter((kind) => kind && !filters.some((filter) => filter.kind === kind))
-    .map(async (kind) => {
-      const filter = { kind, value: typed };
-      return { ...filter, text: typed, n: await countFound([...filters, filter]) };
-    });
-  return { ids: (await Promise.all(suggestions)).filter(({ n }) => n) };
+  const isUnused = (kind) => !filters.some((filter) => filter.kind === kind);
+  async function suggest(kind, value) {
+    const n = await countFound([...filters, { kind, value }]);
+    return { kind, value, n };
+  }
+  const named = isUnused("owner") ? await findOwners(typed, OWNERS) : [];
+  const owners = isUnused("owner") && !tokenOwner() ? new Set([typed, ...named.map(({ owner }) => owner)]) : [];
+  const batches = isUnused("batch") && typed.length <= MAX_BATCH_LENGTH ? [typed] : [];
+  const suggestions = await Promise.all([
+    ...[...owners].map((id) => suggest("owner", id)),
+    ...batches.map((id) => suggest("batch", id)),
+  ]);
+  return { ids: suggestions.filter(({ n }) => n) };
 }
 
 /** Whether the file of *photo* has the *typed* name, such as "IMG_2041"; a plain word is no such name. */
@@ -145,7 +152,7 @@ export class Search {
     this.#report = report;
   }
 
-  /** Find photos, labels, days, an owner and a batch for *typed*, and report when they are there. */
+  /** Find photos, labels, days, owners and a batch for *typed*, and report when they are there. */
   async update(typed) {
     this.#turn += 1;
     const turn = this.#turn;

@@ -3,6 +3,7 @@
 import { h } from "../../parts/preact.js";
 import { keyName, t } from "../../parts/text.js";
 import { count, keyHint, shortDay } from "../../parts/ui.js";
+import { ownerText } from "../../service/owners.js";
 import { held, rendition } from "../../service/photos.js";
 import { pictureUrl } from "../../service/visibility.js";
 import { lastSearches } from "./last-searches.js";
@@ -93,7 +94,8 @@ function whileTyping(typed, search) {
         first: date && !n && !filter,
       })),
     ],
-    ...ids.map((one) => [one.kind, [one]]),
+    ["owner", ids.filter(({ kind }) => kind === "owner").map((one) => ({ ...one, text: ownerText(one.value) }))],
+    ["batch", ids.filter(({ kind }) => kind === "batch").map((one) => ({ ...one, text: one.value }))],
   ];
 }
 

@@ -5,6 +5,7 @@ import { h } from "../../parts/preact.js";
 import { format, labelName, t } from "../../parts/text.js";
 import { button, openDialog } from "../../parts/ui.js";
 import { now } from "../../service/clock.js";
+import { ownerText } from "../../service/owners.js";
 import { presets } from "../../service/presets.js";
 
 const COLOURS = {
@@ -106,7 +107,7 @@ const TEXTS = {
   from: (value) => t("search.since", { day: dayText(value) }),
   to: (value) => t("search.until", { day: dayText(value) }),
   folder: (folder) => t("search.folder", { folder }),
-  owner: (owner) => t("search.owner", { owner }),
+  owner: (id) => t("search.owner", { owner: ownerText(id) }),
   creator: (name) => t("search.creator", { name }),
   taken_from: (value) => t("search.takenSince", { day: periodText(value) }),
   taken_to: (value) => t("search.takenUntil", { day: periodText(value) }),
@@ -121,15 +122,21 @@ const TEXTS = {
 const textOf = (kind, value) =>
   TEXTS[kind]?.(value) ?? (kind.startsWith(METADATA) ? `${kind.slice(METADATA.length)}: ${value}` : value);
 
+/** The `text` is a getter, because the name of an owner arrives later. */
+const filterOf = (kind, value) => ({
+  kind,
+  value,
+  get text() {
+    return textOf(kind, value);
+  },
+});
+
 /** Parse the filters of a URL query, in their order; words, folders, days and metadata may have any value. */
 export function readFilters(query) {
   const known = Object.values(commonFilters()).flat();
   return [...query]
     .filter(([kind, value]) => value && (KINDS.includes(kind) || kind.startsWith(METADATA)))
-    .map(
-      ([kind, value]) =>
-        known.find((one) => one.kind === kind && one.value === value) ?? { kind, value, text: textOf(kind, value) },
-    );
+    .map(([kind, value]) => known.find((one) => one.kind === kind && one.value === value) ?? filterOf(kind, value));
 }
 
 /** The filters of one day, or of all days from one to another. */

@@ -1,6 +1,7 @@
 // Operations: a one-line summary, then the last hours, jobs, stages, and failures by cause.
 
 import { useLoaded } from "../../parts/hooks.js";
+import { useOwnerNames } from "../../parts/owner.js";
 import { h, useLayoutEffect, useState } from "../../parts/preact.js";
 import { problemNode } from "../../parts/problem.js";
 import { parts, t } from "../../parts/text.js";
@@ -20,6 +21,7 @@ const HOURS_INTERVAL_MS = 30_000;
 export function OperationsView() {
   const { status, error, read } = usePolledStatus();
   useTitle(t("frame.operations"));
+  useOwnerNames(); // a job may select the photos of an owner
   const skeleton = h("div", { class: "skeleton lines", role: "status", "aria-label": t("operations.reading") });
   return h(
     "div",

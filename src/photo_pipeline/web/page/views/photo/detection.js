@@ -4,11 +4,15 @@ import { h } from "../../parts/preact.js";
 import { labelName, t } from "../../parts/text.js";
 import { icon } from "../../parts/ui.js";
 
-/** @param {import("./state.js").PhotoState} state */
-export function shows(state) {
+const percent = (share) => t("photo.percent", { n: Math.round(share * 100) });
+
+/**
+ * The faces, tags and labels.
+ * @param {import("./state.js").PhotoState} state
+ */
+export function detectedChips(state) {
   const found = state.document.detection;
   if (!found) return null;
-  const percent = (share) => t("photo.percent", { n: Math.round(share * 100) });
   const face =
     found.faces?.length > 0 &&
     h(
@@ -40,6 +44,22 @@ export function shows(state) {
   const tags = found.tags ?? [];
   const isTag = ({ name }) => tags.some((tag) => labelName(tag.name) === labelName(name));
   const names = [...tags, ...(found.labels ?? []).filter((one) => !isTag(one))];
+  return h(
+    "p",
+    { class: "row" },
+    face,
+    names.map(label),
+    !face && !names.length && h("span", { class: "soft" }, t("photo.showsNothing")),
+  );
+}
+
+/**
+ * The colours, codes and text.
+ * @param {Api.StatusDocument["detection"]} found
+ */
+export function detectedDetails(found) {
+  const { colours, codes, text } = found ?? {};
+  const section = (title, content) => h("section", { class: "shows" }, h("h2", {}, t(title)), content);
   const colour = ({ hex, share, name }) =>
     h("a", {
       href: `#/photos?color=${name}`,
@@ -47,21 +67,11 @@ export function shows(state) {
       title: t(`search.colours.${name}`),
       style: { background: hex, flexGrow: share },
     });
-  return h(
-    "section",
-    { class: "shows" },
-    h("h2", {}, t("photo.shows")),
-    h(
-      "p",
-      { class: "row" },
-      face,
-      names.map(label),
-      !face && !names.length && h("span", { class: "soft" }, t("photo.showsNothing")),
-    ),
-    found.colours?.length > 0 && h("div", { class: "colours" }, found.colours.map(colour)),
-    found.codes?.length > 0 && [h("h2", {}, t("photo.codes")), h("ul", { class: "codes" }, found.codes.map(code))],
-    found.text?.length > 0 && [h("h2", {}, t("photo.readText")), h("ul", { class: "codes" }, found.text.map(line))],
-  );
+  return [
+    colours?.length > 0 && section("search.groups.colours", h("div", { class: "colours" }, colours.map(colour))),
+    codes?.length > 0 && section("photo.codes", h("ul", { class: "codes" }, codes.map(code))),
+    text?.length > 0 && section("photo.readText", h("ul", { class: "codes" }, text.map(line))),
+  ];
 }
 
 /** The uploader has chosen the text of a code, so it never becomes a link. */

@@ -1,4 +1,4 @@
-// The column beside the picture: notices, texts, and what detection and the stages have recorded.
+// The column beside the picture: first what a viewer wants to know, then the texts, and at last the records.
 
 import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
@@ -7,31 +7,38 @@ import { now } from "../../service/clock.js";
 import { galleryUrl } from "../../service/lists.js";
 import { held } from "../../service/photos.js";
 import { may, mayEdit, tokenOwner } from "../../service/session.js";
-import { credits } from "./credits.js";
-import { shows } from "./detection.js";
+import { cameraNode } from "./camera.js";
+import { detectedDetails } from "./detection.js";
 import { alikeNode } from "./duplicates.js";
 import { historyNode } from "./history.js";
 import { approved, broken, preserved, privacy, reported, waiting } from "./notices.js";
+import { ownerRow } from "./owner.js";
 import { renditions } from "./renditions.js";
 import { replacement } from "./replace.js";
+import { results } from "./results.js";
 import { similarNode } from "./similar.js";
-import { metadataSection, plainTexts, textSections } from "./texts.js";
+import { metadataSection, textSection } from "./texts.js";
 import { timeline } from "./timeline.js";
 import { visibility } from "./visibility.js";
 
 /**
  * Until the status document arrives, the column shows what the lists know about the photo.
  * @param {import("./state.js").PhotoState} state
+ * @param {import("./texts.js").Editing} editing
  */
-export function facts(state) {
+export function facts(state, editing) {
   const { photo, document } = state;
   const saved = (changed) => state.accept(changed);
   return h(
     "div",
     { class: "facts", id: "about", tabindex: 0, role: "region", "aria-label": t("photo.about") },
-    photo && h("div", {}, heading(photo, document && saved), document && notices(state)),
+    photo && heading(photo),
     document && [
-      mayEdit() && textSections(document, saved),
+      cameraNode(document.camera),
+      h("div", { class: "standing" }, visibility(document), ownerRow(document, saved)),
+      notices(state),
+      results(state),
+      textSection(document, saved, editing),
       findings(state),
       mayEdit() && metadataSection(document, saved),
       h(
@@ -45,11 +52,8 @@ export function facts(state) {
   );
 }
 
-/**
- * @param {Partial<Omit<Api.StatusDocument, "stages" | "renditions">>} photo
- * @param {(document: Api.StatusDocument) => void} [saved]
- */
-function heading(photo, saved) {
+/** @param {Partial<Omit<Api.StatusDocument, "stages" | "renditions">>} photo */
+function heading(photo) {
   return h(
     "header",
     {},
@@ -64,15 +68,12 @@ function heading(photo, saved) {
     ),
     photo.folder &&
       h("p", {}, linkButton(photo.folder, galleryUrl([{ kind: "folder", value: photo.folder }]), {}, "folder")),
-    credits(photo, saved),
-    plainTexts(photo),
   );
 }
 
 function notices(state) {
   const photo = state.document;
   return [
-    visibility(photo),
     photo.status === "failed" && broken(photo, state.letter),
     replacement(photo),
     held(photo) && waiting(state),
@@ -87,7 +88,7 @@ function findings(state) {
   return h(
     "div",
     {},
-    shows(state),
+    detectedDetails(photo.detection),
     privacy(photo),
     !held(photo) && similarNode(state.similar),
     (!held(photo) || may("review")) && alikeNode(state.alike),

@@ -15,16 +15,20 @@ const handled = (action) => () => {
  * @param {import("./state.js").PhotoState} state
  * @param {{current: HTMLElement}} root A key presses a button within it, so it works only while that is offered.
  */
-export function photoKeys(state, root, { turnTo, remove }) {
+export function photoKeys(state, root, { turnTo, remove, editTexts }) {
   /** @returns {HTMLElement} */
   const find = (selector) => root.current.querySelector(selector);
   const press = (name) => handled(() => find(`[data-name=${name}]`)?.click());
+  const { zoom } = state;
+  // `key` is the physical arrow, which differs from the direction in right-to-left languages.
+  const panOrTurn = (which) => (event) => zoom.keys[event.key]() || turnTo(which);
   return {
-    Escape: handled(() => go(backUrl())),
-    ArrowLeft: () => turnTo(NEWER),
-    ArrowRight: () => turnTo(OLDER),
+    ...zoom.keys,
+    Escape: handled(() => zoom.reset() || go(backUrl())),
+    ArrowLeft: panOrTurn(NEWER),
+    ArrowRight: panOrTurn(OLDER),
     f: press("faces"),
-    t: handled(() => find("#text-alt_text")?.focus({ preventScroll: true })),
+    t: handled(editTexts),
     e: press("edit"),
     h: press("embed"),
     p: press("again"),

@@ -15,8 +15,8 @@ import { sentences } from "../review/outcome.js";
 import { openPreserveDialog, originalLink, preservedText } from "../review/preservation.js";
 import { confirmRejection, undoRejections } from "../review/rejections.js";
 import { quote, reportList, statementNode } from "../review/reports.js";
-import { credits } from "./credits.js";
 import { historyNode } from "./history.js";
+import { ownerRow } from "./owner.js";
 
 /** The dead letter of a failed photo with its traceback, as far as the caller may see it. */
 export async function details(photo) {
@@ -176,7 +176,7 @@ export function deleted(state) {
     ],
     inTrash ? linkButton(t("trash.open"), "#/trash") : linkButton(t("common.allPhotos"), "#/photos"),
   ];
-  const record = !tokenOwner() && h("div", { class: "record" }, credits(photo), historyNode(photo));
+  const record = !tokenOwner() && h("div", { class: "record" }, ownerRow(photo), historyNode(photo));
   return emptyView("trash", photo.filename || t("trash.deletedPhoto"), sentences(...texts), buttons, record);
 }
 

@@ -1,9 +1,9 @@
 // The photo view: one large picture, and everything that the service knows about it.
 
 import { confirmDeletion } from "../../parts/confirm-deletion.js";
-import { useFocusFallback, useRedraw } from "../../parts/hooks.js";
+import { useAfterRender, useFocusFallback, useRedraw } from "../../parts/hooks.js";
 import { useKeys } from "../../parts/keys.js";
-import { h, useLayoutEffect, useMemo, useRef } from "../../parts/preact.js";
+import { h, useLayoutEffect, useMemo, useRef, useState } from "../../parts/preact.js";
 import { problemNode } from "../../parts/problem.js";
 import { t } from "../../parts/text.js";
 import { useTitle } from "../../parts/title.js";
@@ -30,6 +30,8 @@ export function PhotoView({ id }) {
   const redraw = useRedraw();
   const state = useMemo(() => new PhotoState(id, redraw), [id]);
   const root = useRef(null);
+  const afterRender = useAfterRender();
+  const [isEditing, setEditing] = useState(false); // whether the texts are fields; that lasts for the next photos
   const focusHeading = (preventScroll = true) => root.current?.querySelector("h1")?.focus({ preventScroll });
 
   useLayoutEffect(() => {
@@ -39,7 +41,7 @@ export function PhotoView({ id }) {
     return listen((changed) => state.photosChanged([...changed]));
   }, [state]);
   useTitle(state.photo?.filename || t("photo.title"));
-  useKeys(photoKeys(state, root, { turnTo, remove }));
+  useKeys(photoKeys(state, root, { turnTo, remove, editTexts }));
   // After a change of the photo, scroll to its notice at the top. A photo that is still being read has none.
   useFocusFallback(root, () => focusHeading(!state.document));
 
@@ -60,6 +62,15 @@ export function PhotoView({ id }) {
     return Boolean(next);
   }
 
+  function editTexts() {
+    setEditing(true);
+    afterRender(() => {
+      const field = document.getElementById("text-alt_text");
+      field?.focus({ preventScroll: true });
+      field?.scrollIntoView({ block: "nearest" });
+    });
+  }
+
   function edited(document) {
     state.accept(document);
     focusHeading(); // the editor's button is hidden during the run
@@ -69,7 +80,11 @@ export function PhotoView({ id }) {
     if (state.error?.status === 404) return notFound();
     if (state.error) return problemNode("photo", state.error, () => state.read());
     if (state.document?.status === "deleted") return tokenOwner() && !state.inTrash ? notFound() : deleted(state);
-    return [toolbar(state.document && actions(state, remove, edited)), h(PhotoViewer, { state, turnTo }), facts(state)];
+    return [
+      toolbar(state.document && actions(state, remove, edited)),
+      h(PhotoViewer, { state, turnTo }),
+      facts(state, { isEditing, setEditing, editTexts }),
+    ];
   }
 
   return h("article", { ref: root, class: "photo" }, content());

@@ -1,11 +1,12 @@
-// The large picture of a photo, from placeholder to sharp, with its faces and the links to its neighbours.
+// The large picture of a photo, from placeholder to sharp, with its faces, its zoom and the links to its neighbours.
 
 import { useImage } from "../../parts/hooks.js";
 import { h } from "../../parts/preact.js";
 import { labelName, t } from "../../parts/text.js";
-import { classes, icon, linkButton, listed, outline } from "../../parts/ui.js";
+import { classes, icon, listed, outline } from "../../parts/ui.js";
+import { useSharpest, zoomButton, zoomFrame } from "../../parts/zoom.js";
 import { apiUrl } from "../../service/api.js";
-import { detectedNames, held, isRejected, photos, rendition } from "../../service/photos.js";
+import { detectedNames, held, isRejected, isUncropped, photos, rendition } from "../../service/photos.js";
 import { isLockedOut, pictureUrl } from "../../service/visibility.js";
 import { reviewedUrl } from "../review/viewer.js";
 import { NEWER, OLDER } from "./state.js";
@@ -13,28 +14,27 @@ import { useSwipes } from "./swipe.js";
 
 /** @param {{state: import("./state.js").PhotoState, turnTo(which: number): void}} props */
 export function PhotoViewer({ state, turnTo }) {
-  const { listeners, style } = useSwipes((direction) => turnTo(direction > 0 ? OLDER : NEWER));
-  return h(
-    "div",
-    { class: "viewer", ...listeners },
-    state.photo ? h(Picture, { key: state.id, state, style }) : h("div", { class: "nothing" }),
+  const { listeners, style } = useSwipes((direction) => turnTo(direction > 0 ? OLDER : NEWER), !state.zoom.on);
+  return [
+    h(
+      "div",
+      { class: "viewer", ...listeners },
+      state.photo ? h(Picture, { key: state.id, state, style }) : h("div", { class: "nothing" }),
+    ),
     h(
       "div",
       { class: "turns" },
       neighbourLink(state.neighbours[NEWER], "newer", "left"),
       neighbourLink(state.neighbours[OLDER], "older", "right"),
     ),
-  );
+  ];
 }
 
-const neighbourLink = (photo, name, iconName) =>
-  photo &&
-  linkButton(
-    t(`photo.${name}Short`),
-    `#/photos/${photo.id}`,
-    { key: name, class: `button quiet turn ${name}`, "aria-label": t(`photo.${name}`) },
-    iconName,
-  );
+function neighbourLink(photo, name, iconName) {
+  const title = t(`photo.${name}`);
+  const props = { key: name, class: `button quiet square ${name}`, title, "aria-label": title };
+  return photo && h("a", { ...props, href: `#/photos/${photo.id}` }, icon(iconName));
+}
 
 /** The `url` of the picture, if there is one, and the rendition that it has `shown`. */
 function sourceOf(state) {
@@ -52,10 +52,26 @@ function sourceOf(state) {
   return { url: original ? apiUrl(original) : photos.get(photo.id)?.preview };
 }
 
+/**
+ * The URL of a picture with more pixels than the *shown* rendition, for the zoom. A chosen rendition stays.
+ * @param {import("./state.js").PhotoState} state
+ */
+function sharperUrl({ document: photo, zoom, chosen }, shown) {
+  if (!zoom.on || !photo || !shown || chosen || held(photo)) return null;
+  const largest = rendition(photo, Infinity);
+  const wantedWidth = zoom.frame.current?.clientWidth * zoom.scale * devicePixelRatio;
+  // Every browser shows a JPEG, and turns it upright. The original has neither an edit nor a crop.
+  const isOriginalAlike =
+    photo.links.original && photo.content_type === "image/jpeg" && !photo.edit && isUncropped(shown, photo);
+  const needsOriginal = largest.width < Math.min(wantedWidth, photo.width);
+  if (isOriginalAlike && needsOriginal) return apiUrl(`${photo.links.original}?v=${photo.sha256}`);
+  return pictureUrl(photo, largest);
+}
+
 function Picture({ state, style }) {
-  const { photo, faces } = state;
+  const { photo, faces, zoom } = state;
   const { url, shown } = sourceOf(state);
-  const image = useImage(url, photo);
+  const image = useImage(useSharpest(url, sharperUrl(state, shown)), photo);
   const nothing = (iconName, reason = iconName) =>
     h("div", { class: "nothing", style }, icon(iconName), h("p", {}, t(`photo.noPicture.${reason}`)));
   if (!url && held(photo)) return nothing("hidden", isRejected(photo) ? "rejected" : "hidden");
@@ -64,15 +80,19 @@ function Picture({ state, style }) {
 
   const { width, height } = shown ?? photo;
   const isDamaged = photo.error?.code === "unreadable_image";
-  return h(
-    "div",
-    {
-      class: classes("picture", (faces.pressed || faces.hovered) && "faces", isDamaged && "damaged"),
-      style: { ...style, "--ratio": width / height, "--natural": `${Math.max(photo.width, 720)}px` },
-    },
-    h("img", { ...image.props, alt: described(photo) }),
-    photo.detection?.faces?.map(({ box }) => outline(box)),
-  );
+  const frame = {
+    kind: classes((faces.pressed || faces.hovered) && "faces", isDamaged && "damaged"),
+    style: { ...style, "--ratio": width / height, "--natural": `${Math.max(photo.width, 720)}px` },
+  };
+  return [
+    zoomFrame(
+      zoom,
+      frame,
+      h("img", { ...image.props, alt: described(photo) }),
+      photo.detection?.faces?.map(({ box }) => outline(box)),
+    ),
+    zoomButton(zoom),
+  ];
 }
 
 /** A photo without an alt text gets one from what detection found. */

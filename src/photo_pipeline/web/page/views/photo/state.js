@@ -1,5 +1,6 @@
 // The state of the photo view: the status document, the neighbours, and what the user has chosen.
 
+import { Zoom } from "../../parts/zoom.js";
 import { held, isRejected, photos, refresh, rendition } from "../../service/photos.js";
 import { isInTrash } from "../../service/trash.js";
 import { alike } from "./duplicates.js";
@@ -32,6 +33,7 @@ export class PhotoState {
   constructor(id, changed) {
     this.id = id;
     this.#changed = changed;
+    this.zoom = new Zoom(changed);
     this.neighbours = [];
     this.#setNeighbours(listedNeighbours(id) ?? []);
   }

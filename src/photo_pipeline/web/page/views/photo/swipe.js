@@ -11,10 +11,10 @@ const zoomed = () => visualViewport.scale > 1.05;
 visualViewport.addEventListener("resize", () => document.body.classList.toggle("zoomed", zoomed()));
 
 /**
- * Call *turn* with 1 after a swipe towards the next photo, and with -1 after one back.
+ * Call *turn* with 1 after a swipe towards the next photo, and with -1 after one back, if swipes are *enabled*.
  * Return the pointer `listeners` for an element, and the `style` that lets its picture follow the finger.
  */
-export function useSwipes(turn) {
+export function useSwipes(turn, enabled) {
   const start = useRef(null);
   const [offset, setOffset] = useState(0);
 
@@ -26,7 +26,7 @@ export function useSwipes(turn) {
   function onPointerDown({ isPrimary, pointerType, clientX: x, clientY: y }) {
     end(); // a second finger zooms
     const isAtEdge = x <= EDGE || x >= innerWidth - EDGE;
-    if (isPrimary && pointerType === "touch" && !isAtEdge && !zoomed()) start.current = { x, y };
+    if (enabled && isPrimary && pointerType === "touch" && !isAtEdge && !zoomed()) start.current = { x, y };
   }
 
   function onPointerMove({ clientX }) {

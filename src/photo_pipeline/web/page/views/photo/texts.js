@@ -1,36 +1,69 @@
-// The editable texts, credits, keywords and metadata of a photo, saved when a field is left.
+// The texts, credits, keywords and metadata of a photo: as text, or as fields that are saved when they are left.
 
 import { Fold } from "../../parts/fold.js";
 import { useMount } from "../../parts/hooks.js";
 import { h, useLayoutEffect, useRef, useState } from "../../parts/preact.js";
-import { t, textAt } from "../../parts/text.js";
-import { toast } from "../../parts/ui.js";
+import { format, t, textAt } from "../../parts/text.js";
+import { button, toast } from "../../parts/ui.js";
 import { draftOf, dropDraft, keepDraft, saveDraft } from "../../service/drafts.js";
 import { fieldChange, fieldText, fieldValue } from "../../service/fields.js";
+import { galleryUrl } from "../../service/lists.js";
 import { isFixed, mayEdit } from "../../service/session.js";
-import { filterLink } from "./credits.js";
 
 const MAX_LENGTH = 1000; // characters: the API's limit
 const MAX_LENGTHS = { keywords: 5000, metadata: 100_000 };
-const SECTIONS = {
-  texts: ["alt_text", "title", "headline", "caption"],
-  credits: ["creator", "copyright", "taken_at"],
-  tags: ["keywords"],
-};
+const FIELDS = ["alt_text", "title", "headline", "caption", "keywords", "creator", "copyright", "taken_at"];
+
+/** @typedef {{isEditing: boolean, setEditing(on: boolean): void, editTexts(): void}} Editing */
 
 const isSame = (a, b, name) => JSON.stringify(fieldValue(a, name)) === JSON.stringify(fieldValue(b, name));
 
-/** The sections with the fields of a photo; *saved* gets the status document after each change. */
-export const textSections = (photo, saved) =>
-  Object.entries(SECTIONS).map(([title, names]) =>
+/**
+ * The texts of a photo; *saved* gets the status document after each change.
+ * @param {Api.StatusDocument} photo
+ * @param {Editing} editing
+ */
+export function textSection(photo, saved, editing) {
+  const { isEditing, setEditing, editTexts } = editing;
+  const isUnsaved = FIELDS.some((name) => draftOf(photo.id, name) !== undefined); // its field says why
+  const hasFields = mayEdit() && (isEditing || isUnsaved);
+  const rows = FIELDS.filter((name) => fieldText(photo, name)).map((name) => textRow(photo, name));
+  if (!rows.length && !mayEdit()) return null;
+  const toggle = hasFields
+    ? button(t("photo.textsDone"), { kind: "plain", onClick: () => setEditing(false) })
+    : button(t(rows.length ? "photo.editTexts" : "photo.addTexts"), { kind: "plain", onClick: editTexts });
+  const fields = () =>
     h(
-      "section",
-      { class: "written" },
-      h("h2", {}, t(`photo.sections.${title}`)),
-      names.map((name) => h(TextField, { key: `${photo.id} ${name}`, photo, name, saved })),
-      title === "credits" && h("p", { class: "soft" }, t("photo.embeddedCredits")),
-    ),
+      "div",
+      { class: "written", onInput: () => setEditing(true) },
+      FIELDS.map((name) => h(TextField, { key: `${photo.id} ${name}`, photo, name, saved })),
+      h("p", { class: "soft" }, t("photo.embeddedCredits")),
+    );
+  return h(
+    "section",
+    { class: "photo-texts" },
+    h("div", { class: "row" }, h("h2", {}, t("photo.textsTitle")), mayEdit() && toggle),
+    hasFields ? fields() : rows.length > 0 && h("dl", { class: "credits" }, rows),
   );
+}
+
+/** @param {Api.StatusDocument} photo */
+function textRow(photo, name) {
+  let text = fieldText(photo, name);
+  if (name === "creator") text = photo.creator.split("; ").map((one, n) => [n > 0 && "; ", creatorLink(one)]);
+  if (name === "taken_at") text = h("time", { datetime: photo.taken_at }, takenText(photo.taken_at));
+  return [h("dt", {}, t(`photo.texts.${name}.name`)), h("dd", {}, h("bdi", {}, text))];
+}
+
+const creatorLink = (name) =>
+  h("a", { href: galleryUrl([{ kind: "creator", value: name }]), title: t("photo.photosBy", { name }) }, name);
+
+/** The local time of the shot, whatever the browser's time zone. A bare midnight stands for a whole day. */
+function takenText(takenAt) {
+  const timeStyle = takenAt.endsWith("T00:00:00") ? undefined : "short";
+  const at = new Date(`${takenAt.slice(0, 19)}Z`);
+  return format("DateTimeFormat", { dateStyle: "long", timeStyle, timeZone: "UTC" }).format(at);
+}
 
 export const metadataSection = (photo, saved) =>
   h(
@@ -99,7 +132,6 @@ function TextField({ photo, name, saved }) {
     "p",
     {},
     h("label", { for: `text-${name}`, class: isJson ? "unseen" : null }, label),
-    h("span", {}, name === "creator" && photo.creator?.split("; ").map(creatorLink)),
     h("small", { role: "status", id: `state-${name}` }, status),
     h("textarea", {
       ref: input,
@@ -127,13 +159,3 @@ function fitHeight(input) {
   input.style.height = "auto";
   input.style.height = `${input.scrollHeight + 2}px`;
 }
-
-const creatorLink = (name) => filterLink("creator", name, t("photo.photosBy", { name }));
-
-/** The same texts for users who may only read. */
-export const plainTexts = (photo) =>
-  !mayEdit() &&
-  ["alt_text", "headline", "caption", "keywords"]
-    .map((name) => fieldText(photo, name))
-    .filter(Boolean)
-    .map((text) => h("p", { dir: "auto" }, text));

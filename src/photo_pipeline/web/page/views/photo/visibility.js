@@ -2,7 +2,7 @@
 
 import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { button, classes, icon } from "../../parts/ui.js";
+import { button, icon } from "../../parts/ui.js";
 import { maySetPrivate, setPrivate } from "../../parts/visibility.js";
 import { isLockedOut, whyNotPublic } from "../../service/visibility.js";
 
@@ -15,9 +15,9 @@ export function visibility(photo) {
   const onClick = ({ detail }) => detail < 2 && setPrivate([photo], !photo.private); // a double click switches once
   return h(
     "section",
-    { class: classes("visibility", reason && "restricted") },
+    { class: "visibility" },
     h("h2", {}, icon(reason ? "lock" : "review"), title),
-    maySetPrivate() && button(t(photo.private ? "visibility.publish" : "visibility.hide"), { onClick }),
+    maySetPrivate() && button(t(photo.private ? "visibility.publish" : "visibility.hide"), { kind: "plain", onClick }),
     reason && h("p", {}, t("visibility.because", { reason: t(`visibility.reasons.${reason}`) })),
     isLockedOut(photo) && h("p", { class: "soft" }, t("visibility.lockedOut")),
   );

@@ -1,12 +1,14 @@
 // The log of decisions, the latest first. Pictures are hidden until the moderator asks for one.
 
 import { useFocusFallback, useMount } from "../../parts/hooks.js";
+import { ownerLabel, useOwnerNames } from "../../parts/owner.js";
 import { h, useRef, useState } from "../../parts/preact.js";
 import { problemNode } from "../../parts/problem.js";
 import { t } from "../../parts/text.js";
 import { useTitle } from "../../parts/title.js";
 import { button, emptyView, go, linkButton, openDialog } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
+import { ownerText } from "../../service/owners.js";
 import { held, isRejected } from "../../service/photos.js";
 import { may, userName } from "../../service/session.js";
 import { decisionsUrl, decisionText, fileNotices } from "./facts.js";
@@ -26,6 +28,7 @@ export function DecisionsView({ query }) {
   const filters = Object.fromEntries(["verdict", "by", "owner", "id"].map((name) => [name, query.get(name)]));
   const [reloads, setReloads] = useState(0);
   useTitle(t("review.ways.decisions"));
+  useOwnerNames();
   return h(
     "div",
     { class: "decisions" },
@@ -48,7 +51,7 @@ function filterChips(filters) {
     chip(t("review.log.all"), { verdict: null }, !verdict),
     VERDICTS.map((one) => chip(t(`review.log.${one}`), { verdict: one }, verdict === one)),
     names.map((name) => chip(t("review.log.by", { name }), { by: by === name ? null : name }, by === name)),
-    owner && chip(t("search.owner", { owner }), { owner: null }, true),
+    owner && chip(t("search.owner", { owner: ownerText(owner) }), { owner: null }, true),
   );
 }
 
@@ -131,7 +134,7 @@ function Decision({ listed, filters, reload }) {
       "div",
       {},
       h("b", {}, may("read") ? h("a", { href: `#/photos/${photo.id}` }, photo.filename) : photo.filename),
-      photo.owner && ownerNode(photo.owner),
+      photo.owner && ownerNode(photo),
       h("p", {}, decisionText(decision)),
       reason && h("p", { class: "soft" }, reason),
       statementNode(statement),
@@ -149,8 +152,8 @@ function Decision({ listed, filters, reload }) {
 }
 
 /** An owner, with a link to the decisions about their photos. */
-const ownerNode = (owner) =>
-  h("p", {}, `${t("review.facts.owner")}: `, h("a", { href: decisionsUrl({ owner }) }, h("bdi", {}, owner)));
+const ownerNode = (/** @type {Api.ReviewItem} */ { owner, owner_name: name }) =>
+  h("p", {}, `${t("review.facts.owner")}: `, h("a", { href: decisionsUrl({ owner }) }, ownerLabel(owner, name)));
 
 /** The form that adds a photo's id or an owner to the *filters*. */
 function searchForm(filters) {

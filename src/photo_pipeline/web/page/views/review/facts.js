@@ -1,6 +1,7 @@
 // Why a photo is waiting for review, whose it is, and its metadata.
 
 import { useLoaded } from "../../parts/hooks.js";
+import { ownerLabel } from "../../parts/owner.js";
 import { h } from "../../parts/preact.js";
 import { format, labelName, t } from "../../parts/text.js";
 import { clock, dayAndTime, listed, shortDay } from "../../parts/ui.js";
@@ -208,7 +209,7 @@ export function facts(item) {
     h(
       "dl",
       {},
-      owner ? known("owner", ownerOf(item.id, owner)) : known("by", by),
+      owner ? known("owner", ownerOf(item)) : known("by", by),
       others && known("others", othersOf(others)),
       owner && known("by", by),
       known("at", t("review.when", { day: shortDay(at), time: clock(at) })),
@@ -232,8 +233,8 @@ function detour(id, href, text) {
   return h("a", { href, onClick }, text);
 }
 
-const ownerOf = (id, owner) => [
-  h("bdi", {}, owner),
+const ownerOf = (/** @type {Api.ReviewItem} */ { id, owner, owner_name: name }) => [
+  ownerLabel(owner, name),
   may("read") && [" · ", detour(id, galleryUrl([{ kind: "owner", value: owner }]), t("review.facts.photos"))],
 ];
 

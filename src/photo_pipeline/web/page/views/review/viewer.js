@@ -3,6 +3,7 @@
 import { h, useLayoutEffect, useRef, useState } from "../../parts/preact.js";
 import { keyName, t } from "../../parts/text.js";
 import { button, classes, icon, keyHint, outline } from "../../parts/ui.js";
+import { useSharpest, zoomButton, zoomFrame } from "../../parts/zoom.js";
 import { apiUrl } from "../../service/api.js";
 
 const KEPT = 4;
@@ -12,8 +13,8 @@ const ZOOMED_PIXELS = 2048;
 const images = new Map(); // URL: an element that keeps the picture in the browser's memory
 
 /** Load the picture of *item* before it is shown, and keep the latest few. Return the element. */
-export function preload(item, pixels = PIXELS) {
-  const src = pictureOf(item, pixels);
+export function preload(item) {
+  const src = pictureOf(item, PIXELS);
   const image = images.get(src) ?? Object.assign(new Image(), { src, onerror: () => images.delete(src) });
   images.delete(src);
   images.set(src, image);
@@ -38,6 +39,27 @@ function textBoxes(/** @type {Api.ReviewItem} */ { text: lines = [] }) {
   return boxes.length > 0 && h("div", { class: "text-boxes" }, boxes);
 }
 
+/** Mark where the rules were met. Rules that share a point share its mark, so that no name hides another. */
+function rulePoints(/** @type {Api.ReviewItem} */ { rules = [] }) {
+  const located = rules.filter(({ point }) => point);
+  const groups = Map.groupBy(located, ({ point }) => `${point.x} ${point.y}`);
+  return [...groups.values()].map((group) => {
+    const { x, y } = group[0].point;
+    const names = group.map(({ name }) => name).join(", ");
+    const label = t("review.why.point", { names, n: group.length, x: Math.round(x * 100), y: Math.round(y * 100) });
+    return h(
+      "div",
+      {
+        class: classes("rule-point", x > 0.5 && "leftwards"),
+        style: { left: `${x * 100}%`, top: `${y * 100}%` },
+        role: "img",
+        "aria-label": label,
+      },
+      h("b", {}, names),
+    );
+  });
+}
+
 /**
  * The picture of *item*, veiled unless it *isOpen*.
  * @param {Api.ReviewItem} item
@@ -57,12 +79,6 @@ export function viewer(item, shown, isOpen, unveil) {
   );
 }
 
-function zoomButton(zoom) {
-  const title = t(zoom.on ? "review.whole" : "review.closer");
-  const onClick = () => zoom.set(!zoom.on);
-  return button(null, { key: "zoom", kind: "quiet square zoom-button", title, "aria-label": title, onClick }, "search");
-}
-
 const unveilButton = (onClick) =>
   h(
     "button",
@@ -74,47 +90,26 @@ const unveilButton = (onClick) =>
 
 function ReviewedPicture({ item, shown, isOpen }) {
   const { zoom } = shown;
-  const [src, setSrc] = useState(() => preload(item).src);
+  const [first] = useState(() => preload(item).src);
+  const src = useSharpest(first, zoom.on && pictureOf(item, ZOOMED_PIXELS));
   const image = useRef(null);
 
   useLayoutEffect(() => {
     shown.watch(image.current);
   }, [shown]);
-  useLayoutEffect(() => {
-    if (!zoom.on) return;
-    zoom.scrollTo(zoom.point);
-    const large = preload(item, ZOOMED_PIXELS);
-    large.decode().then(
-      () => setSrc(large.src),
-      () => {},
-    ); // after an error, the smaller picture stays
-  }, [zoom.on]);
 
-  function onClick(event) {
-    if (event.detail < 2 && isOpen) zoom.set(!zoom.on, zoom.pointOf(event));
-  }
-
-  function onPointerMove(event) {
-    if (zoom.on && event.pointerType === "mouse") zoom.scrollTo(zoom.pointOf(event));
-  }
-
-  return h(
-    "div",
-    {
-      ref: shown.frame,
-      class: classes("picture", !isOpen && "veiled", zoom.on && "enlarged"),
-      style: { "--ratio": item.width / item.height, "--natural": `${Math.max(item.width, 720)}px` },
-      tabindex: zoom.on ? 0 : null,
-      onPointerMove,
-    },
+  const style = { "--ratio": item.width / item.height, "--natural": `${Math.max(item.width, 720)}px` };
+  return zoomFrame(
+    zoom,
+    { kind: !isOpen && "veiled", style, isZoomable: isOpen },
     h("img", {
       ref: image,
       src,
       alt: isOpen ? item.filename : t("review.hidden"),
       tabindex: -1,
       decoding: "sync",
-      onClick,
+      draggable: false,
     }),
-    isOpen && textBoxes(item),
+    isOpen && [textBoxes(item), rulePoints(item)],
   );
 }

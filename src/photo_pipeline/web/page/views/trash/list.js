@@ -2,9 +2,10 @@
 
 import { useMount } from "../../parts/hooks.js";
 import { deletedBy } from "../../parts/messages.js";
+import { Owner } from "../../parts/owner.js";
 import { h, useRef, useState } from "../../parts/preact.js";
 import { confirmRestore, restoreAll, restoreEach } from "../../parts/restore.js";
-import { t } from "../../parts/text.js";
+import { parts, t } from "../../parts/text.js";
 import { button, classes, dayAndTime, size, whenVisible } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { may, mayEdit, tokenOwner } from "../../service/session.js";
@@ -82,7 +83,9 @@ export function TrashList({ found, terms, read, checked, setChecked }) {
         h("span", {}, t("trash.deletedAt", { time: dayAndTime(photo.finished_at) })),
         h("span", {}, t("trash.until", { time: dayAndTime(photo.restorable_until) })),
         h("span", {}, size(photo.bytes), !tokenOwner() && h(Deleter, { key: photo.revision, id })),
-        !tokenOwner() && owner && h("a", { href: trashUrl({ ...terms, owner }) }, t("search.owner", { owner })),
+        !tokenOwner() &&
+          owner &&
+          h("a", { href: trashUrl({ ...terms, owner }) }, parts("search.owner", { owner: h(Owner, { id: owner }) })),
       ),
       mayEdit() &&
         button(t("trash.restore"), {

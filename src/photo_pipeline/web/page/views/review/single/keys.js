@@ -4,15 +4,15 @@ const DIGITS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 
 /**
  * @param {import("./state.js").ReviewState} state
- * @param {import("../zoom.js").Zoom} pictureZoom Undefined if no photo is shown.
+ * @param {import("../../../parts/zoom.js").Zoom} pictureZoom Undefined if no photo is shown.
  * @param {preact.RefObject<{choose(n: number): boolean, toggleBlocklist(): boolean}>} rejectForm The shortcuts of the form for a rejection, while that is open.
  */
 export function reviewKeys(state, pictureZoom, rejectForm, actions) {
   const { unveil, approve, approveWithStatement, dismiss, reject, undoDecision, cancel, move } = actions;
-  const pan = (x, y) => pictureZoom?.move(x, y);
-  const zoom = (on) => () => {
+  const pan = (x, y) => pictureZoom?.pan(x, y);
+  const zoom = ({ key }) => {
     if (state.form || !state.unveiled || !state.shown) return false;
-    pictureZoom.set(on);
+    pictureZoom.keys[key]();
     return true;
   };
   // `key` is the physical arrow, which differs from the direction in right-to-left languages.
@@ -29,9 +29,9 @@ export function reviewKeys(state, pictureZoom, rejectForm, actions) {
     r: reject,
     z: undoDecision,
     k: () => rejectForm.current?.toggleBlocklist(),
-    "+": zoom(true),
-    "=": zoom(true), // the same key without Shift
-    "-": zoom(false),
+    "+": zoom,
+    "=": zoom,
+    "-": zoom,
     Escape: cancel,
     ArrowRight: (event) => turn(1, event),
     ArrowLeft: (event) => turn(-1, event),

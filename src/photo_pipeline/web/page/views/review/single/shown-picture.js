@@ -1,11 +1,10 @@
 // The state of the picture under review: whether it has loaded, and whether the moderator can have seen it.
 
-import { createRef } from "../../../parts/preact.js";
 import { pressedAt } from "../../../parts/press.js";
+import { Zoom } from "../../../parts/zoom.js";
 import { isOnScreen, LOOK_MS } from "../onscreen.js";
-import { Zoom } from "../zoom.js";
+
 export class ShownPicture {
-  frame = createRef();
   broken = false;
   #readyAt = Infinity; // since when it can be judged
   #changed;
@@ -13,7 +12,7 @@ export class ShownPicture {
   /** @param {() => void} changed */
   constructor(changed) {
     this.#changed = changed;
-    this.zoom = new Zoom(this.frame, () => this.#isWhole(), changed);
+    this.zoom = new Zoom(changed, { allowed: () => this.#isWhole() });
   }
 
   get ready() {
@@ -44,7 +43,7 @@ export class ShownPicture {
   /** Whether the whole picture can be judged now. If it is not on the screen, scroll to it. */
   #isWhole() {
     if (!this.ready) return false;
-    if (isOnScreen(this.frame.current)) return true;
+    if (isOnScreen(this.zoom.frame.current)) return true;
     window.scrollTo(0, 0);
     this.#readyAt = Infinity;
     this.#allowTimeToLook();

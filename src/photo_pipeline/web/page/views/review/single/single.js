@@ -175,7 +175,7 @@ export function SingleView({ query, id }) {
 
   /** Leave the zoom, or else the form. */
   function cancel() {
-    if (picture?.zoom.set(false)) return true;
+    if (picture?.zoom.reset()) return true;
     if (!state.form) return false;
     state.form = null;
     redraw();
