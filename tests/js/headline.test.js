@@ -31,6 +31,18 @@ for (const [checks, waiting, expected] of [
   });
 }
 
+for (const [late, expected] of [
+  [["resize"], "Processing is falling behind."], // with fused stages, any of them may be the slow one
+  [["detect"], "Detect is falling behind."],
+  [["resize", "detect"], "Detect is falling behind."],
+]) {
+  test(`headline with old messages for [${late}]`, () => {
+    const response = queues([], late);
+    for (const stage of response.stages) Object.assign(stage, { consumers: 1, oldest_s: stage.ready * 90 });
+    assert.equal(headline(response, { photos: [], events: [] }), expected);
+  });
+}
+
 test("missing roles are named beside a missing worker", () => {
   const response = { ...queues([], ["resize"]), missing_roles: ["reconcile"] };
   const expected = "No worker is running for Resize. No “reconcile” process is ready.";

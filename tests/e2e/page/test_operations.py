@@ -84,14 +84,16 @@ async def test_job_resumes_and_shows_its_progress(
     fleet: Fleet, light_preset: dict[str, str], page: Page, seen: Seen
 ) -> None:
     api = await fleet.start_api("all", environment=light_preset)
-    await fleet.outcome(api, await fleet.upload(api, SAMPLES / "cat-small.jpg"))
-    for photos in ({"q": "cat"}, {"q": "small"}):
+    photo_id = await fleet.upload(api, SAMPLES / "cat-small.jpg")
+    await fleet.outcome(api, photo_id)
+    for photos in ({"q": "cat", "id": photo_id}, {"q": "small"}):
         job = {"action": "reprocess", "photos": photos, "state": "paused"}
         async with fleet.http.post(f"{api.url}/jobs", json=job) as response:
             assert response.ok
     await page.goto(f"{api.url}/#/operations")
     jobs = page.get_by_role("region", name="Jobs").get_by_role("listitem")
     first, second = jobs.filter(has_text="small"), jobs.filter(has_text="cat")
+    await expect(second.locator("b")).to_have_text("Reprocess: 1 photo, cat")
     await expect(first).to_contain_text("Paused · 0 of 1")
     await first.get_by_role("button", name="Resume").click()
     await expect(first).to_contain_text("Done · 1 of 1", timeout=WITHIN_MS)

@@ -80,8 +80,10 @@ function delay(queues) {
   if (stopped.length) return t("operations.noWorker", names(stopped));
   const paused = stages.filter((stage) => stage.paused);
   if (paused.length) return t("operations.paused", names(paused));
-  const late = stages.filter(isLate);
-  return late.length ? t("operations.late", names(late)) : null;
+  // With fused stages, photos wait in the first queue whichever stage is slow, so that queue blames no stage.
+  const late = stages.slice(1).filter(isLate);
+  if (late.length) return t("operations.late", names(late));
+  return stages.some(isLate) ? t("operations.backlog") : null;
 }
 
 /** The headline for a response of /queues, and the causes of failed *photos* and *events*. */

@@ -101,7 +101,8 @@ function origin({ id, by, by_owner: byOwner, created_at: at }) {
 /** A job in words: "Reprocess: 412 photos, Preset web, switching to preset small". */
 function describe({ action, total, in_trash: inTrash = 0, photos, to }) {
   const { ids, copies_of: _, ...terms } = photos;
-  const words = readFilters(new URLSearchParams(parameters(terms))).map(({ text }) => text);
+  const filters = readFilters(new URLSearchParams(parameters(terms)));
+  const words = filters.filter(({ kind }) => kind !== "id").map(({ text }) => text); // `total` counts the ids
   for (const name of ["deleted_from", "deleted_to"])
     if (terms[name]) words.push(t(`trash.terms.${name}`, { time: timeText(String(terms[name])) }));
   if (terms.deleted_by_job) words.push(t("trash.terms.deleted_by_job", { id: String(terms.deleted_by_job) }));
