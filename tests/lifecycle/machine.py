@@ -37,6 +37,7 @@ from lifecycle.model import (
     SPAM,
     STRICTEST,
     TRASH_ACTIONS,
+    UNCHECKED,
     VISITOR,
     Job,
     Library,
@@ -54,7 +55,7 @@ from support.tus import BYTES, VERSION, metadata
 photos = st.sampled_from(range(6))  # see ``pick``
 owners = st.sampled_from((0, 1))
 callers = st.sampled_from(("owner", "owner", BACK_END, "stranger"))
-presets = st.sampled_from([name for name in PRESETS if name != STRICTEST])
+presets = st.sampled_from([name for name in PRESETS if name not in (STRICTEST, UNCHECKED)])
 creators = st.sampled_from(CREATORS)
 good_files = st.sampled_from(("new", "new", "new", "same", "spam", "lookalike", "copied"))
 bad_files = st.sampled_from(("truncated", "truncated", "text", "padded"))
@@ -745,6 +746,13 @@ class PhotoLife(RuleBasedStateMachine):
         elif accepted:
             photo.reprocess(preset)
         self.check.photo(photo)
+
+    def complete_check(self, number: int) -> None:
+        """Give a photo with the preset UNCHECKED a gate whose checks can run."""
+        photo = self.pick(number)
+        self.send(OPERATOR, "POST", "/photos/{}/reprocess", photo, 202, preset="screened")
+        photo.complete_check("screened")
+        self.check.photo(photo, thoroughly=True)
 
     @has_photos
     @rule(number=photos, preset=stricter_presets)

@@ -53,11 +53,13 @@ class Preset(NamedTuple):
 
 
 STRICTEST = "strictest"
+UNCHECKED = "unchecked"  # one of its checks cannot run
 PRESETS = {
     "public": Preset(),
     "signed": Preset(signed=True),
     "proofs": Preset(watermarked=True),
     "screened": Preset(detected="passed", reads_text=True),
+    UNCHECKED: Preset(detected="review"),
     "moderated": Preset(detected="review"),
     "credited": Preset(detected="review", watermarked=True, credited=True, reads_text=True),
     STRICTEST: Preset(detected="review", signed=True, watermarked=True),
@@ -412,6 +414,13 @@ class Photo:
         self.verdict, swapped = self.rules.detected, self.swapped
         self.run()
         self.swapped = swapped  # it enters the review queue with its new pictures
+
+    @also_for_twins
+    def complete_check(self, preset: str) -> None:
+        """Reprocess a photo that only the preset UNCHECKED has held. That hold was no finding."""
+        if self.verdict == "review" and not self.is_held:
+            self.verdict = "passed"
+        self.reprocess(preset)
 
     @also_for_twins
     def reprocess_in_trash(self, preset: str, *, is_taken: bool) -> None:

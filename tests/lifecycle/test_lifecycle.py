@@ -31,6 +31,7 @@ from lifecycle.model import (
     OPERATOR,
     ORIGINAL,
     STRICTEST,
+    UNCHECKED,
     VISITOR,
     WAITING,
     Report,
@@ -101,6 +102,25 @@ def test_takedowns_survive_a_restore(life):
     life.edit(number=2, caller="owner", edit="left half")
     life.erase_owner(owner=1, returns=False)
     life.restore()
+    life.finish()
+
+
+@pytest.mark.parametrize("meanwhile", ["nothing", "trash", "report", "false report", "restore"])
+def test_completed_check_ends_only_its_own_hold(life, meanwhile):
+    life.upload(owner=0, with_token=True, preset=UNCHECKED)
+    life.back_up(delete=True)
+    if meanwhile == "trash":
+        life.delete(number=2, caller="owner")
+        life.undelete(number=0, caller="owner")
+    elif meanwhile == "report":
+        life.report(number=2, kind="report", hold=True)
+    elif meanwhile == "false report":
+        life.report_falsely(number=2, hold=True)
+    elif meanwhile == "restore":
+        life.edit(number=2, caller="owner", edit="left half")
+        life.restore()
+    life.complete_check(number=2)
+    assert life.library.photos[2].public == (meanwhile != "report")
     life.finish()
 
 
