@@ -268,7 +268,7 @@ class PhotoLife(RuleBasedStateMachine):
 
     @has_photos
     @rule(number=photos, caller=callers | st.just(OPERATOR), kind=good_files)
-    def replace(self, number: int, caller: str, kind: str) -> None:
+    def replace(self, number: int, caller: str, kind: str, keep_texts: bool = True) -> None:
         photo = self.pick(number)
         files = {"same": photo.file, "spam": SPAM, "copied": COPIED}
         # Only one photo gets this file, because rejecting that photo would block the others.
@@ -277,11 +277,15 @@ class PhotoLife(RuleBasedStateMachine):
         file = files.get(kind) or self.library.new_file()
         outdated = self.check.stored_pictures(photo) if file != photo.file else set()
         outdated -= {each.data for each in (*photo.former_files, photo.file)}  # see ``settle``
-        if not self.send_file(caller, photo, file.data, 409 if photo.preserved else 202):
+        outcome = 409 if photo.preserved else 202
+        fields = {} if keep_texts else {"keep_texts": "false"}
+        if not self.send_file(caller, photo, file.data, outcome, **fields):
             self.check.photo(photo)
             return
         if self.name_caller(caller, photo) in self.fixed:
             photo.creator = photo.creator or FIXED_CREATOR  # it cannot change what others have sent
+        if not keep_texts:
+            photo.copyright = None
         photo.replace(file)
         document = self.check.photo(photo)
         if photo.running:
@@ -309,8 +313,10 @@ class PhotoLife(RuleBasedStateMachine):
         assert data not in self.check.stored_pictures(photo), "the file remains"
         self.check.accounts()
 
-    def send_file(self, caller: str, photo: Photo, data: bytes, outcome: int) -> bool:
-        form = aiohttp.FormData()
+    def send_file(
+        self, caller: str, photo: Photo, data: bytes, outcome: int, **fields: str
+    ) -> bool:
+        form = aiohttp.FormData(fields)
         form.add_field("file", data, filename=file_name(photo.word))
         caller = self.name_caller(caller, photo)
         return self.send(caller, "PUT", "/photos/{}/original", photo, outcome, form=form)

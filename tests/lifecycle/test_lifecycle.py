@@ -612,6 +612,20 @@ def test_an_inherited_copyright_outlasts_trash_and_restore_until_it_is_cleared(l
     life.finish()
 
 
+def test_dropped_copyright_does_not_return_with_a_backup(life):
+    life.replace(number=0, caller="owner", kind="new")
+    life.replace(number=0, caller="owner", kind="new")
+    photo = life.pick(0)
+    assert photo.copyright == File(4).copyright
+    life.back_up(delete=True)
+    life.replace(number=0, caller="owner", kind="new", keep_texts=False)
+    life.replace(number=0, caller="owner", kind="new")
+    life.library.backup[photo.id].copyright = None  # a restore must not bring it back
+    life.restore()
+    assert photo.copyright is None
+    life.finish()
+
+
 def test_a_photo_is_not_transferred_with_a_pending_file(life):
     life.reprocess(number=0, preset="screened")
     life.service.pause("detect")
