@@ -21,6 +21,7 @@ from photo_pipeline.domain.pictures.content_credentials import Credentials, Edit
 from photo_pipeline.domain.pictures.edit import LastEdit, PhotoEdit
 from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.presets.preset import Preset, Serve
+from photo_pipeline.domain.presets.stored import keeps_wide_gamut
 from photo_pipeline.domain.presets.visibility import FOR_NOBODY, Access, Restriction
 from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.receipt import Receipt
@@ -631,5 +632,6 @@ class Photo(OriginalFile):
             taken_at=layers.given.get(TAKEN_AT),
             sidecar=layers.sidecar,
             inherited=layers.inherited,
+            wide_gamut=keeps_wide_gamut(self.preset.stages),
             watermark_texts=tuple(self.watermarking.user_texts),
         )

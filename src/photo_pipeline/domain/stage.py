@@ -92,6 +92,8 @@ class Subject:
     """The owner's logo, if the latest watermark shows it."""
     watermark_texts: tuple[str, ...] = ()
     """The texts that users have put into the latest watermark."""
+    wide_gamut: bool = False
+    """Whether the preset's renditions keep Display P3."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -100,6 +100,7 @@ def _for_photo(parameters: DetectParameters, subject: Subject) -> DetectParamete
         "edit": subject.edit,
         "drawn_logo": subject.drawn_logo,
         "watermark_texts": watermark_texts,
+        "wide_gamut": subject.wide_gamut,
     }
     return parameters.model_copy(update=update)
 

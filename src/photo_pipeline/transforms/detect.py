@@ -104,7 +104,7 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     work_image = _open(data, parameters, WORK_SIDE, ROUNDING).image
     large = Opened(work_image, notes=())
     if parameters.wanted:
-        large = _open(data, parameters, DETECTOR_SIDE, wide_gamut=True)
+        large = _open_for_detectors(data, parameters)
     large_image = large.image
 
     # Run the detectors on the photo.
@@ -169,7 +169,7 @@ def check(
     expected = {}
     data = inputs.get(parameters.rendition)
     if parameters.blur_faces and data is not None:
-        picture = _open(data, parameters, DETECTOR_SIDE, wide_gamut=True).image
+        picture = _open_for_detectors(data, parameters).image
         face_detector = {FACES.name: parameters.wanted[FACES.name]}
         detections = run_detectors(on_grey(picture), face_detector)
         known_faces.insert(0, _known_faces(picture, detections.facts))
@@ -193,6 +193,12 @@ def _open(
     if parameters.edit and parameters.rendition == ORIGINAL:
         return open_noted(data, box, tolerance, edit=parameters.edit, wide_gamut=wide_gamut)
     return open_stored(data, box, tolerance, wide_gamut=wide_gamut)
+
+
+def _open_for_detectors(data: bytes, parameters: DetectParameters) -> Opened:
+    """Decode the picture to analyse, in the gamut that the renditions show."""
+    wide_gamut = parameters.wide_gamut or parameters.rendition != ORIGINAL
+    return _open(data, parameters, DETECTOR_SIDE, wide_gamut=wide_gamut)
 
 
 def _open_original(

@@ -305,6 +305,15 @@ def test_detector_sees_a_code_that_srgb_merges() -> None:
     assert detected(clipped, original, review_codes=True)["flags"], "the original shows it"
 
 
+@pytest.mark.parametrize("wide_gamut", [False, True])
+def test_analysed_original_has_the_gamut_of_the_renditions(wide_gamut: bool) -> None:
+    photo = make_photo(preset=Preset(name="p", stages={"resize": {"wide_gamut": wide_gamut}}))
+    preset = detect.DetectParameters(rendition=ORIGINAL, detectors=["codes"])
+    parameters = detect.STAGE.for_photo(preset, photo.subject)
+    facts = detect.detect({ORIGINAL: upload(hidden_code())}, parameters).facts
+    assert bool(facts["codes"]) == wide_gamut
+
+
 def test_code_in_a_later_frame_is_flagged() -> None:
     second = hidden_code()
     first = gaussian_noise(second.size, 10).convert("RGB")

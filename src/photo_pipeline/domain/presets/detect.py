@@ -180,6 +180,8 @@ class DetectParameters(Parameters):
     """Internal: the owner's logo in the photo's watermark."""
     watermark_texts: Annotated[tuple[str, ...], _OMIT_EMPTY] = ()
     """Internal: the users' texts in the photo's watermark."""
+    wide_gamut: Annotated[bool, _OMIT_EMPTY] = False
+    """Internal: whether renditions keep the wide gamut of the original."""
 
     @model_validator(mode="before")
     @classmethod
