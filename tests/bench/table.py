@@ -236,7 +236,7 @@ def _headlines(results: Results) -> str:
 
 _QUALITY_TITLES: Final = {
     # Not the 25 rules with better results, whose phrases served to choose the threshold.
-    "rules for 57 other things": "Everyday things, by moderation rules in plain words",
+    "the same 57 with `parts`": "Everyday things, by moderation rules with `parts`",
     "Text: contact details in 10 fonts": "Contact details written on a photo",
     "Blocklist: mirrored and cropped by 3 to 30 %": "Mirrored and cropped copies of blocked photos",
 }

@@ -86,8 +86,8 @@ def measure(photos: Path) -> list[Row]:
     def judge(files: Sequence[Path], detail: str) -> list[tuple[Analysed, Boxes]]:
         return list(zip(analyse(files, phrases, detail), map(boxes.get, files), strict=True))
 
-    judged = judge(list(boxes), "whole")
-    with_parts = judge(list(boxes), "parts")
+    judged = judge(sorted(boxes), "whole")
+    with_parts = judge(sorted(boxes), "parts")
     with_tiles = judge(sorted(boxes)[:MAX_TILED], "tiles")
     # People would dominate the figures, and the face detector helps to find them.
     objects = {thing: _with_article(thing) for thing in things if thing not in ("person", *BROADER)}
@@ -96,10 +96,11 @@ def measure(photos: Path) -> list[Row]:
         _row(f"{len(common)} rules such as `a dog`", common, _meets_rule, judged),
         _row("the same as Spanish plurals", SPANISH_PLURALS, _meets_rule, judged),
         _row(f"rules for {len(others)} other things", others, _meets_rule, judged),
-        _row(f"the {len(others)} with `parts`", others, _meets_rule, with_parts),
+        _row(f"the same {len(others)} with `parts`", others, _meets_rule, with_parts),
         _row(f"rules for all {len(objects)} things but people", objects, _meets_rule, judged),
-        _row(f"the {len(objects)} with `parts`", objects, _meets_rule, with_parts),
-        _row(f"the {len(objects)} with `tiles`", objects, _meets_rule, with_tiles),
+        _row(f"the same {len(objects)} with `parts`", objects, _meets_rule, with_parts),
+        _row(f"the same on {len(with_tiles)} photos", objects, _meets_rule, with_parts[:MAX_TILED]),
+        _row(f"these {len(with_tiles)} photos with `tiles`", objects, _meets_rule, with_tiles),
         _points_row("`point` near the thing, with `parts`", objects, with_parts),
         _row(f"tags for {len(tags)} things", tags, _has_tag, judged),
         _row(f"{len(ABSENT)} rules such as `a gun`", _bare(ABSENT), _meets_rule, judged),
