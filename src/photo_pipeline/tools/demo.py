@@ -4,7 +4,7 @@ import asyncio
 import shlex
 import sys
 from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
-from contextlib import asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
@@ -24,10 +24,15 @@ from photo_pipeline.model_download.download import (
 )
 from photo_pipeline.roles import expand_roles, run_roles
 from photo_pipeline.roles.resources import installed_subscribers
-from photo_pipeline.running.lifecycle import run_in_background, stop_on_signals
+from photo_pipeline.running.lifecycle import (
+    cancel_all,
+    run_in_background,
+    run_until,
+    stop_on_signals,
+)
 from photo_pipeline.settings import Settings
 from photo_pipeline.tools.embedded.process import Server
-from photo_pipeline.tools.embedded.servers import embedded_servers
+from photo_pipeline.tools.embedded.servers import embedded_servers, find_binaries
 from photo_pipeline.tools.submit.command import submit
 from photo_pipeline.tools.submit.sources.files import PhotoFiles
 
@@ -61,13 +66,21 @@ async def run_demo(
     # demo uploads normally, so that "photo-pipeline submit" recognizes its photos.
     has_run_before = (data / "photos/originals").exists()
     roles = expand_roles("all", installed_subscribers(settings.broker))
-    await _download_first(settings)
     print("starting RabbitMQ, MongoDB and the pipeline", file=sys.stderr)  # noqa: T201
     with stop_on_signals() as stop:
-        async with (
-            _with_embedded_servers(settings, data, stop) as embedded,
-            _running_roles(roles, embedded, stop) as url,
-        ):
+        async with AsyncExitStack() as stack:
+            # The models arrive while MongoDB is installed and the servers start.
+            download = asyncio.create_task(_download_first(settings))
+            stack.push_async_callback(cancel_all, download)
+            if await run_until(stop, find_binaries()) is None:
+                raise _interrupted("installing MongoDB")
+            embedded = await stack.enter_async_context(_with_embedded_servers(settings, data, stop))
+            await run_until(stop, asyncio.wait([download]))
+            if not download.done():
+                raise _interrupted("downloading the models")
+            download.result()  # raises its error, if any
+
+            url = await stack.enter_async_context(_running_roles(roles, embedded, stop))
             if url is None:
                 return 1
             headers = settings.access.key_headers
@@ -78,6 +91,10 @@ async def run_demo(
                 _print(f"see the photos in a browser: {url}")
                 await stop.wait()
     return status
+
+
+def _interrupted(step: str) -> InterruptedError:
+    return InterruptedError(f"{step} was interrupted; the next run tries again")
 
 
 @asynccontextmanager

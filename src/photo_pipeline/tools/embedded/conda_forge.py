@@ -48,7 +48,8 @@ async def _install(program: str, specs: Sequence[str], folder: Path) -> None:
 
     try:
         packages = await solve(["conda-forge"], specs, virtual_packages=VirtualPackage.detect())
-        await install(packages, folder)  # shows its progress on a terminal
+        # Its progress bars would garble those of the models, which the demo downloads meanwhile.
+        await install(packages, folder, show_progress=False)
     except Exception as error:  # rattler's errors have no common base class
         reason = " ".join(str(error).split())
         raise EmbeddedServerError(f"cannot install {program} from conda-forge: {reason}") from error
