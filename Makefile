@@ -15,18 +15,18 @@ WITH_NODE := env PATH="$(abspath $(BIN)):$(CURDIR)/node_modules/.bin:$$PATH"
 .DEFAULT_GOAL := help
 .PHONY: bench byte-code check clean compose-check coverage demo docs example format help lock run servers
 .PHONY: bench-publish cluster-check image-name models-check test test-long test-newest test-quick test-system
-.PHONY: always large-models quick-and-smoke small-models system-test-programs
+.PHONY: always installed large-models quick-and-smoke small-models system-test-programs
 
 help: ## List the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 16
 
-demo: $(VENV)/.embedded servers $(DATA)/trash-seconds ## Install everything, start the pipeline and process the samples
+demo: installed $(DATA)/trash-seconds ## Install everything, start the pipeline and process the samples
 	@$(BIN)/photo-pipeline demo $(SAMPLES) --data $(DATA)
 
 run: export PHOTO_UNDERSTANDING ?= search
 run: export PHOTO_TRASH_S ?= $(shell cat $(DATA)/trash-seconds 2>/dev/null)
 run: export PHOTO_SIGNING_SECRETS ?= $(if $(PHOTO_SIGNING_SECRETS_FILE),,$(file <$(DATA)/signing-secret))
-run: $(VENV)/.embedded servers $(DATA)/trash-seconds $(DATA)/signing-secret ## Serve on http://localhost:8000, at first with the samples
+run: installed $(DATA)/trash-seconds $(DATA)/signing-secret ## Serve on http://localhost:8000, at first with the samples
 	@if [ -d $(DATA)/photos/originals ]; then \
 		echo "starting RabbitMQ, MongoDB and the pipeline with the photos in $(DATA)"; \
 		PHOTO_LOG_LEVEL=$${PHOTO_LOG_LEVEL:-warning} \
@@ -145,21 +145,20 @@ COMPILE := $(BIN)/uv pip compile -q --universal --generate-hashes --no-header \
 $(VENV)/.python: always
 	@sh .ci/make-venv "$(PYTHON)" $(VENV)
 
-# The package is built without isolation, so that its build backend comes from a lock file too.
+# The Python packages and RabbitMQ install side by side. sudo asks first, where nothing hides it.
+installed: $(VENV)/.python
+	@sh .ci/install-packages --only-ask rabbitmq-server
+	@$(MAKE) --no-print-directory --silent --jobs=2 $(VENV)/.embedded servers
+
+INSTALL_LOCKED := $(BIN)/python .ci/install-locked
+
 $(VENV)/.embedded: $(VENV)/.python $(LOCKS)/embedded.lock $(LOCKS)/build.lock pyproject.toml
-	@echo "installing Python packages: 120 MB, if they are not cached"
-	$(BIN)/python -m pip install --quiet --require-hashes -r $(LOCKS)/embedded.lock \
-		-r $(LOCKS)/build.lock
-	$(BIN)/python -m pip install --quiet --no-deps --no-build-isolation -e .
+	@echo "installing Python packages: 140 MB, if they are not cached"
+	$(INSTALL_LOCKED) $(LOCKS)/embedded.lock $(LOCKS)/build.lock
 	@touch $@
 
-# uv needs a third of pip's time, but does not read pip's settings, such as a private index.
 $(VENV)/.dev: $(VENV)/.python $(LOCKS)/dev.lock $(LOCKS)/uv.lock pyproject.toml
-	$(BIN)/python -m pip install --quiet --require-hashes -r $(LOCKS)/uv.lock
-	$(BIN)/uv pip install --quiet --python $(BIN)/python --compile-bytecode --require-hashes \
-		-r $(LOCKS)/dev.lock || \
-		$(BIN)/python -m pip install --quiet --require-hashes -r $(LOCKS)/dev.lock
-	$(BIN)/python -m pip install --quiet --no-deps --no-build-isolation -e .
+	$(INSTALL_LOCKED) $(LOCKS)/dev.lock
 	@touch $@ $(VENV)/.embedded $(VENV)/.example
 
 $(NODE_TOOLS): package.json package-lock.json | $(VENV)/.dev
@@ -168,11 +167,11 @@ $(NODE_TOOLS): package.json package-lock.json | $(VENV)/.dev
 	@touch $@
 
 $(VENV)/.example: $(VENV)/.embedded $(LOCKS)/example.lock
-	$(BIN)/python -m pip install --quiet --require-hashes -r $(LOCKS)/example.lock
+	$(INSTALL_LOCKED) $(LOCKS)/example.lock
 	@touch $@
 
 $(VENV)/.bench: $(VENV)/.embedded $(LOCKS)/bench.lock
-	$(BIN)/python -m pip install --quiet --require-hashes -r $(LOCKS)/bench.lock
+	$(INSTALL_LOCKED) $(LOCKS)/bench.lock
 	@touch $@
 
 # thumbor needs other versions of Pillow and webcolors than this project.

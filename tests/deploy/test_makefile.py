@@ -68,9 +68,88 @@ def test_environment_of_an_old_python_is_replaced_once(clone: Path) -> None:
     assert "too old" in _make(clone, ".venv/.python", f"PYTHON={sys.executable}").stdout
     assert (venv / "bin/python").resolve() == Path(sys.executable).resolve()
     assert not (venv / ".embedded").exists()
+    pip_version = subprocess.check_output([venv / "bin/pip", "--version"], text=True)
+    assert f"from {venv}/" in pip_version
     created_at = (venv / ".python").stat().st_mtime_ns
     assert _make(clone, ".venv/.python").returncode == 0
     assert (venv / ".python").stat().st_mtime_ns == created_at
+
+
+def _wait_for(step: str) -> str:
+    """Return a shell command that waits until *step* has begun, or else fails."""
+    return f"timeout 60 sh -c 'until grep -qx {step} steps; do sleep 0.05; done' || exit 1"
+
+
+@pytest.fixture
+def fresh_machine(clone: Path) -> Path:
+    """Return a clone of a user who needs sudo. Its installers only write their name to ``steps``.
+
+    An earlier installation of RabbitMQ was interrupted, so it is repeated on any machine.
+    """
+    (clone / ".ci/make-venv").write_text("[ -e .venv/.python ] || touch .venv/.python")
+    _write_program(clone / ".venv/bin/python", "echo python >>steps")
+    _write_program(clone / ".venv/bin/photo-pipeline", "echo demo >>steps")
+    _write_program(clone / "bin/id", "echo 1000")
+    _write_program(clone / "bin/dpkg-query", "grep -qsx configured steps || echo unpacked")
+    _write_program(clone / "bin/apt-get", "echo apt >>steps; echo configured >>steps")
+    sudo = """case "$*" in
+        --prompt*) echo question >>steps ;;
+        *"apt-get install"*) apt-get ;;
+        tee*) cat ;;
+    esac"""
+    _write_program(clone / "bin/sudo", sudo)
+    return clone
+
+
+def _steps_of_demo(clone: Path, *, error: str = "") -> list[str]:
+    """Run ``make demo``, which must fail with *error* if that is given; return the new steps."""
+    steps = clone / "steps"
+    steps.touch()
+    earlier = len(steps.read_text().split())
+    result = _make(clone, "demo")
+    assert bool(result.returncode) == bool(error), result.stderr
+    assert error in result.stderr
+    return steps.read_text().split()[earlier:]
+
+
+def test_sudo_asks_before_both_installations_overlap(fresh_machine: Path) -> None:
+    _write_program(fresh_machine / ".venv/bin/python", f"echo python >>steps; {_wait_for('apt')}")
+    _write_program(fresh_machine / "bin/apt-get", f"echo apt >>steps; {_wait_for('python')}")
+    steps = _steps_of_demo(fresh_machine)
+    assert steps[0] == "question"
+    assert steps[-1] == "demo"
+
+
+def test_second_demo_needs_neither_sudo_nor_an_installation(fresh_machine: Path) -> None:
+    _write_program(fresh_machine / "bin/rabbitmq-server", "")
+    _steps_of_demo(fresh_machine)
+    assert _steps_of_demo(fresh_machine) == ["demo"]
+
+
+def test_refused_sudo_gets_a_remedy(fresh_machine: Path) -> None:
+    _write_program(fresh_machine / "bin/sudo", "exit 1")
+    assert _steps_of_demo(fresh_machine, error="as root: apt-get install rabbitmq-server") == []
+
+
+@pytest.mark.parametrize(
+    ("program", "error", "repeated", "kept"),
+    [
+        ("bin/apt-get", "could not install these packages: rabbitmq-server", "apt", "python"),
+        (".venv/bin/python", ".venv/.embedded", "python", "apt"),
+    ],
+)
+def test_only_the_failed_installation_is_repeated(
+    fresh_machine: Path, program: str, error: str, repeated: str, kept: str
+) -> None:
+    _write_program(fresh_machine / "bin/rabbitmq-server", "")
+    working = (fresh_machine / program).read_text()
+    # It fails once the other installation has begun, which make then lets finish.
+    _write_program(fresh_machine / program, f"{_wait_for(kept)}; exit 1")
+    assert "demo" not in _steps_of_demo(fresh_machine, error=error)
+    (fresh_machine / program).write_text(working)
+    steps = _steps_of_demo(fresh_machine)
+    assert repeated in steps
+    assert kept not in steps
 
 
 def _trash_of(clone: Path, target: str, *arguments: str) -> str:
@@ -81,8 +160,7 @@ def _setting_of(clone: Path, name: str, target: str, *arguments: str) -> str:
     """Run *target* without installing anything, and return the service's setting *name*."""
     script = f'mkdir -p data/mongod data/photos/originals; printf %s "${name}" >seen'
     _write_program(clone / ".venv/bin/photo-pipeline", script)
-    installed = ("--old-file=.venv/.embedded", "--old-file=servers")
-    result = _make(clone, *installed, target, *arguments)
+    result = _make(clone, "--old-file=installed", target, *arguments)
     assert result.returncode == 0, result.stderr
     return (clone / "seen").read_text()
 
