@@ -48,8 +48,9 @@ class MetRule(BaseModel):
     score: float = Field(description="From 0 to 1.")
     point: RulePoint | None = Field(
         None,
-        description="Where the rule matches in the pictures of `whole`. Null if that is unknown, "
-        "as for an animation or if detection has analysed a crop.",
+        exclude_if=lambda point: point is None,
+        description="Where the rule matches in the pictures of `whole`. Missing if that is unknown,"
+        " as for an animation or if detection has analysed a crop.",
     )
 
 

@@ -176,4 +176,4 @@ async def test_rule_has_a_point_only_if_it_fits_the_picture_in_review(
     edit = PhotoEdit(rotate=180) if change == "edited" else None
     await _held(world, stages=stages, preset=preset, edit=edit, width=900, height=600)
     (item,) = (await _ask(client, "/review"))["items"]
-    assert [rule["point"] for rule in item["rules"]] == [point if has_point else None, None]
+    assert [rule.get("point") for rule in item["rules"]] == [point if has_point else None, None]
