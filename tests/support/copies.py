@@ -14,6 +14,7 @@ from photo_pipeline.stages.watermark import WatermarkParameters, watermark
 from photo_pipeline.transforms.resize import resize
 from support.paths import SAMPLES
 
+QUARTER_TURNS = (90, 180, 270)
 NOTICE_LAYOUTS = ("plain", "banner", "dark", "fine print")
 _WORDS = "free gift closed today lost cat room for rent call now sale open late bike found".split()  # noqa: SIM905
 
@@ -84,6 +85,10 @@ def _square(photo: Image.Image, _: Random) -> Image.Image:
     return decoded(resize(as_jpeg(photo), parameters).pictures[0].data)
 
 
+def _turned(photo: Image.Image, random: Random) -> Image.Image:
+    return photo.rotate(random.choice(QUARTER_TURNS), expand=True)
+
+
 CHANGES: dict[str, Callable[[Image.Image, Random], Image.Image]] = {
     "half size, quality 40": lambda photo, _: decoded(as_jpeg(photo.reduce(2), 40)),
     "colour filter": _filtered,
@@ -99,9 +104,14 @@ CHANGES: dict[str, Callable[[Image.Image, Random], Image.Image]] = {
     "mirrored and cropped by 3 to 30 %": lambda photo, random: ImageOps.mirror(
         _cropped(photo, random, 0.03, 0.3)
     ),
+    "turned by quarters": _turned,
+    "turned and cropped by 10 %": lambda photo, random: _turned(
+        _cropped(photo, random, 0.1, 0.1), random
+    ),
 }
 HARD_CHANGES: dict[str, Callable[[Image.Image, Random], Image.Image]] = {
     "cropped by 50 %": lambda photo, random: _cropped(photo, random, 0.5, 0.5),
+    "rotated by 4°": lambda photo, _: photo.rotate(4, Image.Resampling.BICUBIC),
     "rotated by 10°": lambda photo, _: photo.rotate(10, Image.Resampling.BICUBIC),
 }
 
@@ -123,4 +133,17 @@ def notice(layout: str, random: Random) -> Image.Image:
     for y in (230, 320):
         words = " ".join(random.sample(_WORDS, 4))
         draw.text((70, y), words, ink, font_size=28 if layout == "banner" else 56)
+    return picture
+
+
+def post(random: Random) -> Image.Image:
+    """Draw the screenshot of a post with random words, light or dark, and of a random height."""
+    background, ink = random.sample(["white", "black"], 2)
+    lines = [" ".join(random.sample(_WORDS, 8)) for _ in range(random.randint(2, 12))]
+    picture = Image.new("RGB", (1080, 340 + 62 * len(lines)), background)
+    draw = ImageDraw.Draw(picture)
+    draw.ellipse((40, 40, 150, 150), random.choice(["teal", "orange", "purple"]))
+    draw.text((175, 65), " ".join(random.sample(_WORDS, 2)).title(), ink, font_size=44)
+    draw.text((40, 200), "\n".join(lines), ink, font_size=44, spacing=20)
+    draw.text((40, picture.height - 80), f"{random.randrange(999)} Likes", "grey", font_size=34)
     return picture

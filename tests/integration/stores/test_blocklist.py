@@ -12,7 +12,7 @@ from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Likeness
 from photo_pipeline.domain.search.terms import HASH_BITS, MAX_DUPLICATE_DISTANCE
 from photo_pipeline.storage.mongo.blocklist import MAX_CANDIDATES, MongoBlocklist
 from photo_pipeline.storage.mongo.client import Database
-from support.copies import hashed, sample
+from support.copies import QUARTER_TURNS, hashed, sample
 from support.fakes.stores import FakeBlocklist
 
 NOW = utc_now()
@@ -103,6 +103,42 @@ async def test_changed_copies_are_doubtful_matches(blocklist: MongoBlocklist, pr
     assert (label, type(label)) == ("list 1", DoubtfulLabel)
     assert type(await blocklist.label_of(likeness, None, fingerprint)) is str
     assert await blocklist.label_of(cropped.likeness, entry.id, cropped.fingerprint) is None
+
+
+@pytest.mark.parametrize("angle", QUARTER_TURNS)
+async def test_turned_copies_are_doubtful_matches(blocklist: MongoBlocklist, angle: int) -> None:
+    photo = sample("astronaut.jpg")
+    likeness, fingerprint = hashed(photo)
+    cropped = photo.crop((37, 11, 301, 283))
+    for picture, fields in ((photo, {}), (cropped, {"fingerprint": fingerprint.encode()})):
+        await blocklist.put([_picture(1, hash=likeness.hash, **fields)])
+        turned = hashed(picture.rotate(angle, expand=True))
+        label = await blocklist.label_of(turned.likeness, None, turned.fingerprint)
+        assert (label, type(label)) == ("list 1", DoubtfulLabel)
+
+
+async def test_empty_blocklist_takes_one_query_and_a_new_entry_applies_at_once(
+    database: Database,
+) -> None:
+    blocklist = MongoBlocklist(database)
+    await blocklist.ensure_indexes()
+    likeness, fingerprint = hashed(sample("astronaut.jpg"))
+    entry = _picture(1, hash=likeness.hash)
+
+    async def look_up() -> list[str | None]:
+        file_label = await blocklist.label_of(Likeness(entry.sha256))
+        return [file_label, await blocklist.label_of(likeness, None, fingerprint)]
+
+    async def count_queries() -> int:
+        stats = database["known_pictures"].aggregate([{"$collStats": {"latencyStats": {}}}])
+        (document,) = await stats.to_list(None)
+        return document["latencyStats"]["reads"]["ops"]
+
+    before = await count_queries()
+    assert await look_up() == [None, None]
+    assert await count_queries() - before == 3  # one for each lookup, and the first count
+    await MongoBlocklist(database).put([entry])  # as another process does
+    assert await look_up() == [entry.label, entry.label]
 
 
 async def test_copy_is_blocked_among_many_entries_with_its_hash(blocklist: MongoBlocklist) -> None:

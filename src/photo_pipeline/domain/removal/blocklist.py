@@ -11,7 +11,7 @@ from photo_pipeline.domain.facts.detect import MAIN_VIEW
 from photo_pipeline.domain.moderation import DoubtfulLabel
 from photo_pipeline.domain.photo import Photo, new_photo_id
 from photo_pipeline.domain.pictures.edit import UNEDITED_VIEW
-from photo_pipeline.domain.removal.fingerprint import Fingerprint
+from photo_pipeline.domain.removal.fingerprint import Fingerprint, turned_hashes
 from photo_pipeline.domain.search.terms import HASH_BITS, MAX_DUPLICATE_DISTANCE, bands, hamming
 from photo_pipeline.domain.status import VERDICT_EVENTS, EventType
 
@@ -108,8 +108,10 @@ class HashedPicture(NamedTuple):
 
     @property
     def variants(self) -> list[Likeness]:
-        """The picture as it is, mirrored, and without its borders."""
-        hashes = self.fingerprint.variants if self.fingerprint else ()
+        """The picture as it is, mirrored, without its borders, and turned by quarters."""
+        hashes = list(self.fingerprint.variants) if self.fingerprint else []
+        if hashes and self.likeness.hash:
+            hashes += turned_hashes(self.likeness.hash, mirrored_hash=hashes[0])
         others = (Likeness(None, each) for each in hashes if each != self.likeness.hash)
         return [self.likeness, *(each for each in others if each.is_distinct)]
 

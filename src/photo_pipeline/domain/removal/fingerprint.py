@@ -13,6 +13,7 @@ import struct
 from base64 import b64decode, b64encode
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from statistics import median
 from typing import Final, NamedTuple, Self
 
@@ -49,6 +50,39 @@ _VARIANT: Final = struct.Struct(">8s")  # a perceptual hash
 _CROP: Final = struct.Struct(">HHHQ")  # x, y, radius and hash
 _ODD_COLUMNS: Final = 0x5555_5555_5555_5555
 """The bits of a crop's hash that flip if the crop is mirrored: the odd horizontal frequencies."""
+_ODD_ROWS: Final = 0x00FF_00FF_00FF_00FF  # these flip if top and bottom are swapped
+
+
+def _mirrored(bits: int) -> int:
+    """Return the signs of a mirrored picture's 8 x 8 frequencies, given those of the picture."""
+    return bits ^ _ODD_COLUMNS
+
+
+def _transposed(bits: int) -> int:
+    """Return the hash of a picture with x and y swapped, which swaps its 8 x 8 frequencies too."""
+    rows = f"{bits:064b}"
+    return int("".join(rows[column::8] for column in range(8)), 2)
+
+
+def turned_hashes(own_hash: str, mirrored_hash: str) -> list[str]:
+    """Return the perceptual hashes of a picture in its three other quarter turns."""
+    own, mirrored = int(own_hash, 16), int(mirrored_hash, 16)
+    turned_left = _transposed(mirrored)
+    turned_right = _transposed(_upside_down(own, mirrored))
+    turned_twice = _upside_down(mirrored, own)
+    return [f"{bits:016x}" for bits in (turned_left, turned_right, turned_twice)]
+
+
+def _upside_down(own: int, mirrored: int) -> int:
+    """Estimate the perceptual hash of a picture whose top and bottom are swapped.
+
+    Such a hash compares frequencies with their median and not with 0, so flipping its bits is wrong
+    for a few small frequencies. They are among the bits in which the two estimates disagree.
+    """
+    first = own ^ _ODD_ROWS
+    second = _mirrored(mirrored) ^ _ODD_ROWS
+    estimates = (first, second, first & second, first | second)
+    return min(estimates, key=lambda bits: abs(bits.bit_count() - 32))  # a true hash has 32 ones
 
 
 class HashedCrop(NamedTuple):
@@ -60,20 +94,30 @@ class HashedCrop(NamedTuple):
     hash: int
 
     def mirrored(self) -> "HashedCrop":
-        return HashedCrop(-self.x, self.y, self.radius, self.hash ^ _ODD_COLUMNS)
+        return HashedCrop(-self.x, self.y, self.radius, _mirrored(self.hash))
+
+    def transposed(self) -> "HashedCrop":
+        return HashedCrop(self.y, self.x, self.radius, _transposed(self.hash))
 
 
 _Pair = tuple[HashedCrop, HashedCrop]
 
 
-@dataclass(frozen=True, slots=True)
+class _Orientation(NamedTuple):
+    """The crops of a picture that is turned or mirrored, and their keys."""
+
+    crops: Sequence[HashedCrop]
+    keys: set[int]
+
+
+@dataclass(frozen=True)
 class Fingerprint:
     """The hashes of a picture, in addition to its perceptual hash."""
 
     detail: tuple[int, ...]
     """Weighted sums of each tile. They distinguish a copy from a picture with the same layout."""
     variants: tuple[str, ...] = ()
-    """The perceptual hashes of the picture when mirrored, and without its borders."""
+    """The perceptual hashes of the picture when mirrored (first), and without its borders."""
     crops: tuple[HashedCrop, ...] = ()
 
     def encode(self) -> str:
@@ -106,8 +150,19 @@ class Fingerprint:
 
     @property
     def similar_keys(self) -> set[int]:
-        """The keys to look up, which include those of the mirrored picture."""
-        return self.keys | _keys([crop.mirrored() for crop in self.crops])
+        """The keys to look up, which are those of all orientations."""
+        return {key for orientation in self._orientations for key in orientation.keys}
+
+    @cached_property
+    def _orientations(self) -> list[_Orientation]:
+        """The picture in its four quarter turns, each also mirrored."""
+        orientations = []
+        crops = list(self.crops)
+        for _ in range(4):
+            mirrored = [crop.mirrored() for crop in crops]
+            orientations += [_Orientation(each, _keys(each)) for each in (crops, mirrored)]
+            crops = [crop.transposed() for crop in mirrored]  # both steps make a quarter turn
+        return orientations
 
     def has_same_detail(self, other: "Fingerprint") -> bool:
         """Return whether every tile agrees.
@@ -125,9 +180,12 @@ class Fingerprint:
         return all(difference <= tolerance + SIZE_TOLERANCE * size for size, difference in tiles)
 
     def overlaps(self, other: "Fingerprint") -> bool:
-        """Return whether much of one picture is also in the other, possibly mirrored."""
-        mirrored = [crop.mirrored() for crop in self.crops]
-        return _overlap(self.crops, other.crops) or _overlap(mirrored, other.crops)
+        """Return whether much of one picture is also in the other, in any orientation."""
+        their_keys = other.keys
+        # Comparing crops is slow, so skip the orientations for which no index would find *other*.
+        return any(
+            _overlap(crops, other.crops) for crops, keys in self._orientations if keys & their_keys
+        )
 
 
 def _noise(tiles: Sequence[tuple[float, float]]) -> float:
@@ -153,7 +211,8 @@ def _keys(crops: Sequence[HashedCrop]) -> set[int]:
 
 def _overlap(ours: Sequence[HashedCrop], theirs: Sequence[HashedCrop]) -> bool:
     """Return whether enough crops have similar hashes, and the same arrangement."""
-    pairs = [(a, b) for a in ours for b in theirs if _distance((a, b)) <= MAX_CROP_BITS]
+    # This line takes most of a lookup's time, and would take twice as long with `_distance`.
+    pairs = [(a, b) for a in ours for b in theirs if (a.hash ^ b.hash).bit_count() <= MAX_CROP_BITS]
     # In a regular pattern, every crop matches every other crop, so keep only the closest pairs.
     pairs = sorted(pairs, key=_distance)[:MAX_CROPS]
     # Each pair implies a scale and a shift between the pictures. Find the pairs that agree with it.

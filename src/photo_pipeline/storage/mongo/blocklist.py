@@ -2,7 +2,7 @@
 
 A lookup has two steps. Indexes on parts of the hashes ("keys") select a few candidate entries, and
 ``matching_label`` then compares the picture with each candidate. The *variants* of a picture are
-its hashes as it is, mirrored, and without its borders.
+its hashes as it is, mirrored, turned, and without its borders.
 """
 
 from collections.abc import Mapping, Sequence
@@ -31,7 +31,7 @@ _UNEDITED_KEYS: Final = "unedited_keys"  # like ``keys``, for the original of an
 _CROP_KEYS: Final = "crop_keys"  # the keys of an entry's fingerprints
 
 MAX_CANDIDATES: Final = 20
-"""The most candidates per index. Comparing the crops of one candidate takes about 1 ms."""
+"""The most candidates per index. Comparing the crops of one candidate takes about 0.3 ms."""
 
 
 class MongoBlocklist:
@@ -57,9 +57,16 @@ class MongoBlocklist:
         """Return the ``matching_label`` among all entries except the id *ignore*, or None."""
         picture = HashedPicture(likeness, fingerprint)
         not_ignored: Document = {} if ignore is None else {"_id": {"$ne": ignore}}
+        # A file alone takes one query, and a picture several. Most blocklists are empty, so ask
+        # that first. The answer is never cached, because a new entry applies to the next photo.
+        is_picture = bool(likeness.hash or fingerprint)
+        if is_picture and await client.find_one(self._collection, {}, ["_id"]) is None:
+            return None
+        variants = picture.variants
         with client.mongo_errors():
-            candidates = await self._find_by_hash(picture.variants, not_ignored)
-            candidates += await self._find_by_unedited_hash(picture.variants, not_ignored)
+            candidates = await self._find_by_hash(variants, not_ignored)
+            if is_picture:
+                candidates += await self._find_by_unedited_hash(variants, not_ignored)
             if fingerprint and fingerprint.crops:
                 candidates += await self._find_by_crops(fingerprint, not_ignored)
         return matching_label(picture, map(BlocklistEntry.model_validate, candidates))
@@ -100,9 +107,12 @@ class MongoBlocklist:
     async def _find_by_crops(self, fingerprint: Fingerprint, among: Document) -> list[Document]:
         """Return the entries that share the most keys with *fingerprint*."""
         keys = sorted(fingerprint.similar_keys)
+        # $setIntersection would take twice as long, because it sorts `keys` for each entry again.
+        is_shared = {"$setIsSubset": [["$$this"], keys]}
+        shared_keys = {"$filter": {"input": f"${_CROP_KEYS}", "cond": is_shared}}
         pipeline: list[Document] = [
             {"$match": {**among, _CROP_KEYS: {"$in": keys}}},
-            {"$set": {"shared": {"$size": {"$setIntersection": [f"${_CROP_KEYS}", keys]}}}},
+            {"$set": {"shared": {"$size": shared_keys}}},
             {"$sort": {"shared": DESCENDING, "_id": ASCENDING}},
             {"$limit": MAX_CANDIDATES},
             {"$unset": _CROP_KEYS},

@@ -24,14 +24,14 @@ from photo_pipeline.domain.moderation import (
 from photo_pipeline.domain.photo import DETECT, Photo, utc_now
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.removal.blocklist import blocklist_entry
+from photo_pipeline.domain.removal.blocklist import HashedPicture, blocklist_entry
 from photo_pipeline.domain.runs.editing import run_edited, with_edit
 from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
 from photo_pipeline.domain.verdicts import on_edit
 from photo_pipeline.stages.detect import DetectParameters, detect
 from photo_pipeline.worker.execution.stage_runner import with_slot
 from support.api import Client
-from support.copies import CHANGES, as_jpeg, hashed, notice, sample
+from support.copies import CHANGES, QUARTER_TURNS, as_jpeg, hashed, notice, sample
 from support.pipeline import Tiny, World, make_photo, tiny_stage
 
 OK = {"unsafe": {"score": 0.1, "band": "ok"}, "detectors": {"unsafe": {"status": "run"}}}
@@ -169,6 +169,15 @@ async def test_entry_without_a_fingerprint_blocks_as_before(client: Client, worl
     assert _verdict(await _upload(world, ImageOps.expand(SPAM, 48, "white"))) == DOUBTFUL
 
 
+@pytest.mark.parametrize("angle", QUARTER_TURNS)
+def test_turned_copy_resembles_an_entry_without_a_fingerprint(angle: int) -> None:
+    listed = HashedPicture(hashed(SPAM).likeness)
+    turned = hashed(SPAM.rotate(angle, expand=True))
+    assert turned.resembles(listed)
+    assert turned.copy_distance(listed) is None
+    assert not hashed(sample("coffee-gps.jpg").rotate(angle, expand=True)).resembles(listed)
+
+
 @pytest.mark.usefixtures("listed")
 async def test_photo_without_a_fingerprint_stays_held(world: World) -> None:
     assert _verdict(await _upload(world, SPAM, fingerprints=None)) == DOUBTFUL
@@ -248,3 +257,13 @@ async def test_stored_fingerprint_still_matches(client: Client, world: World) ->
         assert response.status == 200
     assert _verdict(await _upload(world, SPAM)) == BLOCKED
     assert _verdict(await _upload(world, CROPPED)) == DOUBTFUL
+
+
+@pytest.mark.parametrize("turn", Image.Transpose)
+async def test_turned_copy_of_a_stored_fingerprint_gets_review(
+    client: Client, world: World, turn: Image.Transpose
+) -> None:
+    picture = {"hash": hashed(SPAM).likeness.hash, "fingerprint": STORED_FINGERPRINT}
+    async with client.post("/known", json={"label": "spam", "pictures": [picture]}) as response:
+        assert response.status == 200
+    assert _verdict(await _upload(world, CROPPED.transpose(turn))) == DOUBTFUL
