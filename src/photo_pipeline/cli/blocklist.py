@@ -61,8 +61,10 @@ def known_add(*files: _Files, label: str, url: Url = None, json: Json = False) -
     works too. If a line has no hash, nothing is added, and the error names the line. A list, but
     not a picture, can come from a pipe such as `/dev/stdin`.
 
-    Hashes of nearly blank pictures are skipped. MD5, PhotoDNA and PDQ hashes are not supported.
-    Adding a list again changes only its label. Adding 100,000 lines takes about 20 seconds.
+    Hashes of nearly blank pictures are skipped. MD5, PhotoDNA and PDQ hashes are not supported. A
+    PDQ hash looks like a SHA-256 but never matches, so the command says what it took the values
+    for, and warns if the list names such a kind. Adding a list again changes only its label. Adding
+    100,000 lines takes about 20 seconds.
     """
     from photo_pipeline.running.log import set_up_logging
     from photo_pipeline.settings import ProcessSettings

@@ -43,7 +43,7 @@ async def test_a_list_is_added_in_parts_shown_and_removed(
     monkeypatch.setattr("photo_pipeline.tools.client.connection.MAX_PAGE_SIZE", 2)
     path = tmp_path / "hashes.txt"
     path.write_text("\r\n".join(["phash", *DCT_HASHES]))
-    for message in ("5 added", "0 added, 5 already listed"):
+    for message in ("5 added as dct_hash", "0 added, 5 already listed as dct_hash"):
         assert await add_known([path], url, None, label="list-a", as_json=False) == 0
         assert capsys.readouterr().out == f"{message}\n"
     assert await list_known(url, None, label=None, limit=3, as_json=False) == 0
@@ -60,6 +60,17 @@ async def test_a_list_is_added_in_parts_shown_and_removed(
     assert capsys.readouterr().out == "3 removed\n"
     assert await list_known(url, None, label=None, limit=3, as_json=False) == 0
     assert capsys.readouterr().out == "the blocklist is empty\n"
+
+
+async def test_kinds_of_hashes_are_named_with_a_warning_for_unsupported_ones(
+    url: str, capsys: pytest.CaptureFixture[str], tmp_path: Path
+) -> None:
+    path = tmp_path / "hashes.txt"
+    path.write_text(f"pdq {1:064x}\npdq {2:064x}\n{3:064x} {DCT_HASHES[0]}\n")
+    assert await add_known([path], url, None, label="a", as_json=False) == 0
+    printed = capsys.readouterr()
+    assert printed.out == "3 added (2 as SHA-256, 1 as SHA-256 and dct_hash)\n"
+    assert printed.err.count("warning: hashes.txt, line 1: pdq is not supported") == 1
 
 
 @pytest.mark.slow

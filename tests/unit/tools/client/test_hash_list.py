@@ -58,3 +58,25 @@ def test_wrong_lines_are_named(tmp_path: Path, text: str, message: str) -> None:
     with pytest.raises(SettingsError) as error:
         read_hash_list(path)
     assert message in error.value.message
+
+
+@pytest.mark.parametrize(
+    ("text", "named"),
+    [
+        (f"pdq {FILE}\npdq {FILE}\n", ["line 1: pdq"]),
+        (f"signal_type,hash\nPDQ,{FILE}\n", ["line 2: pdq"]),
+        (f"pdq_hash,quality\n{FILE},100\n", ["line 1: pdq"]),
+        (f"# PDQ hashes\n{FILE}\n", ["line 1: pdq"]),
+        (f'{{"type": "photo_pdq", "value": "{FILE}"}}\n', ["line 1: pdq"]),
+        (f"sha256,dhash,md5\n{FILE},{DCT_HASH},\n", ["line 1: dhash", "line 1: md5"]),
+        (f"{FILE}  pdq.jpg\n{FILE}  pdq/my pdq photo.jpg\nSHA256 (a pdq b.png) = {FILE}\n", []),
+        (f"sha256,dct_hash,phash\n{FILE},{DCT_HASH}\n", []),
+    ],
+)
+def test_unsupported_kind_is_named_once(tmp_path: Path, text: str, named: list[str]) -> None:
+    path = tmp_path / "pdq.txt"
+    path.write_text(text)
+    warnings: list[str] = []
+    assert read_hash_list(path, warnings.append)[0]["sha256"] == FILE
+    beginnings = [each.partition(" is not supported")[0] for each in warnings]
+    assert beginnings == [f"pdq.txt, {each}" for each in named]

@@ -1,5 +1,6 @@
 """List, add and remove blocklist entries: the command ``photo-pipeline known``."""
 
+from collections import Counter
 from collections.abc import Sequence
 from itertools import islice
 from pathlib import Path
@@ -24,6 +25,7 @@ from photo_pipeline.tools.client.console import (
 FAILED: Final = 1
 MAX_PICTURES_PER_REQUEST: Final = 5000  # the API's limit
 MAX_FINGERPRINTS_PER_REQUEST: Final = 200  # each has 1.6 kB, and up to 192 keys to index
+_HASH_NAMES: Final = {"sha256": "SHA-256", "hash": "dct_hash"}
 
 
 async def list_known(
@@ -65,8 +67,27 @@ async def add_known(
     text = f"{counts['added']:,} added"
     if counts["changed"]:
         text += f", {counts['changed']:,} already listed"
-    print_message(standard_output(), text)
+    print_message(standard_output(), f"{text} {_taken_for(pictures)}")
     return 0
+
+
+def _taken_for(pictures: Sequence[Hashes]) -> str:
+    """Return what the values were taken for, such as "as SHA-256"."""
+    counts = Counter(map(_kind, pictures))
+    if len(counts) == 1:
+        return f"as {_kind(pictures[0])}"
+    kinds = ", ".join(f"{count:,} as {kind}" for kind, count in counts.items())
+    return f"({kinds})"
+
+
+def _kind(hashes: Hashes) -> str:
+    if "fingerprint" in hashes:
+        return "picture"
+    return " and ".join(name for field, name in _HASH_NAMES.items() if field in hashes)
+
+
+def _warn(text: str) -> None:
+    print_message(standard_error(), f"warning: {text}")
 
 
 async def _add(service: Client, label: str, pictures: Sequence[Hashes]) -> Json:
@@ -92,7 +113,7 @@ async def _read_hashes(files: Sequence[Path]) -> list[Hashes]:
         if _is_picture(path):
             image_files.append(path)
         else:
-            pictures += read_hash_list(path)
+            pictures += read_hash_list(path, _warn)
     if image_files:
         pictures += await _hash_pictures(image_files)
     if not pictures:

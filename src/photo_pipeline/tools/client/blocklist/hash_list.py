@@ -3,7 +3,7 @@
 import codecs
 import io
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from itertools import zip_longest
 from pathlib import Path
 from typing import Final, TextIO
@@ -23,6 +23,16 @@ _HASH_LIKE: Final = re.compile(r"(?=.*[0-9])[0-9a-z]{12,}")
 _COMMENT_PREFIXES: Final = ("#", "//", ";")
 
 _BAD_COLUMNS: Final = ("perceptual_hash", "dhash", "dhash64", "pdq", "md5", "sha1", "photodna")
+_UNSUPPORTED_KIND: Final = re.compile(
+    r"(?:(?:hash|photo|image)[_-])?"
+    r"(?P<kind>pdq|photodna|[adw]hash|perceptual_hash|md5|sha-?1)(?:64)?(?:[_-]?hash(?:es)?)?"
+)
+"""A name such as ``pdq_hash``. The values of some kinds look like those of the supported ones."""
+_BETWEEN_CELLS: Final = re.compile(r"[\t,;|=:\"']|(?:0x)?[0-9a-f]{16,}")
+_NEVER_MATCHES: Final = (
+    "is not supported, and its values never match. Any 64 digits are taken for a SHA-256, and any "
+    "16 for a dct_hash"
+)
 _GOOD_COLUMNS: Final = ("sha256", "dct_hash", "phash", "phash64")
 _UNSUPPORTED_BY_LENGTH: Final = {32: "an MD5 hash", 40: "a SHA-1 hash", 96: "a SHA-384 hash"}
 
@@ -30,24 +40,28 @@ Hashes = Mapping[str, str]
 """The fields ``sha256`` and ``hash`` of a picture, at least one of them."""
 
 
-def read_hash_list(path: Path) -> list[Hashes]:
+def read_hash_list(path: Path, warn: Callable[[str], None] = lambda _: None) -> list[Hashes]:
     """Return the pictures in the list at *path*; raise SettingsError that names invalid lines.
 
     A line has a SHA-256, the ``dct_hash`` of a status document, or both, anywhere among other
     values. Blank lines, comments, a title and a header are ignored. The hash of a nearly blank
-    picture is ignored too, because it would match too many pictures.
+    picture is ignored too, because it would match too many pictures. *warn* is called once for each
+    unsupported kind of hash that a valid list names.
     """
     pictures: list[Hashes] = []
     problems: list[str] = []
     # Lines above the first hash may be a title or header. Their problems are collected here, and
     # reported only if the file has no hash at all.
     heading_problems: list[str] = []
+    unsupported_kinds: dict[str, int] = {}  # with the first line that names each
     has_seen_hash = False
     for number, line in _lines(path):
         words = [word for word in _DELIMITERS.split(line.lower()) if word]
+        hashes = [match["digits"] for match in map(_HASH.fullmatch, words) if match]
+        kinds = _unsupported_kinds(line, is_row=has_seen_hash or bool(hashes))
+        unsupported_kinds = dict.fromkeys(kinds, number) | unsupported_kinds
         if not words or line.lstrip().startswith(_COMMENT_PREFIXES):
             continue
-        hashes = [match["digits"] for match in map(_HASH.fullmatch, words) if match]
         position = f"{path.name}, line {number}"
         may_be_heading = not has_seen_hash and len(heading_problems) <= MAX_TITLE_LINES
         if hashes:
@@ -65,6 +79,8 @@ def read_hash_list(path: Path) -> list[Hashes]:
         problems = heading_problems[1:]  # skip the header: a list without rows is valid
     if problems:
         raise SettingsError(_error_message(path, problems))
+    for kind, number in unsupported_kinds.items():
+        warn(f"{path.name}, line {number}: {kind} {_NEVER_MATCHES}")
     return pictures
 
 
@@ -115,6 +131,13 @@ def _unsupported_column(header: list[str]) -> str | None:
     if any(word in _GOOD_COLUMNS for word in header):
         return None
     return next((word for word in header if word in _BAD_COLUMNS), None)
+
+
+def _unsupported_kinds(line: str, *, is_row: bool) -> list[str]:
+    """Return the kinds that *line* names. In a row, a file name may contain such a word."""
+    separators = _BETWEEN_CELLS if is_row else _DELIMITERS
+    names = (name.strip() for name in separators.split(line.lower()))
+    return [match["kind"] for match in map(_UNSUPPORTED_KIND.fullmatch, names) if match]
 
 
 def _row_problem(words: list[str], line: str) -> str:
