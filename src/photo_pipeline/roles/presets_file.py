@@ -4,7 +4,7 @@ import hashlib
 import re
 import tomllib
 from base64 import b64encode
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from importlib.resources import files
@@ -14,7 +14,7 @@ from typing import Any, Final
 from photo_pipeline.domain.presets.detect import blurred_name
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Serve, make_presets
-from photo_pipeline.domain.presets.stored import reads_text
+from photo_pipeline.domain.presets.stored import StoredStages, reads_text
 from photo_pipeline.errors import InvalidPresetError, SettingsError
 from photo_pipeline.settings import Settings
 from photo_pipeline.stages import load_all
@@ -52,9 +52,14 @@ def read_plans(settings: Settings) -> Plans:
 
 
 def any_preset_reads_text(settings: Settings) -> bool:
-    """Return whether the OCR model is needed. Invalid presets are left for the API to report."""
+    """Return whether the OCR model is needed."""
+    return any_preset(settings, reads_text)
+
+
+def any_preset(settings: Settings, test: Callable[[StoredStages], object]) -> bool:
+    """Return whether a preset passes *test*. Invalid presets are left for the API to report."""
     try:
-        return any(reads_text(preset.stages) for preset in read_plans(settings).presets)
+        return any(test(preset.stages) for preset in read_plans(settings).presets)
     except SettingsError:
         return False
 

@@ -12,6 +12,7 @@ from typing import Final
 
 import structlog
 
+from photo_pipeline.detectors.text.listed_words import unmatchable_words
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.roles.presets_file import PresetsFile, make_plans, read_presets_file
@@ -29,12 +30,18 @@ async def following_presets_file(settings: Settings) -> AsyncIterator[Plans]:
     path = settings.process.presets_file
     file = read_presets_file(path)
     plans = make_plans(file, settings)
+    _log_unmatchable_words(plans)
     if path is None:
         yield plans
         return
     reloader = _Reloader(settings, plans, seen=file.digest, handled=file.digest)
     async with reloading(reloader.check, CHECK_INTERVAL_S):
         yield plans
+
+
+def _log_unmatchable_words(plans: Plans) -> None:
+    for preset, reason, entries in unmatchable_words(plans.presets):
+        log.warning("presets.unmatchable_words", preset=preset, entries=entries, reason=reason)
 
 
 @dataclass(slots=True)
@@ -66,6 +73,7 @@ class _Reloader:
             log.error("presets.invalid", error=str(error))
         else:
             log.info("presets.loaded", names=",".join(sorted(p.name for p in self.plans.presets)))
+            _log_unmatchable_words(self.plans)
 
     def _load(self, file: PresetsFile) -> Plans:
         if file.is_blank:  # as after a failed write

@@ -12,14 +12,21 @@ from PIL import Image
 
 from photo_pipeline.detectors.registry import Detections, run_detectors, run_on_view
 from photo_pipeline.detectors.text.patterns import WORD, find_contacts, find_words, normalized
-from photo_pipeline.detectors.text.reader import TEXT, Line, Reading
+from photo_pipeline.detectors.text.reader import (
+    LINE_OVERHEAD,
+    MAX_TOTAL_LENGTH,
+    TEXT,
+    Line,
+    Reading,
+)
 from photo_pipeline.domain.moderation import Flag
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.domain.presets.placeholders import COPYRIGHT_SIGN
 from photo_pipeline.imaging.views import LOGO_VIEW
 from photo_pipeline.imaging.watermark.lettering import simplified
 
-MAX_LINES: Final = 50  # to store; all lines that were read are checked
+MAX_LINES: Final = MAX_TOTAL_LENGTH // LINE_OVERHEAD
+"""The most lines to store. One reading has fewer, but the flagged lines of views add to them."""
 MIN_STORED_SCORE: Final = 0.8
 """Lines with a lower score are mostly misread, so they are stored only if they raise a flag."""
 MAX_GAP: Final = 3  # characters between two boxes that count as one line

@@ -1,7 +1,7 @@
 """Find contact details and listed words in text that OCR has read or a user has typed.
 
-Libraries for phone numbers need the country, and validators of URLs and email addresses refuse
-what OCR makes of them, such as a space after a dot. A doubtful match only costs a review.
+Validators of URLs and email addresses refuse what OCR makes of them, such as a space after a dot.
+A doubtful match only costs a review.
 """
 
 import re
@@ -9,6 +9,7 @@ import unicodedata
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from photo_pipeline.detectors.text.phone_numbers import blanked, find_phone_numbers
 from photo_pipeline.domain.search.folding import fold_spelling
 
 WORD: Final = "word"
@@ -21,14 +22,6 @@ _LOOKALIKES: Final = str.maketrans(
 _SPELLED_AT: Final = re.compile(r" ?[(\[] ?(at|arroba) ?[)\]] ?")
 _SPELLED_DOT: Final = re.compile(r" ?[(\[] ?(dot|punto|\.) ?[)\]] ?| (dot|punto) (?=com\b)")
 
-_DAY: Final = r"[0-3]?\d"
-_YEAR: Final = r"(19|20)\d\d"
-_DATE: Final = f"({_YEAR}[./-]{_DAY}[./-]{_DAY}|{_DAY}[./-]{_DAY}[./-]{_YEAR})"
-_OTHER_NUMBERS: Final = (
-    rf"(?<![\d+./-]){_DATE}( ?\d\d:\d\d|(?![./-]?\d))",  # dates
-    r"(?<!\d)\d\d?(:[0-5]\d){1,2}(?!\d)",  # times
-    r"(?<![\d.])\d{1,3}([.,]\d{3})+(,\d\d)? ?[€$£]|[€$£] ?\d{1,3}([.,]\d{2,3})+\b",  # prices
-)
 _COMMON_DOMAINS: Final = "com|net|org|info|biz"
 _DOMAINS: Final = (
     f"{_COMMON_DOMAINS}|edu|gov|shop|store|online|site|app|dev|xyz|top|club|link|live|vip|io|co|me"
@@ -36,10 +29,6 @@ _DOMAINS: Final = (
     "|ar|cl|pe|za|it|in|at|be"
 )
 _NETWORKS: Final = "ig|insta|instagram|telegram|tiktok|snap|snapchat|wechat|twitter|discord"
-_NEXT_DIGIT: Final = r"([ ()./_-]{0,3}\d|[ ()-]{0,2}o(?=o*[ -]?\d))"
-"""Matches one more digit of a phone number, with the separators before it. An "o" counts if a digit
-follows, because OCR confuses it with 0."""
-_PHONE_WORDS: Final = "call|tel|telefono|tfno|phone|ph|fax|sms|whatsapp|llama|movil"
 
 _CONTACTS: Final = {
     "email": (
@@ -61,21 +50,8 @@ _CONTACTS: Final = {
         r"@ ?[a-z\d]+[_.][a-z]\w+",  # @ ann_lee
         rf"\b({_NETWORKS}) ?: ?\w{{3,}}",  # such as "insta: ann"
     ),
-    "phone": (
-        rf"\+ ?\d{_NEXT_DIGIT}{{7,14}}",  # international, with +
-        rf"\b({_PHONE_WORDS})\W{{0,3}}\d{_NEXT_DIGIT}{{6,14}}",  # after a word such as "tel"
-        rf"(?<!\d)00[1-9]{_NEXT_DIGIT}{{8,13}}",  # international, with 00
-        # Usual spellings count even beside other digits, such as a price or a second number.
-        r"\d{3}[). -] ?\d{3}[. -]\d{4}",  # North American
-        r"(?<!\d)[6-9]\d\d( \d{3} \d{3}| \d\d \d\d \d\d)",  # Spanish
-        rf"(?<![\d.,])0[1-9]{_NEXT_DIGIT}{{8}}",  # with a trunk prefix
-        r"(?<!\d)\d{9,12}(?!\d)",
-        # 9 to 12 digits in any grouping. Product codes and card numbers have more.
-        rf"(?<!\d)(?<!\d[ .-])\d{_NEXT_DIGIT}{{8,11}}(?![ .-]?\d)",
-    ),
 }
 _PATTERNS: Final = {name: re.compile("|".join(each)) for name, each in _CONTACTS.items()}
-_NOT_PHONES: Final = re.compile("|".join(_OTHER_NUMBERS))
 
 _SPACED: Final = r"[^\W_\u0e00-\u0eff\u3000-\u9fff]"
 """Matches a digit, or a letter of a script that has spaces between its words."""
@@ -98,21 +74,12 @@ def normalized(text: str) -> str:
 
 def find_contacts(text: str) -> Iterator[TextMatch]:
     """Yield the contact details in a ``normalized`` *text*. None of them spans a line break."""
-    without_emails = _blanked(_PATTERNS["email"], text)  # their parts look like URLs and handles
-    text_by_pattern = {
-        "email": text,
-        "url": without_emails,
-        "handle": without_emails,
-        "phone": _blanked(_NOT_PHONES, text),
-    }
+    without_emails = blanked(_PATTERNS["email"], text)  # their parts look like URLs and handles
     for name, pattern in _PATTERNS.items():
-        for match in pattern.finditer(text_by_pattern[name]):
+        for match in pattern.finditer(text if name == "email" else without_emails):
             yield TextMatch(name, *match.span())
-
-
-def _blanked(pattern: re.Pattern[str], text: str) -> str:
-    """Overwrite the matches with line breaks, so that the rest of *text* keeps its offsets."""
-    return pattern.sub(lambda match: "\n" * len(match[0]), text)
+    for span in find_phone_numbers(text):
+        yield TextMatch("phone", *span)
 
 
 def find_words(text: str, phrases: Sequence[str]) -> Iterator[TextMatch]:

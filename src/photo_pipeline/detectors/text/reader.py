@@ -31,12 +31,14 @@ MIN_FLIPPED_LENGTH: Final = 2.5  # shorter lines are not turned over, so that 66
 END_MARGIN: Final = 0.3  # without it, the model often drops a leading @
 MAX_LINE_LENGTH: Final = 40
 """Longer lines are read in overlapping pieces, which limits the memory."""
+STRETCH: Final = 2  # a doubtful line is read again, this many times as wide
 MAX_TOTAL_LENGTH: Final = 600
 """Limits the CPU time for one picture to a few seconds."""
 LINE_OVERHEAD: Final = 2  # the fixed cost of reading a line, as a length
 
 MIN_SCORE: Final = 0.5
 MIN_UPRIGHT_SCORE: Final = 0.95  # a line with a lower score may be upside down
+MIN_UNSTRETCHED_SCORE: Final = 0.98  # a line with a lower score may have lost characters
 
 
 class Line(NamedTuple):
@@ -148,12 +150,27 @@ def _read_line(model: OcrModel, picture: Image.Image, corners: Corners) -> Line:
     wider = corners + np.outer([-1, -1, 1, 1], margin)
     quad = wider.ravel().tolist()
     strip = picture.transform(_size(wider), Image.Transform.QUAD, quad, Image.Resampling.BICUBIC)
-    score, text = _recognize(model, strip)
-    if score < MIN_UPRIGHT_SCORE and width > MIN_FLIPPED_LENGTH * height:
-        upside_down = _recognize(model, strip.rotate(180))
-        score, text = max((score, text), upside_down)  # the higher score wins
+    score, text = _read_strip(model, strip, length=width / height)
     bounds = np.concatenate([corners.min(axis=0), corners.max(axis=0)], dtype=np.float32)
     return Line(text, round(score, SCORE_DIGITS), as_fractions(bounds, picture.size))
+
+
+def _read_strip(model: OcrModel, strip: Image.Image, length: float) -> tuple[float, str]:
+    """Return the best score and text of *strip*: as it is, upside down, or stretched."""
+    score, text = _recognize(model, strip)
+    if score < MIN_UPRIGHT_SCORE and length > MIN_FLIPPED_LENGTH:
+        flipped = strip.rotate(180)
+        flipped_score, flipped_text = _recognize(model, flipped)
+        if flipped_score > score:
+            strip, score, text = flipped, flipped_score, flipped_text
+    # The box of a small line on a sticker may be the whole sticker. The model then has too few
+    # steps for the characters, and drops some.
+    if score < MIN_UNSTRETCHED_SCORE and MIN_VERTICAL_LENGTH < length <= MAX_LINE_LENGTH / STRETCH:
+        stretched = strip.resize((strip.width * STRETCH, strip.height), Image.Resampling.BICUBIC)
+        stretched_score, stretched_text = _recognize(model, stretched)
+        if stretched_score > score and len(stretched_text) > len(text):
+            return stretched_score, stretched_text
+    return score, text
 
 
 def _recognize(model: OcrModel, strip: Image.Image) -> tuple[float, str]:

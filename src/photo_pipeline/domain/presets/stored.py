@@ -100,6 +100,10 @@ def extra_tags(stages: StoredStages) -> Sequence[str]:
     return tuple(stages.get("detect", {}).get("extra_tags") or ())
 
 
+def review_words(stages: StoredStages) -> Sequence[str]:
+    return tuple(stages.get("detect", {}).get("review_words") or ())
+
+
 def checks_text(stages: StoredStages) -> bool:
     detect = stages.get("detect", {})
     return any(detect.get(name) for name in _TEXT_CHECKS)

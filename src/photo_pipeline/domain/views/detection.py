@@ -167,7 +167,7 @@ class Detection(_Result):
     )
     codes: list[DetectedCode] = Field(default_factory=list, description="QR codes and barcodes.")
     text: list[DetectedText] = Field(
-        default_factory=list, description="Up to 50 lines of text, if the preset reads text."
+        default_factory=list, description="The lines of text, if the preset reads text."
     )
     flags: list[Flag] = Field(
         default_factory=list,

@@ -17,6 +17,7 @@ from photo_pipeline.detectors.models import (
     text_model_problem,
     verification_problem,
 )
+from photo_pipeline.detectors.text.listed_words import unmatchable_words
 from photo_pipeline.domain.photo import DETECT
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.detect import blurred_name
@@ -56,6 +57,16 @@ async def check_presets(settings: Settings) -> Finding:
                     "list watermarked renditions in blur_faces",
                 )
     return ok(", ".join(names))
+
+
+async def check_review_words(settings: Settings) -> Finding:
+    texts = [
+        f"preset {preset!r}: no picture can match {', '.join(map(repr, entries))} ({reason})"
+        for preset, reason, entries in unmatchable_words(read_plans(settings).presets)
+    ]
+    if texts:
+        return warning("; ".join(texts), "see docs/guides/text-in-pictures.md#listed-words")
+    return ok("a picture can match each entry")
 
 
 async def check_formats(settings: HttpSettings) -> Finding:

@@ -11,10 +11,11 @@ from typing import Final
 
 from photo_pipeline.detectors.inference.classifier_files import custom_classifier
 from photo_pipeline.domain.photo import DETECT
+from photo_pipeline.domain.presets.stored import review_words
 from photo_pipeline.errors import SetupError
 from photo_pipeline.extensions import search_role_name, stage_names
 from photo_pipeline.migrations.legacy_defaults import insecure_defaults
-from photo_pipeline.roles.presets_file import any_preset_reads_text
+from photo_pipeline.roles.presets_file import any_preset, any_preset_reads_text
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.settings import Settings, setting_sources
 from photo_pipeline.subscribers import load
@@ -80,6 +81,8 @@ def _api_checks(settings: Settings) -> Iterator[tuple[str, Check]]:
     if settings.http.picture_delivery == "redirect":
         yield "pictures", partial(check_redirects, settings.store)
     yield "presets", partial(processing.check_presets, settings)
+    if any_preset(settings, review_words):
+        yield "review_words", partial(processing.check_review_words, settings)
     if settings.http.refused_formats:
         yield "formats", partial(processing.check_formats, settings.http)
     yield "access", partial(check_access, settings)

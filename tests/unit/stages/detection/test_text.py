@@ -2,6 +2,7 @@
 
 from typing import Any
 
+import numpy as np
 import pytest
 from PIL import Image, ImageDraw
 
@@ -53,6 +54,17 @@ def test_a_long_line_is_read_to_its_end() -> None:
     facts = _facts(picture)
     assert len(facts["text"]) > 1
     assert _flags(facts) == {"phone": True}
+
+
+@pytest.mark.parametrize("angle", [0, 180])
+def test_small_line_on_a_sticker_is_read(monkeypatch: pytest.MonkeyPatch, angle: int) -> None:
+    sticker = Image.new("RGB", (290, 46), "gold")
+    text = "Call 07700 900123 for a better price"
+    ImageDraw.Draw(sticker).text((145, 23), text, "black", font_size=15, anchor="mm")
+    # Whether the model takes the whole sticker for the line depends on the photo around it.
+    whole_sticker = np.array([(0, 0), (0, 46), (290, 46), (290, 0)], float)
+    monkeypatch.setattr(reader, "_find_lines", lambda *_: [whole_sticker])
+    assert _flags(_facts(sticker.rotate(angle))) == {"phone": True}
 
 
 def test_text_that_only_a_view_shows_is_flagged() -> None:

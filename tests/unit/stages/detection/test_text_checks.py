@@ -34,7 +34,11 @@ def _flags(lines: list[Line]) -> list[list[str]]:
 
 EXAMPLES = {
     "phone": "(202) 555-0143|+44 7700 900123|06.39.98.12.34|Tel. 555-0143|2O2 555 O143"
-    "|2024-06-15 202 555 0143|0044 7700 900123|202\u200d555\u20130143|$20 202-555-0143",
+    "|2024-06-15 202 555 0143|0044 7700 900123|202\u200d555\u20130143|$20 202-555-0143"
+    "|WhatsApp me: 8123 4567|Tél. : 20 123 456|8123 4567 (call or SMS)|WhatsAppme81234567"
+    "|電話 5123 4567|TIf. 32 12 34 56"
+    "|Tlf 20 22 24 26|Call me on 612.345.000|+34 612.345.000|50 EUR 612.345.678"
+    "|612.345.678 EUR 50|Rp 500.000 0812 3456 7890|Sizes 36 38 40 - 0171 555 0199|06 12 14 16 18",
     "email": "ADA@EXAMPLE.ORG|ada @ example. com|ada [at] example (dot) es|ada@gmail",
     "url": "www.example.travel|at example.net now|t.me/example|example dot com|example.c\u043em",
     "handle": "follow @example|IG: example",
@@ -44,6 +48,10 @@ HARMLESS = (
     "2024-06-15 14:32|15.06.202414:32|125.000.000 €|120 x 60 x 75 cm|ISBN 978-3-16-148410-0"
     "|1914-1918|2 @ 3.50|Stop. Come in|carefree gifts|reenvio|9:00-12:00 14:00-18:00|4711"
     "|4006381333931|5 901234 123457|1 2 3 4 5 6 7 8 9 10 11 12"
+    "|Rp 185.000.000|IDR 123.456.789|2019 Rp185.500.000|₩1,234,567,890|125 000 000 Ft|₹12,34,56,789"
+    "|Call now: Rp 1.250.000|Valid 01.03.2025-15.03.2025|01.03.-15.03.2025|01/03/25 - 15/03/25"
+    "|2025-03-01-2025-03-15|15.03.24 14.22|Call us 9.00-17.00|Sizes 36 38 40 42 44|104/110/116"
+    "|7 7.5 8 8.5 9 9.5|0 36000 29145 2|Order 8123 4567|Hotel 8123 4567|iPhone 1234567"
 )
 
 
@@ -70,6 +78,11 @@ def test_dropped_spaces_do_not_hide_a_phone_number(text: str) -> None:
 @pytest.mark.parametrize("text", HARMLESS.split("|"))
 def test_harmless_text_raises_no_flag(text: str) -> None:
     assert _flags(_lines(text)) == [[]]
+
+
+def test_phone_word_counts_in_its_line_and_directly_above_a_number() -> None:
+    assert _flags(_lines("Tel:", "555 0143")) == [["phone"], ["phone"]]
+    assert _flags(_lines("Call us today", "Order 8123 4567")) == [[], []]
 
 
 def test_a_phrase_may_span_lines() -> None:
@@ -103,6 +116,12 @@ def _check(main: Any, views: Any = None, **typed: Any) -> tuple[list[Flag], Any]
     found = registry.Detections()
     flags = add_text(main, views or {}, found, DetectParameters(review_text="phone", **typed))
     return flags, found.facts.get("text")
+
+
+def test_all_lines_of_a_long_receipt_are_stored() -> None:
+    articles = [f"article {number}" for number in range(120)]
+    _, lines = _check(_read(*articles))
+    assert [line["text"] for line in lines] == articles
 
 
 def test_a_flagged_line_past_the_limit_is_stored() -> None:
