@@ -22,10 +22,12 @@ from photo_pipeline.domain.removal.blocklist import BlocklistEntry, HashedPictur
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.tools.embedded.mongod import find_mongod, start_mongod
-from support.copies import CHANGES, HARD_CHANGES, NOTICE_LAYOUTS, decoded, hashed, notice
+from support.copies import CHANGES, HARD_CHANGES, NOTICE_LAYOUTS, decoded, hashed, notice, post
 
 MAX_CHANGED_PHOTOS = 200
 NOTICES_PER_LAYOUT = 20
+POSTS = 40
+POST_CHANGES = ("half size, quality 40", "turned by quarters", "cropped by 10 %", "screenshot")
 ANGLES = (0, 45, 90, 180, 270)  # with their negatives, they make ten entries of one photo
 
 Labels = Sequence[str | None]
@@ -46,6 +48,7 @@ async def _measure(photos: Path) -> list[Row]:
                 await blocklist.ensure_indexes()
                 pid = (await database.command("serverStatus"))["pid"]
                 rows = [row async for row in _copies(photos, blocklist)]
+                rows += [row async for row in _pictures_of_text(blocklist)]
                 rows += [row async for row in _similar_pictures(photos, blocklist)]
                 return rows + [row async for row in _long_lists(photos, blocklist, pid)]
         finally:
@@ -59,10 +62,29 @@ async def _copies(photos: Path, blocklist: MongoBlocklist) -> AsyncIterator[Row]
     originals = [hashed(_open(path)) for path in paths]
     for name, change in (CHANGES | HARD_CHANGES).items():
         copies = [hashed(change(_open(path), random)) for path in paths]
-        await _fill(blocklist, originals)
-        labels = await _look_up(blocklist, copies)
-        own = [label if label == str(number) else None for number, label in enumerate(labels)]
-        yield Row(f"Blocklist: {name}", _held(own), await _among_themselves(blocklist, copies))
+        yield await _changed(name, blocklist, originals, copies)
+
+
+async def _pictures_of_text(blocklist: MongoBlocklist) -> AsyncIterator[Row]:
+    random = Random(7)  # noqa: S311
+    posts = [post(random) for _ in range(POSTS)]
+    originals = list(map(hashed, posts))
+    for name in POST_CHANGES:
+        copies = [hashed(CHANGES[name](each, random)) for each in posts]
+        yield await _changed(f"pictures of text, {name}", blocklist, originals, copies)
+
+
+async def _changed(
+    name: str,
+    blocklist: MongoBlocklist,
+    originals: Sequence[HashedPicture],
+    copies: Sequence[HashedPicture],
+) -> Row:
+    """Count the *copies* that the entry of their own original holds."""
+    await _fill(blocklist, originals)
+    labels = await _look_up(blocklist, copies)
+    own = [label if label == str(number) else None for number, label in enumerate(labels)]
+    return Row(f"Blocklist: {name}", _held(own), await _among_themselves(blocklist, copies))
 
 
 async def _similar_pictures(photos: Path, blocklist: MongoBlocklist) -> AsyncIterator[Row]:

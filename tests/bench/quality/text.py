@@ -41,6 +41,12 @@ CONTACTS: Final = (
     *("More on example.com/sofa", "WWW.EXAMPLE.NET", "visit shop.example.org"),
     *("DM @example.flats", "@the_example_store", "TikTok @example2go"),
 )
+STICKER_PIXELS: Final = (12, 16, 20)
+STICKER_TEXTS: Final = (
+    *("Ring 07700 900315 and save 10 %", "WhatsApp for offers 6123 4567", "Owner (312) 555-0186"),
+    *("Tlf. privat: 40 61 23 45", "0491 570 737", "Text Jo on +1 206 555 0149 anytime"),
+    "Vente directe : 06 39 98 70 14",
+)
 TEXT_ONLY: Final = DetectParameters(detectors=(), review_text=CONTACT_KINDS)
 
 
@@ -52,13 +58,8 @@ def measure(photos: Path) -> list[Row]:
     looks = list(product(FONTS, FONT_PIXELS, STYLES))
     found = 0
     for (font, pixels, style), text, path in zip(looks, cycle(CONTACTS), cycle(paths)):
-        picture = _open(path)
         label = _label(text, ImageFont.truetype(font, pixels), style, rng)
-        label.thumbnail(picture.size)
-        left = rng.randint(0, picture.width - label.width)
-        top = rng.randint(0, picture.height - label.height)
-        picture.paste(label, (left, top), label)
-        if _read(picture).flags:
+        if _read(_with_label(path, label, rng)).flags:
             found += 1
         else:
             print(f"missed: {text}, {font}, {pixels} px, {style}", file=sys.stderr)
@@ -71,7 +72,36 @@ def measure(photos: Path) -> list[Row]:
             print(f"held: {path.name}, {lines or 'too much text'}", file=sys.stderr)
     name = f"Text: contact details in {len(FONTS)} fonts"
     missed = "some translucent or small text"
-    return [Row(name, share(found, len(looks)), share(held, len(paths)), missed)]
+    return [Row(name, share(found, len(looks)), share(held, len(paths)), missed), _stickers(paths)]
+
+
+def _stickers(paths: Sequence[Path]) -> Row:
+    """Put a small line on a label with wide margins, which the model may take for the line."""
+    rng = random.Random(2)  # noqa: S311
+    looks = list(product(FONTS, STICKER_PIXELS, ("white", "gold")))
+    found = 0
+    for (name, pixels, colour), text, path in zip(looks, cycle(STICKER_TEXTS), cycle(paths)):
+        font = ImageFont.truetype(name, pixels)
+        margin = pixels * rng.uniform(0.5, 1.2)
+        size = round(font.getlength(text) + 2 * margin), round(pixels + 2 * margin)
+        label = Image.new("RGBA", size, colour)
+        ImageDraw.Draw(label).text((label.width / 2, label.height / 2), text, "black", font, "mm")
+        if any(
+            "phone" in line.get("flags", ()) for line in _read(_with_label(path, label, rng)).text
+        ):
+            found += 1
+        else:
+            print(f"missed: {text}, {name}, {pixels} px, on a sticker", file=sys.stderr)
+    return Row("Text: phone numbers on stickers", share(found, len(looks)), "")
+
+
+def _with_label(path: Path, label: Image.Image, rng: random.Random) -> Image.Image:
+    picture = _open(path)
+    label.thumbnail(picture.size)
+    left = rng.randint(0, picture.width - label.width)
+    top = rng.randint(0, picture.height - label.height)
+    picture.paste(label, (left, top), label)
+    return picture
 
 
 def _open(path: Path) -> Image.Image:
