@@ -3,7 +3,7 @@
 The vectors of the words ship in ``vocabulary.npy``, so that tags need only the image model.
 
 A *logit* is the model's raw measure of how well a phrase matches a picture. ``score`` maps it to
-the range from 0 to 1. A *match* is the like measure for a picture together with its parts.
+the range from 0 to 1. A *match* measures the same for a picture together with its parts.
 """
 
 from collections import Counter

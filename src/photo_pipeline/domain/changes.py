@@ -174,6 +174,7 @@ def stage_done(
     moves: bool = False,
     blocklist_label: str | None = None,
     first_run: bool = False,
+    has_open_hold: bool = False,
     attempt: int,
     worker: str,
     at: datetime,
@@ -182,7 +183,7 @@ def stage_done(
 
     *moderation* is the verdict so far. Detection updates it, and the change is legal only while the
     photo still has that verdict. *moves* is true for an animation. *blocklist_label* is the label
-    of a matching blocklist entry.
+    of a matching blocklist entry. *has_open_hold* is true if an open report asks for a hold.
     """
     sets = _slot(
         stage,
@@ -203,7 +204,13 @@ def stage_done(
         sets["found"] = SearchTerms.of(facts).model_dump(mode="python")
         if moderation is not None or blocklist_label is not None:
             new_moderation = verdicts.on_detection(
-                moderation, facts, blocklist_label, moves=moves, first_run=first_run, at=at
+                moderation,
+                facts,
+                blocklist_label,
+                moves=moves,
+                first_run=first_run,
+                has_open_hold=has_open_hold,
+                at=at,
             )
             sets["moderation"] = dump_moderation(new_moderation)
             expects = same_verdict(moderation)

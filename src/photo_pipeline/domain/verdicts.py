@@ -88,12 +88,16 @@ def on_detection(
     *,
     moves: bool,
     first_run: bool,
+    has_open_hold: bool = False,
     at: datetime,
 ) -> Moderation | None:
     """Return the verdict that follows from the *facts* of ``detect`` and from the blocklist.
 
-    *moves* is true for an animation.
+    *moves* is true for an animation. *has_open_hold* is true if an open report asks for a hold.
     """
+    if has_open_hold and only_lacks_check(before):
+        # Release 0.5.0 has started this run, and has not recorded the hold in the verdict.
+        before = after_hold(before, at)
     if first_run and before is not None:
         # The blocklist may have changed since the upload.
         before = awaiting(before.gate, before, known=blocklist_label, at=at)

@@ -132,10 +132,10 @@ class Reprocess:
         return None
 
     async def _why_not_rerun(self, photo: Photo, preset: Preset) -> str | None:
-        """Return why a run with *preset* would hold a passed photo, although it finds nothing."""
+        """Return why a check of *preset* cannot run, if that would hold a passed photo."""
         if not photo.has_passed:
             return None
-        if adds_restriction(preset, photo.preset):  # that must not wait for a model
+        if adds_restriction(preset, photo.preset):  # a restriction must not wait for a model
             return None
         return await self._find_gate_problem(preset)
 

@@ -5,13 +5,14 @@ from dataclasses import replace
 import pytest
 
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.photo import Report, TimelineEntry
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.domain.runs.job import ActivePhoto, JobAction, Result, StoredJob
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan
 from photo_pipeline.domain.search.messages import SearchResponse
 from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.status import EventType, PhotoStatus
 from photo_pipeline.errors import SearchSlowError, SearchUnavailableError
 from photo_pipeline.jobs.actions import Reprocess
 from photo_pipeline.jobs.gate_problems import GateProblems
@@ -203,3 +204,22 @@ async def test_slow_search_gets_the_usual_retries(fused, errors, verdict):
     photo = await service.upload(gated(RULES))
 
     assert (photo.status, photo.moderation.verdict) == (PhotoStatus.DONE, verdict)
+
+
+@FUSED
+async def test_run_that_an_earlier_release_has_started_keeps_the_hold_of_a_report(fused):
+    """Release 0.5.0 changes the verdict neither at the report nor at the start of the run."""
+    service = Service(fused=fused)
+    held = Moderation(gate=Gate.HOLD, verdict=Verdict.REVIEW, reason="detection did not run: gone")
+    photo = make_photo(tuple(service.stages), preset=gated(), moderation=held)
+    report = TimelineEntry(
+        at=photo.created_at, type=EventType.PHOTO_REPORTED, report=Report(hold=True)
+    )
+    reported = {"timeline": (*photo.timeline, report), "report_count": 1}
+
+    await service.accept(photo.model_copy(update=reported))
+    await service.run()
+
+    after = await service.photos.get(photo.id)
+    assert (after.status, after.public) == (PhotoStatus.DONE, False)
+    assert after.moderation.held_by_report

@@ -236,7 +236,7 @@ class StageRunner:
 def _require_all_checks(photo: Photo, output: Output) -> None:
     """Raise CheckNotRepeatedError if *output* would hold a passed photo for want of a check.
 
-    The verdict is ``passed`` during a run only if the same picture has passed the same checks.
+    A run starts with the verdict ``passed`` only if the same picture has passed the same checks.
     """
     if not photo.has_passed or photo.pending_candidate:
         return
