@@ -241,9 +241,7 @@ def _require_all_checks(photo: Photo, output: Output) -> None:
     if not photo.has_passed or photo.pending_candidate:
         return
     if reason := verdicts.missing_check(output.facts, utc_now()):
-        raise CheckNotRepeatedError(
-            f"{reason}; the photo keeps its verdict and its earlier results"
-        )
+        raise CheckNotRepeatedError(f"{reason}; the photo keeps its earlier results")
 
 
 def _edit_files(photo: Photo, stage: str) -> dict[str, bytes]:
