@@ -10,6 +10,7 @@ import io
 import json
 import re
 import socket
+import subprocess
 from collections.abc import Mapping
 from importlib.resources import files
 from pathlib import Path
@@ -42,6 +43,13 @@ def as_text(value: Any, indent: str = "") -> str:
         return "[\n" + ",\n".join(inner + line for line in lines) + f"\n{indent}]"
     lines = [f"{json.dumps(key)}: {as_text(item, inner)}" for key, item in value.items()]
     return "{\n" + ",\n".join(inner + line for line in lines) + f"\n{indent}}}"
+
+
+def with_exposure(photo: Path) -> bytes:
+    """Return the file with an exposure, so that the examples show all fields of ``camera``."""
+    tags = ("-ExposureTime=1/250", "-FNumber=2.8", "-ISO=400", "-FocalLength=35")
+    command = ["exiftool", *tags, "-out", "-", str(photo)]
+    return subprocess.run(command, capture_output=True, check=True).stdout
 
 
 class Recorder:
@@ -84,7 +92,7 @@ async def frames_of(http: aiohttp.ClientSession, path: str) -> list[Any]:
 async def record(http: aiohttp.ClientSession) -> dict[str, Any]:
     """Send every request whose response is shown in the documentation."""
     api = Recorder(http)
-    dogs = (SAMPLES / "dogs-orientation-6.jpg").read_bytes()
+    dogs = with_exposure(SAMPLES / "dogs-orientation-6.jpg")
     photo = await api.upload(
         "dogs.jpg",
         dogs,
@@ -171,7 +179,8 @@ async def record_jobs(http: aiohttp.ClientSession) -> dict[str, Any]:
 async def record_review(api: Recorder) -> None:
     """Decide about held photos."""
     drum = (SAMPLES / "drum-orientation-5.jpg").read_bytes()
-    flagged = [await api.upload(f"drum-{n}.jpg", drum, preset="gallery") for n in range(2)]
+    fields = {"preset": "gallery", "owner": "ada"}
+    flagged = [await api.upload(f"drum-{n}.jpg", drum, **fields) for n in range(2)]
     report = {"reason": "This is my drum", "reference": "ticket-4711"}
     await api.record("reportPhoto", "POST", f"/photos/{flagged[0]}/reports", json=report)
     await api.record("listReview", "GET", "/review?limit=1")
@@ -236,6 +245,7 @@ async def main() -> None:
                     "PHOTO_STORAGE_URL": (data / "photos").as_uri(),
                     "PHOTO_PRESETS_FILE": str(data / "presets.toml"),
                     "PHOTO_HTTP_PORT": "0",
+                    "PHOTO_UNSAFE_MODEL": "open-nsfw",  # it flags the drum, which Review needs
                 }
             )
             stop, ready = asyncio.Event(), asyncio.get_running_loop().create_future()
@@ -265,8 +275,7 @@ def shorten(value: Any, name: str = "") -> Any:
         kept = value[-2:] if name == "items" else kept
         return [shorten(each) for each in kept]
     if name == "traceback":
-        first, *_, last = value.strip().splitlines()
-        return f"{first}\n  …\n{last}"
+        return f"…\n{value.strip().splitlines()[-1]}"
     if isinstance(value, str):
         text = re.sub(r"worker-a-\d+", "worker-a-17", value)
         text = re.sub(r"(?<=token[=_])[\w-]+", "Vb3…", text)
