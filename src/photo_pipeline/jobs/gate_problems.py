@@ -7,7 +7,7 @@ from photo_pipeline.domain.facts.detect import CODES, TEXT, UNSAFE
 from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.photo import DETECT
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.presets.stored import StoredStages, checks_text
+from photo_pipeline.domain.presets.stored import StoredStages, checks_text, has_rules
 from photo_pipeline.domain.search.messages import AskSearch, SearchRequest
 from photo_pipeline.errors import SearchSlowError, SearchUnavailableError
 from photo_pipeline.running.health.checks import FailedCheck
@@ -31,7 +31,7 @@ class GateProblems:
         for missing in await self.missing_detectors():
             if missing.check in needed:
                 return f"the detector {missing.check!r} cannot run: {missing.reason}"
-        if "tags" not in needed:
+        if not has_rules(preset.stages):
             return None
         try:
             await self.ask_search(SearchRequest(phrases=("a photo",)))
@@ -44,11 +44,10 @@ class GateProblems:
 
 def _needed_detectors(stages: StoredStages) -> set[str]:
     """Return the detectors without which a gate holds every photo."""
-    detect = stages.get(DETECT, {})
     needed = {UNSAFE}
-    if detect.get("rules"):
+    if has_rules(stages):
         needed.add("tags")  # rules use its model
-    if detect.get("review_codes"):
+    if stages.get(DETECT, {}).get("review_codes"):
         needed.add(CODES)
     if checks_text(stages):
         needed.add(TEXT)

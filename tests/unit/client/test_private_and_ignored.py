@@ -56,7 +56,8 @@ async def test_upload_warns_at_the_callers_line(url: str, keyword: str, advice: 
 async def test_old_service_causes_a_warning_that_names_the_public_photo(
     url: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(form, "_KNOWN", form._KNOWN - {"private"})
+    old_fields = tuple(name for name in form.Form.lenient_fields if name != "private")
+    monkeypatch.setattr(form.Form, "lenient_fields", old_fields)
     with pytest.warns(UserWarning, match="is NOT private.*too old") as warned:
         uploaded = await Client(url).upload(PHOTO, private=True)
     assert uploaded.id in str(warned[0].message)

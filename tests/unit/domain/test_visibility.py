@@ -122,3 +122,12 @@ async def test_check_warns_of_a_withheld_blurred_copy_and_needs_no_secret(tmp_pa
     file.write_text(f'[p]\nwatermark.unmarked = "{unmarked}"\ndetect.blur_faces = ["640"]\n')
     finding = await check_presets(read_settings({"PHOTO_PRESETS_FILE": str(file)}))
     assert text in finding.text
+
+
+@pytest.mark.parametrize(("understanding", "warns"), [("tags", True), ("search", False)])
+async def test_check_warns_of_rules_that_cannot_be_checked(tmp_path, understanding, warns):
+    file = tmp_path / "presets.toml"
+    file.write_text('[p]\ngate = "hold"\ndetect.rules.pets = ["a cat"]\n')
+    variables = {"PHOTO_PRESETS_FILE": str(file), "PHOTO_UNDERSTANDING": understanding}
+    finding = await check_presets(read_settings(variables))
+    assert ("these presets hold every photo: p" in finding.text) == warns

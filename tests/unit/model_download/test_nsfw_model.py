@@ -162,6 +162,7 @@ def test_warm_reports_what_fails_although_its_file_exists(monkeypatch, tmp_path)
     nsfw, objects = registry.warm().failures  # the labels' file is missing, and tags are off
     assert (nsfw.detector, nsfw.cause, nsfw.fallback) == ("unsafe", "not downloaded", OPEN_NSFW)
     assert (objects.detector, objects.fallback) == ("objects", None)
+    assert "PHOTO_UNSAFE_MODEL=open-nsfw" in nsfw.remedy  # this helps without a download
     assert "PHOTO_OBJECT_MODEL" in objects.remedy
 
 

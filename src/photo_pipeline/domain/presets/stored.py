@@ -104,6 +104,10 @@ def review_words(stages: StoredStages) -> Sequence[str]:
     return tuple(stages.get("detect", {}).get("review_words") or ())
 
 
+def has_rules(stages: StoredStages) -> bool:
+    return bool(stages.get("detect", {}).get("rules"))
+
+
 def checks_text(stages: StoredStages) -> bool:
     detect = stages.get("detect", {})
     return any(detect.get(name) for name in _TEXT_CHECKS)

@@ -18,10 +18,12 @@ from photo_pipeline.detectors.models import (
     verification_problem,
 )
 from photo_pipeline.detectors.text.listed_words import unmatchable_words
+from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.photo import DETECT
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.detect import blurred_name
-from photo_pipeline.domain.presets.stored import renditions_to_blur
+from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.presets.stored import has_rules, renditions_to_blur
 from photo_pipeline.domain.search.label_rules import parse_allowed_labels
 from photo_pipeline.errors import (
     DetectionUnavailableError,
@@ -40,7 +42,7 @@ DOWNLOAD_REMEDY: Final = "let the role download it, or run photo-pipeline downlo
 
 
 async def check_presets(settings: Settings) -> Finding:
-    """Read all presets; warn of a missing detector, or a blurred copy that is withheld."""
+    """Read all presets; warn of a missing detector, unchecked rules, or a withheld copy."""
     plans = read_plans(settings)
     names = [preset.name for preset in plans.presets]
     for preset in plans.presets:
@@ -56,7 +58,17 @@ async def check_presets(settings: Settings) -> Finding:
                     f"preset {preset.name!r} withholds {copy}, because it withholds {source}",
                     "list watermarked renditions in blur_faces",
                 )
+    held = [preset.name for preset in plans.presets if _has_gated_rules(preset)]
+    if held and settings.work.understanding != "search":
+        return warning(
+            f"rules cannot be checked, so these presets hold every photo: {', '.join(held)}",
+            "set PHOTO_UNDERSTANDING=search, and run the role search",
+        )
     return ok(", ".join(names))
+
+
+def _has_gated_rules(preset: Preset) -> bool:
+    return preset.gate is not Gate.OFF and has_rules(preset.stages)
 
 
 async def check_review_words(settings: Settings) -> Finding:

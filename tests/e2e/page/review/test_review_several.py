@@ -104,9 +104,10 @@ async def test_missing_and_unsafe_pictures_are_not_approved_in_bulk(
     [
         ({"reason": "similar to known picture: spam"}, "spam"),
         ({"flags": [{"kind": "text", "name": "phone", "checked": True}]}, "an earlier version"),
+        ({"flags": [{"kind": "rule", "name": "knife", "checked": True}]}, "knife"),
     ],
 )
-async def test_blocklist_matches_and_text_are_reviewed_one_by_one(
+async def test_blocklist_matches_rules_and_text_are_reviewed_one_by_one(
     held: PageService, page: Page, cause: dict, explanation: str
 ) -> None:
     doubtful = {"verdict": "review", "score": 0.6, "band": "review", "reason": None, "by": None}

@@ -142,7 +142,8 @@ async def test_upload_whose_field_was_ignored_is_hidden_and_stops_the_others(
     library: Library, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """During an upgrade, an old API process may get the upload, and a new one the next request."""
-    monkeypatch.setattr(form, "_KNOWN", form._KNOWN - {"private"})
+    old_fields = tuple(name for name in form.Form.lenient_fields if name != "private")
+    monkeypatch.setattr(form.Form, "lenient_fields", old_fields)
     output = await library.run(fields=PRIVATE, concurrency=1, status=1)
     assert "1 new" in output
     assert await library.privacy() == [("a.jpg", True)]

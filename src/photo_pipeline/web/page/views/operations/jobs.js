@@ -164,7 +164,7 @@ function progress(job, over) {
     job.purges_owed > 0 && t("operations.jobPurges", { n: job.purges_owed }),
     job.search_owed && t("operations.jobSearch"),
     left > 0 && t("operations.left", { time: duration(Math.max(1000, left)) }),
-    job.reason,
+    job.reason ?? job.last_error,
   ]
     .filter(Boolean)
     .join(" · ");

@@ -15,7 +15,7 @@ const isHarmless = ({ moderation: { verdict, band, score, reason, flags = [] } }
   !["block", "ok"].includes(band) &&
   !reason?.startsWith(NEW_WATERMARK) &&
   !reason?.match(SIMILAR) &&
-  !flags.some(({ kind }) => kind === "text"); // a tile shows neither small text nor the watermark
+  !flags.length; // a tile shows neither small things and texts nor the watermark
 
 /** Whether to offer *item* for *cause*. A reported photo is offered only if it is not held, so a dismissal publishes nothing. */
 function isOffered(item, cause) {
