@@ -111,7 +111,7 @@ class Reprocess:
         job_plan = await self._plan_of(job)
         photo_plan = job_plan.for_photo(photo)
         if problem := photo_plan.problem or await self._why_not_rerun(photo, photo_plan.preset):
-            log.warning("photo.not_requeued", photo_id=photo.id, job=job.id, error=problem)
+            log.warning("job.photo_unchanged", photo_id=photo.id, job=job.id, error=problem)
             return PhotoResult(Result.FAILED, problem)
         try:
             change = rerun(
