@@ -155,7 +155,7 @@ def test_every_detector_reports_version_model_and_thresholds() -> None:
     }
     for name, report in reports.items():
         assert report["status"] == "run"
-        assert report["version"] == {"labels": 4, "faces": 5, "unsafe": 2, "tags": 3}[name]
+        assert report["version"] == {"labels": 4, "faces": 5, "unsafe": 3, "tags": 3}[name]
         assert len(report["model_sha256"]) == 64, name
     assert {name: report["thresholds"] for name, report in reports.items()} == {
         "labels": {"label": 0.15, "group": 0.4},
