@@ -24,6 +24,7 @@ from photo_pipeline.domain.moderation import (
     WAITING,
     Moderation,
     Verdict,
+    only_lacks_check,
 )
 from photo_pipeline.domain.owners import Usage, usage_changes
 from photo_pipeline.domain.photo import (
@@ -174,7 +175,7 @@ def stage_done(
     moves: bool = False,
     blocklist_label: str | None = None,
     first_run: bool = False,
-    has_open_hold: bool = False,
+    reports: Reports | None = None,
     attempt: int,
     worker: str,
     at: datetime,
@@ -183,7 +184,7 @@ def stage_done(
 
     *moderation* is the verdict so far. Detection updates it, and the change is legal only while the
     photo still has that verdict. *moves* is true for an animation. *blocklist_label* is the label
-    of a matching blocklist entry. *has_open_hold* is true if an open report asks for a hold.
+    of a matching blocklist entry. *reports* are the photo's open reports.
     """
     sets = _slot(
         stage,
@@ -203,17 +204,21 @@ def stage_done(
     if stage == DETECT:
         sets["found"] = SearchTerms.of(facts).model_dump(mode="python")
         if moderation is not None or blocklist_label is not None:
+            reports = reports or Reports()
             new_moderation = verdicts.on_detection(
                 moderation,
                 facts,
                 blocklist_label,
                 moves=moves,
                 first_run=first_run,
-                has_open_hold=has_open_hold,
+                has_open_hold=reports.ask_to_hold,
                 at=at,
             )
             sets["moderation"] = dump_moderation(new_moderation)
             expects = same_verdict(moderation)
+            if only_lacks_check(moderation):
+                # An API of release 0.5.0 does not record the hold of a new report in this verdict.
+                expects["report_count"] = reports.count or {"$in": [None, 0]}
             if verdicts.detection_takes_down(moderation, new_moderation, first_run=first_run):
                 purge = PurgeCause.TAKEDOWN
     if next_stage is None:  # keep a position, because the worker may crash before ``photo_done``

@@ -9,7 +9,6 @@ from photo_pipeline.domain import changes
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.messages import WorkMessage
 from photo_pipeline.domain.photo import DETECT, Photo, utc_now
-from photo_pipeline.domain.reports import open_reports
 from photo_pipeline.domain.status import PhotoStatus, StageStatus
 from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.worker.detection import PendingDetection
@@ -99,7 +98,6 @@ class Attempt:
             next_stage=next_message.stage if next_message and not stays else None,
             moves=photo.moves,
             first_run=photo.run == 1,
-            has_open_hold=open_reports(photo).ask_to_hold,
             attempt=self.current.attempt,
             worker=self.worker,
             at=at,

@@ -14,6 +14,7 @@ from photo_pipeline.domain.changes import Change, with_new_watermark
 from photo_pipeline.domain.moderation import Moderation
 from photo_pipeline.domain.photo import DETECT, Photo
 from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
+from photo_pipeline.domain.reports import open_reports
 from photo_pipeline.domain.search.vectors import VECTOR_BYTES, expects_vector
 from photo_pipeline.domain.status import StageStatus
 from photo_pipeline.errors import UnexpectedError
@@ -36,6 +37,7 @@ class PendingDetection:
     blocklist: MongoBlocklist
     _finished_stages: list[_FinishedStage] = field(default_factory=list)  # that affect the verdict
     _expected_verdict: Moderation | None = None  # the verdict that the update expects to find
+    _expected_report_count: int = 0
     _final_changes: dict[str | None, Change] = field(default_factory=dict)  # by stage
 
     async def prepare(self, photo: Photo) -> Photo:
@@ -67,28 +69,35 @@ class PendingDetection:
         """Compute the verdict after *stage*; *make_change* builds the change that ends it."""
         if stage == DETECT or (stage == WATERMARK and not results.reused):
             self._finished_stages.append(_FinishedStage(stage, results, make_change))
-            self._judge(results.photo.moderation, blocklist_label)
+            self._judge(results.photo, blocklist_label)
 
     async def adopt_decision(self, stored: Photo) -> bool:
-        """If the verdict of *stored* has changed during the run, judge again and return True."""
-        if not self._finished_stages or self._expected_verdict == stored.moderation:
+        """If *stored* has got a verdict or a report during the run, judge again and return True."""
+        same_verdict = self._expected_verdict == stored.moderation
+        same_reports = self._expected_report_count == stored.report_count
+        if not self._finished_stages or (same_verdict and same_reports):
             return False
         results = self._finished_stages[-1].results
         decision = {"moderation": stored.moderation, "timeline": stored.timeline}
         photo = results.photo.model_copy(update=decision)
-        self._judge(stored.moderation, await label_to_hold(photo, self.blocklist))
+        self._judge(stored, await label_to_hold(photo, self.blocklist))
         return True
 
-    def _judge(self, moderation: Moderation | None, blocklist_label: str | None) -> None:
-        """Build the change that ends each finished stage, starting from the verdict *moderation*.
+    def _judge(self, before: Photo, blocklist_label: str | None) -> None:
+        """Build the change that ends each finished stage, starting from the verdict of *before*.
 
         Each stage sees the verdict of the stage before it.
         """
+        moderation = before.moderation
+        reports = open_reports(before)
         self._expected_verdict = moderation
+        self._expected_report_count = before.report_count
         verdict_is_set = False
         for stage, results, make_change in self._finished_stages:
             if stage == DETECT:
-                change = make_change(moderation=moderation, blocklist_label=blocklist_label)
+                change = make_change(
+                    moderation=moderation, blocklist_label=blocklist_label, reports=reports
+                )
             else:
                 photo = results.photo.model_copy(update={"moderation": moderation})
                 change = with_new_watermark(make_change(), photo, results.earlier_facts or {})

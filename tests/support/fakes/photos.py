@@ -132,7 +132,7 @@ class FakePhotos:
             return False
         if document["status"] not in change.allowed_photo_statuses:
             return False
-        if any(_read(document, path) != value for path, value in change.expects.items()):
+        if not all(_matches(_read(document, path), each) for path, each in change.expects.items()):
             return False
         sets = change.all_sets(None if change.of_file is None else Photo.model_validate(document))
         if change.stage is not None:
@@ -528,6 +528,12 @@ def _copy(value: Any) -> Any:
     if kind is dict:
         return {k: _copy(v) if type(v) in _CONTAINERS else v for k, v in value.items()}
     return kind(map(_copy, value)) if kind in _CONTAINERS else value
+
+
+def _matches(value: Any, expected: Any) -> bool:
+    if isinstance(expected, dict) and "$in" in expected:
+        return value in expected["$in"]
+    return value == expected
 
 
 def _read(document: Any, path: str) -> Any:

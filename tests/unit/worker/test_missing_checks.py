@@ -5,9 +5,10 @@ from dataclasses import replace
 import pytest
 
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
-from photo_pipeline.domain.photo import Report, TimelineEntry
+from photo_pipeline.domain.photo import Report, TimelineEntry, utc_now
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.domain.presets.preset import Preset, Serve
+from photo_pipeline.domain.review_changes import photo_reported
 from photo_pipeline.domain.runs.job import ActivePhoto, JobAction, Result, StoredJob
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan
 from photo_pipeline.domain.search.messages import SearchResponse
@@ -223,3 +224,31 @@ async def test_run_that_an_earlier_release_has_started_keeps_the_hold_of_a_repor
     after = await service.photos.get(photo.id)
     assert (after.status, after.public) == (PhotoStatus.DONE, False)
     assert after.moderation.held_by_report
+
+
+@FUSED
+@pytest.mark.parametrize("hold", [False, True])
+async def test_report_that_an_earlier_release_takes_during_detection_counts(fused, hold):
+    service = Service(fused=fused)
+    service.has_model = False
+    held = await service.upload(gated())
+    service.has_model = True
+    run_stage = service.executor.run
+
+    async def report_and_run(step, inputs):
+        if step.stage == "detect":
+            photo = await service.photos.get(held.id)
+            change = photo_reported(photo, Report(hold=hold), reason=None, at=utc_now())
+            # Release 0.5.0 leaves the verdict as it is.
+            sets = {"report_kinds": change.sets["report_kinds"]}
+            assert (
+                await service.photos.apply(photo.id, photo.run, replace(change, sets=sets))
+            ).applied
+        return await run_stage(step, inputs)
+
+    service.executor.run = report_and_run
+    await service.reprocess(held.id)
+    await service.run()
+
+    after = await service.photos.get(held.id)
+    assert (after.status, after.report_count, after.public) == (PhotoStatus.DONE, 1, not hold)
