@@ -68,7 +68,7 @@ def blocks() -> Iterator[str]:
         "These codes appear in `error.code` of a failed photo and in dead letters. A retried error "
         "becomes a dead letter after the last of PHOTO_RETRY_DELAYS_S, or of "
         "PHOTO_WEBHOOK_RETRY_DELAYS_S for webhooks. Errors that are retried without limit do not "
-        "count as attempts. To replay or discard a failure, see docs/operations/dead-letters.md."
+        "count as attempts. To replay or discard a failure, see docs/operations/monitoring.md."
     )
     in_responses = {name for _, name in documented} - {each.code for each in _ALSO_FAILURES}
     yield table(

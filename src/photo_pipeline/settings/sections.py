@@ -86,7 +86,7 @@ class StoreSettings(Section):
     `s3://bucket/folder`. See docs/operations/storage.md. Default: `./data/photos`."""
     trash_s: Seconds = Field(0, ge=0, le=365 * 86_400)
     """How long a deleted photo can be restored, such as `7d`. With 0, deletions are final. Only the
-    API reads it. See docs/reference/trash.md."""
+    API reads it. See docs/guides/deletion.md."""
 
 
 class HttpSettings(Section):

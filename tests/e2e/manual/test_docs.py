@@ -273,7 +273,7 @@ async def test_import_a_library(reader: Reader, tmp_path: Path) -> None:
 
 
 async def test_erase_a_user(reader: Reader) -> None:
-    await reader.follow(page("guides/erase-a-user"))
+    await reader.follow(section(page("guides/deletion"), "Erase a user"))
     photo = await reader.get(f"/status/{reader.variables['ID']}")
     assert (photo["status"], photo["filename"], photo["owner"]) == ("deleted", "", None)
 

@@ -58,7 +58,9 @@ async def test_examples_of_jobs_work(fleet: Fleet, tmp_path: Path) -> None:
         await fleet.outcome(api, ids[-1])
 
     reader = Reader(fleet, tmp_path, forks=True)
-    text, drafts = page("reference/jobs").split("## Remove abandoned uploads")
+    deletion = page("guides/deletion")
+    text = page("reference/jobs") + section(deletion, "Delay a deletion")
+    drafts = section(deletion, "Remove abandoned uploads")
     out = await run_commands(reader, api, text)
     results = [line for line in out.splitlines() if line.endswith(" 0 left")]
     *others, emptied, read, missing = results
