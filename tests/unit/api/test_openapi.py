@@ -170,6 +170,10 @@ def test_examples_keep_null_values(document: dict[str, Any]) -> None:
     assert response["content"]["application/json"]["example"]["error"] is None
 
 
+def test_document_begins_with_upload_and_status(document: dict[str, Any]) -> None:
+    assert list(document["paths"])[:2] == ["/upload/", "/status/{id}"]
+
+
 def test_operation_ids_are_unique(document: dict[str, Any]) -> None:
     ids = [operation["operationId"] for _, _, operation in operations(document)]
     assert len(ids) == len(set(ids))

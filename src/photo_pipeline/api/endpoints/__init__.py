@@ -18,11 +18,11 @@ from photo_pipeline.errors import PhotoPipelineError
 
 MODULES: Final = (
     "uploads.photos",
+    "photos.status",
     "uploads.upload_urls",
     "uploads.tus",
     "uploads.replacing",
     "presets",
-    "photos.status",
     "photos.listing",
     "photos.days",
     "photos.batches",
