@@ -10,6 +10,7 @@ from docs.generate import (
     events,
     metrics,
     preset_parameters,
+    python_client,
     settings,
     status_document,
 )
@@ -17,7 +18,7 @@ from docs.generate.markdown import DOCS, link_pages
 
 _PAGES = (
     *(settings, command_line, preset_parameters, metrics),
-    *(endpoints, status_document, events, errors),
+    *(endpoints, status_document, events, errors, python_client),
 )
 
 

@@ -1,4 +1,4 @@
-"""Call the service from a Python application: see docs/guides/build-an-app.md."""
+"""Call the service from a Python application: see docs/reference/python-client.md."""
 
 from photo_pipeline.client.client import Client
 from photo_pipeline.client.errors import (

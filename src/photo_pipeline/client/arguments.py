@@ -23,7 +23,7 @@ class DecisionFields(TypedDict, total=False):
 
 
 class TrashTerms(TypedDict, total=False):
-    """The search terms that also match deleted photos. ``from_`` is ``from``."""
+    """The search terms that also match deleted photos. ``from_`` is sent as ``from``."""
 
     owner: Id | Sequence[Id]
     batch: Values
@@ -81,7 +81,7 @@ class _Attribution(FixedFields, total=False):
 
 
 class UploadFields(_Attribution, total=False):
-    """The form fields of ``POST /upload/``: see docs/reference/endpoints.md#post-upload."""
+    """The form fields of ``POST /upload/``."""
 
     focal_point: tuple[float, float]
     alt_text: str
@@ -102,7 +102,10 @@ class UploadUrlFields(_Attribution, total=False):
 
 
 class Edit(TypedDict, total=False):
-    """Flip, then rotate clockwise, then crop to (left, top, width, height), given as fractions."""
+    """The value of ``edit``. It flips, then rotates clockwise, and then crops the picture.
+
+    ``crop`` is (left, top, width, height), in fractions of the picture.
+    """
 
     flip: bool
     rotate: int

@@ -68,7 +68,7 @@ IGNORED_PARAMETERS: Final = "Ignored-Parameters"
 
 
 class Client:
-    """Calls the service at *url* with an API *key* or an owner's token.
+    """Calls the service at *url* with an API *key* or an owner's token, and sends *headers* too.
 
     Inside ``async with``, calls share a pool of connections. Outside, each call opens its own, so
     a global client works in any event loop.
@@ -166,13 +166,16 @@ class Client:
         return parse(UploadUrl, await self.call("POST", "uploads", body=fields))
 
     async def status(self, photo_id: Id, *, wait_s: float = 0) -> StatusDocument:
-        """Return the status document; wait up to *wait_s*, at most 45, for the outcome."""
+        """Return the status document; wait up to *wait_s* seconds, at most 45, for the outcome."""
         url = self._http.url("status", photo_id, query={"wait": f"{wait_s:g}"})
         async with self._http.request("GET", url, limit_s=wait_s + CONNECT_S) as response:
             return parse(StatusDocument, await read_object(response, HTTPStatus.OK))
 
     async def wait(self, photo_id: Id, *, timeout_s: float | None = 300) -> StatusDocument:
-        """Return the status document once it is done, failed or deleted, or raise TimeoutError."""
+        """Return the status document once the photo is done, failed or deleted.
+
+        Raises TimeoutError after *timeout_s*; the service still processes the photo.
+        """
         # A response must arrive before the timeout, so that the error can name the status.
         wait_s = MAX_WAIT_S if timeout_s is None else min(MAX_WAIT_S, timeout_s / 2)
         photo = None
@@ -193,13 +196,16 @@ class Client:
         count: bool = False,
         **terms: Unpack[Terms],
     ) -> Page[PhotoSummary]:
-        """Return a page of the photos that match all *terms*; with *count*, also their total."""
+        """Return a page of the photos that match all *terms*; with *count*, also their total.
+
+        For a page that visitors see, pass ``public=True``.
+        """
         paging = _without_none(limit=limit, cursor=cursor, count=count or None)
         query = query_of({**terms, **paging})
         return parse(Page[PhotoSummary], await self.call("GET", "photos", query=query))
 
     async def photos(self, **terms: Unpack[Terms]) -> AsyncIterator[PhotoSummary]:
-        """Yield every photo that matches all *terms*."""
+        """Yield every photo that matches all *terms*. ``restorable=True`` lists the trash."""
         async for item in self._items("photos", terms):
             yield parse(PhotoSummary, item)
 
@@ -287,7 +293,10 @@ class Client:
         return await self._start_job("hide", terms)
 
     async def unhide_all(self, **terms: Unpack[Terms]) -> Job:
-        """Start a job that publishes the photos that match all *terms*, also owners' drafts."""
+        """Start a job that publishes the photos that match all *terms*.
+
+        That includes the photos that their owners have made private.
+        """
         return await self._start_job("unhide", terms)
 
     async def _start_job(self, action: str, terms: Mapping[str, object]) -> Job:
@@ -336,7 +345,7 @@ class Client:
         revision: int | None = None,
         **fields: Unpack[DecisionFields],
     ) -> Decided:
-        """Give a verdict. *revision* is what the moderator saw.
+        """Give a verdict. *revision* is that of the photo when the moderator saw it.
 
         Each verdict but ``undecided`` closes the photo's reports. ``dismiss`` does nothing else.
         """
@@ -435,7 +444,8 @@ class Client:
     ) -> dict[str, Any]:
         """Send any other request, and return its JSON object.
 
-        Each segment of the path is an argument: ``call("GET", "owners", "u-1042")``.
+        Each segment of the path is an argument: ``call("GET", "owners", "u-1042")``. *query* has
+        the query parameters as text, and *body* is sent as JSON.
         """
         url = self._http.url(*path, query=query)
         body = body and _with_owner_text(body)

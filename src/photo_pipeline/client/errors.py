@@ -47,13 +47,13 @@ class InvalidUrlError(UnreachableError):
 
 
 class InvalidWebhookError(PermanentError):
-    """The request is not a webhook of the service."""
+    """``verify_webhook`` has found a wrong signature or timestamp."""
 
     code = "invalid_webhook"
 
 
 class UnexpectedAnswerError(PermanentError):
-    """The response does not come from a photo pipeline."""
+    """The response makes no sense, for example because the URL leads to another service."""
 
     code = "unexpected_answer"
 
@@ -73,7 +73,7 @@ class RefusedError(PermanentError):
 
 
 class BusyError(RefusedError):
-    """The service asks the client to retry; ``retry_after_s`` is the delay, if it gave one."""
+    """A ``RefusedError`` that is worth a retry; ``retry_after_s`` is the delay, or None."""
 
     code = "busy"
     retryable = True

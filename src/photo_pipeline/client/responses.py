@@ -83,7 +83,7 @@ class Deletion(TolerantModel, frozen=True):
 
 
 class Decided(StatusDocument):
-    """A photo after a decision. The ``job`` rejects its copies.
+    """The status document after a decision. ``job`` is the id of the job that rejects its copies.
 
     ``ignored`` lists the fields that had no effect, each with ``field`` and ``reason``.
     """
@@ -93,7 +93,7 @@ class Decided(StatusDocument):
 
 
 class ReportedPhoto(StatusDocument):
-    """A photo after a report. ``ignored`` is as in ``Decided``."""
+    """The status document after a report. ``ignored`` is as in ``Decided``."""
 
     ignored: tuple[dict[str, str], ...] = ()
 

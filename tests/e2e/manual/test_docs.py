@@ -338,3 +338,4 @@ async def test_installation(reader: Reader, tmp_path: Path) -> None:
     del reader.variables["PHOTO_HTTP_PORT"]
     reader.forks = False
     assert "3 photos: 3 done" in await reader.follow(page("start/install"))
+    await reader.follow(section(page("reference/python-client"), "Installation"))

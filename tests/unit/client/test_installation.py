@@ -1,4 +1,4 @@
-"""The client works with only the packages that the installation page lists for it."""
+"""The client works with only the packages that its reference page lists."""
 
 import asyncio
 import re
@@ -17,7 +17,7 @@ from support.manual import blocks, page, section
 from support.paths import ROOT
 from support.pipeline import World
 
-(COMMANDS,) = blocks("sh", section(page("start/install"), "Only the client"))
+(COMMANDS,) = blocks("sh", section(page("reference/python-client"), "Installation"))
 LISTED = re.findall(r'"(.+?)"', COMMANDS)
 
 APPLICATION = """
