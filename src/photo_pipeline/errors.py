@@ -583,7 +583,7 @@ class UnknownPictureError(PermanentError, http_status=404):
 class KnownPicturesFullError(PermanentError, http_status=409):
     """The blocklist is full.
 
-    Remedy: Remove entries. It holds a million.
+    Remedy: Remove entries. It has room for a million.
     """
 
 
@@ -609,7 +609,7 @@ class NotFinishedError(PermanentError, http_status=409):
 
 
 class AwaitingDetectionError(PermanentError, http_status=409):
-    """The photo is held back until detection has checked it.
+    """The photo is held until detection has checked it.
 
     Remedy: Wait for the outcome with `GET /status/{id}?wait=30`.
     """
@@ -780,7 +780,7 @@ class UnreadableImageError(BadInputError, http_status=422):
 
 
 class DamagedRecordError(UnreadableImageError, own_code=False):
-    """The record of an edit or a takedown in the photo storage cannot be parsed."""
+    """A recovery record or the record of an edit in the photo storage cannot be parsed."""
 
 
 class TooManyPixelsError(BadInputError, http_status=422):

@@ -105,7 +105,7 @@ class Metrics:
         )
         self.purge_wait = gauge(
             "photo_purge_wait_seconds",
-            "How long the oldest owed purge has waited, as seen by the reconcile role.",
+            "How long the oldest pending purge has waited, as seen by the reconcile role.",
         )
         self.archived_files = counter(
             "photo_archived_files",

@@ -49,7 +49,7 @@ class Outbox:
     async def flush(self, photo: Photo, *, sends_work: bool) -> str | None:
         """Do the pending work. If the process dies meanwhile, it is repeated with the same ids.
 
-        Without *sends_work*, the outbox of a running photo stays pending, because it may also hold
+        Without *sends_work*, the outbox of a running photo stays pending, because it may also have
         the first message of the run.
         """
         why_kept = None

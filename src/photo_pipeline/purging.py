@@ -1,4 +1,4 @@
-"""Send each photo's pending ("owed") purge, until every cache has accepted it.
+"""Send each photo's pending purge, until every cache has accepted it.
 
 One ``notify`` process, the leader, sends all purges. It calls each cache with one request at a
 time, so it can batch cache tags and keep to the cache's rate limit.
@@ -44,7 +44,7 @@ RETIRE_AFTER_S: Final = 60.0
 
 @dataclass(slots=True, kw_only=True)
 class CachePurger:
-    """Sends the owed purges of the cache with the id *cache*. ``error`` says why it is failing."""
+    """Sends the pending purges of the cache with the id *cache*. ``error`` says why it fails."""
 
     cache: str
     purge: Purge
@@ -148,7 +148,7 @@ async def send_purges(store: MongoPurges, purgers: Sequence[CachePurger]) -> Non
 
 
 async def retire_purges(store: MongoPurges) -> None:
-    """Stop counting purges as owed once no process has a purge URL; run until cancelled.
+    """Stop counting purges as pending once no process has a purge URL; run until cancelled.
 
     The purges themselves stay, in case the setting was only forgotten.
     """

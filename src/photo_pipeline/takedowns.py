@@ -1,7 +1,4 @@
-"""Record takedowns in the photo storage, so that a restore of the database cannot undo them.
-
-A takedown is a decision such as a deletion, an erasure, an edit or a moderator's verdict.
-"""
+"""Write recovery records, so that an older backup of the database cannot undo a takedown."""
 
 import asyncio
 from collections.abc import AsyncIterator, Iterable
@@ -33,7 +30,7 @@ CONCURRENT_WRITES: Final = 16
 async def unless_unavailable() -> AsyncIterator[None]:
     """Abandon the block, with a warning, if the storage is down or full.
 
-    The takedown itself must still succeed. ``reconcile`` writes its record later.
+    The change itself must still succeed. ``reconcile`` writes its record later.
     """
     try:
         async with asyncio.timeout(MAX_WAIT_S):
@@ -59,7 +56,7 @@ async def try_to_record(records: Iterable[Takedown], blobs: Blobs) -> None:
 
 
 async def record_takedowns_of(photo: Photo, blobs: Blobs) -> None:
-    """Record the state of *photo*. The store calls this after each change that is a takedown."""
+    """Record the state of *photo*. The store calls this after each takedown."""
     await try_to_record(takedowns_of(photo), blobs)
 
 

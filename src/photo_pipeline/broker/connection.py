@@ -1,7 +1,7 @@
 """Keep a connection to RabbitMQ up: connect, set up, and reconnect after any failure.
 
-aio-pika's robust connection restores only what it remembers. That is not enough after RabbitMQ has
-lost its data or cancelled a consumer, and a half-restored connection looks healthy. Here every new
+aio-pika's robust connection declares only what it remembers. That is not enough after RabbitMQ has
+lost its data or cancelled a consumer, and an incomplete connection looks healthy. Here every new
 connection declares the topology and consumes again. If the channel closes, so does the connection.
 """
 

@@ -26,7 +26,7 @@ class DeadLetterQueues:
     def __init__(self, url: str, names: Names) -> None:
         self._url = url
         self._names = names
-        # A scan holds the messages that it has read, so a concurrent scan would miss them.
+        # A scan keeps the messages that it has read, so a concurrent scan would miss them.
         self._lock = asyncio.Lock()
 
     async def remove_dead_messages(self, key: str, ids: Collection[str]) -> int:

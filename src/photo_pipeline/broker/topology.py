@@ -141,7 +141,7 @@ class Names:
         return f"{self.prefix}photo_events"
 
     def retry(self, delay_s: float) -> str:
-        """Exchange and queue that hold a message for *delay_s* seconds."""
+        """Exchange and queue that delay a message for *delay_s* seconds."""
         return f"{self.prefix}photos.retry.{delay_s:g}"
 
     def stage_queue(self, stage: str) -> str:
@@ -267,7 +267,7 @@ def _subscriber_queue(names: Names, subscriber: str) -> Queue:
 
 
 def _delay_queue(names: Names, delay_s: float) -> Queue:
-    """Return the queue that holds messages for *delay_s* seconds.
+    """Return the queue that delays messages for *delay_s* seconds.
 
     Each delay needs its own queue, because RabbitMQ expires messages only at the head of a queue.
     Without a dead-letter routing key the messages keep their own, so one queue serves every stage.

@@ -13,7 +13,7 @@ FLOATS: Final = {25: ">e", 26: ">f", 27: ">d"}  # struct formats, by the first b
 FALSE: Final = 20  # CBOR encodes false, true and null as the simple values 20, 21 and 22.
 CONSTANTS: Final = (False, True, None)
 ONE_BYTE, EIGHT_BYTES = 24, 27
-"""The low five bits of an item's first byte hold a number below 24 directly. The values 24 to 27
+"""The low five bits of an item's first byte give a number below 24 directly. The values 24 to 27
 mean that the number follows in 1, 2, 4 or 8 bytes."""
 _NUMBER_SIZES: Final = (1, 2, 4, 8)
 

@@ -1,8 +1,8 @@
 """Insert and remove the manifest store of a JPEG, PNG or WebP (C2PA 2.2, annex A).
 
-Removing the store restores the file byte for byte, so signing never changes a later stage's input.
+Removing the store gives the same bytes as before, so signing never changes a later stage's input.
 
-The *manifest store* is the block of bytes that holds a file's Content Credentials.
+The *manifest store* is the block of bytes that contains a file's Content Credentials.
 """
 
 import struct

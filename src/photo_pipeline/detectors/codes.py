@@ -16,7 +16,7 @@ from photo_pipeline.detectors.inference.problems import ModelUnavailableError
 from photo_pipeline.detectors.models import code_reader_problem
 
 MAX_CODES: Final = 20
-MAX_TEXT_LENGTH: Final = 1000  # A QR code holds up to 7089 characters, too many for every event.
+MAX_TEXT_LENGTH: Final = 1000  # A QR code has up to 7089 characters, too many for every event.
 
 _UNPRINTABLE: Final = re.compile(r"[\0-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
 """Control characters can manipulate a terminal, and bidirectional overrides can disguise a URL."""

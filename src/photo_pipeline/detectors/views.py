@@ -42,7 +42,7 @@ def judge_views(views: Views, found: Detections) -> None:
 
 
 def fingerprint_views(luma: Image.Image, views: Views) -> dict[str, str]:
-    """Return the encoded fingerprints of the main picture *luma* and of its *views*, by name.
+    """Return the encoded picture fingerprints of the main picture *luma* and its *views*, by name.
 
     A full fingerprint includes the hashes of crops, which take most of its time and space. So only
     the pictures that can become blocklist entries get one: the main and the unedited picture.

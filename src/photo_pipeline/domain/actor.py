@@ -1,4 +1,4 @@
-"""Who has caused a change."""
+"""Who has caused a change. ``api/access/caller.py`` compares actors, callers and senders."""
 
 from dataclasses import dataclass
 from typing import Any, Final

@@ -70,8 +70,9 @@ NO_TEXTS: Final[Mapping[str, Any]] = {**TextLayers().shown, **TextLayers().store
 class PurgeCause(Enum):
     """Why caches must drop the pictures of a photo.
 
-    TAKEDOWN marks every change that may let fewer people see a picture. Its purge is sent first,
-    and the photo storage gets a record of it, so that a restore of the database cannot undo it.
+    TAKEDOWN marks every takedown, as docs/start/concepts.md defines it. Its purge is sent first,
+    and the photo storage gets a recovery record of it. The few other changes that need both, such
+    as a restore from the trash, have this mark too.
     """
 
     TAKEDOWN = auto()

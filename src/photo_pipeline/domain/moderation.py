@@ -7,8 +7,8 @@ Photos on the blocklist (``blocklist.py``) and rejected photos are held even wit
 moderator releases a held photo: another run does not, whatever its preset. But a check that could
 not run is no finding: if nothing else holds the photo, the next run judges it like a new one.
 
-In the functions below, *before* is the photo's moderation so far. *known* is the label of the
-blocklist entry that the photo matches, or None if it matches no entry.
+In the functions below, *before* is the photo's moderation so far. The released argument *known* is
+the blocklist label: the label of the entry that the photo matches, or None if it matches no entry.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

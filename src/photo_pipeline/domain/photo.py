@@ -391,10 +391,10 @@ class Photo(OriginalFile):
     erasure: Erasure | None = Field(None, exclude_if=lambda erasure: erasure is None)
     trash: Trash | None = Field(None, exclude_if=lambda trash: trash is None)
     taken_down_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
-    """The time of the latest change that was marked as a takedown."""
+    """The time of the latest change with ``PurgeCause.TAKEDOWN``."""
     recovered_at_revision: int | None = Field(None, exclude_if=lambda revision: revision is None)
-    """Lost changes may have had the revisions after this one, because the database was restored."""
-    owed_since: datetime | None = None  # the store sets this while a message or deletion is due
+    """Changes that a database backup lacks may have had the revisions after this one."""
+    owed_since: datetime | None = None  # the store sets this while a message or deletion is pending
 
     @property
     def sort_key(self) -> str:

@@ -311,8 +311,8 @@ def detection_takes_down(
 ) -> bool:
     """Return whether the verdict from ``on_detection`` holds a photo that may have been served.
 
-    Such a change is recorded as a takedown, so that the photo stays held even if the database is
-    restored from an older backup.
+    Such a change is a takedown. Its recovery record keeps the photo held even if the database is
+    replaced by an older backup.
     """
     if begins_to_hold(before, after):
         return True

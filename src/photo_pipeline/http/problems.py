@@ -29,7 +29,7 @@ _CONFIDENTIAL: Final = (
 ERROR_DETAIL: Final[web.RequestKey[Callable[[errors.PhotoPipelineError], str]]] = web.RequestKey(
     "error_detail"
 )
-"""Holds a function that words an error's ``detail`` for callers who may not see every message."""
+"""Stores a function that words an error's ``detail`` for callers who may not see every message."""
 
 Headers = Mapping[str, str] | Mapping[istr, str]
 ModelFilter = Callable[[BaseModel], BaseModel]

@@ -1,4 +1,4 @@
-"""Blur faces so that nothing can restore them."""
+"""Blur faces so that nothing can reconstruct them."""
 
 from collections.abc import Iterable
 from math import ceil, floor
@@ -39,7 +39,7 @@ def hide(image: Image.Image, faces: Iterable[Box]) -> None:
     """Blur *faces* (boxes in fractions) in place, in an L, RGB or RGBA picture.
 
     Each face is covered by an ellipse larger than its box. The region is averaged to a few cells,
-    which are then interpolated, so that no deconvolution can restore the face. Towards the edge,
+    which are then interpolated, so that no deconvolution can rebuild the face. Towards the edge,
     the cells fade into the colours around the ellipse, never into the old pixels. Transparency is
     kept. The same picture and boxes always give the same pixels.
     """

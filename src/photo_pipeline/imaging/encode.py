@@ -179,7 +179,7 @@ def encode(
     """Encode *image* (RGB or RGBA) as the picture *name*.
 
     The pixels and the background are in *gamut*. Writes *fields* as EXIF and XMP, but no other
-    metadata, and no colour profile for sRGB. Erases the colours of fully transparent pixels.
+    metadata, and no colour profile for sRGB. Clears the colours of fully transparent pixels.
     """
     format_ = written_format(encoding, image)
     if format_ == "jpeg":

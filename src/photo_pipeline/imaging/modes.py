@@ -17,7 +17,7 @@ WHITES: Final[dict[str, tuple[float, ...]]] = {"I": (255.0, 65_535.0), "F": (1.0
 """Possible values of white in a TIFF of integers or floats, which does not state its range. White
 is the lowest of these values that no pixel exceeds, or else the brightest pixel."""
 
-MAX_PALETTE_COLOURS: Final = 256  # Colours that the palette of a PNG can hold.
+MAX_PALETTE_COLOURS: Final = 256  # Colours that the palette of a PNG can have.
 MIN_VISIBLE_ALPHA: Final = 128  # Alpha from which a pixel counts as visible.
 GREY: Final = (128, 128, 128)
 
@@ -58,7 +58,7 @@ def is_transparent(image: Image.Image) -> bool:
 
 
 def without_hidden_colours(image: Image.Image) -> Image.Image:
-    """Erase the colours of invisible pixels: editors keep them when they erase something."""
+    """Clear the colours of invisible pixels: editors keep them when they remove something."""
     if image.mode != "RGBA":
         return image
     visible = Image.new("RGBA", image.size)

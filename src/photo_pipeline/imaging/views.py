@@ -135,7 +135,7 @@ def _transparency(
     is_opaque = image.mode == "RGB" and reopened(rendition).format != "JPEG"
     if is_opaque or not reopened(original).has_transparency_data:
         return
-    # Decode at full size, because resampling would erase the colours of transparent pixels.
+    # Decode at full size, because resampling would lose the colours of transparent pixels.
     full_size = open_noted(original, edit=edit, wide_gamut=gamut is Gamut.P3).image
     if full_size.mode == "RGBA":
         size = fit(full_size.size, SIDE)

@@ -158,7 +158,7 @@ class Reprocess:
         return result.photo.status is PhotoStatus.DELETED
 
     async def _plan_of(self, job: StoredJob) -> RerunPlan:
-        key = job.id, job.created_at  # ids repeat after a restore of the database
+        key = job.id, job.created_at  # a database from a backup repeats ids
         if key not in self._plans:
             self._plans[key] = await self._jobs.plan(job.id)
         return self._plans[key]

@@ -64,7 +64,7 @@ def _max_starts(job: StoredJob, worker_slots: int) -> int:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class JobRunner:
-    """Run the jobs that have these *actions*, while this process holds the lease for *role*."""
+    """Run the jobs that have these *actions*, while this process has the lease for *role*."""
 
     jobs: MongoJobs
     photos: Photos

@@ -17,7 +17,7 @@ AHEAD_S: Final = 0.1
 unit is seconds, not photos, because the time per photo varies with sizes, models and workers."""
 
 FULL_S: Final = 0.5
-"""No photo starts while the queues hold more than this many seconds of work."""
+"""No photo starts while the queues have more than this many seconds of work."""
 
 PROBE_INTERVAL_S: Final = 1.0
 """How often one extra photo is started, to probe for spare worker capacity."""

@@ -148,7 +148,7 @@ def _install_from_hub_cache(model: HubModel) -> bool:
 
 
 def _require_space(folder: Path, size: int) -> None:
-    """Raise OSError instead of filling a disk that may also hold the photos."""
+    """Raise OSError instead of filling a disk that may also contain the photos."""
     if (free := shutil.disk_usage(folder).free) < size:
         raise OSError(f"{folder} has {free // 10**6} MB free, but {size // 10**6} MB are needed")
 

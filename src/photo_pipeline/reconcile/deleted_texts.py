@@ -27,7 +27,7 @@ _NEVER: Final = datetime.fromtimestamp(0, UTC)
 async def erase_of_deleted(
     photo_ids: Sequence[str], dead_letters: MongoDeadLetters, photos: Photos
 ) -> int:
-    """Erase the case files of the deleted photos among *photo_ids*; return how many."""
+    """Clear the case files of the deleted photos among *photo_ids*; return how many."""
     runs = await photos.runs(photo_ids)
     deleted = [id_ for id_, (_, status) in runs.items() if status is PhotoStatus.DELETED]
     return await dead_letters.erase(deleted, utc_now()) if deleted else 0
@@ -37,8 +37,8 @@ async def erase_of_deleted(
 class DeletedTexts:
     """The periodic task that removes the dead letters of deleted photos.
 
-    A dead letter is a message in RabbitMQ and a case file in MongoDB. A deletion erases only the
-    case file, so this task removes the message. It also erases case files that earlier releases
+    A dead letter is a message in RabbitMQ and a case file in MongoDB. A deletion clears only the
+    case file, so this task removes the message. It also clears case files that earlier releases
     have left.
     """
 
@@ -46,7 +46,7 @@ class DeletedTexts:
     photos: Photos
     remove_dead_messages: RemoveDeadMessages
     scanned_at: datetime = _NEVER  # the last full scan
-    since: datetime = _NEVER  # cases erased since this time may still have their message
+    since: datetime = _NEVER  # cases cleared since this time may still have their message
 
     async def __call__(self, stop: asyncio.Event) -> int:
         """Return how many case files still had texts."""
@@ -58,7 +58,7 @@ class DeletedTexts:
                     return changed
                 changed += await erase_of_deleted(photo_ids, self.dead_letters, self.photos)
             self.scanned_at = now
-            self.since = _NEVER  # so that the messages of all erased cases are removed below
+            self.since = _NEVER  # so that the messages of all cleared cases are removed below
         await self._remove_messages(stop)
         self.since = now - OVERLAP
         return changed

@@ -32,7 +32,7 @@ INTERVAL_S: Final = 30.0
 
 MARGIN_S: Final = 60.0
 """This allows for delays that status documents do not show: clock skew, the time between recording
-a result and forwarding the photo, and a consumer that holds a delivery during an outage."""
+a result and forwarding the photo, and a consumer that keeps a delivery during an outage."""
 
 MAX_NEW: Final = 10
 """This many messages may arrive just after a queue was counted as empty, from uploads or another

@@ -30,7 +30,7 @@ AGE: Final = timedelta(days=1)
 """A younger file may belong to an upload or a run in progress, which never takes this long."""
 
 AGE_UNKNOWN: Final = timedelta(days=7)
-"""The minimum age of files without a status document. A database restored from last night's backup
+"""The minimum age of files without a status document. A database from last night's backup
 does not contain today's photos; this leaves time to notice and repair that."""
 
 INTERVAL_S: Final = 300.0

@@ -1,6 +1,6 @@
 """Flush outboxes that stay pending because of a crash or an outage.
 
-An outbox holds the first message of a run, verdicts to publish, or the deletion of a photo's files.
+An outbox has the first message of a run, verdicts to publish, or the deletion of a photo's files.
 """
 
 import asyncio

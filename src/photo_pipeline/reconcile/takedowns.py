@@ -1,9 +1,6 @@
-"""Write the takedown records that the photo storage lacks.
+"""Write the recovery records that the photo storage lacks.
 
-A takedown is a removal, such as a deletion or a rejection. It is recorded in the photo storage too,
-so that restoring an older backup of the database does not undo it.
-
-A record is missing if an earlier release made the takedown, if the storage was unavailable, or if
+A record is missing if an earlier release made the change, if the storage was unavailable, or if
 the API died before writing it. The task reads photos in the order of their last change, so its
 first rounds go through the whole library.
 """
@@ -32,7 +29,7 @@ PAGES_PER_ROUND: Final = 50  # a page has 1,000 photos, so a million photos take
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TakedownRecorder:
-    """The periodic task. *bookmark* has the time up to which every takedown is recorded."""
+    """The periodic task. *bookmark* has the time up to which every record is written."""
 
     sources: MongoTakedownSources
     stores: Stores

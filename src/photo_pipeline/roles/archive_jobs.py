@@ -75,7 +75,7 @@ def _latest_outcomes(photo: Photo, public_url: PublicUrl) -> list[OutcomeEvent]:
 async def follow_retention(archive: Archive, usable: Usable, _: asyncio.Event) -> int:
     """Archive the originals that were replaced by a new file; return how many.
 
-    Also erase the archive's copies of photos whose trash was emptied, if their erasure is due.
+    Also remove the archive's copies of photos whose trash was emptied, if that is required.
     """
     photos = archive.photos
     copied = 0

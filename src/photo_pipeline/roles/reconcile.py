@@ -110,7 +110,7 @@ async def _watching_subscribers(resources: Resources, link: Link) -> AsyncIterat
 
 
 def _paused_until_recovery(task: PeriodicTask, resources: Resources) -> PeriodicTask:
-    """Keep *task* from acting on a restored database, whose trash and jobs are outdated."""
+    """Keep *task* from acting on a database from a backup, whose trash and jobs are outdated."""
 
     async def do(stop: asyncio.Event) -> int:
         return 0 if await resources.blobs.needs_recovery() else await task.do(stop)

@@ -22,7 +22,7 @@ def collect_seldom() -> None:
 
 
 def freeze_existing_objects() -> None:
-    """Restore the default threshold, and exempt all existing objects from collection.
+    """Reset the threshold, and exempt all existing objects from collection.
 
     Otherwise the collector walks through all modules and connections every few photos, which took a
     seventh of a worker's CPU time.

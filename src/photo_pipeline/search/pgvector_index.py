@@ -156,7 +156,7 @@ def _choose_scan(query: Query, state: IndexState) -> Scan:
 
 
 def _as_row_query(query: Query, mean: Vector) -> RowQuery:
-    """Translate *query* for rows that hold the difference from *mean*, which suits the graph."""
+    """Translate *query* for rows that store the difference from *mean*, which suits the graph."""
     row_query = RowQuery(
         vector=query.vector.tolist(),
         offset=float(mean @ query.vector),

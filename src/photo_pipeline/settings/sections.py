@@ -378,7 +378,7 @@ class ArchiveSettings(Section):
     """The folder of the archive, written like `PHOTO_STORAGE_URL`. Without it, nothing is archived.
     """
     archive_erase: bool = False
-    """Whether deleting a photo also erases it from the archive."""
+    """Whether deleting a photo also removes it from the archive."""
 
 
 class ProcessSettings(Section):

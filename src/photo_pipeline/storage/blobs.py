@@ -18,7 +18,7 @@ RENDITIONS: Final = "renditions"
 IDENTITIES: Final = "storage-ids"
 """The folder of the marker files that tie a storage to its databases (see ``identity``)."""
 TAKEDOWNS: Final = "takedowns"
-"""The folder of the records in ``takedown_files.py``, which outlive their photos."""
+"""The folder of the recovery records in ``takedown_files.py``, which outlive their photos."""
 UPLOAD_PARTS: Final = "tmp/tus-"  # parts of resumable uploads; temporary, so backups omit them
 
 SHARED_FOLDERS: Final = 2
@@ -177,7 +177,7 @@ def checked_key(key: str) -> str:
 
 
 def photo_prefixes(photo_id: str) -> tuple[str, ...]:
-    """Return the folders that hold all blobs of a photo."""
+    """Return the folders that contain all blobs of a photo."""
     return tuple(f"{kind}/{shard_of(photo_id)}/{photo_id}" for kind in (ORIGINALS, RENDITIONS))
 
 
@@ -235,7 +235,7 @@ def _stored_name(filename: str, format_: str) -> str:
 
 
 def shard_of(photo_id: str) -> str:
-    """Return which of the SHARDS has the files and the takedown records of a photo."""
+    """Return which of the SHARDS has the files and the recovery records of a photo."""
     # The last two hex digits of a UUIDv7 are random. The first digits are the time, and would put
     # all new photos into one folder.
     return photo_id[-2:]

@@ -17,7 +17,7 @@ _NAME: Final = re.compile(r"(?P<edited_ms>\d{13})\.json")  # Unix milliseconds
 
 
 class StoredEdit(NamedTuple):
-    """An edit and its time. ``edit`` is None if the user restored the original."""
+    """An edit and its time. ``edit`` is None if the user returned to the original."""
 
     edit: PhotoEdit | None
     at: datetime

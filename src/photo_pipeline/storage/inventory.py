@@ -1,8 +1,7 @@
 """Compare the stored files with the status documents, and find what either side lacks.
 
-After a restore of the database from a backup, the photos that were uploaded since the backup have
-no document. If several installations share the storage, such photos may also belong to another
-installation.
+A database from a backup has no documents for the photos that were uploaded since. If several
+installations share the storage, such photos may also belong to another installation.
 """
 
 import asyncio
@@ -104,7 +103,7 @@ async def unknown_photos(
 def _uploaded_original(keys: Sequence[str]) -> str:
     """Return the key of the uploaded file, not of a replacement, which lies one folder deeper.
 
-    Only a takedown record shows that a replacement was accepted.
+    Only a recovery record shows that a replacement was accepted.
     """
     min_depth = min(key.count("/") for key in keys)
     least_nested = [key for key in keys if key.count("/") == min_depth]

@@ -1,10 +1,7 @@
-"""Find the takedowns that the photo storage records and the database lacks.
+"""Find the recovery records whose changes the database lacks.
 
-A takedown is a decision that must survive a restore of the database, such as a deletion, an edit
-or a moderator's verdict. A preservation keeps the files of a photo as evidence, despite a removal.
-
-A takedown is written to the database before the storage, and this module reads the storage first.
-So a concurrent takedown is never reported as missing.
+A change is written to the database before its record is written to the storage, and this module
+reads the storage first. So a concurrent change is never reported as missing.
 """
 
 from collections.abc import Mapping, Sequence
@@ -50,7 +47,7 @@ class MissingTakedowns:
         return sorted(missing, key=lambda record: record.at)
 
     async def of_photos(self) -> list[Takedown]:
-        """Return the missing takedowns of all photos."""
+        """Return the records of all photos whose changes the database lacks."""
         missing = []
         for shard in SHARDS:
             missing += await self.among(await list_takedowns(shard, self.blobs))

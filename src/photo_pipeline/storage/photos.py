@@ -202,7 +202,7 @@ class ScopedPhotos(Protocol):
         """Return the photos with these ids, in any order. Unknown ids are omitted."""
 
     async def note_deleted_again(self, tombstone: Photo, at: datetime) -> None:
-        """Set ``deleted_again_at``, which is a takedown without a new revision.
+        """Set ``deleted_again_at``, which gets a recovery record but no new revision.
 
         Do nothing if the photo has since been restored, or has lost its ``deleted_by_job``.
         """
@@ -283,7 +283,7 @@ class Photos(ScopedPhotos, Protocol):
         """Return the ids of all photos with a similar perceptual hash, including equal files."""
 
     def on_takedown(self, callback: Callable[[Photo], Awaitable[None]]) -> None:
-        """Await *callback* with the photo after each takedown, which includes a private upload."""
+        """Await *callback* with the photo after each takedown, private upload or restore."""
 
     def on_change(self, callback: Callable[[str, int], None]) -> None:
         """Call *callback* with the photo's id and revision after each ``apply``."""

@@ -4,7 +4,7 @@ A tombstone is the status document of a deleted photo. A former original is a fi
 has replaced. A preservation keeps the files of a photo as evidence, even after its deletion.
 
 A photo is *emptied* from the trash in two steps: ``begin_emptying`` leads to ``Removal.EMPTYING``,
-the caller deletes the files, and ``end_emptying`` leads to GONE. The archive erases its copies
+the caller deletes the files, and ``end_emptying`` leads to GONE. The archive removes its copies
 later.
 """
 
@@ -52,10 +52,10 @@ class Retention(Protocol):
         """Revoke the owner's right to restore a photo that the owner has deleted."""
 
     def emptied(self) -> AsyncIterator[str]:
-        """Yield the ids of the emptied photos whose archived copies may have to be erased."""
+        """Yield the ids of the emptied photos whose archived copies may have to be removed."""
 
     async def forget_emptied(self, photo_id: str) -> None:
-        """Remove a photo from ``emptied``, after the archive has erased its copies if required."""
+        """Remove a photo from ``emptied``, after the archive has removed its copies if required."""
 
     def with_former_originals(self, *, awaits_archive: bool) -> AsyncIterator[str]:
         """Yield the ids of the photos that have a former original.

@@ -1,7 +1,6 @@
-"""Store the records of takedowns in the photo storage.
+"""Store recovery records in the photo storage.
 
-A takedown is a decision that must survive a restore of the database, such as a deletion. Its
-subject is a photo's id or an owner's hash.
+The subject of a record is a photo's id or an owner's hash.
 
 The key is ``takedowns/<shard>/<subject>.<Unix milliseconds>.<kind>.json``, so a listing shows
 everything except the details. The files lie outside the folders of their photos, which a deletion

@@ -212,7 +212,7 @@ def _reason_to_skip(event: OutcomeEvent, photo: Photo) -> str | None:
         return "not done"  # the outcome of the run has an event of its own
     for state in (event.photo, photo):  # at the time of the event, and now
         is_held = state.moderation is not None and not state.moderation.released
-        # A done photo that moderation holds back is archived on the event that releases it.
+        # A done photo that moderation holds is archived on the event that releases it.
         if is_held and state.status is PhotoStatus.DONE:
             return "held"
     in_event = {(r.name, r.sha256) for r in event.photo.renditions}

@@ -90,8 +90,8 @@ class WebhookTarget:
 def _raise_anew(error: errors.PhotoPipelineError) -> Never:
     """Raise *error* without its traceback.
 
-    Dead letters are grouped by a fingerprint that includes the function that raised. Raising here
-    puts all failed calls into the same group.
+    Dead letters are grouped by an error fingerprint that includes the function that raised. Raising
+    here puts all failed calls into the same group.
     """
     if isinstance(error, errors.WebhookTimeoutError):  # the fingerprint depends on the type too
         error = errors.WebhookFailedError(error.message)

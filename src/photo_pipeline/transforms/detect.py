@@ -81,7 +81,7 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     Facts of the pixels: ``colours`` (hex, share, name), ``sharpness``, ``exposure``,
     ``perceptual_hash`` and ``dct_hash`` (algorithm, value). Transparent pixels (alpha below one
     half) are left out of colours and exposure; otherwise the photo is composited on middle grey.
-    ``fingerprints`` serve only the blocklist, and status documents omit them.
+    The picture ``fingerprints`` serve only the blocklist, and status documents omit them.
 
     These facts come from sRGB values. But detectors get the Display P3 values of a picture with a
     wide gamut, because sRGB can merge colours that a wide-gamut screen shows apart.

@@ -252,7 +252,7 @@ class StageConsumer:
         await end_replacement(attempt, self.recorder, blobs, self.blocklist, self.has_archive)
 
     async def _end_obsolete(self, attempt: Attempt) -> AttemptResult:
-        """Publish the outcome of the message's run; erase the files of a deleted photo."""
+        """Publish the outcome of the message's run; remove the files of a deleted photo."""
         try:
             photo = await self.recorder.photos.get(attempt.message.photo_id)
             await self.recorder.publish_outcome(attempt, photo)

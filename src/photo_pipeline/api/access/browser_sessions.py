@@ -1,6 +1,6 @@
 """Manage browser sessions: browsers cannot send a key with WebSockets, EventSource or images.
 
-The cookie holds a random token, not the key. The session ends with its key, because each request
+The cookie contains a random token, not the key. The session ends with its key, because each request
 looks up the key's current scopes.
 """
 
@@ -71,13 +71,13 @@ def _cookie_names(*, secure: bool) -> tuple[str, ...]:
 
 def _tokens(request: web.Request) -> list[str]:
     sent = (request.cookies.get(name) for name in (SECURE_COOKIE, COOKIE))
-    return list(dict.fromkeys(filter(None, sent)))  # both cookies may hold the same token
+    return list(dict.fromkeys(filter(None, sent)))  # both cookies may have the same token
 
 
 def _is_encrypted(request: web.Request) -> bool:
     """Return whether the browser uses HTTPS, even if a proxy terminates TLS.
 
-    A forged header is harmless: it only changes the sender's own cookie.
+    A forged header is harmless: it only changes the client's own cookie.
     """
     forwarded = request.headers.get("X-Forwarded-Proto", "").lower() == "https"
     return request.secure or forwarded or request.headers.get(hdrs.ORIGIN, "").startswith("https:")

@@ -1,4 +1,15 @@
-"""The caller of a request, and the scopes that it may have."""
+"""The caller of a request, and the scopes that it may have.
+
+Three classes say who makes a request, each for another purpose:
+
+* A ``Caller`` decides what the request may do. It is an API key, a person behind a proxy, or a
+  token. The caller with a token also has an ``EndUser``, who acts for one owner.
+* A ``Sender`` is whom an upload counts against: for daily limits, upload slots and idempotency
+  keys. It comes from the caller, or from whoever created the upload URL.
+* An ``Actor`` is what timelines and events record about a caller or a job. It never names an owner.
+
+An *owner* makes no request. It is the id of a site's user, to whom photos belong.
+"""
 
 from dataclasses import dataclass
 from enum import StrEnum

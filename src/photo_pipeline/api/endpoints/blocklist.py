@@ -181,7 +181,7 @@ async def add_known(request: web.Request) -> web.Response:
 async def _keep_fingerprints(
     entries: Sequence[BlocklistEntry], blocklist: MongoBlocklist
 ) -> list[BlocklistEntry]:
-    """Return the last of the *entries* for each id, without losing a known fingerprint.
+    """Return the last of the *entries* for each id, without losing a picture fingerprint.
 
     An imported hash list has no fingerprints. If it names a picture that is already blocked, the
     new entry takes over the stored fingerprint. A new fingerprint overrides the stored one.
@@ -218,7 +218,7 @@ async def remove_known_with_label(request: web.Request) -> web.Response:
 
 
 async def _record_removals(request: web.Request, entry_ids: Sequence[str]) -> None:
-    """Record the removals in the storage, so that restoring the database does not undo them."""
+    """Write recovery records, so that a backup of the database does not undo the removals."""
     # The id of a rejected picture's entry begins with the 36 characters of the photo's id.
     records = [unblocking_of(id_) for id_ in entry_ids if is_photo_id(id_[:36])]
     await try_to_record(records, request.app[SERVICES].blobs)

@@ -87,7 +87,7 @@ def _template_text(script: str, start: int) -> str:
 
 class _BundledModule(NamedTuple):
     path: str
-    constant: str  # the JavaScript constant that holds the module's exports
+    constant: str  # the JavaScript constant that has the module's exports
     exports: list[str]
     code: str
 

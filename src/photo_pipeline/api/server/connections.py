@@ -1,4 +1,4 @@
-"""Track connections and requests, and limit how long clients can hold an unused connection."""
+"""Track connections and requests, and limit how long clients can keep an unused connection."""
 
 import asyncio
 from typing import Final, Never

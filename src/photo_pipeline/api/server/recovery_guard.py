@@ -1,7 +1,7 @@
-"""Refuse requests after the database was restored from a backup, until it has been recovered.
+"""Refuse requests while the database is from a backup, until ``recover`` has run.
 
-The backup lacks later takedowns, such as deletions and rejections. Until the recovery has applied
-them again, the API would serve photos that were taken down.
+The backup lacks later takedowns. Until the recovery has repeated them, the API would serve photos
+that were taken down.
 """
 
 from typing import Final

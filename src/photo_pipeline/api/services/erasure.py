@@ -13,7 +13,7 @@ from photo_pipeline.storage.photos import Selection
 from photo_pipeline.storage.stores import ScopedStores
 
 BUSY_INTERVAL_S: Final = 0.05
-MAX_BUSY_S: Final = 30.0  # an upload holds its quota reservation for at most this long
+MAX_BUSY_S: Final = 30.0  # an upload keeps its quota reservation for at most this long
 
 
 async def start_owner_erasure(owner: str, stores: ScopedStores, actor: Actor) -> StoredJob:

@@ -21,7 +21,7 @@ from photo_pipeline.storage.photos import Applied, update_even_in_trash, update_
 MAX_CHANGES_PER_PHOTO: Final = 500
 """Each change adds an entry to the photo's timeline. Old entries cannot be dropped, because the
 position of an entry is its revision number."""
-MAX_RUNS_PER_PHOTO: Final = 50  # each run adds an archived copy, a takedown record and a purge
+MAX_RUNS_PER_PHOTO: Final = 50  # each run adds an archived copy, a recovery record and a purge
 
 
 @dataclass(slots=True)

@@ -34,7 +34,7 @@ class PictureEdits(BaseModel, frozen=True, extra="forbid"):
     edit: PhotoEdit | None = Field(
         None,
         description="Replaces the whole earlier edit, because each edit starts from the "
-        "original. Null restores the original.",
+        "original. Null returns to the original.",
     )
     focal_point: tuple[Fraction, Fraction] | None = Field(
         None,

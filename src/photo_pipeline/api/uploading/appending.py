@@ -56,7 +56,7 @@ class Appender:
         # Search all photos: the upload is the caller's own, but its photo may have a new owner.
         runs = await self._services.all_stores.photos.runs([self.upload.id])
         if self.upload.id not in runs:
-            if self.upload.finished:  # an older backup was restored
+            if self.upload.finished:  # the data is from an older backup
                 raise errors.UnknownUploadAddressError("the photo of this upload is lost")
             return None
         if not self.upload.finished:

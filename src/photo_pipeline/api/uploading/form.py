@@ -83,7 +83,7 @@ class Form:
         return name in (*STRICT_FIELDS, *self.lenient_fields, *_PATH_FIELDS)
 
     def ignore(self, name: str, reason: str) -> None:
-        # A name may be long, and may hold bytes that are not UTF-8.
+        # A name may be long, and may contain bytes that are not UTF-8.
         self.ignored[name[:MAX_SHOWN_NAME].encode(errors="replace").decode()] = reason
 
     def stored(self) -> dict[str, Any]:

@@ -1,4 +1,7 @@
-"""Identify the sender of an upload, and apply its limits."""
+"""Identify the sender of an upload, and apply its limits.
+
+``api/access/caller.py`` compares senders, callers and actors.
+"""
 
 from dataclasses import dataclass
 from typing import Final, Self

@@ -73,7 +73,7 @@ def sha256_of(*paths: Path) -> str:
 
 
 def classifier_fingerprint() -> str | None:
-    """Return a text that changes with everything that decides the scores; None if built in."""
+    """Return the model hash, which covers everything that decides the scores; None if built in."""
     if (source := custom_classifier()) is None:
         return None
     folder = classifier_folder(source)

@@ -45,7 +45,7 @@ class HubModel:
 
     @property
     def partial_name(self) -> str:
-        """The name of the file that holds the download until it is converted."""
+        """The name of the file that contains the download until it is converted."""
         return f"{self.sha256[:16]}-{self.name}.incomplete"
 
     def path(self) -> Path:

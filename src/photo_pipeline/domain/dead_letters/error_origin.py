@@ -1,4 +1,4 @@
-"""Find where an error was raised, and group equal errors by a fingerprint."""
+"""Find where an error was raised, and group equal errors by an error fingerprint."""
 
 import hashlib
 import json

@@ -44,7 +44,7 @@ class NotifyAgain:
 
 @dataclass(frozen=True, slots=True)
 class NotifyDeletion:
-    """Publish ``photo.deleted`` again, rebuilt from *photo* because the message was erased."""
+    """Publish ``photo.deleted`` again, rebuilt from *photo* because the message was cleared."""
 
     photo: Photo
 

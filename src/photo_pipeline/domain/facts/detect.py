@@ -18,7 +18,7 @@ TEXT: Final = "text"
 
 DOUBTFUL_FACES: Final = "doubtful_faces"
 FINGERPRINTS: Final = "fingerprints"
-MAIN_VIEW: Final = "main"  # the ordinary picture, among the fingerprints
+MAIN_VIEW: Final = "main"  # the ordinary picture, among the picture fingerprints
 FLAGS: Final = "flags"
 EXTRA_TAGS_MISSING: Final = "extra_tags_missing"
 
@@ -196,7 +196,7 @@ class DetectFacts:
 
     @property
     def fingerprints(self) -> Mapping[str, str]:
-        """The encoded fingerprints for the blocklist, by view. Releases up to 0.4.0 stored none."""
+        """The encoded picture fingerprints, by view. Releases up to 0.4.0 stored none."""
         return self.stored.get(FINGERPRINTS) or {}
 
     @property

@@ -147,9 +147,9 @@ EditParameter = Annotated[PhotoEdit | None, Field(exclude_if=lambda edit: edit i
 
 
 class LastEdit(BaseModel, frozen=True, extra="ignore"):
-    """The record of a photo's latest edit, even if that edit restored the original.
+    """The record of a photo's latest edit, even if that edit returned to the original.
 
-    The blocklist uses the perceptual hashes and fingerprints until detection has run again.
+    The blocklist uses the perceptual hashes and picture fingerprints until detection runs again.
     """
 
     at: datetime

@@ -12,7 +12,7 @@ from pydantic import BaseModel
 from photo_pipeline.domain.stage import Box
 
 FRAMING: Final = "framing"
-"""The fact of ``resize`` that holds a Framing. Status documents omit it."""
+"""The fact of ``resize`` that contains a Framing. Status documents omit it."""
 FRAMING_VERSION: Final = 1
 """Increment it when the same facts give other regions, so that stored crops are made again."""
 MAX_PADDED_WIDTH: Final = 8

@@ -70,7 +70,7 @@ MAX_FIELD: Final = 1000
 """Limits a kept field, because each rendition contains a copy. It is ample for usage terms."""
 MAX_KEYWORDS: Final = 500
 MAX_KEYWORDS_LENGTH: Final = 5000
-"""Stock photos have up to 100 keywords. All must fit into the 64 KB of XMP that a JPEG holds."""
+"""Stock photos have up to 100 keywords. All must fit into the 64 KB of XMP that a JPEG has."""
 
 FIELDS: Final[dict[str, Group]] = {
     "creator": Group.CREATOR,

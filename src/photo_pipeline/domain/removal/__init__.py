@@ -1,1 +1,1 @@
-"""Remove photos permanently: the blocklist, takedowns and erasure."""
+"""Remove photos: the trash, the blocklist, erasure, and their recovery records."""

@@ -45,7 +45,7 @@ class Kind(StrEnum):
 
 
 class Likeness(NamedTuple):
-    """The SHA-256 of a file, and the perceptual hash of its picture.
+    """The basic hashes: the SHA-256 of a file, and the perceptual hash of its picture.
 
     ``hash`` is None if the perceptual hash is unknown, or if too many pictures have a similar one.
     """
@@ -55,7 +55,7 @@ class Likeness(NamedTuple):
 
     @classmethod
     def of(cls, photo: Photo) -> Self:
-        """Return the likeness of *photo*, without a hash before detection."""
+        """Return the basic hashes of *photo*; before detection, it has no perceptual hash."""
         likeness = cls(photo.sha256, photo.detection.dct_hash)
         return likeness if likeness.is_distinct else cls(photo.sha256)
 
@@ -95,13 +95,16 @@ class Likeness(NamedTuple):
 
 
 def likenesses(photo: Photo) -> list[Likeness]:
-    """Return the likenesses of *photo* and of its other views, such as the HDR view."""
+    """Return the basic hashes of *photo* and of its other views, such as the HDR view."""
     views = (Likeness(None, view["dct_hash"]) for view in photo.detection.views)
     return [Likeness.of(photo), *dict.fromkeys(view for view in views if view.is_distinct)]
 
 
 class HashedPicture(NamedTuple):
-    """All hashes of a picture. Hash lists and releases up to 0.4.0 supply no fingerprint."""
+    """All hashes of a picture: its basic hashes and its picture fingerprint.
+
+    Hash lists and releases up to 0.4.0 supply no fingerprint.
+    """
 
     likeness: Likeness
     fingerprint: Fingerprint | None = None

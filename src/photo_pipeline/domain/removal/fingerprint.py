@@ -1,4 +1,4 @@
-"""Encode and compare fingerprints: the hashes by which the blocklist recognizes a changed copy.
+"""Encode and compare picture fingerprints, by which the blocklist recognizes a changed copy.
 
 ``imaging/analysis/fingerprint.py`` computes them. Blocklist entries outlive their pictures, so
 neither the computation nor the format may change without a new VERSION.

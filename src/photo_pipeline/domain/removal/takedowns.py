@@ -1,11 +1,14 @@
-"""Takedowns: the decisions that must survive a restore of the database from an older backup.
+"""Recovery records, from which ``recover`` repeats the changes that a database backup lacks.
 
-The photo storage has a record of each takedown and of its reversal, with only ids and hashes.
-Records never change, and a subject's latest record applies. So it is safe to restore an old backup
-of the storage over them.
+The photo storage has a record of each takedown, of each change that undoes a takedown, and of each
+preservation. Names such as ``Takedown`` stand for all these records, and ``TakedownKind`` lists
+them.
 
-The ``lacks_`` functions compare a restored database with a record. They return True if the
-takedown is missing from the database, and must be repeated.
+A record has only ids and hashes. Records never change, and a subject's latest record applies. So it
+is safe to copy an old backup of the storage over them.
+
+The ``lacks_`` functions compare a database from a backup with a record. They return True if the
+recorded change is missing from the database, and must be repeated.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -43,7 +46,7 @@ class TakedownKind(StrEnum):
     RESTRICTED = "restricted"  #: its preset, hold and privacy after any takedown
     ERASED = "erased"
     ERASED_BY_OWNER = "erased-by-owner"  #: only what the owner supplied
-    EDITED = "edited"  #: also an edit that restores the original
+    EDITED = "edited"  #: also an edit that returns to the original
     REPLACED = "replaced"  #: it got a new original
     REJECTED = "rejected"
     UNDECIDED = "undecided"  #: a moderator withdrew a rejection or an approval
@@ -69,7 +72,7 @@ _KIND_BY_EVENT: Final = {
 
 
 class TakedownDetails(BaseModel, frozen=True, extra="ignore"):
-    """What is needed to repeat a takedown.
+    """What is needed to repeat a recorded change.
 
     ``storage_id`` names the installation, because installations may share a storage and owner ids.
     """
@@ -97,7 +100,7 @@ class TakedownDetails(BaseModel, frozen=True, extra="ignore"):
 
 
 class Takedown(BaseModel, frozen=True):
-    """One record. ``subject`` is the id of a photo, or the hash of an owner's id."""
+    """One recovery record. ``subject`` is the id of a photo, or the hash of an owner's id."""
 
     subject: str
     kind: TakedownKind
@@ -193,7 +196,7 @@ def unblocking_of(photo_id: str) -> Takedown:
 
 
 def decision_time(photo: Photo) -> datetime:
-    """Return the time for a new takedown: now, but later than the photo's earlier takedowns.
+    """Return the time for a new recovery record: now, but later than the photo's earlier records.
 
     Records are ordered by time, and the clocks of processes may differ by some milliseconds.
     """
@@ -240,7 +243,7 @@ def lacks_restore(photo: Photo, record: Takedown) -> bool:
 
 
 def lacks_restriction(photo: Photo, record: Takedown) -> bool:
-    """Return whether *record* is later than every takedown that *photo* has."""
+    """Return whether *record* is later than ``taken_down_at`` of *photo*."""
     is_later = photo.taken_down_at is None or photo.taken_down_at < record.at
     return is_later and photo.removal in (Removal.NONE, Removal.RESTORABLE)
 

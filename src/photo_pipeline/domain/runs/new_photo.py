@@ -47,7 +47,7 @@ def new_photo(
         updated_at=now,
         moderation=verdicts.on_upload(preset, blocklist_label, now),
         private=private,
-        # The takedown's record keeps the photo private if `recover` has to recreate its document.
+        # The recovery record keeps the photo private if `recover` has to recreate its document.
         taken_down_at=now if private else None,
         background=background,
         position=None if background else position,

@@ -1,7 +1,6 @@
-"""The changes that repeat a recorded takedown in a restored database.
+"""The changes by which ``recover`` applies a recovery record to a database from a backup.
 
-A takedown is a decision such as a deletion, a rejection or an edit. The photo storage keeps a
-record of each, so that ``recover`` can repeat the takedowns that a database backup lacks.
+The restore of a photo from the trash is in ``domain/removal/trash.py``.
 """
 
 from collections.abc import Sequence
@@ -198,7 +197,7 @@ def repeated_replacement(
 def placeholder(photo_id: str) -> Photo:
     """Return an empty photo that stands in for a deleted photo that the backup lacks.
 
-    Deleting it purges caches, lets the archive erase its copies, and prevents reuse of the id.
+    Deleting it purges caches, lets the archive remove its copies, and prevents reuse of the id.
     """
     photo = new_photo(
         id=photo_id,

@@ -148,7 +148,7 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
 
     @property
     def stored(self) -> dict[str, Any]:
-        """The fields of the status document that hold these layers."""
+        """The fields of the status document that contain these layers."""
         is_empty = not (self.inherited or self.sidecar or self.upload or self.edits)
         return {"text_layers": None if is_empty else self.model_dump(), "texts": self.legacy_texts}
 

@@ -65,7 +65,7 @@ def fingerprint(luma: Image.Image) -> Fingerprint:
 def detail(luma: Image.Image) -> tuple[int, ...]:
     """Return a few sums of each tile's edges, with pseudo-random signs.
 
-    Nearly any change of a tile changes its sums, but they are too few to restore the tile.
+    Nearly any change of a tile changes its sums, but they are too few to reconstruct the tile.
     """
     side = TILES * TILE_SIDE
     pixels = _resized(luma, side, side)

@@ -76,7 +76,7 @@ def _pixels(image: Image.Image, visible: Image.Image | None) -> Levels:
 def _clusters(pixels: Lab, count: int) -> list[Lab]:
     """Split *pixels* into at most *count* clusters: median cut, then k-means, both by Pillow.
 
-    Pillow clusters only RGB pictures, so it gets one whose channels hold L, a + 128 and b + 128.
+    Pillow clusters only RGB pictures, so it gets one whose channels are L, a + 128 and b + 128.
     """
     channels = np.rint(pixels + np.array([0, 128, 128])).astype(np.uint8)
     row = Image.frombytes("RGB", (len(pixels), 1), channels.tobytes())

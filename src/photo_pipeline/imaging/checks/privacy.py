@@ -19,7 +19,7 @@ from photo_pipeline.imaging.metadata.exif import has_hidden_bytes
 from photo_pipeline.imaging.metadata.file_metadata import Metadata, block_items, file_blocks
 from photo_pipeline.imaging.metadata.items import Item
 
-STANDARDS: Final = frozenset({BlockKind.EXIF, BlockKind.XMP})  # Only these may hold kept fields.
+STANDARDS: Final = frozenset({BlockKind.EXIF, BlockKind.XMP})  # Only these may contain kept fields.
 
 
 def privacy(

@@ -22,7 +22,7 @@ RAW_PROFILES: Final = {
     "Raw profile type iptc": BlockKind.PHOTOSHOP,
     "Raw profile type 8bim": BlockKind.PHOTOSHOP,
 }
-"""Keywords of texts that hold a block in hexadecimal, as ImageMagick and ExifTool write them."""
+"""Keywords of texts that contain a block in hexadecimal, as ImageMagick and ExifTool write them."""
 
 CHUNK_HEAD: Final = 8
 """A chunk begins with two fields of 4 bytes: length and type in PNG, type and length in WebP."""

@@ -42,7 +42,7 @@ EXTENDED_XMP_HEAD: Final = 40  # GUID, full length and offset, before the bytes
 
 
 class _BoxPart(NamedTuple):
-    """The part of a JUMBF box that one segment holds."""
+    """The part of a JUMBF box that one segment contains."""
 
     box: int
     number: int

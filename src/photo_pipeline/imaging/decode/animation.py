@@ -71,7 +71,7 @@ def is_animated(data: bytes) -> bool:
 
 
 def holdable(data: bytes, size: tuple[int, int]) -> bool:
-    """Return whether all frames can be decoded, and held in memory at *size*."""
+    """Return whether all frames can be decoded, and kept in memory at *size*."""
     width, height = size
     source = reopened(data)
     with only_our_errors():

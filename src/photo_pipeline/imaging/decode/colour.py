@@ -17,7 +17,7 @@ from photo_pipeline.imaging.modes import as_mode
 
 MODES: Final[dict[str, dict[str, str]]] = {
     "RGB": {"L": "RGB", "LA": "RGBA", "RGB": "RGB", "RGBA": "RGBA"},
-    "GRAY": {"L": "L", "LA": "L"},  # ``to_gamut`` converts the grey alone, then restores the alpha
+    "GRAY": {"L": "L", "LA": "L"},  # ``to_gamut`` converts the grey alone, then adds the alpha
     "CMYK": {"CMYK": "CMYK"},
 }
 """The mode in which to apply a profile, by its colour space and the picture's mode."""

@@ -48,7 +48,7 @@ def manifest_items(store: bytes) -> Iterator[Item]:
 
 
 def _box_items(box: Content) -> Iterator[Item]:
-    # A box that is not CBOR or JSON holds a file, such as a thumbnail, and counts as one value.
+    # A box that is not CBOR or JSON is a file, such as a thumbnail, and counts as one value.
     values = _values(box.value(), ()) if box.kind in VALUES else iter([((), None)])
     for path, value in values:
         if not _is_ours(path, value):

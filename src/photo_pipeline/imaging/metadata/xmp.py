@@ -142,7 +142,7 @@ PATTERNS: Final = (
 """The group of a property, by the names in its path."""
 
 _EXTRA_CONTENT: Final = Item(Group.XMP)
-"""Reports that a property holds more than its field keeps, so that the privacy check finds it."""
+"""Reports that a property has more than its field keeps, so that the privacy check finds it."""
 
 EMPTY: Final = "\0"  # The value of an element without content. XML has no such character.
 

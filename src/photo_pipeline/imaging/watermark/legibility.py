@@ -98,7 +98,7 @@ def contrasts(marked: Image.Image, where: Zones) -> NDArray[np.float64]:
     core = luminance(pixels.take(where.core, 0)).astype(np.float64)
     clear = luminance(pixels.take(where.clear, 0)).astype(np.float64)
     cell_count = where.clear_counts.size
-    # These sums are integers below 2**53, so floats hold them exactly on every CPU.
+    # These sums are integers below 2**53, so floats store them exactly on every CPU.
     mean = np.bincount(where.clear_cells, clear, cell_count) / where.clear_counts
     mean_square = np.bincount(where.clear_cells, clear * clear, cell_count) / where.clear_counts
     cell_spread = TEXTURE_PENALTY * np.sqrt(np.maximum(0, mean_square - mean * mean))

@@ -77,7 +77,7 @@ class StorageIdentity:
     url: str
     host: str
     database: str = ""
-    takedowns: TakedownCount | None = None  # only the photo storage has takedown records
+    takedowns: TakedownCount | None = None  # only the photo storage has recovery records
     _new_id: str = field(default_factory=lambda: uuid4().hex)
     _lock: asyncio.Lock = field(default_factory=asyncio.Lock)
     _compared_at: float = float("-inf")
@@ -97,7 +97,7 @@ class StorageIdentity:
             raise self._problem.error(self._problem.error.meaning())
 
     async def needs_recovery(self) -> bool:
-        """Return whether the database is known to lack takedowns; wait for a first comparison."""
+        """Return whether the database is known to need recovery; wait for a first comparison."""
         storage_has_failed = isinstance(self._last_error, BlobUnavailableError)
         if not self._has_result and not storage_has_failed:
             with suppress(RetryableError):
@@ -212,7 +212,7 @@ class StorageIdentity:
                 await self._write_note(record.id)
 
     async def find_restore(self) -> Mismatch | None:
-        """Return RESTORED if the database lacks takedowns that this storage records."""
+        """Return RESTORED if this storage has recovery records that are newer than the database."""
         return RESTORED if self.takedowns and await self.takedowns.is_behind() else None
 
     async def accept(self) -> None:
@@ -223,7 +223,7 @@ class StorageIdentity:
     async def _claim(self, record: StorageRecord | None, *, has_photos: bool) -> bool:
         """Make this the right storage; return False if another role was faster.
 
-        A storage that *has_photos* was restored without its marker, so it keeps the recorded id.
+        A storage that *has_photos* is a backup without its marker, so it keeps the recorded id.
         Any other storage gets a new id, whose marker is removed again if the claim fails.
         """
         recorded_id = record.id if record is not None and has_photos else None

@@ -125,7 +125,7 @@ class ConfirmedBlobs:
             self._may_refuse_writes = False
 
     async def needs_recovery(self) -> bool:
-        """Return whether the database was restored from a backup, and lacks takedowns."""
+        """Return whether the database is from a backup, and older than some recovery records."""
         return await self._identity.needs_recovery()
 
     async def names(self, folder: str) -> list[str]:

@@ -1,9 +1,9 @@
-"""Notice that the database was restored from a backup, and lacks takedowns.
+"""Notice that the database is from a backup, and older than some recovery records.
 
-A takedown is a decision that must survive a restore, such as a deletion or a rejection.
-Each takedown record increments a number in the database. The storage then gets a file with that
-number in its name, which a restore leaves in place. So the storage has a higher number only if the
-database has gone back in time. Comparing the records themselves would take minutes at each start.
+Each recovery record increments a number in the database. The storage then gets a file with that
+number in its name, which stays if the database is replaced. So the storage has a higher number only
+if the database has gone back in time. Comparing the records themselves would take minutes at each
+start.
 """
 
 import re
@@ -33,7 +33,7 @@ class TakedownCount:
         self._confirmed: int | None = None
 
     async def increment(self) -> None:
-        """Count a takedown that the database has."""
+        """Count a recovery record whose change the database has."""
         if (record := await self._records.find()) is None:
             return
         document = await client.upsert(self._installation, _ID, {"$inc": {"count": 1}})
@@ -43,7 +43,7 @@ class TakedownCount:
             await self._blobs.delete(f"{FOLDER}/{record.id}.{count - KEPT_FILES}")
 
     async def is_behind(self) -> bool:
-        """Return whether the database lacks takedowns.
+        """Return whether the database lacks recorded changes.
 
         After the first comparison, the storage is listed only if the database's number has fallen.
         """
@@ -52,15 +52,15 @@ class TakedownCount:
             if database_count >= self._confirmed:
                 self._confirmed = database_count
                 return False
-        # Read the storage first. A takedown is counted in the database before the storage, so in
-        # the other order a concurrent takedown would look like a restore.
+        # Read the storage first. A record is counted in the database before the storage, so in
+        # the other order a concurrent record would make the database look outdated.
         storage_count = await self._in_storage()
         database_count = await self._in_database()
         self._confirmed = database_count if database_count >= storage_count else None
         return database_count < storage_count
 
     async def catch_up(self) -> None:
-        """Record that the database has all takedowns again."""
+        """Record that the database has all recorded changes again."""
         if storage_count := await self._in_storage():
             await client.upsert(self._installation, _ID, {"$max": {"count": storage_count}})
 

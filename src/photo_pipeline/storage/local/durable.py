@@ -126,7 +126,7 @@ def _link(file: FileIO, target: Path) -> None:
 def _make_folders(folders: Iterable[Path]) -> set[Path]:
     """Create *folders*; return the folders to sync after the files are written.
 
-    A name is durable once the folder that holds it is synced. This includes new folders.
+    A name is durable once the folder that contains it is synced. This includes new folders.
     """
     folders_to_sync = set()
     for folder in set(folders):

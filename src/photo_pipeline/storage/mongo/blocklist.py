@@ -28,14 +28,14 @@ _HASHES: Final = {"_id": False, "hash": True, "sha256": True}
 and a small cache, this makes a lookup four times as fast."""
 _BY_KEY: Final = IndexModel([("keys", ASCENDING), ("hash", ASCENDING), ("sha256", ASCENDING)])
 _UNEDITED_KEYS: Final = "unedited_keys"  # like ``keys``, for the original of an edited photo
-_CROP_KEYS: Final = "crop_keys"  # the keys of an entry's fingerprints
+_CROP_KEYS: Final = "crop_keys"  # the keys of an entry's picture fingerprints
 
 MAX_CANDIDATES: Final = 20
 """The most candidates per index. Comparing the crops of one candidate takes about 0.3 ms."""
 
 
 class MongoBlocklist:
-    """The blocklist. ``keys`` holds parts of an entry's hashes, and ``place`` is its sort key."""
+    """The blocklist. ``keys`` has parts of an entry's hashes, and ``place`` is its sort key."""
 
     def __init__(self, database: Database) -> None:
         self._collection = database["known_pictures"]

@@ -162,7 +162,7 @@ async def upsert_if(collection: Collection, matching: Document, update: Document
 async def take_lease(
     collection: Collection, id_: str, process: str, for_s: float, **fields: object
 ) -> bool:
-    """Take or renew a lease, and store *fields* with it; return False if another process holds it.
+    """Take or renew a lease, and store *fields* with it; return False if another process has it.
 
     MongoDB's own clock decides, so the lease is exclusive even while a host's clock jumps.
     """

@@ -205,7 +205,7 @@ class MongoJobs:
         return RerunPlan.model_validate(document["plan"])
 
     async def lead(self, process: str, for_s: float, role: str = "leader") -> bool:
-        """Take the exclusive lease named *role*; return False if another process holds it.
+        """Take the exclusive lease named *role*; return False if another process has it.
 
         It lets *process* run that role's jobs for *for_s* seconds.
         """

@@ -20,7 +20,7 @@ class MongoSizeUses:
     """The last use of each on-demand size, by the key of its file.
 
     The photo storage cannot record this time, because S3 must copy an object to change its time.
-    The collection holds only short hashes of keys, so it needs no erasure.
+    The collection has only short hashes of keys, so it needs no erasure.
     """
 
     def __init__(self, database: Database) -> None:

@@ -1,4 +1,4 @@
-"""Find takedowns (deletions, verdicts, edits) and their owners, and clean up tombstones."""
+"""Find the photos and owners that need recovery records, and clean up tombstones."""
 
 from collections.abc import AsyncGenerator, Sequence
 from datetime import datetime
@@ -38,14 +38,14 @@ class MongoTakedownSources:
         self._database = database
 
     async def changed(self, since: datetime) -> AsyncGenerator[tuple[list[str], datetime], None]:
-        """Yield the photos that have a takedown and changed at *since* or later, oldest first.
+        """Yield the photos that need a record and changed at *since* or later, oldest first.
 
         Each page has the photo ids, and the time of the latest change that was scanned.
         """
         photos = self._database["photos"]
         order = [("updated_at", ASCENDING)]
         changed = {"updated_at": {"$gte": since}}
-        # Page through all changed photos, and then filter each page. Takedowns are rare, so a
+        # Page through all changed photos, and then filter each page. Few photos match, so a
         # single query could run into MongoDB's time limit before it has filled a page.
         async for page in read_pages(photos, changed, order, [], size=_PAGE_SIZE):
             in_page = {"_id": {"$in": [each["_id"] for each in page]}}
@@ -54,12 +54,12 @@ class MongoTakedownSources:
             yield photo_ids, page[-1]["updated_at"]
 
     async def note_takedown(self, photo_id: str, at: datetime) -> None:
-        """Record that the takedown from the time *at* has been fully applied to a photo."""
+        """Note that the recovery record from the time *at* has been fully applied to a photo."""
         update = {"$max": {"taken_down_at": at}}
         await update_one(self._database["photos"], {"_id": photo_id}, update)
 
     async def note_recovery(self) -> None:
-        """Mark every photo as recovered, after the database was restored from a backup.
+        """Mark every photo as recovered, after the database was replaced by a backup.
 
         Revisions since the backup are lost, and their numbers will be used again. The field
         ``recovered_at_revision`` gives new events other ids than the lost events had. Owners'

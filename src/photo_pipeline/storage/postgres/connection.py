@@ -1,4 +1,4 @@
-"""Hold one connection to PostgreSQL.
+"""Keep one connection to PostgreSQL.
 
 asyncpg's pool does not cope with a server that stops responding: it waits for that server before it
 takes a connection back, and its time limit ends before it tries the other hosts of a URL.

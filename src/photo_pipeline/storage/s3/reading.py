@@ -44,7 +44,7 @@ class S3Bucket:
 
     def keys(self, folder: str) -> Iterator[str]:
         prefix = f"{folder}/" if folder else ""
-        # Ask for URL-encoded keys, because XML cannot hold all control characters.
+        # Ask for URL-encoded keys, because XML cannot contain all control characters.
         query = {"list-type": "2", "encoding-type": "url", "prefix": prefix}
         while True:
             with ThreadPoolExecutor(1) as thread:  # the caller may have a running event loop

@@ -25,7 +25,7 @@ FIELDS: Final = (
 )
 """Columns with fields of the upload form. SENT adds the title, the caption and other texts."""
 METADATA: Final = "metadata."
-"""The prefix of columns that each hold one metadata value."""
+"""The prefix of columns that each contain one metadata value."""
 NEEDS_HEADER: Final = f"a table needs a header with one of the columns {', '.join(LOCATIONS)}"
 MAX_TITLE_LINES: Final = 20  # lines that may precede the header of a table
 

@@ -114,5 +114,5 @@ def exclusive(data: Path) -> Iterator[Path]:
         lock.truncate(0)
         lock.write(f"{os.getpid()}\n")
         lock.flush()
-        # Never delete the lock file: two processes could then hold locks on two different files.
+        # Never delete the lock file: two processes could then have locks on two different files.
         yield folder

@@ -1,1 +1,1 @@
-"""Repair an installation after a restore: ``photo-pipeline recover``."""
+"""Repair an installation that comes from a backup: ``photo-pipeline recover``."""

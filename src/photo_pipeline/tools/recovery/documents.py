@@ -1,7 +1,7 @@
 """Recreate the status documents of stored photos.
 
-The photos keep their ids and URLs, and their recorded takedowns. The role ``reconcile`` then starts
-their runs.
+The photos keep their ids and URLs, and their recovery records apply. The role ``reconcile`` then
+starts their runs.
 """
 
 import asyncio

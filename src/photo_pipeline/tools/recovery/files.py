@@ -156,7 +156,7 @@ async def read_original(key: str, blobs: Blobs, max_pixels: int) -> OriginalFile
 
 
 async def deleted_with_files(photos: Photos, blobs: Blobs) -> AsyncIterator[Photo]:
-    """Yield the photos that are deleted for good, and whose files a restore has brought back."""
+    """Yield the photos that are deleted for good, and whose files a backup has brought back."""
     for shard in SHARDS:
         async for page in aged_pages(blobs, shard, END_OF_TIME):
             runs = await photos.runs(list(page))

@@ -1,4 +1,4 @@
-"""Repair what a restore left incomplete, and report the rest."""
+"""Repair what a backup lacks, and report the rest."""
 
 import sys
 from collections.abc import Sequence
@@ -51,7 +51,7 @@ async def recover(
     skip_deletions: Period | None = None,
     skip_jobs: Sequence[int] = (),
 ) -> int:
-    """Repeat takedowns, replace missing files and documents, and return the exit status.
+    """Apply recovery records, replace missing files and documents, and return the exit status.
 
     Missing documents are created with *preset*, or only counted if it is None. Raises
     WrongStorageError if the photos may belong to another database, unless *yes* is set.
@@ -65,7 +65,7 @@ async def recover(
             other_dbs = await other_databases(blobs, await MongoStorageRecords(database).find())
         missing = MissingTakedowns(mongo_stores(database), blobs, shared=bool(other_dbs))
         skipped = SkippedDeletions(skip_deletions, skip_jobs)
-        # To skip a deletion, add a later takedown record that restores the photo.
+        # To skip a deletion, add a later recovery record that restores the photo.
         restore_records = await undoing_records(missing, skipped)
         if dry_run:
             assumed = {record.subject: record for record in restore_records}
@@ -121,11 +121,11 @@ async def _repair(
 
     # Note the recovery before any change, so that new events do not reuse the ids of lost events.
     await takedowns.sources.note_recovery()
-    # Repeat takedowns first, so that later steps recreate nothing that was taken down.
+    # Apply the records first, so that later steps recreate nothing that was taken down.
     owners_erased = await takedowns.repeat_owner_erasures()
     takedowns_repeated = await takedowns.repeat_all()
     photos_removed = await remove_deleted_files(photos, blobs)
-    # A storage from an older backup lacks takedown records. Make reconcile write them again.
+    # A storage from an older backup lacks recovery records. Make reconcile write them again.
     await MongoBookmark(database, BOOKMARK).reset()
     if preset is not None and other_dbs:
         raise WrongStorageError(
@@ -152,7 +152,7 @@ async def _repair(
         )
     else:
         without_document = len([photo async for photo in unknown_photos(photos, blobs)])
-    # Record that the database has all takedowns again. Do this last: the roles then resume work.
+    # Note that the database has all recorded changes. Do this last: the roles then resume work.
     await TakedownCount(blobs, database).catch_up()
 
     for photo in replaced.lost:

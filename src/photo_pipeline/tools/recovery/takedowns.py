@@ -1,9 +1,7 @@
-"""Repeat the takedowns that a restored database lacks.
+"""Apply the recovery records whose changes a database from a backup lacks.
 
-A takedown is a deletion, erasure, edit, replacement, verdict, restriction, preservation or
-blocklist change. Repeating one needs no RabbitMQ: later, ``reconcile`` publishes the events and
-starts the runs, ``notify`` sends the purges, and ``archive`` erases its copies. Every step is
-idempotent.
+This needs no RabbitMQ: later, ``reconcile`` publishes the events and starts the runs, ``notify``
+sends the purges, and ``archive`` removes its copies. Every step is idempotent.
 """
 
 import sys
@@ -45,14 +43,14 @@ from photo_pipeline.storage.takedown_files import list_takedowns, with_details
 from photo_pipeline.takedowns import record_takedowns
 from photo_pipeline.tools.recovery.files import copy_from_archive, has_original, read_original
 
-LABEL: Final = "restored"  # for blocklist entries, because a takedown record stores no label
+LABEL: Final = "restored"  # for blocklist entries, because a recovery record stores no label
 NO_JOB: Final = 0  # lower than the id of any job, so that a later erasure looks at the photo again
 ALL_JOBS: Final = sys.maxsize  # higher than the id of any job
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TakedownRecovery:
-    """Repeats takedowns. With *had_archive*, an archive may have copies of erased photos.
+    """Applies recovery records. With *had_archive*, an archive may have copies of erased photos.
 
     ``unknown_presets`` collects the photos that are held because *plans* lack their preset.
     """
@@ -139,7 +137,7 @@ class TakedownRecovery:
         return changes
 
     async def repeat_all(self) -> int:
-        """Repeat the missing takedowns of all photos; return how many."""
+        """Repeat the missing changes of all photos; return how many."""
         repeated = 0
         # A dump reads collections one by one, so its tombstones may name a job that it lacks.
         if job_id := await self.sources.highest_deletion_job():
@@ -169,7 +167,7 @@ class TakedownRecovery:
             await self.stores.jobs.reserve_ids(max(job_ids))
 
     async def repeat(self, records: Sequence[Takedown]) -> int:
-        """Repeat the takedowns of photos in *records*, in order; return how many."""
+        """Repeat the changes of photos in *records*, in order; return how many."""
         if erased_ids := [each.subject for each in records if each.kind is TakedownKind.ERASED]:
             await self.stores.erasures.erase_job_terms(erased_ids)
         records = [each for each in records if not await self._awaits_document(each)]
@@ -226,7 +224,7 @@ class TakedownRecovery:
             await self._erase(photo, record)
 
     async def _is_id_reused(self, job: DeletionJob) -> bool:
-        """Return whether the restored database has given the id of *job* to another job."""
+        """Return whether the database from the backup has given the id of *job* to another job."""
         try:
             return (await self.stores.jobs.get(job.id)).as_deletion_job != job
         except UnknownJobError:

@@ -1,4 +1,4 @@
-"""Inject the planned faults into servers and role processes, and restore them."""
+"""Inject the planned faults into servers and role processes, and end the faults."""
 
 import asyncio
 from collections import defaultdict

@@ -60,7 +60,7 @@ async def _is_finished(pipeline: RunningPipeline, load: Load) -> bool:
 async def stop_in_order(pipeline: RunningPipeline, load: Load, patience_s: float) -> None:
     """Stop the roles from the API to the subscribers, and let the queues empty after each role.
 
-    A queue's count omits the messages that consumers hold. So a worker may still have a redelivered
+    A queue's count omits the messages that consumers have. So a worker may still have a redelivered
     message, and publish its result while it stops. The next role must be there to receive it.
     """
     roles_in_order = groupby(pipeline.fleet.values(), key=lambda process: process.roles)

@@ -37,7 +37,7 @@ class Records:
         os.close(self._file)
 
     def lock(self) -> None:
-        """Lock the file; raise BlockingIOError if another command holds the lock."""
+        """Lock the file; raise BlockingIOError if another command has the lock."""
         fcntl.flock(self._file, fcntl.LOCK_EX | fcntl.LOCK_NB)
 
     def read(self) -> Iterator[Record]:

@@ -313,7 +313,7 @@ async def confirm(
     """Return the result of an upload without waiting for its outcome.
 
     If an earlier command has created the photo, check that the service still has it: the journal
-    may come from another installation, or be newer than a restored backup.
+    may come from another installation, or be missing from a backup.
     """
     make_result = partial(SubmitResult, file=source.display_location, photo_id=uploaded.id)
     if not uploaded.repeated:

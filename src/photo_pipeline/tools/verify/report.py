@@ -13,7 +13,7 @@ class Violation:
 
     ``rendition`` may be ``original``. ``what`` is ``bytes``, ``sha256``, ``privacy``, ``fidelity``,
     ``credentials`` or ``takedown``, or the error code if a file could not be read or compared. For
-    a takedown, ``rendition`` is ``photo`` or ``owner``. For an owner, ``photo_id`` is the owner's
+    ``takedown``, ``rendition`` is ``photo`` or ``owner``. For an owner, ``photo_id`` is the owner's
     hash.
     """
 

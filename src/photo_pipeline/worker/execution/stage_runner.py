@@ -34,7 +34,7 @@ With None, the stage is asked for its current ingredients when the recipe hash i
 class Results:
     """The photo with the results of one more stage.
 
-    ``pictures`` holds the new files to store, by key. ``replaced`` holds the keys of the files that
+    ``pictures`` has the new files to store, by key. ``replaced`` has the keys of the files that
     they replace. ``earlier_facts`` are the stage's facts from before it ran.
     """
 

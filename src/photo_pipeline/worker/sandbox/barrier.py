@@ -66,7 +66,7 @@ def hide_process() -> None:
 def program_files() -> Iterator[Path]:
     """Yield the paths that stay readable: modules, shared libraries, and a few system files.
 
-    ``sys.path`` is not used, because it can contain the working directory, which can hold anything.
+    ``sys.path`` is not used, because it can contain the working directory, with any files in it.
     """
     yield from map(Path, _SYSTEM_FILES)
     # Yield the folders from which the top-level modules and packages were imported.

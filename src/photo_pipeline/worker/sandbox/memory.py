@@ -42,7 +42,7 @@ class ChildHeap:
             if has_request:
                 return
         release_buffers()
-        gc.collect()  # the traceback of an error can hold pictures in a reference cycle
+        gc.collect()  # the traceback of an error can keep pictures in a reference cycle
         if hasattr(_LIBC, "malloc_trim"):  # glibc's ``free`` returns only the top of the heap
             _LIBC.malloc_trim(0)
         self._trimmed_bytes = self._resident_bytes()
@@ -68,5 +68,5 @@ def _on_crash(signal_number: int) -> None:
     if is_out_of_memory():
         os._exit(OUT_OF_MEMORY_STATUS)
     if signal_number:  # 0 if the process is exiting without a signal
-        _LIBC.signal(signal_number, None)  # restore the default action
+        _LIBC.signal(signal_number, None)  # back to the default action
         signal.raise_signal(signal_number)

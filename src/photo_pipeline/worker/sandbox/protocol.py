@@ -68,7 +68,7 @@ def read(file: BinaryIO, max_header_bytes: int = MAX_HEADER_BYTES) -> SandboxPac
         # There may be more seals: the sysctl vm.memfd_noexec adds one.
         if (fcntl.fcntl(file, _GET_SEALS) & _SEALS) != _SEALS:
             raise ValueError("invalid packet: not sealed")
-        file.seek(0)  # the sender has left the position at the end
+        file.seek(0)  # the other process has left the position at the end
         (header_size,) = _LENGTH.unpack(file.read(_LENGTH.size))
         header = json.loads(file.read(min(header_size, max_header_bytes)))
         blob_sizes = [int(size) for size in header["sizes"]]

@@ -26,7 +26,7 @@ MAX_DISCARDED: Final = 500  # per request, to respond within seconds
 
 
 class DiscardBody(BaseModel, frozen=True, extra="forbid"):
-    """Selects the open dead letters with *fingerprint*."""
+    """Selects the open dead letters with the error fingerprint *fingerprint*."""
 
     fingerprint: Annotated[str, Field(min_length=1, max_length=100)]
 

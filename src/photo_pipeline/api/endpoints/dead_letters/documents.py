@@ -111,7 +111,7 @@ class DeadLetterFile(BaseModel):
     history: list[case_file.CaseEntry] = Field(description="Replays and discards.")
     erased_at: datetime | None = Field(
         None,
-        description="When the message was erased because the photo was deleted.",
+        description="When the message was cleared because the photo was deleted.",
         exclude_if=lambda at: at is None,
     )
 
@@ -172,7 +172,7 @@ def _decode_body(body: bytes) -> tuple[Literal["json", "text", "base64"], Any]:
         return "base64", base64.b64encode(body).decode()
     try:
         value = json.loads(text)
-        to_json(value)  # raises if the response could not hold it, as with very deep nesting
+        to_json(value)  # raises if the response could not contain it, as with very deep nesting
     except (ValueError, RecursionError):
         return "text", text
     return "json", value

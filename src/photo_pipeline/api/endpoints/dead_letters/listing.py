@@ -27,7 +27,7 @@ class DeadLetterQuery(paging.PageQuery):
     """The query parameters of the list of dead letters."""
 
     fingerprint: Several[Annotated[str, _NAME]] = Field(
-        (), description="Only dead letters with this fingerprint, which stands for one fault."
+        (), description="Only dead letters with this error fingerprint, which stands for one fault."
     )
     stage: Several[Annotated[str, _NAME]] = Field(
         (),

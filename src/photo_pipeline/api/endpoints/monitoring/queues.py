@@ -54,7 +54,7 @@ class SubscriberQueue(BaseModel):
     ready: int = Field(description="Events that wait in the queue.")
     retrying: int = Field(
         description="Events that wait for another attempt; each webhook URL counts separately. "
-        "While a cache is failing, `notify` also counts the owed purges."
+        "While a cache is failing, `notify` also counts the pending purges."
     )
     dead: int = Field(description="Dead letters.")
     consumers: int = Field(description="How many consumers the queue has.")
@@ -216,7 +216,7 @@ def _seconds_since(time: datetime | None) -> float | None:
 
 API_DOCS[get_queues] = EndpointDoc(
     "Return the queue of each stage, in the order of the pipeline, and of each subscriber, "
-    "the owed purges, the failed health checks of all processes, and missing roles. "
+    "the pending purges, the failed health checks of all processes, and missing roles. "
     "`ready`, `dead` and `consumers` come from RabbitMQ, the other counts from "
     f"MongoDB. Counts of retrying events and of purges stop at {EXACT_UP_TO:,}. `rate` is based on "
     "the changes that this API process saw in the last minute.",

@@ -1,4 +1,4 @@
-"""Delete a photo: mark it as deleted, erase its files, then publish the deletion."""
+"""Delete a photo: mark it as deleted, remove its files, then publish the deletion."""
 
 from datetime import datetime
 from typing import Final

@@ -54,7 +54,7 @@ async def get_status(request: web.Request) -> web.Response:
     photo = await _wait_for_outcome(request, request.match_info["id"], wait_s)
     etag = _etag(photo, request.app[PUBLIC_URL].signer)
     if (user := current_end_user()) and user.owner is None:
-        etag += "-uploader"  # the holder of an upload URL gets a document with fewer fields
+        etag += "-uploader"  # the user of an upload URL gets a document with fewer fields
     # Ignore the prefix W/, which a compressing proxy adds to an ETag (RFC 9110, 13.1.2).
     cached = {tag.value for tag in request.if_none_match or ()}
     if cached & {etag, ETAG_ANY}:

@@ -47,7 +47,7 @@ from photo_pipeline.storage.mongo.access.credentials import Download
 
 LIFETIME: Final = timedelta(hours=1)  # This is long enough to retry an interrupted download.
 MAX_STALL_S: Final = 120.0
-"""The time limit for each chunk (up to 1 MiB). A stalled client holds buffers and an open file."""
+"""The time limit for each chunk (up to 1 MiB). A stalled client keeps buffers and an open file."""
 
 _ZIP: Final = "application/zip"
 _AMBIGUOUS_WORD: Final = "Ambiguous-Word"

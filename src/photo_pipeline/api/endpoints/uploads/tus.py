@@ -1,7 +1,7 @@
 """Resumable uploads with the protocol tus 1.0.0 (https://tus.io/protocols/resumable-upload).
 
-The *holder* of an upload is the caller that began it, and who alone may continue it. Its *writer*
-is the one request that is appending bytes at the moment.
+Only the caller that started an upload may continue it; the field ``holder`` names that caller. The
+upload's *writer* is the one request that is appending bytes at the moment.
 """
 
 import asyncio

@@ -47,7 +47,7 @@ class ServedPhoto(Photo, defer_build=True):
 
     @classmethod
     def of(cls, photo: Photo) -> Self:
-        # Copy the state as pickle does, because model_construct is slow and restores the defaults.
+        # Copy the state as pickle does, because model_construct is slow and fills in the defaults.
         served = cls.__new__(cls)
         fields = {name: value for name, value in vars(photo).items() if name not in _LEFT_OUT}
         served.__setstate__(photo.__getstate__() | {"__dict__": fields})

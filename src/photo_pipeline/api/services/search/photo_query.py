@@ -242,7 +242,7 @@ class PhotoTerms(BaseModel, extra="forbid"):
     )
     fingerprint: validation.Several[Annotated[str, _FINGERPRINT]] = Field(
         (),
-        description="Only photos that failed with this fingerprint, which `GET /dead` lists.",
+        description="Only photos that failed with this error fingerprint, which `GET /dead` lists.",
     )
     label: validation.Several[Tag] = Field(
         (),

@@ -118,7 +118,7 @@ class Directories:
             is_wanted = tag in self._kept and tag not in tags  # ignore a tag's repetitions
             if not is_wanted or not 0 < byte_count <= MAX_VALUE_BYTES:
                 continue
-            if byte_count > offset_field.size:  # the entry holds the offset of the value
+            if byte_count > offset_field.size:  # the entry has the offset of the value
                 (value_at,) = offset_field.unpack(value)
                 value = data[value_at : value_at + byte_count]
             if len(value) >= byte_count:

@@ -157,7 +157,7 @@ def _cut(data: bytes, parts: jpeg_segments.Segments) -> Strips | None:
     height, width, channels = struct.unpack_from(">HHB", data, height_at)
     if len(scan_starts) != 1 or channels != CHANNELS:
         return None
-    # From byte 6 of the frame header, each channel has 3 bytes. The second byte holds the
+    # From byte 6 of the frame header, each channel has 3 bytes. The second byte has the
     # horizontal and the vertical sampling factor, 4 bits each.
     factors = data[frame_at + 7 : frame_at + 15 : 3]
     mcu_width = BLOCK * (max(factors) >> 4)

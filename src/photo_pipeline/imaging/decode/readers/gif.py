@@ -7,7 +7,7 @@ from PIL.GifImagePlugin import GifImageFile
 
 from photo_pipeline.errors import UnreadableImageError
 
-CLEAR, PREVIOUS = 2, 3  # Disposal methods: erase a frame, or restore what was there before it.
+CLEAR, PREVIOUS = 2, 3  # Disposal methods: clear a frame, or return to what was there before it.
 MAX_SUB_BLOCKS: Final = 2_000_000
 """Limits the time that Pillow spends on reading. One pass over 100 MB reads 400,000 sub-blocks."""
 MAX_FRAMES: Final = 1_000

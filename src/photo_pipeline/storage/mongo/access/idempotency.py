@@ -12,7 +12,7 @@ from photo_pipeline.errors import KeyReusedError
 from photo_pipeline.storage.mongo.client import Database, Document, expire, find_all, upsert
 
 _CLAIMED: Final[Document] = {"fingerprint": {"$ne": None}}
-"""Matches claimed keys. Release 0.1.0 created a record without a fingerprint when an upload began.
+"""Matches claimed keys. Release 0.1.0 created a record without a hash when an upload began.
 ``claim`` completes such a record and keeps its photo id, because that upload may still run."""
 
 KEY_LIFETIME: Final = timedelta(hours=24)
@@ -20,7 +20,9 @@ KEY_LIFETIME: Final = timedelta(hours=24)
 
 
 class MongoIdempotencyKeys:
-    """Binds each idempotency key to the fingerprint of one upload, and to its photo id.
+    """Binds each idempotency key to the request hash of one upload, and to its photo id.
+
+    The request hash is stored in the field ``fingerprint``.
 
     Each *sender* has separate keys. Without access control, the sender is "".
     """

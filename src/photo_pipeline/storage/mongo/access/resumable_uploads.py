@@ -1,7 +1,7 @@
 """Keep resumable uploads between requests: a record in MongoDB, and parts in the photo storage.
 
-An upload's *holder* is the key or owner that may continue it. A *hold* is an entry in the owner's
-document that reserves quota for an unfinished upload.
+The field ``holder`` names the key or owner that started an upload, and may continue it. An
+unfinished upload has a *reservation* of quota, in the field ``holds`` of its owner's document.
 """
 
 import asyncio
@@ -18,7 +18,7 @@ from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.client import Database, Document
 
 UPLOAD_LIFETIME: Final = timedelta(days=1)  # the sweep for orphans deletes older parts anyway
-MAX_UNFINISHED: Final = 2000  # per owner; this bounds the holds in the owner's document
+MAX_UNFINISHED: Final = 2000  # per owner; this bounds the reservations in the owner's document
 IDLE_AFTER_S: Final = 60.0
 """An upload that has received nothing for this long is ended if a new upload needs its quota."""
 EXPIRY_INTERVAL_S: Final = 10.0
@@ -87,12 +87,12 @@ class MongoResumableUploads:
         return [each["_id"] for each in found]
 
     async def end_if_idle(self, upload_id: str, owner: str) -> None:
-        """End an upload and remove its hold, unless it has resumed. ``reconcile`` does the rest."""
+        """End an upload and its reservation, unless it has resumed. ``reconcile`` does the rest."""
         if await client.update_one(self._uploads, {"_id": upload_id, **_idle()}, end_upload()):
             await self.release(upload_id, owner)
 
     async def discard_longest_idle(self, holder: str, blobs: Blobs) -> bool:
-        """Discard one idle upload of *holder*; return whether there was one."""
+        """Discard one idle upload that *holder* has started; return whether there was one."""
         matching = {"$and": [_held_by(holder), _idle()]}
         with client.mongo_errors():
             ended = await self._uploads.find_one_and_update(
@@ -116,11 +116,11 @@ class MongoResumableUploads:
         return await client.update_one(self._uploads, unchanged, {"$set": values})
 
     async def release(self, id_: str, owner: str | None) -> None:
-        """Remove the upload's hold on the quota of *owner*."""
+        """Remove the upload's reservation from the quota of *owner*."""
         await client.update_one(self._owners, {"_id": owner}, {"$pull": {"holds": {"photo": id_}}})
 
     async def discard(self, upload_id: str, blobs: Blobs) -> None:
-        """Remove an upload, its hold and its parts. ``reconcile`` completes a partial removal."""
+        """Remove an upload, its reservation and its parts. ``reconcile`` ends a partial removal."""
         with client.mongo_errors():
             if upload := await self._uploads.find_one_and_update({"_id": upload_id}, end_upload()):
                 await self.release(upload_id, upload["owner"])

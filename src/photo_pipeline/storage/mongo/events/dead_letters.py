@@ -1,7 +1,7 @@
 """Store case files of dead letters in MongoDB.
 
 A case file records one dead letter: its message, its error, and what operators did about it. Cases
-with the same kind of error share a fingerprint.
+with the same kind of error share an error fingerprint.
 """
 
 import json
@@ -154,7 +154,7 @@ class MongoDeadLetters:
         return [_case(document) for document in found]
 
     async def erase(self, photo_ids: Sequence[str], at: datetime) -> int:
-        """Erase the cases of these deleted photos, and return how many were not yet erased.
+        """Clear the cases of these deleted photos, and return how many were not yet cleared.
 
         This removes body, headers, error message, traceback and uploader, but keeps the state.
         """
@@ -173,7 +173,7 @@ class MongoDeadLetters:
         return result.modified_count
 
     async def photo_ids(self) -> AsyncIterator[list[str]]:
-        """Yield the photo ids of the cases that are not erased, in batches."""
+        """Yield the photo ids of the cases that are not cleared, in batches."""
         any_id = {"$gt": ""}
         intact = {"photo_id": any_id, "erased_at": None}
         async for page in read_pages(self._collection, intact, _OLDEST, ["photo_id"], size=_BATCH):

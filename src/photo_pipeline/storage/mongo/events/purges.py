@@ -1,6 +1,6 @@
 """Store pending purges in the field ``purge`` of status documents.
 
-A purge asks a cache, such as a CDN, to drop a photo's pictures. It is "owed" while it is pending.
+A purge asks a cache, such as a CDN, to drop a photo's pictures. Names call a pending purge "owed".
 A change that outdates a photo's pictures records a purge in the same atomic update. So no outage of
 a cache, of the role ``notify`` or of RabbitMQ can lose the purge.
 
@@ -90,7 +90,7 @@ class MongoPurges:
             )
 
     async def lead(self, process: str, for_s: float, errors: Mapping[str, str]) -> bool:
-        """Take or renew the lease on sending purges; return False if another process holds it.
+        """Take or renew the lease on sending purges; return False if another process has it.
 
         *errors* has the latest error of each cache that is failing.
         """

@@ -28,7 +28,7 @@ class MongoSearchProgress:
         return str(record["generation"])
 
     async def begin_generation(self) -> None:
-        """Make the index compare itself with all vectors, because MongoDB was restored."""
+        """Make the index compare itself with all vectors, because MongoDB is from a backup."""
         update = {"$set": {"generation": uuid4().hex}, "$unset": {"indexed_until": ""}}
         await update_one(self._collection, {"_id": _ID}, update)
 

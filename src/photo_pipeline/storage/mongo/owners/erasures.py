@@ -2,7 +2,7 @@
 
 A tombstone is the status document of a deleted photo. Some collections need no erasure:
 ``deliveries``, ``retries``, ``job_photos``, ``sessions``, ``revocations``, ``installation`` and
-``size_uses`` hold only ids and hashes.
+``size_uses`` have only ids and hashes.
 """
 
 import json
@@ -47,7 +47,7 @@ class MongoErasures:
         self._jobs = database["jobs"]
         self._uploads = database["resumable_uploads"]
         # Erased owners are recorded here because every backup has this collection. A newer
-        # collection would survive a restore, and ``recover`` would skip its erasures as done.
+        # collection would outlive an older backup, and ``recover`` would skip its erasures as done.
         self._installation = database["installation"]
 
     async def ensure_indexes(self) -> None:

@@ -3,8 +3,8 @@
 A standalone server has no transactions. So a write that changes an owner's usage first adds an
 entry to ``pending`` in the owner's document, and afterwards replaces the entry with an increment of
 ``usage``. Quotas count both. A crash leaves its entry behind, which causes a recount.
-Quotas also count ``holds``: the unfinished resumable uploads, until they expire. An idle upload
-is ended if a write needs its share of the quota.
+Quotas also count the reservations of unfinished resumable uploads, in the field ``holds``, until
+they expire. An idle upload is ended if a write needs its share of the quota.
 """
 
 from collections.abc import AsyncIterator, Mapping
@@ -93,7 +93,7 @@ class OwnerUsage:
         return await self.read(document["_id"]) or document
 
     async def invalidate(self) -> None:
-        """Recount each owner's usage at its next use. Call this after a restore."""
+        """Recount each owner's usage at its next use. Call this during a recovery."""
         with mongo_errors(), pymongo.timeout(RECOUNT_TIMEOUT_S):
             await self._owners.update_many({}, _FORCE_RECOUNT)
 

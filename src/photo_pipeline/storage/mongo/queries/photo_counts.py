@@ -283,7 +283,7 @@ class MongoPhotoCounts:
 
 
 def _count_pipeline(query: Document, number: int, limit: int | None) -> list[Document]:
-    """Return a pipeline that counts *query*, and labels the result with the query's *number*."""
+    """Return a pipeline that counts *query*, and marks the result with the query's *number*."""
     return [*count_stages(query, limit), {"$set": {"query": number}}]
 
 

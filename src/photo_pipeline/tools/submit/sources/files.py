@@ -332,7 +332,7 @@ def _absolute(path: Path) -> Path:
 
 
 def labels(files: Sequence[Path | str], base: Path | None = None) -> list[str]:
-    """Return a label for each file. URLs stay as they are.
+    """Return a display name for each file. URLs stay as they are.
 
     Paths become relative to *base*, or to their common folder, if that is shorter in total.
     """

@@ -23,7 +23,7 @@ MAX_WITHOUT_JSON: Final = 20
 SYSTEM: Final = "hidden or system files"
 SAVED: Final = "saved renditions"
 STORES: Final = "folders in which the service stores photos"
-"""These folders hold copies of photos, and importing them would add more copies."""
+"""These folders contain copies of photos, and importing them would add more copies."""
 TRASH: Final = "in the trash"
 HIDDEN: Final = "hidden by the owner"
 PRIVATE: Final = "private on Flickr (--include-private imports them)"

@@ -39,7 +39,7 @@ MAX_READ_AHEAD: Final = 4
 MAX_IN_MEMORY_BYTES: Final = 1024 * 1024
 """Files up to this size are read ahead into memory, which covers most pictures for websites. A
 larger file is opened only at its turn, because opening it from S3 makes a temporary copy. Each
-download thus holds at most 5 MiB and one open file, so many slow clients can be served at once."""
+download thus needs at most 5 MiB and one open file, so many slow clients can be served at once."""
 MAX_ATTEMPTS: Final = 4  # per file, while the storage is unavailable
 
 _FATAL_ERRORS: Final = (errors.StoreUnavailableError, errors.StorageDownError)
