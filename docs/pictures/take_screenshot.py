@@ -23,6 +23,13 @@ CHROMIUM: Final = "/usr/lib/chromium/chromium-headless-shell"
 SIZE: Final = (1280, 740)
 READY: Final = 4  # photos, when the picture is taken
 WITHIN_MS: Final = 120_000
+SETTINGS: Final = {
+    "PHOTO_HTTP_PORT": "0",
+    "PHOTO_HEALTH_PORT": "0",
+    # With these two, the web UI looks as it does after `make run`.
+    "PHOTO_TRASH_S": "7d",
+    "PHOTO_UNDERSTANDING": "search",
+}
 
 
 async def take(url: str) -> bytes:
@@ -51,7 +58,7 @@ async def main(target: Path) -> None:
         service = await asyncio.create_subprocess_exec(
             *(sys.executable, "-m", "photo_pipeline"),
             *("--role", "all", "--embedded", "--data", folder),
-            env=os.environ | {"PHOTO_HTTP_PORT": "0", "PHOTO_HEALTH_PORT": "0"},
+            env=os.environ | SETTINGS,
             stdout=PIPE,
             stderr=DEVNULL,
         )
