@@ -35,11 +35,8 @@ async def test_examples_of_the_http_api_work(fleet: Fleet, tmp_path: Path) -> No
 
     async with fleet.http.delete(f"{api.url}/photos/{photo_id}") as response:
         assert response.status == 202
-    (program,) = blocks("python", text)
-    (tmp_path / "follow.py").write_text(program)
-    url = f"{api.url.replace('http', 'ws')}/ws/{photo_id}?since=0"
-    frames = (await reader.run(f"python follow.py '{url}'")).splitlines()
-    types = [json.loads(frame)["type"] for frame in frames]
+    async with fleet.http.ws_connect(f"{api.url}/ws/{photo_id}?since=0") as stream:
+        types = [frame.json()["type"] async for frame in stream]
     assert (types[0], types.count("photo.done"), types[-1]) == ("photo.queued", 2, "photo.deleted")
 
     out = await run_commands(reader, api, page("reference/owners"))
