@@ -43,6 +43,17 @@ def test_navigation_has_every_page_once() -> None:
     assert sorted(map(Path, re.findall(r'"([\w/-]+\.md)"', CONFIG.read_text()))) == PAGES
 
 
+def test_navigation_has_no_name_twice() -> None:
+    names = re.findall(r'\{ "([^"]+)" = ', CONFIG.read_text())
+    assert len(set(names)) == len(names) > len(PAGES)
+
+
+def test_index_describes_every_other_page() -> None:
+    index = (DOCS / "index.md").read_text()
+    listed = re.findall(r"^- \[[^]]+\]\(([\w/-]+\.md)\): \S", index, flags=re.MULTILINE)
+    assert sorted(map(Path, ["index.md", *listed])) == PAGES
+
+
 @pytest.mark.slow
 def test_headings_have_the_anchors_of_github(rendered: dict[Path, str]) -> None:
     for page, text in rendered.items():
