@@ -1,4 +1,4 @@
-"""Print the manual's table of detection quality.
+"""Print the rows of docs/internals/detection-quality.md.
 
     python tests/bench/detection_quality.py PHOTOS [--parts rules text blocklist]
 

@@ -1,7 +1,7 @@
 """Write the results of ``make bench`` into results.json, the manual, its plot and the README.
 
 A part without new results keeps its published ones. The README's figures for detection are copied
-from docs/reference/detection.md.
+from docs/internals/detection-quality.md.
 """
 
 import argparse

@@ -12,7 +12,7 @@ from bench.report import BY_CPU, TIMES_AS_FAST
 ROOT: Final = Path(__file__).parents[2]
 PAGES: Final = (ROOT / "docs" / "internals" / "performance.md", ROOT / "README.md")
 RESULTS: Final = Path(__file__).with_name("results.json")
-DETECTION: Final = ROOT / "docs" / "reference" / "detection.md"
+DETECTION: Final = ROOT / "docs" / "internals" / "detection-quality.md"
 
 _BLOCK: Final = re.compile(r"(<!--measured:(\w+)-->).*?(<!--/measured-->)", re.DOTALL)
 _LINE_LENGTH: Final = 120
@@ -97,7 +97,7 @@ def _first_view(results: Results) -> str:
     first, second = gallery["ready"]
     others = _paragraph(
         f"Of {gallery['sizes']} sizes `w{gallery['width']}` requested at once, {first} are ready "
-        f"at the first view, and {second} at the second, {gallery['pause_s']} s later.",
+        f"at the first request, and {second} at the second, {gallery['pause_s']} s later.",
         f"While {flood['clients']} clients request new sizes, the median upload "
         f"without models takes {flood['times_idle']:.1f} times as long.",
         f"In Chrome, a chart takes {found['chart']['times_stored']:.0%} of the bytes of its "

@@ -9,7 +9,7 @@ from photo_pipeline.detectors.inference.classifier import Prediction
 
 MAX_ODDS_ERROR: Final = 7.0
 """The exact odds are taken to be at most this many times the estimate's. With a trained model of
-the NSFW model's architecture, the largest factor was 2.7 (docs/reference/detection.md)."""
+the NSFW model's architecture, the largest factor was 2.7 (docs/internals/detection-quality.md)."""
 MAX_SAMPLE_ODDS_ERROR: Final = 2.0  # stricter, because a few samples do not show the worst case
 MIN_COSINE: Final = 0.99  # of the features; that trained model reaches 0.997 on the samples
 
