@@ -6,14 +6,7 @@ from http import HTTPStatus
 from docs.generate import status_document
 from docs.generate.errors import problems
 from docs.generate.markdown import anchor, code, prose, table
-from docs.generate.schemas import (
-    field_table,
-    object_sections,
-    objects_in,
-    openapi,
-    resolved,
-    type_of,
-)
+from docs.generate.schemas import field_table, objects_in, openapi, resolved, type_of
 
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.http.middleware import REQUEST_ID
@@ -53,8 +46,8 @@ def blocks() -> Iterator[str]:
                 yield from _responses(operation)
                 responses[call] = [_successes(operation), _body_fields(operation)]
     yield "## Objects"
-    elsewhere = status_document.links()
-    yield from object_sections(sorted(set(objects_in(responses)) - set(elsewhere)), elsewhere)
+    for name in sorted(set(objects_in(responses)) - set(status_document.links())):
+        yield from status_document.object_section(name)
 
 
 def _type(schema: Json) -> str:

@@ -23,11 +23,23 @@ def links() -> dict[str, str]:
     return dict.fromkeys(names, "status-document.md")
 
 
+def object_section(name: str) -> Iterator[str]:
+    """Describe an object on another page, without the fields that it inherits from the document."""
+    fields, inherited = schema(name)["properties"], schema("StatusDocument")["properties"]
+    if any(fields.get(field) != each for field, each in inherited.items()):
+        yield from object_sections([name], links())
+        return
+    yield f"### {name}"
+    yield prose(schema(name)["description"])
+    yield "It has all fields of the [status document](status-document.md#fields), and these:"
+    yield field_table({key: each for key, each in fields.items() if key not in inherited}, links())
+
+
 def blocks() -> Iterator[str]:
     """Yield the page."""
     yield "# Status document"
     yield prose(
-        "The status document holds everything that the service knows about a photo. "
+        "The status document has everything that the service knows about a photo. "
         "`GET /status/{id}` returns it, and webhooks contain it. Later releases may add fields, so "
         "ignore those that you do not know. They may also add values to any enumeration. Treat an "
         "unknown `verdict` as a photo that is not served."

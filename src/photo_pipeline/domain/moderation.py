@@ -126,8 +126,7 @@ class Moderation(BaseModel, frozen=True, extra="ignore"):
     blocklist_label: str | None = Field(
         None,
         exclude_if=lambda label: label is None,
-        description="The label of the blocklist entry that caused this verdict. Missing otherwise, "
-        "and in verdicts of releases up to 0.4.0.",
+        description="The label of the blocklist entry that caused this verdict. Missing otherwise.",
     )
     held_by_report: bool = Field(
         default=False,
@@ -138,7 +137,7 @@ class Moderation(BaseModel, frozen=True, extra="ignore"):
         default=False,
         exclude_if=lambda incomplete: not incomplete,
         description="True if the photo is held only because a check could not run, so that a later "
-        "run can pass it. Missing otherwise, and in verdicts of releases up to 0.5.0.",
+        "run can pass it. Missing otherwise.",
     )
     version: str | None = Field(
         None,

@@ -69,14 +69,11 @@ class CaseError(_Part):
 
 
 class PhotoFacts(_Part):
-    """The photo of the message, as it was when the dead letter was recorded.
-
-    Earlier releases did not store the uploader.
-    """
+    """The photo of the message, as it was when the dead letter was recorded."""
 
     status: PhotoStatus
     filename: str = Field(description="The name of the uploaded file.")
-    uploaded_by: str | None = Field(default=None, description="Who sent the photo.")
+    uploaded_by: str | None = Field(default=None, description="Who sent the photo, if recorded.")
     content_type: str = Field(description="The media type of the original.")
     bytes: int = Field(description="The size of the original.")
     width: int = Field(description="In pixels.")
