@@ -94,9 +94,9 @@ PYTEST := PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest
 # Three processes keep two cores busy, because many tests wait for servers.
 SIDE_BY_SIDE := --numprocesses=$(TEST_PROCESSES) --dist=loadfile --no-loadscope-reorder
 
-bench: $(VENV)/.bench $(VENV)/thumbor/.installed servers ## Compare the speed with thumbor, Celery and others; PARTS=names
+bench: $(VENV)/.dev $(VENV)/.bench $(VENV)/thumbor/.installed servers ## Compare the speed with thumbor, Celery and others; PARTS=names
 	@sh .ci/install-packages nginx
-	@PHOTO_UNDERSTANDING=tags $(BIN)/photo-pipeline download-models
+	@PHOTO_UNDERSTANDING=tags PHOTO_UNSAFE_MODEL=open-nsfw $(BIN)/photo-pipeline download-models
 	$(BIN)/python tests/bench/run.py $(PARTS) --folder $(DATA)/bench
 
 bench-publish: $(VENV)/.bench ## Write the results of "make bench" into the manual and the README
