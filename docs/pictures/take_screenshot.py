@@ -47,7 +47,7 @@ async def take(url: str) -> bytes:
         ready = page.locator(".tile.ready")
         await expect(ready.nth(READY - 1)).to_be_visible(timeout=WITHIN_MS)
         await page.mouse.move(0, 0)
-        picture = await page.screenshot()
+        picture = await page.screenshot(animations="disabled")  # no label is half faded
         await browser.close()
     return picture
 
