@@ -240,6 +240,20 @@ async def test_large_selection_is_hidden_by_a_job(page: Page) -> None:
         await expect(page.locator("#toast")).to_have_text("210 photos are private.")
 
 
+async def test_selection_that_is_too_long_to_name_is_not_hidden_in_part(page: Page) -> None:
+    async with gallery(10_002) as site:
+        await page.goto(site.url)
+        await page.locator(".tile").first.focus()
+        await page.keyboard.press("x")
+        await page.get_by_role("button", name="Select all").click()
+        await page.locator(".tile").first.focus()
+        await page.keyboard.press("x")
+        await page.keyboard.press("v")
+        refusal = "Nothing was done. Above 10,000 photos"
+        await expect(page.locator("#toast")).to_contain_text(refusal, timeout=300_000)
+        await expect(page.get_by_role("dialog")).to_have_count(0)
+
+
 async def test_deleting_all_photos_that_are_not_public_names_them(page: Page) -> None:
     # The list is so long that the web UI does not load its end.
     private = {number: {"private": True} for number in range(1, 700)}

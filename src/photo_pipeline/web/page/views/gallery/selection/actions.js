@@ -106,6 +106,7 @@ export function actionRunner(controller, grid) {
   return async (name) => {
     try {
       const photos = await chosen();
+      if (!photos) return toast(t("gallery.deselectLimit", { limit: MAX_IDS }));
       const n = selection.isEmpty ? photos.length : selection.size;
       if (!Array.isArray(photos) || photos.length) await handlers[name](photos, n);
     } catch (error) {

@@ -2,8 +2,7 @@
 
 import { readChosen } from "../../../service/chosen.js";
 import { now } from "../../../service/clock.js";
-
-const MAX_QUERY_IDS = 10_000; // in a job
+import { MAX_IDS } from "../../../service/jobs.js";
 
 /** Identifies the search of a list, regardless of its order. */
 const searchOf = (list) => JSON.stringify(list.terms);
@@ -98,12 +97,16 @@ export class Selection {
     this.everything = { terms: { ...terms, to: end }, at, n };
   }
 
-  /** The selection as jobs and links take it: search terms only if nothing was deselected. */
+  /**
+   * The selection as jobs and links take it: search terms only if nothing was deselected.
+   * Otherwise it names each photo, and is null if there are too many.
+   */
   async chosen() {
     if (!this.everything) return [...this.photos];
     if (!this.#without.size) return this.everything.terms;
-    const found = await readChosen(this.everything.terms, { limit: MAX_QUERY_IDS + this.#without.size });
-    return found.filter((photo) => !this.#without.has(photo)).slice(0, MAX_QUERY_IDS);
+    const found = await readChosen(this.everything.terms, { limit: MAX_IDS + this.#without.size + 1 });
+    const selected = found.filter((photo) => !this.#without.has(photo));
+    return selected.length > MAX_IDS ? null : selected;
   }
 }
 
