@@ -56,7 +56,7 @@ async def try_to_record(records: Iterable[Takedown], blobs: Blobs) -> None:
 
 
 async def record_takedowns_of(photo: Photo, blobs: Blobs) -> None:
-    """Record the state of *photo*. The store calls this after each takedown."""
+    """Write the recovery records of *photo*, as the callback of ``Photos.on_takedown``."""
     await try_to_record(takedowns_of(photo), blobs)
 
 

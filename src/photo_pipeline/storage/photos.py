@@ -283,7 +283,7 @@ class Photos(ScopedPhotos, Protocol):
         """Return the ids of all photos with a similar perceptual hash, including equal files."""
 
     def on_takedown(self, callback: Callable[[Photo], Awaitable[None]]) -> None:
-        """Await *callback* with the photo after each takedown, private upload or restore."""
+        """Await *callback* with the photo after a takedown, its reversal or a private upload."""
 
     def on_change(self, callback: Callable[[str, int], None]) -> None:
         """Call *callback* with the photo's id and revision after each ``apply``."""
