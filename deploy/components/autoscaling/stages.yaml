@@ -31,7 +31,7 @@ spec:
         protocol: amqp
         queueName: resize
         mode: QueueLength
-        value: "89"
+        value: "66"
 ---
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
@@ -56,7 +56,7 @@ spec:
         protocol: amqp
         queueName: watermark
         mode: QueueLength
-        value: "409"
+        value: "281"
 ---
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
@@ -81,4 +81,4 @@ spec:
         protocol: amqp
         queueName: detect
         mode: QueueLength
-        value: "12"
+        value: "10"
