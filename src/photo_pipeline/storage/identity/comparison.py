@@ -56,7 +56,7 @@ class Mismatch:
 
 
 RESTORED: Final = Mismatch(
-    "the database was restored from a backup, and lacks changes that the photo storage has recorded",
+    "the database was restored from a backup, and lacks changes that the photo storage records",
     "run photo-pipeline recover --dry-run, and then photo-pipeline recover",
     RecoveryNeededError,
 )
