@@ -15,7 +15,7 @@ metadata:
 spec:
   scaleTargetRef: {name: resize}
   minReplicaCount: 3
-  maxReplicaCount: 40
+  maxReplicaCount: 50
   pollingInterval: 15
   # If KEDA cannot reach RabbitMQ, keep the current replicas, and at least the usual number.
   fallback: {failureThreshold: 4, replicas: 3, behavior: currentReplicasIfHigher}
