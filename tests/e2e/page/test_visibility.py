@@ -61,6 +61,13 @@ async def _expect_loaded(image: Locator) -> None:
     await until(is_loaded)
 
 
+async def _select_all(page: Page) -> None:
+    """Select all that the search finds, including the photos that are not loaded."""
+    await page.locator(".tile").first.focus()
+    await page.keyboard.press("x")
+    await page.get_by_role("button", name="Select all").click()
+
+
 async def _choose_for_selection(page: Page, choice: str) -> None:
     await page.keyboard.press("v")
     await page.get_by_role("dialog").get_by_role("button", name=choice).click()
@@ -230,9 +237,7 @@ async def test_owner_publishes_only_what_the_owner_has_hidden(
 async def test_large_selection_is_hidden_by_a_job(page: Page) -> None:
     async with gallery(210) as site:
         await page.goto(site.url)
-        await page.locator(".tile").first.focus()
-        await page.keyboard.press("x")
-        await page.get_by_role("button", name="Select all").click()
+        await _select_all(page)
         await _choose_for_selection(page, "Make private")
         job = await site.only_job()
         assert (job.action, job.total) == ("hide", 210)
@@ -243,9 +248,7 @@ async def test_large_selection_is_hidden_by_a_job(page: Page) -> None:
 async def test_selection_that_is_too_long_to_name_is_not_hidden_in_part(page: Page) -> None:
     async with gallery(10_002) as site:
         await page.goto(site.url)
-        await page.locator(".tile").first.focus()
-        await page.keyboard.press("x")
-        await page.get_by_role("button", name="Select all").click()
+        await _select_all(page)
         await page.locator(".tile").first.focus()
         await page.keyboard.press("x")
         await page.keyboard.press("v")
@@ -259,9 +262,7 @@ async def test_deleting_all_photos_that_are_not_public_names_them(page: Page) ->
     private = {number: {"private": True} for number in range(1, 700)}
     async with gallery(700, changes=private) as site:
         await page.goto(f"{site.url}/#/photos?public=false")
-        await page.locator(".tile").first.focus()
-        await page.keyboard.press("x")
-        await page.get_by_role("button", name="Select all").click()
+        await _select_all(page)
         await page.keyboard.press("Delete")
         async with page.expect_request("**/jobs") as creating:
             await page.get_by_role("dialog").get_by_role("button", name="Delete").click()
