@@ -927,7 +927,8 @@ class PhotoLife(RuleBasedStateMachine):
         self.check.after_restore(skipped)
         self.finish_erasures()
         assert not missed, "verify has not reported the missing takedowns"
-        self.check.verify_passes()
+        # An erasure that waits in the backup starts again, and is reported until its job has run.
+        self.service.eventually(self.check.verify_passes)
 
     def choose_mistake(self, skips: str | None) -> tuple[list[Photo], dict[str, Any]]:
         """Return the photos that must come back, and the options for ``recover``."""

@@ -560,6 +560,16 @@ def test_evidence_outlasts_erasure_and_restore(life, in_backup):
     life.finish()
 
 
+def test_an_erasure_that_waits_in_the_backup_finishes_after_a_restore(life):
+    life.cache_goes_down()
+    life.preserve(number=0)
+    life.erase_owner(owner=0, returns=False)
+    life.back_up(delete=False)
+    life.end_preservation(number=0, expires=True)
+    life.restore()
+    life.finish()
+
+
 def test_a_token_keeps_the_creator_that_the_back_end_has_fixed(life):
     life.fix_creator(owner=0)
     life.upload(owner=0, with_token=True, preset="credited")

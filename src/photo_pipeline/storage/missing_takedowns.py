@@ -1,7 +1,10 @@
 """Find the recovery records whose changes the database lacks.
 
 A change is written to the database before its record is written to the storage, and this module
-reads the storage first. So a concurrent change is never reported as missing.
+reads the storage first. So a concurrent change is not reported as missing.
+
+The exception is an erasure that has waited for a preservation. It counts as missing from the
+removal of the files until its job reaches the photo, because a backup may lack that job.
 """
 
 from collections.abc import Mapping, Sequence
