@@ -10,9 +10,10 @@ from bson import json_util
 from photo_pipeline.domain import pipeline
 from photo_pipeline.domain.document import status_document
 from photo_pipeline.domain.photo import Photo
+from released.archives import stored_by
 
-OLDEST = Path(__file__).parent / "68c151b/stored/documents.json"
-"""Every release can read these."""
+OLDEST = Path(__file__).parent / "68c151b"
+"""Every release can read the data of this one."""
 MANY_CHANGES = 200
 
 
@@ -34,5 +35,6 @@ def document_lines() -> Iterator[str]:
 
 
 def _finished_photo() -> dict[str, Any]:
-    photos = json_util.loads(OLDEST.read_text(), json_options=json_util.JSONOptions(tz_aware=True))
+    text = (stored_by(OLDEST) / "documents.json").read_text()
+    photos = json_util.loads(text, json_options=json_util.JSONOptions(tz_aware=True))
     return next(p for p in photos["photos"] if p["status"] == "done" and not p.get("moderation"))

@@ -22,6 +22,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 HERE = Path(__file__).parent
+VERSIONS = HERE / "releases.txt"
 PROGRAM = r"^```python\n(.*?)^```"
 
 BEFORE_PURGES = ("68c151b", "4a95f8c", "69338d9")
@@ -38,32 +39,43 @@ def pin(commit: str) -> None:
     call = ["git", "rev-parse", "--short=7", commit]
     name = subprocess.run(call, cwd=HERE, check=True, capture_output=True, text=True).stdout.strip()
     release = HERE / name
-    names = (HERE / "releases.txt").read_text().split()
+    is_new = name not in pinned_commits()
     with TemporaryDirectory() as folder:
         code = Path(folder)
         unpack(name, code)
         # From here on, the package of the release is found before the installed one.
         sys.path[:0] = [str(code / "src"), str(HERE.parent)]
-        if name not in names:
+        from photo_pipeline import __version__  # noqa: PLC0415
+
+        if is_new:
             pin_once(code, release)
-            names.append(name)
         pin_behaviour(code, release)
-    (HERE / "releases.txt").write_text("\n".join(names) + "\n")
+    if is_new:
+        with VERSIONS.open("a") as file:
+            file.write(f"{name} {__version__}\n")
+
+
+def pinned_commits() -> list[str]:
+    """Return the commits of the releases, the oldest first."""
+    return [line.split()[0] for line in VERSIONS.read_text().splitlines()]
 
 
 def pin_once(code: Path, release: Path) -> None:
     """Write what only the latest release can be asked for: its surface, examples and data."""
+    from released.archives import ARCHIVE, pack  # noqa: PLC0415
     from released.functions import function_lines  # noqa: PLC0415
     from released.presets import effective_presets  # noqa: PLC0415
     from released.surface import promises  # noqa: PLC0415
 
-    stored = release / "stored"
-    stored.mkdir(parents=True, exist_ok=True)
+    release.mkdir(exist_ok=True)
+    stored = code / "stored"
+    stored.mkdir()
     shutil.copy(HERE / "presets.toml", stored)
     copy_examples(code, release / "sources")
     run_script("store.py", code / "src", stored)
     text = json.dumps(effective_presets(stored / "presets.toml"), indent=1, ensure_ascii=False)
     (stored / "effective_presets.json").write_text(f"{text}\n")
+    pack(stored, release / ARCHIVE)
     add_new(release / "surface.txt", promises())
     run_script("data_objects.py", code / "deploy", objects := code / "objects.txt")
     add_new(release / "data_objects.txt", objects.read_text().splitlines())

@@ -1,4 +1,7 @@
-"""The releases whose promises are kept. Each has a folder, named by its commit: see ``pin.py``."""
+"""The releases whose promises are kept. Each has a folder, named by its commit: see ``pin.py``.
+
+``releases.txt`` gives the version of each commit. The first two releases both report 0.1.0.
+"""
 
 import subprocess
 from collections.abc import Sequence
@@ -7,10 +10,10 @@ from typing import Any
 
 import pytest
 
-from released.pin import unpack
+from released.pin import pinned_commits, unpack
 
 FOLDER = Path(__file__).parent
-RELEASES = tuple(FOLDER / name for name in (FOLDER / "releases.txt").read_text().split())
+RELEASES = tuple(FOLDER / name for name in pinned_commits())
 """The oldest first."""
 
 

@@ -25,6 +25,7 @@ from PIL import Image
 from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
 from support import tus
 from support.certificates import make_certificate
+from support.owners import Caller, http_session
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess, Space, new_space
 from support.waiting import until
@@ -33,10 +34,18 @@ from support.webhook_receiver import Receiver, receiving
 SECRET = "whsec_c2VjcmV0IG9mIDI0IHJhbmRvbSBieXRl"  # noqa: S105  # of this machine alone
 LISTS = (
     *("/dead", "/counts", "/days", "/labels?prefix=c", "/batches", "/known", "/jobs", "/owners"),
-    *("/photos?restorable=true", "/review/decisions"),
+    *("/photos?restorable=true", "/review/decisions", "/photos?public=true"),
 )
 PERSON = {"by": "an editor"}
 TRASH = {"PHOTO_TRASH_S": "7d"}
+OF_LENA = (
+    *("hidden_by_owner", "hidden_by_key", "hidden_by_job", "hidden_again", "published_by_job"),
+    *("trashed_by_owner", "trashed_by_key", "trashed_by_job", "emptied"),
+    *("trashed_by_owner_and_key", "trashed_by_owner_and_job", "trashed_by_job_and_key"),
+    *("trashed_by_two_jobs", "hidden_in_trash", "reported_in_trash", "restricted_in_trash"),
+    "rejected_in_trash",
+)
+"""The photos that their owner, an API key and jobs hide or delete."""
 
 
 async def store(source: Path, folder: Path) -> None:
@@ -93,16 +102,18 @@ async def _use(
     headers = {"Idempotency-Key": "of-a-release"}
     again = await call("POST", "/upload/", data=_form(cat, preset="small"), headers=headers)
     ids["repeated"] = again["id"]
-    used, unused = [await call("POST", "/uploads", json={"preset": "small"}) for _ in range(2)]
+    used = await call("POST", "/uploads", json={"preset": "small"})
+    unused = await call("POST", "/uploads", json={"preset": "small", "private": True})
     await call("POST", used["url"], data=_form(cat))
     ids["from_page"] = used["id"]
     await fleet.outcomes(api, list(ids.values()))
     await _change(call, ids)
     with_trash = await fleet.start_api(source=source, environment=environment | TRASH)
-    await _use_trash(fleet, with_trash, ids)
+    owner_token = await _hide_and_delete(with_trash, key["key"], ids)
     await call("PUT", f"/photos/{ids['replaced']}/original", data=_form(person))
     await call("GET", f"/photos/{ids['done']}/w160-1x1")
-    token = await call("POST", "/tokens", json={"owner": "ada", "scopes": ["upload", "read"]})
+    grant = {"owner": "ada", "scopes": ["upload", "read"], "private": True}
+    token = await call("POST", "/tokens", json=grant)
     resumable_upload = await _interrupt_an_upload(fleet, api)
     wanted = {"action": "reprocess", "photos": {"id": ids["reprocessed"]}, "to": "small"}
     await call("POST", "/jobs", json=wanted)
@@ -121,9 +132,7 @@ async def _use(
         calls = [call.path for call in receiver.calls if photo in call.body]
         return calls.count("/heard") == times <= calls.count("/missed")
 
-    await until(lambda: called("reprocessed", 2))
-    await until(lambda: called("cropped", 2))
-    await until(lambda: called("replaced", 2))
+    await until(lambda: all(called(name, 2) for name in ("reprocessed", "cropped", "replaced")))
     # The last event reaches one of the two receivers, and then waits for a process.
     receiver.responses["/missed"] = deque(web.Response(status=500) for _ in range(100))
     ids["late"] = await fleet.upload(api, cat, preset="small")
@@ -135,7 +144,7 @@ async def _use(
     waiting = await fleet.upload(api, cat, preset="small")
     documents["waiting"] = await call("GET", f"/photos/{waiting}")
     lists = {path: await call("GET", path) for path in LISTS}
-    assert lists["/counts"]["review"] == 3  # held, reported, and the appeal
+    assert lists["/counts"]["review"] == 4  # held, two reported photos, and the appeal
     await api.terminate()
     return {
         "settings": settings,
@@ -144,6 +153,7 @@ async def _use(
         "cookie": cookie,
         "address": unused,
         "token": token["token"],
+        "owner_token": owner_token,
         "resumable_upload": resumable_upload,
         "photos": documents,
         "lists": lists,
@@ -173,6 +183,9 @@ async def _upload(fleet: Fleet, api: RoleProcess, files: Sequence[Path]) -> dict
         "reported": await fleet.upload(api, cat, preset="small"),
         "preserved": await fleet.upload(api, astronaut, preset="small"),
         "copy": await fleet.upload(api, astronaut, preset="small"),
+        "dismissed": await fleet.upload(api, cat, preset="small"),
+        "draft": await fleet.upload(api, cat, preset="small", owner="lena", private="true"),
+        **{name: await fleet.upload(api, cat, preset="small", owner="lena") for name in OF_LENA},
     }
 
 
@@ -192,9 +205,11 @@ async def _change(call: Callable[..., Awaitable[Any]], ids: dict[str, str]) -> N
 
 
 async def _handle_incidents(call: Callable[..., Awaitable[Any]], ids: dict[str, str]) -> None:
-    """Report a photo, appeal a rejection, and preserve, reject and delete a photo with a copy."""
+    """Report, dismiss and appeal; then preserve, reject and delete a photo with a copy."""
     report = {"reason": "This is my cat", "reference": "ticket-1", "hold": True}
     await call("POST", f"/photos/{ids['reported']}/reports", json=report)
+    await call("POST", f"/photos/{ids['dismissed']}/reports", json=report)
+    await call("POST", f"/review/{ids['dismissed']}", json={"verdict": "dismiss", **PERSON})
     appeal = {"kind": "appeal", "reason": "I took it myself"}
     await call("POST", f"/photos/{ids['rejected']}/reports", json=appeal)
     decision = {"verdict": "reject", "copies": True, "preserve_until": "2099-12-31", **PERSON}
@@ -207,15 +222,69 @@ async def _handle_incidents(call: Callable[..., Awaitable[Any]], ids: dict[str, 
     await call("DELETE", f"/photos/{ids['preserved']}")
 
 
-async def _use_trash(fleet: Fleet, api: RoleProcess, ids: dict[str, str]) -> None:
-    """Put two photos into the trash, start a job that restores one, and stop *api*."""
-    for name in ("trashed", "restored"):
-        async with fleet.http.delete(f"{api.url}/photos/{ids[name]}") as response:
-            assert (await response.json())["restorable_until"]
-    job = {"action": "restore", "photos": {"ids": [ids["restored"]]}}
-    async with fleet.http.post(f"{api.url}/jobs", json=job) as response:
-        assert response.ok, await response.text()
+async def _hide_and_delete(api: RoleProcess, key: str, ids: dict[str, str]) -> str:
+    """Hide and delete photos in every way, stop *api*, and return the token of their owner."""
+    async with http_session() as http:
+        site = Caller(http, api.url, key)
+        owner = await site.token("lena", scopes=["read", "edit"])
+        await _hide(site, owner, ids)
+        await _use_trash(site, owner, ids)
+        await _change_in_trash(site, ids)
     await api.terminate()
+    return owner.secret
+
+
+async def _hide(site: Caller, owner: Caller, ids: dict[str, str]) -> None:
+    """Let the owner, an API key and a job hide photos, and let a job publish one again."""
+    for name in ("hidden_by_owner", "hidden_again"):
+        await owner.json(f"/photos/{ids[name]}", "PATCH", json={"private": True})
+    await site.json(f"/photos/{ids['hidden_by_key']}", "PATCH", json={"private": True})
+    await _run_job(site, "hide", ids["hidden_by_job"], ids["hidden_again"], ids["published_by_job"])
+    await _run_job(site, "unhide", ids["published_by_job"])
+
+
+async def _use_trash(site: Caller, owner: Caller, ids: dict[str, str]) -> None:
+    """Let the owner, an API key and jobs delete photos, some twice. Restore one and remove one."""
+    for name in ("trashed_by_owner", "trashed_by_owner_and_key", "trashed_by_owner_and_job"):
+        await _delete(owner, ids[name])
+    by_job = ("job", "owner_and_job", "job_and_key", "two_jobs")
+    await _run_job(site, "delete", *(ids[f"trashed_by_{who}"] for who in by_job))
+    await _run_job(site, "delete", ids["trashed_by_two_jobs"])
+    for name in ("trashed_by_key", "trashed_by_owner_and_key", "trashed_by_job_and_key"):
+        await _delete(site, ids[name])
+    for name in ("trashed", "restored", "emptied"):
+        await _delete(site, ids[name])
+    await _run_job(site, "restore", ids["restored"])
+    await _run_job(site, "empty_trash", ids["emptied"])
+
+
+async def _change_in_trash(site: Caller, ids: dict[str, str]) -> None:
+    """Delete four photos; then hide, report, restrict and reject one each."""
+    for change in ("hidden", "reported", "restricted", "rejected"):
+        await _delete(site, ids[f"{change}_in_trash"])
+    await _run_job(site, "hide", ids["hidden_in_trash"])
+    report = {"reason": "This is my cat", "hold": True}
+    await site.status(f"/photos/{ids['reported_in_trash']}/reports", "POST", json=report)
+    await _run_job(site, "reprocess", ids["restricted_in_trash"], to="signed")
+    decision = {"verdict": "reject", **PERSON}
+    await site.json(f"/review/{ids['rejected_in_trash']}", "POST", json=decision)
+
+
+async def _delete(caller: Caller, photo_id: str) -> None:
+    async with caller.request("DELETE", f"/photos/{photo_id}") as response:
+        assert (await response.json())["restorable_until"]
+
+
+async def _run_job(site: Caller, action: str, *ids: str, **fields: str) -> None:
+    body = {"action": action, "photos": {"ids": ids}, **fields}
+    async with site.request("POST", "/jobs", json=body) as response:
+        assert response.ok, await response.text()
+        job = await response.json()
+
+    async def is_done() -> bool:
+        return (await site.json(f"/jobs/{job['id']}"))["state"] == "done"
+
+    await until(is_done)
 
 
 async def _interrupt_an_upload(fleet: Fleet, api: RoleProcess) -> str:

@@ -1,7 +1,7 @@
 """Presets of each release have the same parameters, value for value.
 
 Recipe hashes and preset versions are made of them: any difference would regenerate every rendition.
-``stored/effective_presets.json`` was written by that release.
+Each release has written its own ``effective_presets.json``.
 """
 
 import json
@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from photo_pipeline.stages import load
+from released.archives import stored_by
 from released.presets import effective_presets
 from released.releases import RELEASES
 
@@ -25,8 +26,8 @@ CORRECTED = {
 
 @pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
 def test_released_presets_have_the_same_parameters_and_version(release: Path) -> None:
-    presets = effective_presets(release / "stored/presets.toml")
-    text = (release / "stored/effective_presets.json").read_text()
+    presets = effective_presets(stored_by(release) / "presets.toml")
+    text = (stored_by(release) / "effective_presets.json").read_text()
     for name, released in json.loads(text).items():
         if (
             name == "print-proof"

@@ -1,7 +1,7 @@
 """Data of every release is still readable: documents, pictures, dead letters, messages.
 
-Processes of that release wrote ``tests/released/*/stored``: photos in every state, the responses
-about them, and the messages that were still queued.
+Processes of that release wrote ``tests/released/*/stored.tar.xz``: photos in every state, the
+responses about them, and the messages that were still queued.
 """
 
 import json
@@ -21,6 +21,7 @@ from aiohttp import FormData
 from bson import json_util
 
 from photo_pipeline.storage.mongo.client import Database
+from released.archives import stored_by
 from released.releases import LATEST_FIRST, RELEASES, latest_first, older, since
 from support.owners import Caller, http_session
 from support.paths import SAMPLES
@@ -40,14 +41,15 @@ CORRECTED = {(release, "for_sale"): ["for_sale.srcset.jpeg"] for release in ("4a
 class Stored:
     """The data of a release; *receiver* replaces the one that it called."""
 
-    def __init__(self, folder: Path, receiver: Receiver) -> None:
-        self.folder = folder
+    def __init__(self, release: Path, receiver: Receiver) -> None:
+        self.release = release.name
+        self.folder = stored_by(release)
         self.receiver = receiver
         self.responses = json.loads(self._text("answers"))
         self.photos = self.responses["photos"]
         self.settings = {
             **self.responses["settings"],
-            "PHOTO_PRESETS_FILE": f"{folder}/presets.toml",
+            "PHOTO_PRESETS_FILE": f"{self.folder}/presets.toml",
         }
         urls = self.settings.get("PHOTO_WEBHOOK_URLS", "")
         self._calls = {url: receiver.url + url[url.rindex("/") :] for url in urls.split(",") if url}
@@ -109,7 +111,7 @@ async def stored(
     space: Space,
     database: Database,
 ) -> Stored:
-    stored = Stored(request.param / "stored", receiver)
+    stored = Stored(request.param, receiver)
     await stored.restore(space, database)
     if key := stored.responses.get("key"):
         fleet.http.headers["Authorization"] = f"Bearer {key}"
@@ -159,7 +161,7 @@ async def test_everything_is_served_as_before(stored: Stored, fleet: Fleet, spac
     api = await fleet.start_api("api,reconcile", environment=stored.settings)
     for name, old in stored.photos.items():
         new = await fleet.status(api, old["id"])
-        assert _missing(old, new, name) == CORRECTED.get((stored.folder.parent.name, name), [])
+        assert _missing(old, new, name) == CORRECTED.get((stored.release, name), [])
         for rendition in new["renditions"]:
             assert await _hash(fleet, api, rendition["url"]) == rendition["sha256"]
             if (credentials := rendition.get("credentials")) and (url := credentials["url"]):
@@ -174,12 +176,15 @@ async def test_everything_is_served_as_before(stored: Stored, fleet: Fleet, spac
     assert {item["id"] for item in listed["items"]} == kept
     by_people = {"approved", "rejected"}
     decided = [each for each in stored.photos.values() if _verdict(each) in by_people]
+    decided = [each for each in decided if each["id"] in kept]
     decided.sort(key=lambda each: each["moderation"]["at"], reverse=True)
     decisions = (await _ask(fleet, api, "GET", "/review/decisions"))["items"]
-    # The decision on a deleted, preserved photo is listed too; the pinned lists cover that.
+    # Decisions on preserved photos and in the trash are listed too; the pinned lists cover them.
     moderations = [each["photo"]["moderation"] for each in decisions if each["photo"]["id"] in kept]
     assert moderations == [each["moderation"] for each in decided]
-    assert len(decisions) == len(decided) + ("preserved" in stored.photos)
+    assert len(decisions) == len(decided) + len(
+        {"preserved", "rejected_in_trash"} & {*stored.photos}
+    )
     path = f"/photos/{stored.photos['done']['id']}/duplicates"
     alike = await _ask(fleet, api, "GET", path)
     assert stored.photos["repeated"]["id"] in {each["id"] for each in alike["exact"]}
@@ -311,6 +316,8 @@ async def test_trash_reports_and_preservation_continue(stored: Stored, fleet: Fl
     rendition = restored["renditions"][0]
     assert await _hash(fleet, api, rendition["url"]) == rendition["sha256"]
 
+    if photo_id := ids.get("reported_in_trash"):
+        await _ask(fleet, api, "POST", f"/review/{photo_id}", json={"verdict": "dismiss"})
     for cause, name in (("report", "reported"), ("appeal", "rejected")):
         queue = await _ask(fleet, api, "GET", f"/review?cause={cause}")
         assert [item["id"] for item in queue["items"]] == [ids[name]]

@@ -27,6 +27,7 @@ from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.queries import horizon
 from photo_pipeline.storage.photos import Selection, mark_deleted
 from photo_pipeline.urls.public_url import UNKNOWN
+from released.archives import stored_by
 from released.releases import RELEASES
 from support.pipeline import make_photo, tiny_stage
 from support.renditions import slot_with
@@ -74,7 +75,7 @@ def _released_presets() -> list[dict[str, Any]]:
     """Return the different presets that releases have stored, with the fields that they knew."""
     presets = {}
     for release in RELEASES:
-        documents = json_util.loads((release / "stored/documents.json").read_text())
+        documents = json_util.loads((stored_by(release) / "documents.json").read_text())
         presets |= {str(photo["preset"]): photo["preset"] for photo in documents["photos"]}
     return [preset for preset in presets.values() if preset["stages"]]  # erasure empties them
 

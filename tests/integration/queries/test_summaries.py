@@ -15,6 +15,7 @@ from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Selection
 from photo_pipeline.urls.public_url import PublicUrl
 from photo_pipeline.urls.signed_urls import Signer
+from released.archives import stored_by
 from released.releases import RELEASES
 from support.pipeline import make_photo
 
@@ -33,7 +34,7 @@ VARIANTS = (
 
 @pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
 async def test_summaries_follow_every_change(release, database: Database) -> None:
-    stored = json_util.loads((release / "stored" / "documents.json").read_text())
+    stored = json_util.loads((stored_by(release) / "documents.json").read_text())
     await database["photos"].insert_many(stored["photos"])
     photos = MongoPhotos(database)
     for fields, by_taken in product(VARIANTS, (False, True)):
@@ -48,7 +49,7 @@ async def test_summaries_follow_every_change(release, database: Database) -> Non
 async def test_kept_summaries_are_signed_again_and_skip_unreadable_documents(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    stored = json_util.loads((RELEASES[-1] / "stored" / "documents.json").read_text())["photos"]
+    stored = json_util.loads((stored_by(RELEASES[-1]) / "documents.json").read_text())["photos"]
     await database["photos"].insert_many(stored)
     await database["photos"].update_many({}, {"$set": {"preset.serve": "signed"}})
     unreadable = max(each["_id"] for each in stored)

@@ -25,6 +25,7 @@ from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.queries.photo_selection import MAX_LABELS
 from photo_pipeline.storage.mongo.search_keys import BATCH_SIZE, MongoSearchKeys
 from photo_pipeline.storage.photos import Photos, Selection
+from released.archives import stored_by
 from released.releases import RELEASES
 from support.labels import allowing
 from support.pipeline import make_photo
@@ -210,7 +211,7 @@ async def test_photos_are_filtered_by_day_and_sorted(photos: Photos) -> None:
 
 @pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
 async def test_photos_of_earlier_releases_are_found(database: Database, release: Any) -> None:
-    stored = json_util.loads((release / "stored" / "documents.json").read_text())["photos"]
+    stored = json_util.loads((stored_by(release) / "documents.json").read_text())["photos"]
     await database["photos"].insert_many(stored)
     photos, keys = MongoPhotos(database), MongoSearchKeys(database)
     assert await keys.add_missing() == 0  # not before there is an index
