@@ -69,8 +69,8 @@ CONSTANTS = {
     "jobs.background_uploads:INTERVAL_S": 3600.0,
     "jobs.erasure:ARCHIVE_STEP_S": 0.01,
     "jobs.runner:INTERVAL_S": 0.01,
-    "purging:BULK_INTERVAL_S": 0.05,
-    "purging:LEASE_S": 0.1,  # a backup has the lease of a process that has ended since
+    "workflows.purging:BULK_INTERVAL_S": 0.05,
+    "workflows.purging:LEASE_S": 0.1,  # a backup has the lease of a process that has ended since
     "reconcile.outbox:MIN_AGE_S": 0.1,
     "roles.reconcile:EXPIRY_INTERVAL_S": 1.0,  # below MAX_SKIPPED_S
     "storage.identity.comparison:CHECK_INTERVAL_S": 86_400.0,  # the workers outlast a restore

@@ -25,7 +25,6 @@ from photo_pipeline.domain.runs.job import ActivePhoto, StoredJob
 from photo_pipeline.domain.status import EventType
 from photo_pipeline.jobs.erasure import Erase
 from photo_pipeline.reconcile import takedowns
-from photo_pipeline.restoring import restoring_changes
 from photo_pipeline.roles.resources import mongo_stores
 from photo_pipeline.roles.storages import storage_identity
 from photo_pipeline.settings import Settings
@@ -40,6 +39,7 @@ from photo_pipeline.storage.photos import update_photo
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.tools.recovery.run import recover
 from photo_pipeline.tools.verify.run import verify
+from photo_pipeline.workflows.restoring import restoring_changes
 from support.pipeline import World
 from support.stored_photos import finished_photo, small_photo
 

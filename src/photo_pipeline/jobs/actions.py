@@ -12,7 +12,6 @@ from typing import Final
 import structlog
 from cachetools import FIFOCache
 
-from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.messages import outcome_of_run, run_of_job
 from photo_pipeline.domain.moderation import only_lacks_check
@@ -32,8 +31,6 @@ from photo_pipeline.errors import (
     UnknownPhotoError,
     UnknownStageError,
 )
-from photo_pipeline.outbox import Outbox
-from photo_pipeline.restoring import restoring_changes
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.jobs import MongoJobs
@@ -44,6 +41,9 @@ from photo_pipeline.storage.photos import (
     update_even_in_trash,
     update_photo,
 )
+from photo_pipeline.workflows.blocklist_matching import label_to_hold
+from photo_pipeline.workflows.outbox import Outbox
+from photo_pipeline.workflows.restoring import restoring_changes
 
 log = structlog.get_logger()
 

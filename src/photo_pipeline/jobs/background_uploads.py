@@ -6,9 +6,9 @@ from typing import Final
 from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.status import TERMINAL
 from photo_pipeline.jobs.throttle import MAX_ACTIVE, Throttle
-from photo_pipeline.outbox import start_background
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.storage.photos import Photos
+from photo_pipeline.workflows.outbox import start_background
 
 INTERVAL_S: Final = 1.0  # how long a new upload waits to be noticed
 STEP_S: Final = 0.1  # the pause between polls of the queues while photos are waiting

@@ -20,9 +20,9 @@ from photo_pipeline.domain.search.terms import MAX_DUPLICATE_DISTANCE, hamming
 from photo_pipeline.domain.status import VERDICT_EVENTS, PhotoStatus
 from photo_pipeline.errors import PhotoDeletedError, UnknownPhotoError
 from photo_pipeline.jobs.actions import DONE, SKIPPED
-from photo_pipeline.outbox import Outbox
-from photo_pipeline.reporting import add_report
 from photo_pipeline.storage.photos import Applied, Photos, update_even_in_trash
+from photo_pipeline.workflows.outbox import Outbox
+from photo_pipeline.workflows.reporting import add_report
 
 log = structlog.get_logger()
 

@@ -5,14 +5,14 @@ from dataclasses import dataclass
 from photo_pipeline.domain.photo import Photo, Removal
 from photo_pipeline.domain.removal.takedowns import emptying_of
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
-from photo_pipeline.emptying import end_time_in_trash
 from photo_pipeline.errors import BlobUnavailableError, StorageDownError, WrongStorageError
-from photo_pipeline.file_removal import remove_deleted
 from photo_pipeline.jobs.actions import DONE, PRESERVED, SKIPPED
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.photos import find_photo
 from photo_pipeline.storage.stores import Stores
-from photo_pipeline.takedowns import try_to_record
+from photo_pipeline.workflows.emptying import end_time_in_trash
+from photo_pipeline.workflows.file_removal import remove_deleted
+from photo_pipeline.workflows.takedowns import try_to_record
 
 
 @dataclass(frozen=True, slots=True)

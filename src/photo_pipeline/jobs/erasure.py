@@ -19,14 +19,14 @@ from photo_pipeline.domain.owners import owner_hash
 from photo_pipeline.domain.photo import Erasure, ErasureScope, Photo
 from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind, removal_of
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
-from photo_pipeline.file_removal import empty_trash, may_remove_files, remove_deleted
 from photo_pipeline.jobs.actions import DONE, PRESERVED, SKIPPED
-from photo_pipeline.outbox import Outbox, RemoveDeadMessages, erase_dead_letters
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.storage.blobs import Blobs, archived_folder
 from photo_pipeline.storage.photos import find_photo, mark_deleted
 from photo_pipeline.storage.stores import Stores
-from photo_pipeline.takedowns import record_takedowns
+from photo_pipeline.workflows.file_removal import empty_trash, may_remove_files, remove_deleted
+from photo_pipeline.workflows.outbox import Outbox, RemoveDeadMessages, erase_dead_letters
+from photo_pipeline.workflows.takedowns import record_takedowns
 
 log = structlog.get_logger()
 

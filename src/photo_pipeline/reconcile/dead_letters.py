@@ -28,11 +28,11 @@ from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError, RetryableError
 from photo_pipeline.metrics import Metrics
-from photo_pipeline.outbox import RemoveDeadMessages, try_to_remove
 from photo_pipeline.reconcile.deleted_texts import erase_of_deleted
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection, MongoDeadLetters
 from photo_pipeline.storage.photos import Photos, find_photo
+from photo_pipeline.workflows.outbox import RemoveDeadMessages, try_to_remove
 
 log = structlog.get_logger()
 

@@ -21,9 +21,9 @@ from photo_pipeline.broker.queue_counts import CountQueues
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import StageStatus
 from photo_pipeline.metrics import Metrics
-from photo_pipeline.outbox import dispatch
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.storage.photos import Photos
+from photo_pipeline.workflows.outbox import dispatch
 
 log = structlog.get_logger()
 

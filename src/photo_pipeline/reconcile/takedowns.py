@@ -19,7 +19,7 @@ from photo_pipeline.storage.inventory import PAGE
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 from photo_pipeline.storage.stores import Stores
-from photo_pipeline.takedowns import record_owner_erasure, record_takedowns
+from photo_pipeline.workflows.takedowns import record_owner_erasure, record_takedowns
 
 BOOKMARK: Final = "takedowns"
 INTERVAL_S: Final = 10.0

@@ -22,7 +22,6 @@ from photo_pipeline.jobs.erasure import Erase
 from photo_pipeline.jobs.gate_problems import GateProblems
 from photo_pipeline.jobs.throttle import Throttle
 from photo_pipeline.migrations import search_keys, tombstones
-from photo_pipeline.outbox import Outbox, erase_dead_letters
 from photo_pipeline.reconcile import (
     lost_messages,
     orphaned_files,
@@ -52,6 +51,7 @@ from photo_pipeline.storage.mongo.installation.state import (
 )
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources, MongoTombstones
+from photo_pipeline.workflows.outbox import Outbox, erase_dead_letters
 
 LINK_TIMEOUT_S: Final = 5.0  # ample for connecting, and short enough not to delay a stop
 PURGE_METRICS_INTERVAL_S: Final = 10.0

@@ -43,9 +43,9 @@ from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.server_time import follow_clock, synchronize_clock
 from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 from photo_pipeline.storage.stores import Stores
-from photo_pipeline.takedowns import record_takedowns_of
 from photo_pipeline.text.user_input import parse_word
 from photo_pipeline.urls.public_url import PublicUrl
+from photo_pipeline.workflows.takedowns import record_takedowns_of
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -26,13 +26,13 @@ from photo_pipeline.domain.messages import OutcomeEvent
 from photo_pipeline.domain.photo import OriginalFile, Photo
 from photo_pipeline.domain.status import OUTBOX_EVENTS, EventType, PhotoStatus
 from photo_pipeline.errors import ArchiveCorruptError, BlobUnavailableError, MissingBlobError
-from photo_pipeline.file_removal import may_remove_files
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.blobs import Blobs, archived_folder, archived_original_key
 from photo_pipeline.storage.identity.purpose import ARCHIVE
 from photo_pipeline.storage.photos import Photos
 from photo_pipeline.subscribers import ALL_EVENTS, Handle, Subscriber, Tools
+from photo_pipeline.workflows.file_removal import may_remove_files
 
 log = structlog.get_logger()
 

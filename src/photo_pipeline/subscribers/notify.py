@@ -4,7 +4,7 @@ Each URL has its own queue, retries and entries in the delivery log. So a slow o
 does not delay the others, and no URL gets an event twice. Only a crash between a response and its
 log entry repeats a call. Receivers recognize the repeat by its ``webhook-id``.
 
-This subscriber also sends the pending cache purges to PHOTO_PURGE_URLS; see ``purging.py``.
+This subscriber also sends the pending cache purges; see ``workflows/purging.py``.
 """
 
 import time
@@ -21,7 +21,6 @@ from photo_pipeline import errors
 from photo_pipeline.domain.document import map_urls
 from photo_pipeline.domain.messages import OutcomeEvent
 from photo_pipeline.domain.trace_context import trace_headers
-from photo_pipeline.purging import CachePurger, retire_purges, send_purges
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.delivery_log import DeliveryLog, delivery_key
@@ -32,6 +31,7 @@ from photo_pipeline.webhooks.addresses import ALL_NETWORKS
 from photo_pipeline.webhooks.purge import Purge, outdates_pictures
 from photo_pipeline.webhooks.receiver import MAX_CALLS, Receiver
 from photo_pipeline.webhooks.sender import Send, open_sender, place
+from photo_pipeline.workflows.purging import CachePurger, retire_purges, send_purges
 
 NAME: Final = "notify"
 

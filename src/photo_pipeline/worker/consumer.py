@@ -37,7 +37,6 @@ from photo_pipeline.domain import changes
 from photo_pipeline.domain.messages import WorkMessage, first_message
 from photo_pipeline.domain.photo import DETECT, Photo, utc_now
 from photo_pipeline.domain.status import STAGE_TRANSITIONS, PhotoStatus, StageStatus, sources
-from photo_pipeline.file_removal import remove_deleted
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.worker.attempt import Attempt
@@ -48,6 +47,7 @@ from photo_pipeline.worker.pauses import Pauses
 from photo_pipeline.worker.recorder import Recorder
 from photo_pipeline.worker.replacement import HasArchive, end_replacement
 from photo_pipeline.worker.result import AttemptResult
+from photo_pipeline.workflows.file_removal import remove_deleted
 
 log = structlog.get_logger()
 

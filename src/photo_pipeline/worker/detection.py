@@ -9,7 +9,6 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
-from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain.changes import Change, with_new_watermark
 from photo_pipeline.domain.moderation import Moderation
 from photo_pipeline.domain.photo import DETECT, Photo
@@ -21,6 +20,7 @@ from photo_pipeline.errors import UnexpectedError
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.vectors import Vectors, lacking_vectors
 from photo_pipeline.worker.execution.stage_runner import Results, with_slot
+from photo_pipeline.workflows.blocklist_matching import label_to_hold
 
 
 class _FinishedStage(NamedTuple):

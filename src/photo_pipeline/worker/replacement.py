@@ -9,23 +9,27 @@ Every step can be repeated. The run ends last, so that no other run writes files
 
 from collections.abc import Awaitable, Callable
 
-from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain.photo import Candidate, Photo, utc_now
 from photo_pipeline.domain.removal.takedowns import decision_time, takedowns_of
 from photo_pipeline.domain.runs import replacing
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import PreservedError, QuotaExceededError
-from photo_pipeline.file_removal import needed_keys, remove_deleted, remove_former_originals
 from photo_pipeline.storage.blobs import Blobs, is_size, photo_prefixes
 from photo_pipeline.storage.edit_files import edit_files
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.sizes import remove_sizes
-from photo_pipeline.takedowns import record_takedowns
 from photo_pipeline.worker.attempt import Attempt
 from photo_pipeline.worker.detection import store_vector
 from photo_pipeline.worker.execution.stage_runner import Results
 from photo_pipeline.worker.recorder import Recorder
 from photo_pipeline.worker.retry import stage_error
+from photo_pipeline.workflows.blocklist_matching import label_to_hold
+from photo_pipeline.workflows.file_removal import (
+    needed_keys,
+    remove_deleted,
+    remove_former_originals,
+)
+from photo_pipeline.workflows.takedowns import record_takedowns
 
 HasArchive = Callable[[], Awaitable[bool]]
 """Return whether the installation has an archive, even if its role is not running."""

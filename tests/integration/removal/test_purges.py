@@ -7,7 +7,6 @@ from datetime import timedelta
 
 import pytest
 
-from photo_pipeline import purging
 from photo_pipeline.api.services.erasure import start_owner_erasure
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.actor import NOBODY
@@ -20,7 +19,6 @@ from photo_pipeline.domain.runs.editing import run_edited, with_edit
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import WebhookFailedError
-from photo_pipeline.purging import CachePurger, send_purges
 from photo_pipeline.roles.resources import mongo_stores
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.storage.mongo.client import Database
@@ -30,6 +28,8 @@ from photo_pipeline.webhooks import purge
 from photo_pipeline.webhooks.purge import Purge
 from photo_pipeline.webhooks.receiver import Receiver
 from photo_pipeline.webhooks.response import ReceiverResponse
+from photo_pipeline.workflows import purging
+from photo_pipeline.workflows.purging import CachePurger, send_purges
 from support.pipeline import make_photo
 from support.waiting import until
 

@@ -23,10 +23,10 @@ from photo_pipeline.storage import inventory
 from photo_pipeline.storage.blobs import TAKEDOWNS
 from photo_pipeline.storage.mongo import takedowns as sources
 from photo_pipeline.storage.photos import mark_deleted
-from photo_pipeline.takedowns import record_takedowns, record_takedowns_of
 from photo_pipeline.tools.recovery.run import recover
 from photo_pipeline.urls.public_url import UNKNOWN
 from photo_pipeline.worker.events.erasure import WithoutErasedData
+from photo_pipeline.workflows.takedowns import record_takedowns, record_takedowns_of
 from support.api import PHOTO
 from support.copies import hashed, sample
 from support.pipeline import World, make_photo

@@ -17,7 +17,6 @@ from photo_pipeline.domain.review_changes import photo_judged, reports_dismissed
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, restriction_in_trash
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.verdicts import on_decision
-from photo_pipeline.reporting import add_report
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.roles.storages import storage_identity
 from photo_pipeline.settings import read_settings
@@ -27,6 +26,7 @@ from photo_pipeline.storage.identity.purpose import ARCHIVE
 from photo_pipeline.storage.photos import mark_deleted, update_even_in_trash
 from photo_pipeline.tools.recovery.run import recover
 from photo_pipeline.tools.verify.run import verify
+from photo_pipeline.workflows.reporting import add_report
 from support.backups import PRESETS, SIGNING_SECRET
 from support.restorable_library import Library, stored_library  # noqa: F401
 from support.servers.processes import Space

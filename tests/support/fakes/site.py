@@ -22,7 +22,7 @@ from photo_pipeline.jobs.emptying import EmptyTrash
 from photo_pipeline.jobs.runner import JobRunner
 from photo_pipeline.reconcile.retained_files import empty_expired
 from photo_pipeline.settings import read_settings
-from photo_pipeline.takedowns import record_takedowns_of
+from photo_pipeline.workflows.takedowns import record_takedowns_of
 from support.api import api_over
 from support.fakes.jobs import no_gate_problem
 from support.fakes.outbox import outbox_of

@@ -20,7 +20,7 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.errors import BlobUnavailableError, UnroutableError
-from photo_pipeline.outbox import dispatch
+from photo_pipeline.workflows.outbox import dispatch
 from support.fakes.photos import FakePhotos
 from support.fakes.publisher import FakePublisher
 from support.paths import ROOT

@@ -19,9 +19,9 @@ from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
 from photo_pipeline.domain.views.summary import summary
 from photo_pipeline.errors import DetectionUnavailableError, InvalidPresetError
 from photo_pipeline.metrics import Metrics
-from photo_pipeline.outbox import Outbox
 from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
 from photo_pipeline.stages import detect, resize
+from photo_pipeline.workflows.outbox import Outbox
 from support.fakes.blobs import FakeBlobs
 from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import FaultInjector, ProcessKilled

@@ -12,9 +12,9 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.jobs import background_uploads as background
 from photo_pipeline.jobs.throttle import Throttle
-from photo_pipeline.outbox import start_background
 from photo_pipeline.reconcile.lost_messages import LostMessageSearch, republish_lost
 from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
+from photo_pipeline.workflows.outbox import start_background
 from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import FaultInjector, ProcessKilled
 from support.pipeline import STAGES, World, make_photo

@@ -19,8 +19,8 @@ from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.jobs.actions import Reprocess, delete_photos
 from photo_pipeline.jobs.runner import JobRunner
 from photo_pipeline.jobs.throttle import Throttle
-from photo_pipeline.outbox import Outbox
 from photo_pipeline.reconcile.outbox import flush_outbox
+from photo_pipeline.workflows.outbox import Outbox
 from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import Death, FaultInjector, ProcessKilled
 from support.fakes.jobs import FakeJobs, no_gate_problem

@@ -16,8 +16,8 @@ from photo_pipeline.errors import (
     WrongStorageError,
 )
 from photo_pipeline.metrics import Metrics
-from photo_pipeline.outbox import dispatch
 from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
+from photo_pipeline.workflows.outbox import dispatch
 from support.fakes.blobs import FakeBlobs
 from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import FaultInjector, ProcessKilled

@@ -3,9 +3,9 @@
 from datetime import timedelta
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.outbox import start_background
 from photo_pipeline.settings import read_settings
 from photo_pipeline.subscribers import Tools, load
+from photo_pipeline.workflows.outbox import start_background
 from support.fakes.stores import FakeDeliveries
 from support.pipeline import World, make_photo
 

@@ -13,9 +13,9 @@ from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import EventType, PhotoStatus
 from photo_pipeline.errors import BlobUnavailableError, UnreadableImageError
 from photo_pipeline.metrics import Metrics
-from photo_pipeline.outbox import Outbox
 from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
 from photo_pipeline.storage.blobs import rendition_key
+from photo_pipeline.workflows.outbox import Outbox
 from support.fakes.blobs import FakeBlobs
 from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import FaultInjector, Meanwhile, ProcessKilled

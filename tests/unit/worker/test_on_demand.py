@@ -20,13 +20,13 @@ from photo_pipeline.domain.pictures.on_demand import SizedPicture
 from photo_pipeline.domain.runs.editing import with_edit
 from photo_pipeline.domain.stage import Output, Picture
 from photo_pipeline.errors import MemoryLimitError
-from photo_pipeline.file_removal import remove_deleted
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.storage.blobs import is_size
 from photo_pipeline.storage.sizes import MAX_CUSTOM_SIZES, MIN_BUDGET_BYTES, budget_bytes
 from photo_pipeline.worker import on_demand
 from photo_pipeline.worker.on_demand import Sizes
 from photo_pipeline.worker.sandbox.executor import Step
+from photo_pipeline.workflows.file_removal import remove_deleted
 from support.fakes.fixtures import photo_with_sizes  # noqa: F401
 from support.fakes.stores import FakeSizeUses
 from support.pipeline import World

@@ -34,7 +34,7 @@ from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_body, read_query
 from photo_pipeline.storage.inventory import is_photo_id
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
-from photo_pipeline.takedowns import try_to_record
+from photo_pipeline.workflows.takedowns import try_to_record
 
 log = structlog.get_logger()
 

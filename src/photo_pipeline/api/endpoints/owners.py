@@ -27,7 +27,7 @@ from photo_pipeline.imaging.metadata.items import one_line
 from photo_pipeline.imaging.watermark.logo import MAX_LOGO_BYTES, MAX_LOGO_PIXELS
 from photo_pipeline.settings import MIB
 from photo_pipeline.settings.field_types import Bytes
-from photo_pipeline.takedowns import record_owner_erasure, unless_unavailable
+from photo_pipeline.workflows.takedowns import record_owner_erasure, unless_unavailable
 
 MAX_QUOTA: Final = 2**53  # the largest integer that every JSON parser reads exactly
 MAX_LISTED_UPLOADS: Final = 100

@@ -25,12 +25,12 @@ from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.search.messages import AskSearch
 from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.metrics import Metrics
-from photo_pipeline.outbox import Outbox, RemoveDeadMessages
 from photo_pipeline.running.health.checks import Health
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.blobs import Blobs, PictureLinks
 from photo_pipeline.storage.mongo.installation.state import MongoStagePauses
 from photo_pipeline.storage.stores import ScopedStores, Stores
+from photo_pipeline.workflows.outbox import Outbox, RemoveDeadMessages
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -8,9 +8,9 @@ from photo_pipeline.domain.actor import Actor
 from photo_pipeline.domain.owners import owner_hash
 from photo_pipeline.domain.runs.job import JobState, StoredJob
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.erasing import add_erasure_job, erase_one_photo
 from photo_pipeline.storage.photos import Selection
 from photo_pipeline.storage.stores import ScopedStores
+from photo_pipeline.workflows.erasing import add_erasure_job, erase_one_photo
 
 BUSY_INTERVAL_S: Final = 0.05
 MAX_BUSY_S: Final = 30.0  # an upload keeps its quota reservation for at most this long

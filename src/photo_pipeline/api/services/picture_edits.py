@@ -7,7 +7,6 @@ from pydantic import BaseModel, Field
 from photo_pipeline.api.access.end_users.owner_scope import current_owner
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.runs import current_preset
-from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.pictures.edit import Fraction, PhotoEdit
@@ -18,6 +17,7 @@ from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, wi
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.errors import NotFinishedError
 from photo_pipeline.storage.edit_files import edit_files
+from photo_pipeline.workflows.blocklist_matching import label_to_hold
 
 PICTURE_EDITS_MEAN: Final = (
     "A new `edit` or `focal_point` starts another run, with the current parameters of the photo's "

@@ -42,12 +42,12 @@ from photo_pipeline.domain.removal.blocklist import Likeness
 from photo_pipeline.domain.runs.new_photo import new_photo
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.trace_context import TRACE_HEADERS, trace_of
-from photo_pipeline.file_removal import remove_deleted
 from photo_pipeline.http.middleware import METRICS
 from photo_pipeline.imaging.decode.probe import Probe, probe
 from photo_pipeline.storage.blobs import Upload, Written, original_key
 from photo_pipeline.storage.mongo.access.credentials import StoredUploadUrl
 from photo_pipeline.storage.photos import find_photo
+from photo_pipeline.workflows.file_removal import remove_deleted
 
 log = structlog.get_logger()
 

@@ -13,7 +13,6 @@ from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, wi
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import MissingBlobError
-from photo_pipeline.file_removal import may_remove_files, remove_deleted
 from photo_pipeline.imaging.decode.probe import probe
 from photo_pipeline.storage.blobs import (
     SHARDS,
@@ -34,6 +33,7 @@ from photo_pipeline.storage.inventory import (
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 from photo_pipeline.storage.photos import Photos
 from photo_pipeline.storage.vectors import lacking_vectors
+from photo_pipeline.workflows.file_removal import may_remove_files, remove_deleted
 
 
 @dataclass(slots=True)

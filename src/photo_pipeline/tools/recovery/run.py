@@ -24,7 +24,6 @@ from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords,
 from photo_pipeline.storage.mongo.owners.usage import OwnerUsage
 from photo_pipeline.storage.mongo.server_time import synchronize_clock
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
-from photo_pipeline.takedowns import record_takedowns
 from photo_pipeline.tools.recovery.documents import create_documents, wait_for_new_files
 from photo_pipeline.tools.recovery.dry_run import describe_recovery
 from photo_pipeline.tools.recovery.files import (
@@ -40,6 +39,7 @@ from photo_pipeline.tools.recovery.skipping import (
     undoing_records,
 )
 from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
+from photo_pipeline.workflows.takedowns import record_takedowns
 
 
 async def recover(

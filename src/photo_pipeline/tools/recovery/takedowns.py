@@ -13,7 +13,6 @@ from functools import partial
 from pathlib import PurePosixPath
 from typing import Final
 
-from photo_pipeline.blocklist_matching import find_label, label_to_hold
 from photo_pipeline.domain.changes import Change, photo_edited
 from photo_pipeline.domain.photo import (
     DeletionJob,
@@ -32,7 +31,6 @@ from photo_pipeline.domain.runs import restoring
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, rerun
 from photo_pipeline.domain.status import NOT_DELETED, TERMINAL, PhotoStatus
 from photo_pipeline.errors import BadInputError, UnknownJobError
-from photo_pipeline.file_removal import empty_trash
 from photo_pipeline.storage.blobs import SHARDS, Blobs, archived_originals, photo_prefixes, shard_of
 from photo_pipeline.storage.inventory import is_photo_id
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
@@ -40,8 +38,10 @@ from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 from photo_pipeline.storage.photos import Selection, find_photo, update_even_in_trash, update_photo
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.storage.takedown_files import list_takedowns, with_details
-from photo_pipeline.takedowns import record_takedowns
 from photo_pipeline.tools.recovery.files import copy_from_archive, has_original, read_original
+from photo_pipeline.workflows.blocklist_matching import find_label, label_to_hold
+from photo_pipeline.workflows.file_removal import empty_trash
+from photo_pipeline.workflows.takedowns import record_takedowns
 
 LABEL: Final = "restored"  # for blocklist entries, because a recovery record stores no label
 NO_JOB: Final = 0  # lower than the id of any job, so that a later erasure looks at the photo again

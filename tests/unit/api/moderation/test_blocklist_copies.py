@@ -10,7 +10,6 @@ from typing import Any
 import pytest
 from PIL import Image, ImageOps
 
-from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.moderation import (
     DoubtfulLabel,
@@ -30,6 +29,7 @@ from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
 from photo_pipeline.domain.verdicts import on_edit
 from photo_pipeline.stages.detect import DetectParameters, detect
 from photo_pipeline.worker.execution.stage_runner import with_slot
+from photo_pipeline.workflows.blocklist_matching import label_to_hold
 from support.api import Client
 from support.copies import CHANGES, QUARTER_TURNS, as_jpeg, hashed, notice, sample
 from support.pipeline import Tiny, World, make_photo, tiny_stage

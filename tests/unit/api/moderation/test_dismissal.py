@@ -4,10 +4,10 @@ import aiohttp
 import bson
 import pytest
 
-from photo_pipeline import reporting
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.runs.editing import with_edit
+from photo_pipeline.workflows import reporting
 from support.api import PHOTO
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 

@@ -7,10 +7,10 @@ from unittest.mock import ANY, AsyncMock
 
 import pytest
 
-from photo_pipeline import emptying
 from photo_pipeline.domain.actor import Actor
 from photo_pipeline.domain.photo import CLOSED, ErasureScope, Photo, Removal, utc_now
 from photo_pipeline.errors import BlobUnavailableError, StorageFullError
+from photo_pipeline.workflows import emptying
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.waiting import until
 

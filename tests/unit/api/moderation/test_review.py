@@ -11,7 +11,6 @@ import pytest
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.streaming.hints import HintRouter
 from photo_pipeline.api.streaming.one_photo import stream_photo
-from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain.messages import outcome_event
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict, awaiting, decided
 from photo_pipeline.domain.photo import Photo, utc_now
@@ -22,8 +21,9 @@ from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
 from photo_pipeline.domain.status import EventType, PhotoStatus
 from photo_pipeline.errors import UnreadableImageError
-from photo_pipeline.outbox import dispatch, start_background
 from photo_pipeline.reconcile.outbox import flush_outbox
+from photo_pipeline.workflows.blocklist_matching import label_to_hold
+from photo_pipeline.workflows.outbox import dispatch, start_background
 from support.api import Client
 from support.fakes.dead_letters import FakeDeadLetters, make_case
 from support.fakes.faults import FaultInjector, Meanwhile

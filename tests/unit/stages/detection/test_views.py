@@ -10,7 +10,6 @@ import pytest
 from PIL import Image
 from pillow_heif import from_pillow
 
-from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.detectors import unsafe
 from photo_pipeline.detectors.faces_to_blur import faces_to_hide
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict, judged
@@ -30,6 +29,7 @@ from photo_pipeline.settings import WorkSettings
 from photo_pipeline.stages import load
 from photo_pipeline.worker.execution.stage_runner import StageRunner
 from photo_pipeline.worker.sandbox.executor import Sandbox, Step, sandbox
+from photo_pipeline.workflows.blocklist_matching import label_to_hold
 from support import hdr_photos
 from support.fakes.blobs import FakeBlobs
 from support.fakes.executor import InlineExecutor, run_one

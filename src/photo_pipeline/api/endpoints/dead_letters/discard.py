@@ -17,8 +17,8 @@ from photo_pipeline.domain.dead_letters.case_file import CaseEntry, CaseState
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
-from photo_pipeline.outbox import remove_messages
 from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection
+from photo_pipeline.workflows.outbox import remove_messages
 
 log = structlog.get_logger()
 

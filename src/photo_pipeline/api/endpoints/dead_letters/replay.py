@@ -19,7 +19,6 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.dead_letters import documents
 from photo_pipeline.api.endpoints.dead_letters.dry_run import DeadLetterTrial, dry_run
 from photo_pipeline.api.services import SERVICES, Services
-from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain.amqp_headers import RECEIVER, RepeatHeaders
 from photo_pipeline.domain.dead_letters import replay
 from photo_pipeline.domain.dead_letters.case_file import CaseEntry, CaseFile, CaseState
@@ -29,9 +28,10 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.trace_context import trace_of
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
-from photo_pipeline.outbox import remove_messages
 from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection
 from photo_pipeline.storage.photos import find_photo
+from photo_pipeline.workflows.blocklist_matching import label_to_hold
+from photo_pipeline.workflows.outbox import remove_messages
 
 log = structlog.get_logger()
 

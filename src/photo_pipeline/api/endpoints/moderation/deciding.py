@@ -25,7 +25,6 @@ from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.copies import start_rejecting_copies
 from photo_pipeline.api.services.preserving import PreserveUntil, preserve
 from photo_pipeline.api.services.runs import Ignored, changed_response, ignored_fields
-from photo_pipeline.blocklist_matching import find_label
 from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.document import StatusDocument
@@ -43,7 +42,8 @@ from photo_pipeline.domain.status import VERDICT_EVENTS, EventType, PhotoStatus
 from photo_pipeline.http.validation import OneOf, read_body
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.photos import update_even_in_trash
-from photo_pipeline.takedowns import try_to_record
+from photo_pipeline.workflows.blocklist_matching import find_label
+from photo_pipeline.workflows.takedowns import try_to_record
 
 log = structlog.get_logger()
 

@@ -21,7 +21,7 @@ from photo_pipeline.domain.removal.trash import as_if_restored
 from photo_pipeline.domain.reports import MAX_HOLDS_EVER, MAX_LISTED, MAX_LISTED_EVER
 from photo_pipeline.domain.status import ReportKind
 from photo_pipeline.http.validation import OneOf, read_body
-from photo_pipeline.reporting import add_report, ineffective_fields, require_appealable
+from photo_pipeline.workflows.reporting import add_report, ineffective_fields, require_appealable
 
 log = structlog.get_logger()
 

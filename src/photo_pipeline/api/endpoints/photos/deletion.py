@@ -24,7 +24,7 @@ from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import parse_query
 from photo_pipeline.storage.photos import mark_deleted, mark_deleted_by_operator
-from photo_pipeline.takedowns import try_to_record
+from photo_pipeline.workflows.takedowns import try_to_record
 
 log = structlog.get_logger()
 

@@ -18,7 +18,6 @@ from photo_pipeline.api.services.runs import (
     current_preset,
 )
 from photo_pipeline.api.uploading.fields import MAX_ALT_TEXT_LENGTH, parse_alt_text
-from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.removal.takedowns import decision_time
@@ -34,6 +33,7 @@ from photo_pipeline.domain.runs.reprocessing import (
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.storage.photos import update_even_in_trash
+from photo_pipeline.workflows.blocklist_matching import label_to_hold
 
 log = structlog.get_logger()
 

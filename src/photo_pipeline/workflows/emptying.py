@@ -3,10 +3,10 @@
 from photo_pipeline.domain.actor import Actor
 from photo_pipeline.domain.photo import ErasureScope, Photo, utc_now
 from photo_pipeline.domain.removal.takedowns import emptying_of
-from photo_pipeline.erasing import erase_one_photo
-from photo_pipeline.file_removal import empty_trash
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.stores import Stores
+from photo_pipeline.workflows.erasing import erase_one_photo
+from photo_pipeline.workflows.file_removal import empty_trash
 
 
 async def end_time_in_trash(tombstone: Photo, stores: Stores, blobs: Blobs) -> str | None:

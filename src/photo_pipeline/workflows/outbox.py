@@ -16,11 +16,11 @@ from photo_pipeline.domain.dead_letters.case_file import CaseFile, CaseState
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import UNFINISHED, EventType, PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError
-from photo_pipeline.file_removal import remove_deleted
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection, MongoDeadLetters
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
 from photo_pipeline.storage.photos import Photos
+from photo_pipeline.workflows.file_removal import remove_deleted
 
 log = structlog.get_logger()
 

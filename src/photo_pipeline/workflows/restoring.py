@@ -1,6 +1,5 @@
 """Take a photo out of the trash, for a request or for a job."""
 
-from photo_pipeline.blocklist_matching import label_to_hold
 from photo_pipeline.domain.actor import Actor
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo
@@ -11,6 +10,7 @@ from photo_pipeline.errors import PhotoDeletedError
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.inventory import incomplete_files
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
+from photo_pipeline.workflows.blocklist_matching import label_to_hold
 
 
 async def restoring_changes(

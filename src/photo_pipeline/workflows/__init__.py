@@ -1,0 +1,1 @@
+"""Steps across several stores that requests, jobs and workers share."""
