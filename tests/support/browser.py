@@ -17,7 +17,7 @@ from playwright.async_api import Browser, Page, Route, async_playwright, expect
 
 from support.paths import ROOT
 
-AXE = ROOT / "tests" / "support" / "axe" / "axe.min.js"
+AXE = ROOT / "node_modules" / "axe-core" / "axe.min.js"
 CHROMIUM = "/usr/lib/chromium/chromium-headless-shell"  # half the CPU time of a whole Chromium
 ARGUMENTS = (
     "--no-sandbox",

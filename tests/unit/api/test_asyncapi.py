@@ -1,5 +1,4 @@
 import json
-import re
 from collections.abc import Iterator
 from functools import cache
 from hashlib import sha256
@@ -17,7 +16,7 @@ from photo_pipeline.domain.pipeline import PIPELINE, SUBSCRIBERS
 from photo_pipeline.roles import ROLES
 from support.paths import ROOT
 
-SCHEMA = ROOT / "tests/schemas/asyncapi/3.0.0-without-id.json"
+SCHEMA = ROOT / "node_modules/@asyncapi/specs/schemas/3.0.0-without-$id.json"
 DELAYS_S = (5.0, 30.0, 0.5)
 
 
@@ -59,11 +58,8 @@ def test_schema_detects_errors(document: dict[str, Any]) -> None:
     assert len(_faults(broken)) == 2
 
 
-def test_schema_file_matches_its_readme() -> None:
-    readme = SCHEMA.with_name("SOURCES.md").read_text()
-    (expected,) = re.findall(
-        rf"^\| `{SCHEMA.name}` \| [\d,]+ \| `([0-9a-f]{{64}})` \|$", readme, re.MULTILINE
-    )
+def test_schema_file_is_the_official_one() -> None:
+    expected = "abe96881dbfaad495ccbb6bd8d3fb43ca18a13b9d7564849ccb66f39d5e5b20f"
     assert sha256(SCHEMA.read_bytes()).hexdigest() == expected
 
 
