@@ -11,6 +11,7 @@ import pytest
 import yaml
 
 from released.pin import unpack
+from released.releases import latest_first, since
 from support.deployment.installation import TRIAL, Installation
 from support.deployment.manifests import IMAGE
 from support.manual import blocks, page, section
@@ -120,8 +121,9 @@ def test_upgrade_with_prune_keeps_the_data(cluster: Installation, release: str) 
     assert _data(cluster) == before
 
 
-def test_upgrade_from_0_5_needs_no_protection(cluster: Installation) -> None:
-    _install(cluster, VERSION_0_5)
+@pytest.mark.parametrize("release", latest_first(since(VERSION_0_5)))
+def test_upgrade_since_0_5_needs_no_protection(cluster: Installation, release: Path) -> None:
+    _install(cluster, release.name)
     before = _data(cluster)
     assert set(before) == DATA
     _upgrade(cluster)

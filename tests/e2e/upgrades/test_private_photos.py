@@ -24,7 +24,7 @@ from support.servers.processes import Fleet, RoleProcess, Space
 from support.tus import CAT, TusClient
 from support.waiting import until
 
-pytestmark = pytest.mark.usefixtures("photos_in_files")
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("photos_in_files")]
 
 ROLLBACK = manual.section(manual.page("operations/upgrade"), "Roll back")
 CONVERT, DOWN, UP = manual.blocks("js", ROLLBACK)

@@ -20,6 +20,7 @@ import pytest
 from aiohttp import FormData
 from bson import json_util
 
+from photo_pipeline.client import Client
 from photo_pipeline.storage.mongo.client import Database
 from released.archives import stored_by
 from released.releases import LATEST_FIRST, RELEASES, latest_first, older, since
@@ -329,6 +330,38 @@ async def test_trash_reports_and_preservation_continue(stored: Stored, fleet: Fl
     await _ask(fleet, api, "DELETE", f"/photos/{ids['preserved']}?erase=true")
     evidence = await _hash(fleet, api, f"/review/{ids['preserved']}/original")
     assert evidence == stored.photos["copy"]["sha256"]
+
+
+@pytest.mark.parametrize("stored", latest_first(since("1336cac")), indirect=True)
+async def test_owner_and_job_undo_only_their_own_changes(stored: Stored, fleet: Fleet) -> None:
+    api = await fleet.start_api("api,resize,reconcile", environment=stored.settings)
+    ids = {name: photo["id"] for name, photo in stored.photos.items() if photo["owner"] == "lena"}
+    documents = {each["_id"]: each for each in stored.read("documents")["photos"]}
+
+    async def public() -> set[str]:
+        page = await _ask(fleet, api, "GET", "/photos?owner=lena&public=true")
+        listed = {item["id"] for item in page["items"]}
+        return {name for name, photo_id in ids.items() if photo_id in listed}
+
+    async def published_by(action: str, **terms: str) -> set[str]:
+        before = await public()
+        job = await _ask(fleet, api, "POST", "/jobs", json={"action": action, "photos": terms})
+        await Client(api.url, stored.responses["key"]).wait_for_job(job["id"])
+        return await public() - before
+
+    async with http_session() as http:
+        owner = Caller(http, api.url, stored.responses["owner_token"])
+        for photo_id in ids.values():
+            await owner.status(f"/photos/{photo_id}/restore", "POST")
+            await owner.status(f"/photos/{photo_id}", "PATCH", json={"private": False})
+    assert await public() == {"published_by_job", "hidden_by_owner", "trashed_by_owner"}
+
+    deletion = str(documents[ids["trashed_by_job"]]["deletion_job"]["id"])
+    assert await published_by("restore", deleted_by_job=deletion) == {"trashed_by_job"}
+    by_others = ("key", "owner_and_key", "owner_and_job", "job_and_key", "two_jobs")
+    assert await published_by("restore", owner="lena") == {f"trashed_by_{who}" for who in by_others}
+    hidden = {"draft", "hidden_by_key", "hidden_by_job", "hidden_again", "hidden_in_trash"}
+    assert await published_by("unhide", owner="lena") == hidden
 
 
 @pytest.mark.parametrize("stored", older("4f10142"), indirect=True)
