@@ -2,7 +2,7 @@
 
 ``pin.py`` calls ``meanings.py SOURCE FILE``. The package of the release is in SOURCE.
 ``e2e/upgrades/test_released_meanings.py`` compares today's processes with these files. After adding
-a case, pin every release again.
+a case, pin every release again. The cases with tags, verdicts and the trash are in scenarios.py.
 """
 
 import asyncio
@@ -19,6 +19,7 @@ from aiohttp import ClientSession, FormData
 from PIL import Image
 
 from photo_pipeline.tools.embedded.servers import embedded_servers
+from released.scenarios import observe_scenarios
 from support.owners import Caller
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, new_space
@@ -93,7 +94,12 @@ async def observe(fleet: Fleet, source: Path, folder: Path) -> dict[str, Any]:
             results[f"delete {search}"] = await _to_delete(api, terms, ids)
         results |= await _received(api, receiver, list(ids.values()))
         results |= await _replaced(api, "a replacement")
-        return results | await _replaced(api, "keep_texts=false", keep_texts="false")
+        results |= await _replaced(api, "keep_texts=false", keep_texts="false")
+        contract = await api.json("/openapi.json")
+        await process.terminate()
+    if "/photos/{id}/restore" in contract["paths"]:  # since 0.5.0
+        results |= await observe_scenarios(fleet, source, folder)
+    return results
 
 
 async def _upload(api: Caller, name: str) -> str:

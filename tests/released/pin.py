@@ -6,7 +6,7 @@ subscribers of its manual, its presets, what its processes store, which requests
 they select, what receivers get, and which objects of its manifests hold data.
 
 For a release that is pinned already, it only records this behaviour again. After you add a case to
-request_cases.py or meanings.py, run the script again for each release, oldest first.
+request_cases.py, meanings.py or scenarios.py, run the script again for each release, oldest first.
 """
 
 import io

@@ -5,10 +5,11 @@ from pathlib import Path
 
 from released.meanings import REFUSED, TEXTS, observe
 from released.releases import FOLDER, since
+from released.scenarios import ACCEPTED
 from support.paths import ROOT
 from support.servers.processes import Fleet
 
-V0_3, V0_4, V0_5 = "4f10142", "91d38d4", "a18915e"
+V0_3, V0_4, V0_5, V0_6 = "4f10142", "91d38d4", "a18915e", "1336cac"
 
 DASHED_DIGITS = ("-4k", "-35mm", "-3d", "-1970s", "-2019-07")
 
@@ -42,6 +43,64 @@ INHERITED = tuple(
 """0.4.0 drops the texts of a replaced file. 0.5.0 keeps them, and its meaning holds. The
 field ``keep_texts=false`` asks for the result of 0.4.0."""
 
+AS_IN_0_5 = {
+    "detail tags: label deletes": False,
+    "detail tags: q deletes": False,
+    "preserve in the trash: owner can publish": False,
+    "looser preset in the trash: owner can publish": False,
+    "looser preset in the trash: owner can publish after a job": False,
+    "restrict a queued photo from a stage: public": False,
+    "restrict a queued photo with a gate: held": False,  # signed in both releases
+    "client: no event raises InvalidWebhookError": True,
+}
+"""0.5.0 and 0.6.0 contradict each other, and 0.6.0 publishes, destroys or breaks more."""
+
+AS_IN_0_6 = {
+    "detail tags: an exclusion spares": True,
+    "detail tags: label lists": True,
+    "turned copy: verdict": "review",
+    "rule that cannot run: failed in the job": 1,
+    "101 reports: events": 100,
+    "repeat an upload as private: status": 422,
+    "ban in the trash: in_trash": 1,
+    "ban in the trash: state of a paused job": "paused",
+    "ban in the trash: owner can publish": False,
+    "reject in the trash: response": ACCEPTED,
+    "reject in the trash: verdict": "rejected",
+    "reject in the trash: last event": "photo.rejected",
+    "reject in the trash: among the decisions": True,
+    "reject in the trash: owner can publish": False,
+    "report in the trash: response": ACCEPTED,
+    "report in the trash: reports": 1,
+    "report in the trash: in the queue": True,
+    "report in the trash: owner can publish": False,
+    "looser preset in the trash: response": ACCEPTED,
+    "stricter preset in the trash: response": ACCEPTED,
+    "stricter preset in the trash: owner can publish": False,
+    "stricter preset in the trash: owner can publish after a job": False,
+    "restrict a queued photo: response": ACCEPTED,
+    "restrict a queued photo: outcomes": 1,
+    "restrict a queued photo with a gate: response": ACCEPTED,
+    "restrict a queued photo with a gate: outcomes": 1,
+    "restrict a queued photo from a stage: outcomes": 1,
+    "client: no event raises UnexpectedAnswerError": True,
+    "client: ignored keywords": ["filename"],
+    "client: warns of them": True,
+    "after keep_texts=false: caption": None,
+    "after keep_texts=false: creator": None,
+    "after keep_texts=false: copyright": None,
+    "after keep_texts=false: taken_at": None,
+    "after keep_texts=false: details": {},
+}
+"""0.5.0 and 0.6.0 contradict each other, and 0.6.0 publishes and destroys no more."""
+
+AS_IN_NEITHER = {
+    # Both refused it, with different codes. A restriction must act at once.
+    "restrict a queued photo from a stage: response": ACCEPTED,
+    # 0.5.0 has no undo, and 0.6.0 took the repeated job for somebody else's deletion.
+    "undo a deletion: restores despite a job with equal terms": True,
+}
+
 
 def _pinned(release: str) -> dict[str, object]:
     return json.loads((FOLDER / release / "meanings.json").read_text())
@@ -57,6 +116,8 @@ async def test_requests_and_messages_keep_their_meaning(fleet: Fleet, tmp_path: 
             expected |= settled
         if release.name == V0_4:
             expected |= {case: _pinned(V0_5)[case] for case in INHERITED}
+        if release.name in (V0_5, V0_6):
+            expected |= AS_IN_0_5 | AS_IN_0_6 | AS_IN_NEITHER
         assert {case: today.get(case) for case in expected} == expected, release.name
     without_texts = {name: today[f"after keep_texts=false: {name}"] for name in TEXTS}
     assert without_texts == {name: _pinned(V0_4)[f"after a replacement: {name}"] for name in TEXTS}
@@ -65,6 +126,16 @@ async def test_requests_and_messages_keep_their_meaning(fleet: Fleet, tmp_path: 
 def test_only_contradictions_between_releases_are_exempt() -> None:
     older, newer = _pinned(V0_3), _pinned(V0_4)
     assert {case for case in older if older[case] != newer[case]} == {*FOLLOWS, *AMBIGUOUS}
+
+
+def test_each_contradiction_between_0_5_and_0_6_is_settled() -> None:
+    older, newer = _pinned(V0_5), _pinned(V0_6)
+    contradictions = {case for case in older if older[case] != newer[case]}
+    assert contradictions - AS_IN_NEITHER.keys() == {*AS_IN_0_5, *AS_IN_0_6}
+    assert {case: older[case] for case in AS_IN_0_5} == AS_IN_0_5
+    assert {case: newer[case] for case in AS_IN_0_6} == AS_IN_0_6
+    for case, result in AS_IN_NEITHER.items():
+        assert result not in (older.get(case), newer[case])
 
 
 def test_only_inherited_texts_differ_after_a_replacement() -> None:
