@@ -4,6 +4,7 @@ import io
 import re
 import sys
 from collections.abc import Mapping
+from importlib import import_module
 from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
 from types import ModuleType
@@ -23,6 +24,11 @@ SAMPLE = SAMPLES / "astronaut.jpg"
 PARAMETERS = {"detect": {"blur_faces": ["640", "1280-watermarked"], "rendition": "640"}}
 WITH_BUILT_IN_STAGES = [each for each in RELEASES if (each / "sources/stages/resize.py").exists()]
 """Since 0.3.0, the names that the built-in stages import are no longer promised."""
+WORKFLOWS = (
+    *("blocklist_matching", "emptying", "erasing", "file_removal", "outbox", "purging"),
+    *("reporting", "restoring", "takedowns"),
+)
+"""Up to 0.6.0, these modules lay at the top of the package. No manual names them."""
 
 each_release = pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
 may_use_old_names = pytest.mark.filterwarnings("ignore:photo_pipeline:DeprecationWarning")
@@ -99,11 +105,20 @@ def test_an_unknown_name_of_a_moved_module_is_an_import_error() -> None:
         from photo_pipeline.imaging.look import nothing  # noqa: F401, PLC0415
 
 
+@may_use_old_names
+@pytest.mark.parametrize("module", WORKFLOWS)
+def test_workflows_keep_their_old_import_paths(module: str) -> None:
+    old = import_module(f"{PREFIX}{module}")
+    new = import_module(f"{PREFIX}workflows.{module}")
+    public = {name: value for name, value in vars(new).items() if not name.startswith("_")}
+    assert {name: getattr(old, name) for name in public} == public
+
+
 def test_every_entry_of_the_table_is_promised() -> None:
     """The table must hold only what was promised."""
     text = "".join(path.read_text() for path in FOLDER.glob("*/sources/*/*.py"))
     functions = "\n".join(lines_of("functions.txt"))
-    for old in MOVED:
+    for old in MOVED.keys() - WORKFLOWS:
         module, _, name = old.rpartition(".")
         assert (
             f"from {PREFIX}{old} import" in text
