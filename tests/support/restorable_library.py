@@ -16,7 +16,7 @@ from photo_pipeline.domain.actor import NOBODY, Actor
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pictures.edit import PhotoEdit
-from photo_pipeline.domain.privacy import Privacy, privacy_changes
+from photo_pipeline.domain.privacy import Privacy, implied_claims, privacy_changes
 from photo_pipeline.domain.removal.blocklist import blocklist_entry
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.review_changes import photo_judged
@@ -79,7 +79,8 @@ class Library:
 
     async def set_privacy(self, photo_id: str, privacy: Privacy) -> None:
         photo = await self.get(photo_id)
-        switch = privacy_changes(photo, privacy, at=decision_time(photo))
+        at = decision_time(photo)
+        switch = privacy_changes(photo, implied_claims(privacy, at), at=at)
         assert (await self.stores.photos.apply(photo.id, photo.run, *switch)).applied
 
     async def block(self, photo_id: str) -> None:

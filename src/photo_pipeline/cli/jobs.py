@@ -58,6 +58,7 @@ def hide(*terms: _Terms, yes: Flag = False, url: Url = None, json: Json = False)
     """Make photos private, without waiting for workers.
 
     Their pictures then need a signed URL, a key or a token, and their owners cannot publish them.
+    The command prints the command that undoes it.
 
     Parameters
     ----------
@@ -72,7 +73,8 @@ def hide(*terms: _Terms, yes: Flag = False, url: Url = None, json: Json = False)
 def unhide(*terms: _Terms, yes: Flag = False, url: Url = None, json: Json = False) -> int:
     """Publish private photos, after a confirmation.
 
-    This includes the photos that their owners have hidden. Presets and verdicts still apply.
+    `--hidden-by-job 12` undoes only that job. Other terms also publish the photos that owners,
+    keys or other jobs have hidden. Presets and verdicts still apply.
 
     Parameters
     ----------

@@ -58,6 +58,7 @@ class Terms(TrashTerms, total=False):
     alt_text: Literal["missing"]
     restorable: bool
     public: bool
+    hidden_by_job: str
     taken_from: date | str
     taken_to: date | str
     order: Literal["newest", "oldest", "taken"]

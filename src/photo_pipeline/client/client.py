@@ -295,7 +295,8 @@ class Client:
     async def unhide_all(self, **terms: Unpack[Terms]) -> Job:
         """Start a job that publishes the photos that match all *terms*.
 
-        That includes the photos that their owners have made private.
+        That includes the photos that their owners have made private. With ``hidden_by_job``, it
+        undoes only that job.
         """
         return await self._start_job("unhide", terms)
 

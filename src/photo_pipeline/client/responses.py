@@ -4,6 +4,7 @@ The API's own models are not used, because their modules import the database and
 Unknown fields are ignored and unknown values kept, so the service may be newer than the client.
 """
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Generic, TypeVar
@@ -109,6 +110,8 @@ class Job(TolerantModel, frozen=True):
     failed: int
     skipped: int
     preserved: int = 0  # part of `skipped`: their files stay until their preservation ends
+    kept: int = 0  # part of `skipped`: another request keeps them hidden, deleted or in the trash
+    kept_by: Mapping[str, int] = {}  # their numbers by `owner`, `key`, or the id of a job
     left: int
     in_trash: int = 0  # further photos that the job reaches in the trash; not part of `total`
     created_at: datetime

@@ -18,6 +18,7 @@ from typing import Any, Final, Self
 
 from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.actor import Actor
+from photo_pipeline.domain.claims import Claims
 from photo_pipeline.domain.facts.detect import TEXT
 from photo_pipeline.domain.facts.watermark import WatermarkFacts
 from photo_pipeline.domain.moderation import (
@@ -101,6 +102,12 @@ class Change:
     of_file: Mapping[str, Any] | None = None
     purge: PurgeCause | None = None  # the same update records a pending purge
     replaces_run: bool = False  # it starts a run, and need not wait for the end of the current one
+    silent: bool = False  # clients cannot see it, so it gets no revision and no timeline entry
+
+    @property
+    def may_need_record(self) -> bool:
+        """Whether the photo may need a new recovery record after this change."""
+        return self.purge is PurgeCause.TAKEDOWN or self.silent
 
     def all_sets(self, photo: Photo | None) -> dict[str, Any]:
         """Return every field that the update sets.
@@ -433,6 +440,25 @@ def same_preservation(photo: Photo) -> dict[str, Any]:
     Expecting the revision is not enough, because a preservation does not increment it.
     """
     return {"preservation.at": photo.preservation and photo.preservation.at}
+
+
+def same_claims(photo: Photo) -> dict[str, Any]:
+    """Return the precondition that neither the photo nor its claims have changed meanwhile."""
+    return {"revision": photo.revision, "claims_version": photo.claims_version or None}
+
+
+def claims_noted(photo: Photo, sets: Mapping[str, Any], before: Claims, after: Claims) -> Change:
+    """Store the *sets* of new claims, which leave *photo* as hidden or deleted as it was."""
+    sets = {**sets, "claims_version": photo.claims_version + 1}
+    if after.changed_at != before.changed_at:  # so that ``reconcile`` checks the recovery record
+        sets["updated_at"] = max(photo.updated_at, after.changed_at)
+    return Change(
+        photo_status=photo.status,
+        sets=sets,
+        expects=same_claims(photo),
+        silent=True,
+        entry=TimelineEntry(at=after.changed_at, type=EventType.PHOTO_EDITED),
+    )
 
 
 def photo_deleted(photo: Photo, *, at: datetime) -> Change:

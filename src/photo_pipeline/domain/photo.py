@@ -13,6 +13,7 @@ from pydantic.json_schema import SkipJsonSchema
 from uuid_utils import uuid7
 
 from photo_pipeline import clock
+from photo_pipeline.domain.claims import Claims, JobRef
 from photo_pipeline.domain.facts.detect import DetectFacts
 from photo_pipeline.domain.facts.resize import ResizeFacts
 from photo_pipeline.domain.facts.watermark import WatermarkFacts
@@ -236,13 +237,6 @@ class Trash(_Facts):
     erasure: ErasureScope | None = Field(None, exclude_if=_is_none)  # waits for a preservation
 
 
-class DeletionJob(_Facts):
-    """The job that has deleted a photo. Its time tells it from a lost job with the same id."""
-
-    id: int
-    created_at: datetime
-
-
 class Erasure(_Facts):
     """The state of a photo's erasure."""
 
@@ -330,7 +324,11 @@ class Photo(OriginalFile):
     batch: str | None = Field(None, exclude_if=lambda batch: batch is None)
     private: bool = Field(default=False, exclude_if=lambda private: not private)
     private_by_owner: bool = Field(default=False, exclude_if=lambda by_owner: not by_owner)
-    """An end user has hidden the photo, so the owner's token may publish it again."""
+    """Only an end user has hidden the photo, so the owner's token may publish it again."""
+    hidden_by: Claims | None = Field(None, exclude_if=_is_none)
+    """Read this with ``hiding_claims``, because earlier releases do not keep it up to date."""
+    claims_version: int = Field(0, exclude_if=lambda version: not version)
+    """Counts the changes of claims that have no revision, so that concurrent changes conflict."""
     preset: Preset
     pipeline: tuple[str, ...]
     edit: PhotoEdit | None = Field(None, exclude_if=lambda edit: edit is None)
@@ -367,10 +365,12 @@ class Photo(OriginalFile):
     finished_at: datetime | None = None
     position: Position | None = None
     moderation: Moderation | None = None
-    deletion_job: DeletionJob | None = Field(None, exclude_if=_is_none)
-    """The job that has made this tombstone. Release 0.5.0 names it only in the timeline."""
+    deleted_by: Claims | None = Field(None, exclude_if=_is_none)
+    """Read this with ``deletion_claims``, because earlier releases do not keep it up to date."""
+    deletion_job: JobRef | None = Field(None, exclude_if=_is_none)
+    """The job of the oldest claim. Release 0.5.0 names it only in the timeline."""
     deleted_again_at: datetime | None = Field(None, exclude_if=_is_none)
-    """When somebody else first repeated the deletion of ``deletion_job``."""
+    """Set if somebody besides ``deletion_job`` and its repetitions wants the photo deleted."""
     before_hold: Moderation | None = Field(None, exclude_if=_is_none)
     """The verdict that the hold of an open report has replaced. A dismissal may bring it back."""
     swapped_after: int | None = Field(None, exclude_if=lambda revision: revision is None)
@@ -439,7 +439,7 @@ class Photo(OriginalFile):
         return self.timeline[self.deletion_revision - 1]
 
     @property
-    def deleted_by_job(self) -> DeletionJob | None:
+    def deleted_by_job(self) -> JobRef | None:
         """The job that has deleted the photo, unless somebody else has deleted it too."""
         return None if self.deleted_again_at else self.deletion_job
 

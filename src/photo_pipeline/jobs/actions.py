@@ -6,7 +6,6 @@ before it has counted the photo.
 
 from collections.abc import Awaitable, Callable
 from datetime import datetime
-from functools import partial
 from typing import Final
 
 import structlog
@@ -16,34 +15,25 @@ from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.messages import outcome_of_run, run_of_job
 from photo_pipeline.domain.moderation import only_lacks_check
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.presets.owner_edits import adds_restriction
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.privacy import privacy_changes, requested_privacy
+from photo_pipeline.domain.presets.restrictions import adds_restriction
 from photo_pipeline.domain.removal.takedowns import decision_time
-from photo_pipeline.domain.removal.trash import new_trash
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
-from photo_pipeline.domain.runs.reprocessing import RerunPlan, rerun, restriction_in_trash
+from photo_pipeline.domain.runs.reprocessing import RerunPlan, rerun, rerun_in_trash
 from photo_pipeline.domain.status import TERMINAL, EventType, PhotoStatus
 from photo_pipeline.errors import (
     PermanentError,
-    PhotoDeletedError,
-    QuotaExceededError,
-    UnknownPhotoError,
     UnknownStageError,
 )
-from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.photos import (
     Photos,
     find_photo,
-    mark_deleted_by_operator,
     update_even_in_trash,
-    update_photo,
 )
 from photo_pipeline.workflows.blocklist_matching import label_to_hold
 from photo_pipeline.workflows.outbox import Outbox
-from photo_pipeline.workflows.restoring import restoring_changes
 
 log = structlog.get_logger()
 
@@ -104,7 +94,7 @@ class Reprocess:
 
     async def _start(self, job: StoredJob, photo: Photo) -> PhotoResult | None:
         if photo.status is PhotoStatus.DELETED:
-            is_still_deleted = await self._restrict_in_trash(job, photo)
+            is_still_deleted = await self._rerun_in_trash(job, photo)
             return SKIPPED if is_still_deleted else None
         if photo.status not in TERMINAL:  # another run has just started
             return None
@@ -140,8 +130,8 @@ class Reprocess:
             return None
         return await self._find_gate_problem(preset)
 
-    async def _restrict_in_trash(self, job: StoredJob, tombstone: Photo) -> bool:
-        """Give a restorable photo a stricter preset; return whether it is still deleted."""
+    async def _rerun_in_trash(self, job: StoredJob, tombstone: Photo) -> bool:
+        """Give a restorable photo the job's preset; return whether it is still deleted."""
         job_plan = await self._plan_of(job)
 
         async def decide(photo: Photo) -> list[Change]:
@@ -149,7 +139,7 @@ class Reprocess:
                 return []
             label = await label_to_hold(photo, self._blocklist)
             planned = job_plan.for_photo(photo)
-            changes = restriction_in_trash(photo, planned, label, at=decision_time(photo))
+            changes = rerun_in_trash(photo, planned, label, at=decision_time(photo))
             return [change.made_by(job.actor) for change in changes]
 
         result = await update_even_in_trash(self._photos, tombstone.id, decide)
@@ -174,67 +164,3 @@ def _end_of_run(photo: Photo, run: int) -> PhotoResult:
     if photo.moderation and only_lacks_check(photo.moderation):
         return PhotoResult(Result.FAILED, photo.moderation.reason)
     return DONE
-
-
-def delete_photos(photos: Photos, outbox: Outbox) -> Action:
-    async def delete(job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
-        trash = new_trash(job.trash_s)
-        try:
-            result = await mark_deleted_by_operator(
-                photos, active.id, trash, job.actor, job.as_deletion_job
-            )
-        except UnknownPhotoError:
-            return SKIPPED
-        if result.applied:
-            log.info("photo.deleted", photo_id=active.id, job=job.id)
-            await outbox.publish(result.photo)
-        return DONE
-
-    return delete
-
-
-def restore_photos(
-    photos: Photos, blobs: Blobs, blocklist: MongoBlocklist, outbox: Outbox
-) -> Action:
-    async def decide(job: StoredJob, photo: Photo) -> list[Change]:
-        deleter = photo.deleted_by_job
-        if job.deleted_by_job not in (None, deleter and deleter.id):
-            return []
-        return await restoring_changes(photo, blobs=blobs, blocklist=blocklist, actor=job.actor)
-
-    async def restore(job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
-        try:
-            result = await update_photo(photos, active.id, partial(decide, job))
-        except UnknownPhotoError:
-            return SKIPPED
-        except (PhotoDeletedError, QuotaExceededError) as error:
-            return PhotoResult(Result.FAILED, error.message)
-        if result.applied:
-            log.info("photo.restored", photo_id=active.id, job=job.id)
-            await outbox.publish(result.photo)
-        elif result.photo.status is PhotoStatus.DELETED:  # somebody else has deleted it too
-            return SKIPPED
-        return DONE
-
-    return restore
-
-
-def set_private(photos: Photos, outbox: Outbox, *, private: bool) -> Action:
-    """Return the action ``hide`` or ``unhide``."""
-
-    async def decide(job: StoredJob, photo: Photo) -> list[Change]:
-        privacy = requested_privacy(photo.existing(), private=private, by_owner=False)
-        changes = privacy_changes(photo, privacy, at=decision_time(photo))
-        return [change.made_by(job.actor) for change in changes]
-
-    async def switch(job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
-        try:
-            result = await update_even_in_trash(photos, active.id, partial(decide, job))
-        except (UnknownPhotoError, PhotoDeletedError):
-            return SKIPPED
-        if result.applied:
-            log.info("photo.edited", photo_id=active.id, fields=["private"], job=job.id)
-            await outbox.publish(result.photo)
-        return DONE
-
-    return switch

@@ -1,10 +1,12 @@
 """The action ``empty_trash``: end the time in the trash, and remove the files at once."""
 
-from dataclasses import dataclass
+import asyncio
+from dataclasses import dataclass, field
 
+from photo_pipeline.domain.claims import JobRef
 from photo_pipeline.domain.photo import Photo, Removal
 from photo_pipeline.domain.removal.takedowns import emptying_of
-from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
+from photo_pipeline.domain.runs.job import ActivePhoto, JobAction, PhotoResult, Result, StoredJob
 from photo_pipeline.errors import BlobUnavailableError, StorageDownError, WrongStorageError
 from photo_pipeline.jobs.actions import DONE, PRESERVED, SKIPPED
 from photo_pipeline.storage.blobs import Blobs
@@ -21,19 +23,42 @@ class EmptyTrash:
 
     stores: Stores
     blobs: Blobs
+    _restore_lists: dict[JobRef, frozenset[str]] = field(default_factory=dict)
+    _reading_lists: asyncio.Lock = field(default_factory=asyncio.Lock)
 
     async def __call__(self, job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult | None:
+        # Read the jobs before the photo, because a restore may end in between.
+        restores = await self._earlier_restores(job, active.id)
         photo = await find_photo(self.stores.photos, active.id)
         if photo is None or photo.removal is Removal.NONE:
             return SKIPPED
         if photo.deletion.at > job.created_at:
             return SKIPPED  # it was restored and deleted again, with a new time in the trash
+        if restores and photo.removal is Removal.RESTORABLE:
+            return PhotoResult(Result.SKIPPED, kept_by=restores)
         try:
             return await self._empty(photo)
         except (StorageDownError, WrongStorageError):
             raise
         except BlobUnavailableError as error:  # one undeletable file must not block the others
             return PhotoResult(Result.FAILED, error.message)
+
+    async def _earlier_restores(self, job: StoredJob, photo_id: str) -> tuple[str, ...]:
+        """Return the ids of the unfinished earlier jobs that would restore a photo.
+
+        The runner waits for a running restore, but a paused one may never be resumed.
+        """
+        jobs = self.stores.jobs
+        restores = await jobs.unfinished([JobAction.RESTORE])
+        async with self._reading_lists:  # the photos of a batch need the same lists
+            lists = self._restore_lists
+            for ended in lists.keys() - {each.ref for each in restores}:
+                del lists[ended]
+            earlier = [each for each in restores if each.id < job.id]
+            for restore in earlier:
+                if restore.ref not in lists:
+                    lists[restore.ref] = frozenset(await jobs.photo_ids(restore))
+            return tuple(str(each.id) for each in earlier if photo_id in lists[each.ref])
 
     async def _empty(self, tombstone: Photo) -> PhotoResult | None:
         photos = self.stores.photos

@@ -3,7 +3,7 @@
 One process, the leader, runs the jobs. If it dies, another takes over. Because there may briefly be
 two leaders, each step saves the job only if the stored job has not changed. The steps are:
 
-1. make the next photos of the list active
+1. make the next photos of the list active, unless the job waits for an earlier one
 2. take the active photos a step further
 3. count the photos that have ended
 
@@ -21,6 +21,7 @@ import structlog
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.runs.job import (
+    OPPOSITES,
     ActivePhoto,
     JobAction,
     JobState,
@@ -122,7 +123,8 @@ class JobRunner:
                 if not all_were_skipped or now() >= deadline:
                     break
                 job = await self.jobs.get(job.id)
-            if job.waits_for_copies and not job.left:  # no photo remains, so poll less often
+            only_waits = job.waits_for is not None or (job.waits_for_copies and not job.left)
+            if only_waits:  # poll less often
                 await asyncio.sleep(INTERVAL_S)
         except RetryableError as error:
             log.warning("job.interrupted", job=job.id, code=error.code, error=error.message)
@@ -198,6 +200,14 @@ class JobRunner:
         """Make the next photos active, at most *limit*; return None if *job* has changed."""
         if job.state is not JobState.RUNNING or limit <= 0 or job.begun == job.total:
             return job
+        if job.stops is not None and not job.begun:
+            await self._stop(job.stops)
+        earlier_job_id = await self._earlier_opposite(job)
+        if earlier_job_id != job.waits_for:
+            await self.jobs.save(job.changed(waits_for=earlier_job_id))
+            return None
+        if earlier_job_id is not None:
+            return job
         ids = await self.jobs.next_photos(job, limit)
         if not ids:
             raise LookupError(f"photo {job.begun} of {job.total} is missing in the list of the job")
@@ -209,3 +219,18 @@ class JobRunner:
             for index, each in enumerate(ids, start=job.begun)
         )
         return await self.jobs.save(job.begin(tuple(photos)))
+
+    async def _stop(self, job_id: int) -> None:
+        """Stop a job, unless it has ended."""
+        while (job := await self.jobs.get(job_id)).finished_at is None:
+            if await self.jobs.save(job.change_state(JobState.STOPPED, utc_now())):
+                log.info("job.ended", job=job.id, state=JobState.STOPPED, reason="undone")
+
+    async def _earlier_opposite(self, job: StoredJob) -> int | None:
+        """Return the id of the job that *job* must wait for, if there is one."""
+        if job.action not in OPPOSITES:
+            return None
+        for other in await self.jobs.to_do():
+            if other.id < job.id and other.action is OPPOSITES[job.action]:
+                return other.id
+        return None

@@ -15,7 +15,8 @@ from photo_pipeline.domain.runs.job import JobAction
 from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.jobs import background_uploads
 from photo_pipeline.jobs import runner as jobs
-from photo_pipeline.jobs.actions import Reprocess, delete_photos, restore_photos, set_private
+from photo_pipeline.jobs.actions import Reprocess
+from photo_pipeline.jobs.claims import delete_photos, restore_photos, set_private
 from photo_pipeline.jobs.copies import RejectCopies
 from photo_pipeline.jobs.emptying import EmptyTrash
 from photo_pipeline.jobs.erasure import Erase

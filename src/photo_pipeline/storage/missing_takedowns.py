@@ -106,7 +106,12 @@ class MissingTakedowns:
         missing += await self._lacking_changes_and_removal(
             records, photo, is_preserved=is_preserved
         )
-        return missing + _lacking_repetition(records, photo, latest(missing, TakedownKind.DELETED))
+        later_claims = _lacking_claims(records, photo, missing) if photo else []
+        return missing + [await self._with_details(each) for each in later_claims]
+
+    async def _with_details(self, record: Takedown) -> Takedown:
+        is_stored = record is not self.assumed.get(record.subject)
+        return await with_details(record, self.blobs) if is_stored else record
 
     async def _lacking_blocklist_change(
         self, records: Sequence[Takedown], entry: BlocklistEntry | None
@@ -199,20 +204,22 @@ class MissingTakedowns:
         while details.private is None and missing:  # release 0.5.0 has written the later records
             earlier = await with_details(missing.pop(), self.blobs)
             privacy = earlier.details.model_dump(include=set(Privacy._fields))
-            details = details.model_copy(update=privacy)
+            details = details.model_copy(update={**privacy, "claims": earlier.details.claims})
         return [newest.model_copy(update={"details": details})]
 
 
-def _lacking_repetition(
-    records: Sequence[Takedown], photo: Photo | None, missing_deletion: Takedown | None
+def _lacking_claims(
+    records: Sequence[Takedown], photo: Photo, missing: Sequence[Takedown]
 ) -> list[Takedown]:
-    """Return the record that somebody else has repeated the deletion of a job, if it is missing."""
+    """Return the records with claims that *photo* will still lack after the *missing* records."""
+    lacking = []
+    hiding = latest(records, TakedownKind.HIDDEN_AGAIN, TakedownKind.RESTRICTED)
+    is_latest = hiding is not None and hiding.kind is TakedownKind.HIDDEN_AGAIN
+    if hiding and is_latest and takedowns.lacks_hiding_claims(photo, hiding):
+        lacking.append(hiding)
     deletion = takedowns.standing_deletion(records)
     repetition = takedowns.repetition_of(deletion, records) if deletion else None
-    if photo is None or repetition is None:
-        return []
-    if missing_deletion:
-        is_missing = missing_deletion.details.job is not None
-    else:
-        is_missing = takedowns.lacks_repetition(photo, repetition)
-    return [repetition] if is_missing else []
+    lacks_deletion = latest(missing, TakedownKind.DELETED) is not None
+    if repetition and (lacks_deletion or takedowns.lacks_deletion_claims(photo, repetition)):
+        lacking.append(repetition)
+    return lacking

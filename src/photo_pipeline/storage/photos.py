@@ -11,8 +11,10 @@ from typing import Final, Protocol
 
 from photo_pipeline.domain.actor import NOBODY, Actor
 from photo_pipeline.domain.changes import Change
+from photo_pipeline.domain.claims import Claim, only
 from photo_pipeline.domain.moderation import BY_A_PERSON, Verdict
-from photo_pipeline.domain.photo import DeletionJob, Photo, Removal, Replacement, Trash
+from photo_pipeline.domain.photo import Photo, Removal, Replacement, Trash
+from photo_pipeline.domain.removal.deletion_claims import deletion_claims, deletion_claims_changes
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.removal.trash import change_in_trash, photo_trashed, undeleted
 from photo_pipeline.domain.reports import ReviewCause
@@ -78,6 +80,8 @@ class Selection:
     deleted_before: datetime | None = None
     restorable_after: datetime | None = None  # only photos that stay in the trash beyond this time
     deleted_by_job: int | None = None  # the id of `Photo.deleted_by_job`
+    claimed_by_deletion_job: int | None = None  # like that, but others may have claims too
+    hidden_by_job: int | None = None  # others may have claims too
     deleted_by_owner: bool = False  # only photos in the trash that their owner has deleted
     until: Horizon | None = None  # where the page ends; must come from `Photos.horizon`
 
@@ -201,19 +205,13 @@ class ScopedPhotos(Protocol):
     async def get_all(self, photo_ids: Sequence[str]) -> list[Photo]:
         """Return the photos with these ids, in any order. Unknown ids are omitted."""
 
-    async def note_deleted_again(self, tombstone: Photo, at: datetime) -> None:
-        """Set ``deleted_again_at``, which gets a recovery record but no new revision.
-
-        Do nothing if the photo has since been restored, or has lost its ``deleted_by_job``.
-        """
-
     async def apply(self, photo_id: str, run: int, *changes: Change) -> Applied:
         """Apply all *changes* in order, or none if the state machine forbids one.
 
-        They share one atomic update, and each adds one revision and one timeline entry. The stored
-        status is checked only for the first change of the photo and of each stage. Nothing is
-        applied if the photo is on another *run*. Raises UnknownPhotoError, and QuotaExceededError
-        if the photo does not fit its new owner's quota.
+        They share one atomic update, and each adds one revision and one timeline entry, unless it
+        is silent. The stored status is checked only for the first change of the photo and of each
+        stage. Nothing is applied if the photo is on another *run*. Raises UnknownPhotoError, and
+        QuotaExceededError if the photo does not fit its new owner's quota.
         """
 
     async def page(self, selection: Selection, limit: int) -> list[Photo]:
@@ -386,15 +384,16 @@ async def update_photo(
     """Apply the changes that *decide* returns for a photo; it may return none.
 
     If somebody else changes the photo in between, *decide* is called again with the new state.
-    Raises UnknownPhotoError, and the errors of *decide*.
+    Silent changes do not count as ``applied``, because the caller has nothing to publish. Raises
+    UnknownPhotoError, and the errors of *decide*.
     """
-    result = Applied(await photos.get(photo_id), applied=False)
-    while not result.applied:
-        changes = await decide(result.photo)
-        if not changes:
-            break
-        result = await photos.apply(photo_id, result.photo.run, *changes)
-    return result
+    photo = await photos.get(photo_id)
+    while changes := await decide(photo):
+        result = await photos.apply(photo_id, photo.run, *changes)
+        photo = result.photo
+        if result.applied:
+            return Applied(photo, applied=not all(change.silent for change in changes))
+    return Applied(photo, applied=False)
 
 
 async def update_even_in_trash(
@@ -424,38 +423,20 @@ async def mark_deleted(
     photo_id: str,
     trash: Trash | None = None,
     actor: Actor = NOBODY,
-    job: DeletionJob | None = None,
+    job_claim: Claim | None = None,
 ) -> Applied:
-    """Mark a photo as deleted, unless it already is, or raise UnknownPhotoError. Its files stay.
+    """Mark a photo as deleted, or raise UnknownPhotoError. Its files stay.
 
-    With *trash*, the photo can be restored. A deletion job names itself as *job*. If another job
-    has deleted the photo before, undoing that job will no longer bring the photo back.
+    With *trash*, the photo can be restored. A photo that is deleted already only gets another
+    claim: *job_claim*, or else that of *actor*.
     """
 
     async def decide(photo: Photo) -> list[Change]:
+        at = decision_time(photo)
+        claim = job_claim or Claim(at=at, by_owner=actor.by_owner)
         if photo.status is PhotoStatus.DELETED:
-            return []
-        deletion = photo_trashed(photo, trash, at=decision_time(photo), job=job)
+            return deletion_claims_changes(photo, deletion_claims(photo).plus(claim, at))
+        deletion = photo_trashed(photo, trash, at=at, claims=only(claim, at))
         return [deletion.made_by(actor)]
 
-    while True:  # read the photo again, because it may be restored between the two steps
-        result = await update_photo(photos, photo_id, decide)
-        tombstone = result.photo
-        if tombstone.deleted_by_job in (None, job):
-            return result
-        await photos.note_deleted_again(tombstone, decision_time(tombstone))
-
-
-async def mark_deleted_by_operator(
-    photos: Photos, photo_id: str, trash: Trash | None, actor: Actor, job: DeletionJob | None = None
-) -> Applied:
-    """Call ``mark_deleted``, and keep the owner from restoring the photo.
-
-    Otherwise an owner who had deleted the photo first could undo its removal by an operator.
-    """
-    while True:  # read the photo again, because its owner may change it between the two steps
-        result = await mark_deleted(photos, photo_id, trash, actor, job)
-        tombstone = result.photo
-        if tombstone.trash is None or not tombstone.trash.by_owner:
-            return result
-        await photos.retention.withdraw_from_owner(tombstone)
+    return await update_photo(photos, photo_id, decide)

@@ -75,6 +75,7 @@ QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
     "of a status": ("page", listed(statuses=FAILED)),
     "deleted": ("page", listed(statuses=(PhotoStatus.DELETED,))),
     "deleted by a job": ("page", listed(statuses=(PhotoStatus.DELETED,), deleted_by_job=7)),
+    "hidden by a job": ("page", listed(hidden_by_job=7)),
     "at a stage": ("page", listed(stage="detect")),
     "failed at a stage": ("page", listed(stage="detect", statuses=FAILED)),
     "at a stage, behind": (
@@ -185,7 +186,6 @@ QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
     "paid": ("clear_outbox", lambda photo: (photo.id, 1, 2)),
     "queued again": ("queued_again", lambda photo: (photo.id, 1, NOW)),
     "owe": ("add_to_outbox", lambda photo: (photo, NOW)),
-    "deleted again": ("note_deleted_again", lambda photo: (photo, NOW)),
     "refusal": ("note_refusal", lambda photo: (photo, refusal(QuotaExceededError()))),
     "remove": ("remove", lambda photo: (photo.id,)),
 }

@@ -36,8 +36,8 @@ async def delete(
     library: Library, *photo_ids: str, job: StoredJob | None = None, trash_s: float = HOUR_S
 ) -> None:
     for photo_id in photo_ids:
-        deletion_job = job and job.as_deletion_job
-        await mark_deleted(library.stores.photos, photo_id, new_trash(trash_s), job=deletion_job)
+        claim = job and job.claim
+        await mark_deleted(library.stores.photos, photo_id, new_trash(trash_s), job_claim=claim)
     await library.reconcile()
 
 
@@ -81,7 +81,7 @@ async def test_only_the_deletions_of_the_job_are_skipped(
     assert f"{again}: stays deleted" in output.err
     assert await library.verify() == 0
     assert (await library.stores.jobs.get(job.id)).state is JobState.STOPPED
-    assert (await library.stores.jobs.get(unrelated_job.id)).state is JobState.RUNNING
+    assert (await library.stores.jobs.get(unrelated_job.id)).state is JobState.PAUSED
 
 
 @pytest.mark.parametrize("backup_time", ["before", "after"])

@@ -8,13 +8,14 @@ import pytest
 
 from photo_pipeline.domain.actor import NOBODY
 from photo_pipeline.domain.changes import Change
+from photo_pipeline.domain.claims import Claim, only
 from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.photo import Photo, Preservation, Removal, Report, Trash, utc_now
-from photo_pipeline.domain.privacy import Privacy, privacy_changes
+from photo_pipeline.domain.privacy import privacy_changes
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.removal.trash import new_trash
 from photo_pipeline.domain.review_changes import photo_judged, reports_dismissed
-from photo_pipeline.domain.runs.reprocessing import PlannedPreset, restriction_in_trash
+from photo_pipeline.domain.runs.reprocessing import PlannedPreset, rerun_in_trash
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.verdicts import on_decision
 from photo_pipeline.roles.presets_file import read_plans
@@ -72,8 +73,8 @@ async def dismiss(site: Library, photo_id: str) -> None:
 
 async def hide(site: Library, photo_id: str) -> None:
     async def decide(photo: Photo) -> list[Change]:
-        hidden = Privacy(private=True, private_by_owner=False)
-        return privacy_changes(photo, hidden, at=decision_time(photo))
+        at = decision_time(photo)
+        return privacy_changes(photo, only(Claim(at=at), at), at=at)
 
     await update_even_in_trash(site.stores.photos, photo_id, decide)
 
@@ -84,7 +85,7 @@ async def require_signatures(site: Library, photo_id: str) -> None:
     planned = PlannedPreset(preset=preset, pipeline=plans.stages_of(preset))
 
     async def decide(photo: Photo) -> list[Change]:
-        return restriction_in_trash(photo, planned, None, at=decision_time(photo))
+        return rerun_in_trash(photo, planned, None, at=decision_time(photo))
 
     await update_even_in_trash(site.stores.photos, photo_id, decide)
 

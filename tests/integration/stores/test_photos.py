@@ -8,6 +8,7 @@ import bson
 import pytest
 
 from photo_pipeline.domain import changes
+from photo_pipeline.domain.claims import Claim, only
 from photo_pipeline.domain.moderation import Gate, Moderation, decided
 from photo_pipeline.domain.photo import (
     Photo,
@@ -18,7 +19,7 @@ from photo_pipeline.domain.photo import (
     utc_now,
 )
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.privacy import Privacy, privacy_changes
+from photo_pipeline.domain.privacy import privacy_changes
 from photo_pipeline.domain.removal.trash import new_trash, undeleted
 from photo_pipeline.domain.review_changes import photo_judged
 from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
@@ -462,9 +463,8 @@ async def test_hiding_in_the_trash_stores_no_logo_in_the_tombstone(database: Dat
     await mark_deleted(store, photo.id, new_trash(3600))
 
     async def hide(restored: Photo) -> list[changes.Change]:
-        return privacy_changes(
-            restored, Privacy(private=True, private_by_owner=False), at=utc_now()
-        )
+        at = utc_now()
+        return privacy_changes(restored, only(Claim(at=at), at), at=at)
 
     await update_even_in_trash(store, photo.id, hide)
 

@@ -37,6 +37,10 @@ class FakeJobs:
             self._photos[job_id] += trashed
             job = job.changed(in_trash=len(trashed))
         self._plans[job_id] = plan
+        for earlier in self._jobs.values():
+            is_same = (earlier.action, earlier.terms_hash) == (job.action, job.terms_hash)
+            if job.terms_hash and is_same:
+                job = job.changed(repeats=earlier.repeats or earlier.ref)
         job = job.model_copy(update={"id": job_id, "total": len(self._photos[job_id])})
         self._jobs[job_id] = job if job.total else job.end({}, job.created_at)
         return self._jobs[job_id]
@@ -69,6 +73,9 @@ class FakeJobs:
 
     async def to_do(self) -> list[StoredJob]:
         return [job for job in self._jobs.values() if job.needs_work]
+
+    async def unfinished(self, actions) -> list[StoredJob]:
+        return [job for job in self._jobs.values() if job.action in actions and not job.finished_at]
 
     async def next_photos(self, job: StoredJob, limit: int) -> list[str]:
         end = min(job.begun + limit, job.begun - job.begun % 3 + 3)

@@ -9,8 +9,11 @@ from statistics import median_low
 from typing import Any
 
 from photo_pipeline.domain.changes import Change, PurgeCause
+from photo_pipeline.domain.claims import Claims
 from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.photo import Photo, Position, Removal, Replacement, utc_now
+from photo_pipeline.domain.privacy import hiding_claims
+from photo_pipeline.domain.removal.deletion_claims import deletion_claims
 from photo_pipeline.domain.removal.trash import as_if_restored, undeleted
 from photo_pipeline.domain.reports import ReviewCause, causes_of
 from photo_pipeline.domain.search.index_keys import keys_of, picture_key
@@ -41,6 +44,18 @@ from support.fakes.retention import FakeRetention
 from support.fakes.vectors import FakeVectors
 
 _CONTAINERS = frozenset({dict, list, tuple})
+
+
+def _add_revision(document: dict[str, Any], change: Change) -> None:
+    document |= {"status": change.photo_status, "updated_at": change.entry.at}
+    for path, by in {"revision": 1, **change.increments}.items():
+        parent, name = _walk(document, path)
+        parent[name] = parent.get(name, 0) + by
+    document["timeline"] = [*document["timeline"], change.entry.model_dump()]
+
+
+def _job_ids(claims: Claims) -> list[int]:
+    return [job.id for job in claims.jobs]
 
 
 class FakePhotos:
@@ -121,8 +136,8 @@ class FakePhotos:
                 self.purges += [(photo_id, change.purge) for change in changes if change.purge]
         photo = await self.get(photo_id)
         self._on_change(photo_id, photo.revision)
-        is_takedown = any(change.purge is PurgeCause.TAKEDOWN for change in changes)
-        if applied and is_takedown and self._on_takedown:
+        may_need_record = any(change.may_need_record for change in changes)
+        if applied and may_need_record and self._on_takedown:
             await self._on_takedown(photo)
         return Applied(photo, applied=applied)
 
@@ -141,25 +156,15 @@ class FakePhotos:
             if slot is None or slot["status"] not in change.allowed_stage_statuses:
                 return False
             sets[f"{change.slots}.{change.stage}.status"] = change.stage_status
-        sets |= {"status": change.photo_status, "updated_at": change.entry.at}
         at = change.entry.at
         if change.fills_outbox:
             sets["owed_since"] = min(document.get("owed_since") or at, at)
         for path, value in sets.items():
             parent, name = _walk(document, path)
             parent[name] = value
-        for path, by in {"revision": 1, **change.increments}.items():
-            parent, name = _walk(document, path)
-            parent[name] = parent.get(name, 0) + by
-        document["timeline"] = [*document["timeline"], change.entry.model_dump()]
+        if not change.silent:
+            _add_revision(document, change)
         return True
-
-    async def note_deleted_again(self, tombstone: Photo, at: datetime) -> None:
-        photo = await self.get(tombstone.id)
-        if photo.run == tombstone.run and photo.deleted_by_job:
-            self._documents[photo.id] |= {"deleted_again_at": at, "updated_at": at}
-            if self._on_takedown:
-                await self._on_takedown(await self.get(photo.id))
 
     async def note_refusal(self, photo: Photo, refusal: Replacement) -> None:
         document = self._documents[photo.id]
@@ -200,6 +205,8 @@ class FakePhotos:
             and matches(
                 selection.deleted_by_job, [photo.deleted_by_job and photo.deleted_by_job.id]
             )
+            and matches(selection.claimed_by_deletion_job, _job_ids(deletion_claims(photo)))
+            and matches(selection.hidden_by_job, _job_ids(hiding_claims(photo)))
             and matches(selection.ids, [photo.id])
             and matches(selection.owners, [photo.owner])
             and matches(selection.error, [photo.error.code] if photo.error else [])

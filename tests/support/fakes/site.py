@@ -16,7 +16,8 @@ from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.runs.job import JobAction
-from photo_pipeline.jobs.actions import Reprocess, delete_photos, restore_photos, set_private
+from photo_pipeline.jobs.actions import Reprocess
+from photo_pipeline.jobs.claims import delete_photos, restore_photos, set_private
 from photo_pipeline.jobs.copies import RejectCopies
 from photo_pipeline.jobs.emptying import EmptyTrash
 from photo_pipeline.jobs.runner import JobRunner
@@ -73,10 +74,21 @@ class FakeSite:
 
     async def run_job(self, action: str, photos: dict[str, Any], **fields: str) -> Any:
         """Return a new job after it has ended."""
+        return await self.finish_job(await self.create_job(action, photos, **fields))
+
+    async def create_job(self, action: str, photos: dict[str, Any], **fields: Any) -> str:
+        """Return the id of a new job, which does nothing until ``finish_job``."""
         body = {"action": action, "photos": photos, **fields}
-        return await self.finish_job((await self.json("POST", "/jobs", 202, json=body))["id"])
+        return (await self.json("POST", "/jobs", 202, json=body))["id"]
 
     async def finish_job(self, job_id: str) -> Any:
+        while not (job := await self.step_job(job_id))["finished_at"]:
+            assert job["state"] == "running", job
+            assert "waits_for" not in job, job
+        return job
+
+    async def step_job(self, job_id: str) -> Any:
+        """Take a job one step further, and return it."""
         world = self.world
         jobs = self.services.all_stores.jobs
         outbox = outbox_of(world)
@@ -88,12 +100,12 @@ class FakeSite:
             JobAction.RESTORE: restore_photos(world.photos, world.blobs, world.blocklist, outbox),
             JobAction.EMPTY_TRASH: EmptyTrash(self.services.all_stores, world.blobs),
             JobAction.HIDE: set_private(world.photos, outbox, private=True),
+            JobAction.UNHIDE: set_private(world.photos, outbox, private=False),
             JobAction.REJECT_COPIES: RejectCopies(world.photos, outbox),
         }
         runner = JobRunner(jobs=jobs, photos=world.photos, actions=actions, process="test")
-        while (job := await jobs.get(int(job_id))).finished_at is None:
-            await runner.advance(job, 10)
-            await world.run()
+        await runner.advance(await jobs.get(int(job_id)), 10)
+        await world.run()
         return await self.json("GET", f"/jobs/{job_id}")
 
     async def empty_expired(self) -> None:

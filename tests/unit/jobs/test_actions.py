@@ -10,7 +10,8 @@ from photo_pipeline.domain.runs.job import ActivePhoto, JobAction, PhotoResult, 
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import UnreadableImageError
-from photo_pipeline.jobs.actions import MAX_PLANS, SKIPPED, Reprocess, delete_photos
+from photo_pipeline.jobs.actions import MAX_PLANS, SKIPPED, Reprocess
+from photo_pipeline.jobs.claims import delete_photos
 from support.fakes.jobs import FakeJobs, no_gate_problem
 from support.fakes.outbox import outbox_of
 from support.pipeline import World, make_photo

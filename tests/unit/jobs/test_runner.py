@@ -16,7 +16,8 @@ from photo_pipeline.domain.runs.job import JobAction, JobState, StoredJob
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan
 from photo_pipeline.domain.status import EventType, PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError
-from photo_pipeline.jobs.actions import Reprocess, delete_photos
+from photo_pipeline.jobs.actions import Reprocess
+from photo_pipeline.jobs.claims import delete_photos
 from photo_pipeline.jobs.runner import JobRunner
 from photo_pipeline.jobs.throttle import Throttle
 from photo_pipeline.reconcile.outbox import flush_outbox

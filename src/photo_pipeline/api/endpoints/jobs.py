@@ -18,14 +18,13 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http import paging
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.job_document import JobDocument
+from photo_pipeline.api.services.job_photos import photos_of_job
 from photo_pipeline.api.services.search.photo_choice import (
     MAX_IDS,
     SELECTION_BYTES,
-    also_in_trash,
     ambiguous_words,
-    choose_photos,
-    choose_trashed,
-    deletion_job_in,
+    hash_of_terms,
+    job_in,
     refuse_ambiguous_words,
 )
 from photo_pipeline.domain.photo import utc_now
@@ -41,8 +40,7 @@ log = structlog.get_logger()
 MAX_DELAY_S: Final = 3600  # the delay lets users undo a job, and is not meant for scheduling
 _NUMBER: Final = "[0-9]{1,9}"
 _INDIRECT: Final = (JobAction.ERASE, JobAction.REJECT_COPIES)  # other endpoints create these jobs
-_ONLY_IN_TRASH: Final = (JobAction.RESTORE, JobAction.EMPTY_TRASH)
-_REACH_THE_TRASH: Final = (JobAction.DELETE, JobAction.HIDE, JobAction.UNHIDE, JobAction.REPROCESS)
+_REPEATABLE: Final = (JobAction.HIDE, JobAction.DELETE)  # their claims name the first job
 _REFUSE_AMBIGUOUS_WORDS: Final = (JobAction.HIDE, JobAction.UNHIDE)
 """These refuse a search such as ``-4k``, as a deletion does. Releases have accepted it for the
 other actions, which therefore only name the word."""
@@ -110,27 +108,24 @@ async def create_job(request: web.Request) -> web.Response:
     now = utc_now()
     if body.action == JobAction.ARCHIVE and not await services.has_archive():
         raise _invalid("no process runs the role archive with PHOTO_ARCHIVE_URL", "action")
-    deleting = body.action == JobAction.DELETE
-    if body.action in _ONLY_IN_TRASH:
-        shown_terms, photo_ids = choose_trashed(body.photos, services)
-    else:
-        shown_terms, photo_ids = choose_photos(body.photos, services, deleting=deleting)
-    trashed_ids = None
-    if body.action in _REACH_THE_TRASH:
-        trashed_ids = await also_in_trash(body.photos, services, deleting=deleting, since=now)
+    action = JobAction(body.action)
+    photos = await photos_of_job(action, body.photos, services, now)
     words = ambiguous_words(body.photos, services)
     if body.action in _REFUSE_AMBIGUOUS_WORDS:
         refuse_ambiguous_words(words, f"a job that {body.action}s")
     plan, from_stage = _plan_and_first_stage(body, services.plans)
     job = StoredJob(
         id=0,  # the store assigns the id
-        action=JobAction(body.action),
-        photos=shown_terms,
+        action=action,
+        photos=photos.shown_terms,
+        terms_hash=hash_of_terms(body.photos, services) if action in _REPEATABLE else None,
         ambiguous_words=tuple(words),
         to=plan.to.preset.name if plan.to else None,
         from_stage=from_stage,
-        trash_s=services.settings.store.trash_s if deleting else 0,
-        deleted_by_job=deletion_job_in(body.photos, services),
+        trash_s=services.settings.store.trash_s if action is JobAction.DELETE else 0,
+        deleted_by_job=job_in(body.photos, "deleted_by_job", services),
+        hidden_by_job=job_in(body.photos, "hidden_by_job", services),
+        stops=photos.stops,
         state=JobState(body.state),
         total=0,
         created_at=now,
@@ -140,7 +135,7 @@ async def create_job(request: web.Request) -> web.Response:
         by=caller_of(request).name,
         key_id=caller_of(request).key_id,
     )
-    job = await services.stores.jobs.add(job, photo_ids, plan, trashed_ids)
+    job = await services.stores.jobs.add(job, photos.ids, plan, photos.trashed_ids)
     log.info("job.created", job=job.id, action=job.action, photos=job.total, by=job.by)
     return json_response(JobDocument.of(job), status=202)
 
@@ -223,10 +218,15 @@ API_DOCS[create_job] = EndpointDoc(
     "New uploads take priority over reprocessing, but `hide` needs no worker, and does not "
     "wait.\n\n"
     "A job also reaches the matching photos in the trash, and counts them in `in_trash`. A "
-    "deletion keeps their owners from restoring them. `hide`, `unhide` and a stricter preset apply "
+    "deletion keeps their owners from restoring them. `hide`, `unhide` and another preset apply "
     "when they are restored.\n\n"
+    "The later request wins: `unhide` and `restore` skip a photo that was hidden or deleted after "
+    "the job was created. With `hidden_by_job` or `deleted_by_job`, they undo only that job and "
+    "its repetitions, and skip the photos that somebody else has hidden or deleted too. `kept` and "
+    "`kept_by` count these photos.\n\n"
     "`empty_trash` ends the time in the trash, and removes the photos' files for good. Preserved "
-    "files stay. It skips a photo that was restored meanwhile, even if it was deleted again.\n\n"
+    "files stay. It skips a photo that was restored meanwhile, even if it was deleted again, and "
+    "the photos of an earlier restore that has not ended.\n\n"
     "`begins_in_s` lets users undo a deletion: the job exists at once, but does nothing "
     "until `begins_at`. `POST /jobs/{id}` with `stopped` cancels it before any photo changes.\n\n"
     "Photos stay unchanged until the job reprocesses them. Each gets an "
@@ -247,6 +247,7 @@ API_DOCS[create_job] = EndpointDoc(
         undo_a_deletion_job={"action": "restore", "photos": {"deleted_by_job": "12"}},
         empty_the_trash={"action": "empty_trash", "photos": {}},
         hide_the_photos_of_an_owner={"action": "hide", "photos": {"owner": "ada"}},
+        undo_a_job_that_hides={"action": "unhide", "photos": {"hidden_by_job": "13"}},
         complete_the_archive={"action": "archive", "photos": {}},
         fill_in_dates_and_titles={"action": "read_metadata", "photos": {}},
     ),

@@ -30,14 +30,29 @@ class JobDocument(BaseModel):
     in_trash: int = Field(
         0,
         description="The selected photos in the trash, which the other numbers leave out. A "
-        "deletion, `hide`, `unhide`, a stricter preset and `reject_copies` also apply to them.",
+        "deletion, `hide`, `unhide`, another preset and `reject_copies` also apply to them.",
     )
     preserved: int = Field(
         0,
         description="The skipped photos whose files an erasure or `empty_trash` has left, because "
         "a moderator has preserved them. Each is removed when its preservation ends.",
     )
+    kept: int = Field(
+        0,
+        description="The skipped photos that stay as they are because of another request: hidden "
+        "after `unhide`, deleted after `restore`, or in the trash after `empty_trash`.",
+    )
+    kept_by: dict[str, int] = Field(
+        default_factory=dict,
+        description="Whose requests these are, each with its number of photos: `owner`, `key`, or "
+        "the id of a job. A photo can count for several.",
+    )
     left: int = Field(description="Photos that are not finished yet.")
+    waits_for: str | None = Field(
+        None,
+        exclude_if=lambda job_id: job_id is None,
+        description="The id of an earlier job that must end first; otherwise missing.",
+    )
     purges_owed: int = Field(
         description="The erased photos that a cache has yet to purge; exact once none is `left`. "
         "An erasure keeps running until this is 0. `GET /queues` says why a purge fails."
@@ -66,13 +81,15 @@ class JobDocument(BaseModel):
 
     @classmethod
     def of(cls, job: StoredJob) -> Self:
-        stored = job.model_dump(include=set(cls.model_fields) - {"id", "total", "skipped"})
+        derived = {"id", "total", "skipped", "waits_for"}
+        stored = job.model_dump(include=set(cls.model_fields) - derived)
         return cls(
             **stored,
             id=str(job.id),
             total=job.total - job.in_trash,
             skipped=job.skipped - job.ended_in_trash,
             left=job.left - (job.in_trash - job.ended_in_trash),
+            waits_for=None if job.waits_for is None else str(job.waits_for),
             ends_at=job.ends_at(utc_now()),
             search_owed=not job.left and job.search_owed_since is not None,
         )

@@ -19,10 +19,10 @@ from typing import Final
 from pydantic import BaseModel
 
 from photo_pipeline.domain import verdicts
+from photo_pipeline.domain.claims import Claim, Claims, JobRef
 from photo_pipeline.domain.moderation import BY_A_PERSON, Verdict, needs_moderator
 from photo_pipeline.domain.photo import (
     WITH_FILES,
-    DeletionJob,
     ErasureScope,
     Photo,
     Preservation,
@@ -31,7 +31,9 @@ from photo_pipeline.domain.photo import (
     utc_now,
 )
 from photo_pipeline.domain.pictures.edit import PhotoEdit
+from photo_pipeline.domain.privacy import hiding_claims
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry
+from photo_pipeline.domain.removal.deletion_claims import deletion_claims, implied_claims
 from photo_pipeline.domain.removal.trash import as_if_restored, undeleted
 from photo_pipeline.domain.status import VERDICT_EVENTS, EventType, PhotoStatus
 
@@ -40,7 +42,8 @@ class TakedownKind(StrEnum):
     """What happened to a photo, or to an owner."""
 
     DELETED = "deleted"
-    DELETED_AGAIN = "deleted-again"  #: after a job, so that undoing the job must leave it deleted
+    DELETED_AGAIN = "deleted-again"  #: it stays deleted, but has other claims
+    HIDDEN_AGAIN = "hidden-again"  #: it stays private, but has other claims
     RESTORED = "restored"  #: from the trash, or ``recover`` was told to skip its deletion
     EMPTIED = "emptied"  #: its time in the trash was cut short; has the time of the deletion
     RESTRICTED = "restricted"  #: its preset, hold and privacy after any takedown
@@ -87,7 +90,8 @@ class TakedownDetails(BaseModel, frozen=True, extra="ignore"):
     fingerprint: str | None = None
     unedited_fingerprint: str | None = None
     restorable_until: datetime | None = None
-    job: DeletionJob | None = None  # None in the records of release 0.5.0
+    job: JobRef | None = None  # None in the records of release 0.5.0
+    claims: Claims | None = None  # of the deletion or the hiding; None up to release 0.6.0
     preserve_until: datetime | None = None
     preset: str | None = None
     preset_version: str | None = None
@@ -97,6 +101,13 @@ class TakedownDetails(BaseModel, frozen=True, extra="ignore"):
     private_by_owner: bool = False
     photo_ids: tuple[str, ...] = ()
     storage_id: str | None = None
+
+    @property
+    def jobs(self) -> list[JobRef]:
+        """The jobs that have hidden or deleted the photo."""
+        if self.claims:
+            return self.claims.jobs
+        return [self.job] if self.job else []
 
 
 class Takedown(BaseModel, frozen=True):
@@ -128,6 +139,7 @@ def takedowns_of(photo: Photo, entry: BlocklistEntry | None = None) -> Iterator[
         yield Takedown(subject=photo.id, kind=TakedownKind.RESTORED, at=restored_at)
     if photo.taken_down_at:
         yield _restriction_of(photo, photo.taken_down_at)
+    yield from _later_hiding_claims(photo)
     if at := photo.replaced_at:
         # Leave out the file's checksum, because the record remains after the photo is erased.
         details = TakedownDetails(
@@ -142,12 +154,28 @@ def takedowns_of(photo: Photo, entry: BlocklistEntry | None = None) -> Iterator[
 
 def _takedowns_of_tombstone(photo: Photo) -> Iterator[Takedown]:
     yield removal_of(photo)
-    if again_at := photo.deleted_again_at:
-        yield Takedown(subject=photo.id, kind=TakedownKind.DELETED_AGAIN, at=again_at)
+    claims = deletion_claims(photo)
+    if claims.changed_at > photo.deletion.at:
+        yield claims_record(photo.id, TakedownKind.DELETED_AGAIN, claims)
+    if photo.removal is not Removal.RESTORABLE:
+        return
     at = photo.taken_down_at
     # The deletion's own record says nothing of what a restore would publish.
-    if at and photo.removal is Removal.RESTORABLE and (photo.private or at > photo.deletion.at):
+    if at and (photo.private or at > photo.deletion.at):
         yield _restriction_of(undeleted(photo), at)
+    yield from _later_hiding_claims(photo)
+
+
+def _later_hiding_claims(photo: Photo) -> Iterator[Takedown]:
+    """Yield a record of the claims, if they have changed since the latest restriction."""
+    claims = hiding_claims(photo)
+    if photo.private and claims.changed_at > (photo.taken_down_at or photo.created_at):
+        yield claims_record(photo.id, TakedownKind.HIDDEN_AGAIN, claims)
+
+
+def claims_record(photo_id: str, kind: TakedownKind, claims: Claims) -> Takedown:
+    details = TakedownDetails(claims=claims)
+    return Takedown(subject=photo_id, kind=kind, at=claims.changed_at, details=details)
 
 
 def _restriction_of(photo: Photo, at: datetime) -> Takedown:
@@ -159,6 +187,7 @@ def _restriction_of(photo: Photo, at: datetime) -> Takedown:
         held_beyond_reports=verdicts.is_held_beyond_reports(photo, at),
         private=photo.private,
         private_by_owner=photo.private_by_owner,
+        claims=hiding_claims(photo) if photo.private else None,
     )
     return Takedown(subject=photo.id, kind=TakedownKind.RESTRICTED, at=at, details=details)
 
@@ -176,7 +205,9 @@ def removal_of(tombstone: Photo, kind: TakedownKind | None = None) -> Takedown:
     is_full = tombstone.fully_erased or deferred_erasure is ErasureScope.ALL
     kind = kind or removal_kind(erased=erased, by_owner=not is_full)
     details = TakedownDetails(
-        restorable_until=tombstone.restorable_until, job=tombstone.deleted_by_job
+        restorable_until=tombstone.restorable_until,
+        job=tombstone.deleted_by_job,
+        claims=deletion_claims(tombstone) if kind is TakedownKind.DELETED else None,
     )
     return Takedown(subject=tombstone.id, kind=kind, at=tombstone.deletion.at, details=details)
 
@@ -209,6 +240,7 @@ def decision_time(photo: Photo) -> datetime:
         earlier.append(photo.taken_down_at)
     if photo.deleted_again_at:
         earlier.append(photo.deleted_again_at)
+    earlier += [claims.changed_at for claims in (photo.hidden_by, photo.deleted_by) if claims]
     if photo.preservation:
         earlier.append(photo.preservation.at)
     just_after = [at + timedelta(milliseconds=1) for at in earlier]
@@ -232,9 +264,32 @@ def lacks_removal(photo: Photo | None, record: Takedown) -> bool:
     return REMOVALS.index(record.kind) < REMOVALS.index(applied)  # the record's kind is stronger
 
 
-def lacks_repetition(photo: Photo, record: Takedown) -> bool:
-    """Return whether *photo* counts as deleted only by a job, although *record* has followed."""
-    return photo.deleted_by_job is not None and photo.deletion.at < record.at
+def lacks_deletion_claims(photo: Photo, record: Takedown) -> bool:
+    """Return whether *record* has later claims than the deleted *photo*."""
+    if photo.status is not PhotoStatus.DELETED or photo.erasure:
+        return False
+    return deletion_claims(photo).changed_at < record.at
+
+
+def lacks_hiding_claims(photo: Photo, record: Takedown) -> bool:
+    """Return whether *record* has later claims than *photo*."""
+    return lacks_restriction(photo, record) and hiding_claims(photo).changed_at < record.at
+
+
+def claims_of_deletion(record: Takedown) -> Claims:
+    """Return the claims of a deletion. The caller must have loaded the record's ``details``."""
+    return record.details.claims or implied_claims(record.details.job, record.at)
+
+
+def claims_after(claims: Claims, repetition: Takedown) -> Claims:
+    """Return what *claims* have become with a later record of the kind DELETED_AGAIN.
+
+    The caller must have loaded the record's ``details``. Release 0.6.0 does not record who has
+    deleted the photo again, so that counts as a key.
+    """
+    at = repetition.at
+    later = repetition.details.claims or claims.plus(Claim(at=at), at)
+    return later.model_copy(update={"changed_at": at})
 
 
 def lacks_restore(photo: Photo, record: Takedown) -> bool:
@@ -270,7 +325,7 @@ def standing_deletion(records: Iterable[Takedown]) -> Takedown | None:
 
 
 def repetition_of(deletion: Takedown, records: Iterable[Takedown]) -> Takedown | None:
-    """Return the record that says that somebody else has repeated a job's *deletion*."""
+    """Return the record with the latest claims, if they have changed since the *deletion*."""
     repetition = latest(records, TakedownKind.DELETED_AGAIN)
     return repetition if repetition and repetition.at > deletion.at else None
 

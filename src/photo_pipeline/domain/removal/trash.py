@@ -18,13 +18,14 @@ from photo_pipeline.domain.changes import (
     PurgeCause,
     photo_deleted,
     photo_requeued,
+    same_claims,
     same_preservation,
 )
+from photo_pipeline.domain.claims import Claims
 from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.owners import usage_changes
 from photo_pipeline.domain.photo import (
     CLOSED,
-    DeletionJob,
     Photo,
     Removal,
     Rendition,
@@ -32,13 +33,24 @@ from photo_pipeline.domain.photo import (
     Trash,
     utc_now,
 )
+from photo_pipeline.domain.removal.deletion_claims import NO_CLAIMS, claim_fields
 from photo_pipeline.domain.runs.replacing import replacement_requested
+from photo_pipeline.domain.runs.reprocessing import interrupted_candidate
 from photo_pipeline.domain.status import TERMINAL, EventType, PhotoStatus, StageStatus
 from photo_pipeline.errors import PhotoDeletedError
 
 _STATUS: Final = "status"
 SAVED_FIELDS: Final = "trash.fields"
-_OF_TOMBSTONE: Final = ("private", "private_by_owner", "taken_down_at", "user_changes", "user_runs")
+_OF_TOMBSTONE: Final = (
+    "private",
+    "private_by_owner",
+    "hidden_by",
+    "claims_version",
+    "taken_down_at",
+    "updated_at",
+    "user_changes",
+    "user_runs",
+)
 """A change in the trash sets these fields in the tombstone itself."""
 
 
@@ -51,17 +63,16 @@ def new_trash(trash_s: float, *, by_owner: bool = False) -> Trash | None:
 
 
 def photo_trashed(
-    photo: Photo, trash: Trash | None, *, at: datetime, job: DeletionJob | None = None
+    photo: Photo, trash: Trash | None, *, at: datetime, claims: Claims | None = None
 ) -> Change:
     """Delete *photo*, and keep in *trash* every field that the deletion changes.
 
-    Without *trash*, the deletion is final. *job* is the deletion job that deletes the photo.
+    Without *trash*, the deletion is final. *claims* say who wants it.
     """
     deletion = photo_deleted(photo, at=at)
-    if job is not None:
-        # The trash saves the empty values of these fields, so even a restore by 0.5.0 clears them.
-        of_job = {"deletion_job": job.model_dump(), "deleted_again_at": None}
-        deletion = replace(deletion, sets={**deletion.sets, **of_job})
+    if claims is not None:
+        # The trash saves the empty values of these fields, so a restore by any release clears them.
+        deletion = replace(deletion, sets={**deletion.sets, **claim_fields(claims)})
     if trash is None:
         if photo.preserve_until is None:
             return deletion
@@ -121,9 +132,10 @@ def change_in_trash(tombstone: Photo, change: Change) -> Change:
         sets=stored_sets,
         increments={_path_in_trash(path): count for path, count in increments.items()},
         # Emptying the trash keeps the revision, but changes the date.
-        expects={"revision": tombstone.revision, "trash.until": tombstone.restorable_until},
+        expects={**same_claims(tombstone), "trash.until": tombstone.restorable_until},
         fills_outbox=fills_outbox,
         purge=change.purge,
+        silent=change.silent,
         entry=entry,
     )
 
@@ -153,7 +165,7 @@ def photo_restored(
     photo = undeleted(tombstone)
     sets = dict(tombstone.trash.fields if tombstone.trash else {})
     del sets[_STATUS]
-    sets |= {"trash": None, "was_rejected": False}
+    sets |= {"trash": None, "was_rejected": False, **NO_CLAIMS}
     moderation = verdicts.on_restore(photo, blocklist_label, at)
     if moderation and moderation != photo.moderation:
         photo = photo.model_copy(update={"moderation": moderation})
@@ -165,10 +177,10 @@ def photo_restored(
         # Emptying the trash changes `trash.until` before it removes any file. So expecting the
         # same date ensures that the files still exist.
         expects={
-            "revision": photo.revision,
+            **same_claims(tombstone),
             "trash.until": tombstone.restorable_until,
-            "deleted_again_at": tombstone.deleted_again_at,  # this keeps the revision too
-            "trash.by_owner": tombstone.trash and tombstone.trash.by_owner,  # and so does this
+            "deleted_again_at": tombstone.deleted_again_at,  # release 0.6.0 changes only this
+            "trash.by_owner": tombstone.trash and tombstone.trash.by_owner,  # it has no revision
         },
         usage=usage_changes(photo.bytes, None, photo.owner),
         purge=PurgeCause.TAKEDOWN,  # the blocklist may hold it, and caches may have kept a 410
@@ -188,9 +200,7 @@ def _resumed(
     photo: Photo, blocklist_label: str | None, at: datetime, *, from_start: bool
 ) -> Change:
     """Return the change that starts the interrupted run of *photo* again."""
-    # The deletion has incremented the run, so compare with the run before.
-    interrupted = photo.model_copy(update={"run": photo.run - 1})
-    if candidate := interrupted.pending_candidate:
+    if candidate := interrupted_candidate(photo):
         before = {"status": PhotoStatus.DONE, "error": candidate.earlier_error}
         unprocessed = candidate.model_copy(update={"stages": {}, "embedded": None, "vector": None})
         return replacement_requested(photo.model_copy(update=before), unprocessed)
@@ -200,7 +210,7 @@ def _resumed(
         if from_start or photo.stages[name].status is not StageStatus.DONE
     ]
     run = photo_requeued(
-        photo,
+        _without_outdated_renditions(photo),
         preset=photo.preset,
         pipeline=photo.pipeline,
         from_stage=to_do[0] if to_do else photo.pipeline[-1],
@@ -208,3 +218,12 @@ def _resumed(
         at=at,
     )
     return replace(run, sets={**run.sets, "candidate": None})
+
+
+def _without_outdated_renditions(photo: Photo) -> Photo:
+    """Drop the renditions that a new preset would have replaced by now, but for the deletion."""
+    stages = dict(photo.stages)
+    for name, slot in photo.stages.items():
+        if slot.recipe is None and slot.status is not StageStatus.DONE:
+            stages[name] = slot.model_copy(update={"renditions": ()})
+    return photo.model_copy(update={"stages": stages})

@@ -15,7 +15,7 @@ from typing import Any, Final, Self
 from pydantic import BaseModel, Field
 
 from photo_pipeline.domain.actor import Actor
-from photo_pipeline.domain.photo import DeletionJob
+from photo_pipeline.domain.claims import Claim, Claims, JobRef
 from photo_pipeline.errors import JobEndedError
 
 FAILED_IN_A_ROW: Final = 20
@@ -53,6 +53,14 @@ _NEVER_STOPPED: Final = (
 """Failures never stop these actions, because one failure says nothing about other photos. For
 example, a restore fails if that photo's owner has a full quota."""
 
+OPPOSITES: Final = {
+    JobAction.UNHIDE: JobAction.HIDE,
+    JobAction.RESTORE: JobAction.DELETE,
+    JobAction.EMPTY_TRASH: JobAction.RESTORE,
+}
+"""A job with the first action waits for earlier running jobs with the second action, so that it
+cannot overtake them. ``hide`` and ``delete`` are urgent, and wait for nothing."""
+
 
 class JobState(StrEnum):
     """The state of a job."""
@@ -78,6 +86,7 @@ class PhotoResult:
     result: Result
     error: str | None = None
     preserved: bool = False  # the photo keeps its files until its preservation ends
+    kept_by: tuple[str, ...] = ()  # the parties for whom the photo is skipped; see ``Claim.party``
 
 
 class Rejection(BaseModel, frozen=True):
@@ -113,8 +122,15 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     to: str | None = None  # the preset to reprocess with
     from_stage: str | None = None
     trash_s: float = 0  # how long the photos that the job deletes can be restored
-    # A restore with this term checks it again for each photo, because anybody may delete it anew.
+    terms_hash: str | None = None  # equal for equal terms, however they are written
+    repeats: JobRef | None = None  # the first job with the same action and terms
+    # With one of these terms, `restore` or `unhide` undoes that job.
     deleted_by_job: int | None = Field(None, exclude_if=lambda job_id: job_id is None)
+    hidden_by_job: int | None = Field(None, exclude_if=lambda job_id: job_id is None)
+    stops: int | None = None  # the job that it undoes, if that job was still unfinished
+    waits_for: int | None = None  # an earlier job; see OPPOSITES
+    # `recover` has paused the job, so even its active photos wait until the operator resumes it.
+    from_backup: bool = False
     # The job drops its rejection when it ends, because erasing the photo does not clear this copy.
     rejection: Rejection | None = None
     state: JobState = JobState.RUNNING
@@ -123,6 +139,8 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     failed: int = 0
     skipped: int = 0
     preserved: int = 0  # part of `skipped`
+    kept: int = 0  # part of `skipped`
+    kept_by: Mapping[str, int] = {}  # a photo counts for each of its parties
     # The list ends with the photos that were in the trash. They are part of `total`, and then of
     # `skipped` whatever their result, but the API shows them apart.
     in_trash: int = 0
@@ -151,8 +169,21 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
         return Actor(name=self.by, key_id=self.key_id, by_owner=self.by_owner, job=self.id)
 
     @property
-    def as_deletion_job(self) -> DeletionJob:
-        return DeletionJob(id=self.id, created_at=self.created_at)
+    def ref(self) -> JobRef:
+        return JobRef(id=self.id, created_at=self.created_at)
+
+    @property
+    def claim(self) -> Claim:
+        """The claim that a job that hides or deletes leaves on each photo."""
+        return Claim(at=self.created_at, job=self.ref, repeats=self.repeats)
+
+    def withdraw(self, claims: Claims, at: datetime) -> Claims:
+        """Return the *claims* that remain after a job that unhides or restores."""
+        is_restore = self.action is JobAction.RESTORE
+        undone_job = self.deleted_by_job if is_restore else self.hidden_by_job
+        if undone_job is None:
+            return claims.without_earlier(self.created_at, at)
+        return claims.without_job(undone_job, self.created_at, at)
 
     @property
     def ended(self) -> int:
@@ -175,6 +206,8 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     @property
     def needs_work(self) -> bool:
         """Whether the job needs work now. A paused job still finishes its active photos."""
+        if self.from_backup and self.state is not JobState.RUNNING:
+            return False
         return (self.state is JobState.RUNNING and not self.waiting) or bool(self.active)
 
     def ends_at(self, now: datetime) -> datetime | None:
@@ -203,6 +236,7 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
         results = [ended[photo.id] for photo in photos if not photo.in_trash]
         in_trash = len(photos) - len(results)
         counts = Counter(each.result for each in results)
+        kept_by = Counter(party for each in results for party in each.kept_by)
         errors = [ended[photo.id].error for photo in photos if ended[photo.id].error]
         job = self.changed(
             active=tuple(photo for photo in self.active if photo.id not in ended),
@@ -212,6 +246,8 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
             skipped=self.skipped + counts[Result.SKIPPED] + in_trash,
             ended_in_trash=self.ended_in_trash + in_trash,
             preserved=self.preserved + sum(each.preserved for each in results),
+            kept=self.kept + sum(bool(each.kept_by) for each in results),
+            kept_by=dict(Counter(self.kept_by) + kept_by),
         )
         is_finished = not job.left and not job.waits_for_copies
         if is_finished and job.state in (JobState.RUNNING, JobState.PAUSED):
@@ -271,6 +307,8 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
             waiting=self.waiting and state is not JobState.STOPPED,
             finished_at=at if state is JobState.STOPPED else None,
             rejection=None if state is JobState.STOPPED else self.rejection,
+            from_backup=self.from_backup and state is not JobState.RUNNING,
+            waits_for=None,
             reason=None,
             failed_in_a_row=0,
             sampled=0,

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from photo_pipeline.domain import verdicts
+from photo_pipeline.domain.claims import Claim, only
 from photo_pipeline.domain.photo import Photo, Position, StageSlot, TimelineEntry, utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.stage import ALT_TEXT
@@ -22,6 +23,7 @@ def new_photo(
     sidecar: Mapping[str, str] | None = None,
     background: bool = False,
     private: bool = False,
+    private_by_owner: bool = False,
     blocklist_label: str | None = None,
     **upload: Any,
 ) -> Photo:
@@ -47,6 +49,8 @@ def new_photo(
         updated_at=now,
         moderation=verdicts.on_upload(preset, blocklist_label, now),
         private=private,
+        private_by_owner=private_by_owner,
+        hidden_by=only(Claim(at=now, by_owner=private_by_owner), now) if private else None,
         # The recovery record keeps the photo private if `recover` has to recreate its document.
         taken_down_at=now if private else None,
         background=background,

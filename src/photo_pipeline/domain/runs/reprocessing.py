@@ -7,16 +7,21 @@ from datetime import datetime
 from pydantic import BaseModel
 
 from photo_pipeline.domain.changes import Change, PurgeCause, photo_requeued
-from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.moderation import Verdict
+from photo_pipeline.domain.photo import Candidate, Photo, TimelineEntry
 from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.domain.presets.owner_edits import is_stricter
 from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.presets.restrictions import (
+    is_stricter,
+    preset_before_detection,
+    preset_in_trash,
+)
 from photo_pipeline.domain.presets.stored import (
     LEGACY_WATERMARK_TEXT,
     WATERMARK_TEXT,
     rendition_names,
 )
-from photo_pipeline.domain.status import TERMINAL, UNFINISHED, PhotoStatus, StageStatus
+from photo_pipeline.domain.status import TERMINAL, UNFINISHED, EventType, PhotoStatus, StageStatus
 from photo_pipeline.errors import NotFinishedError, StageNotReusableError, UnknownStageError
 from photo_pipeline.text.user_input import parse_word
 
@@ -35,6 +40,12 @@ class PlannedPreset(BaseModel, frozen=True):
     preset: Preset
     pipeline: tuple[str, ...]
     problem: str | None = None
+
+    def combined_as(self, preset: Preset) -> "PlannedPreset":
+        """Return the plan for *preset*, which is this preset with the restrictions of another."""
+        if preset.stages.keys() == self.preset.stages.keys():
+            return PlannedPreset(preset=preset, pipeline=self.pipeline)
+        return PlannedPreset(preset=preset, pipeline=tuple(preset.stages))
 
 
 class RerunPlan(BaseModel, frozen=True):
@@ -106,23 +117,107 @@ def must_replace_run(photo: Photo, preset: Preset) -> bool:
     return is_running and is_stricter(preset, photo.preset)
 
 
-def restriction_in_trash(
-    photo: Photo, planned: PlannedPreset, blocklist_label: str | None, *, at: datetime
-) -> list[Change]:
-    """Return the run that a photo from ``undeleted`` needs; none unless the preset restricts it."""
-    preset = planned.preset
-    keeps_renditions = rendition_names(photo.preset.stages) <= rendition_names(preset.stages)
-    if keeps_renditions and not is_stricter(preset, photo.preset):
-        return []
+def rerun_at_once(
+    photo: Photo,
+    planned: PlannedPreset,
+    *,
+    from_stage: str | None,
+    alt_text: str | None,
+    blocklist_label: str | None,
+    at: datetime,
+) -> Change:
+    """Replace the run in progress, so that the photo ends as if the request had come after it."""
+    if photo.moderation and photo.moderation.verdict is Verdict.PENDING:
+        planned = planned.combined_as(preset_before_detection(photo.preset, planned.preset))
+    requested = stage_named(from_stage or planned.pipeline[0], planned.pipeline)
+    start = next(
+        name
+        for name in planned.pipeline
+        if name == requested or not _is_reusable(photo, planned.preset, name)
+    )
     change = rerun(
         as_finished(photo),
-        preset=preset,
+        preset=planned.preset,
+        pipeline=planned.pipeline,
+        from_stage=start,
+        alt_text=alt_text,
+        blocklist_label=blocklist_label,
+        at=at,
+    )
+    return replacing_run(photo, change)
+
+
+def _is_reusable(photo: Photo, preset: Preset, stage: str) -> bool:
+    is_done = stage in photo.stages and photo.stages[stage].status is StageStatus.DONE
+    return is_done and preset.stages.get(stage) == photo.preset.stages.get(stage)
+
+
+def restricts(new: Preset, own: Preset) -> bool:
+    """Return whether the *new* preset is stricter than a photo's *own*, or drops a rendition."""
+    keeps_renditions = rendition_names(own.stages) <= rendition_names(new.stages)
+    return not keeps_renditions or is_stricter(new, own)
+
+
+def rerun_in_trash(
+    photo: Photo, planned: PlannedPreset, blocklist_label: str | None, *, at: datetime
+) -> list[Change]:
+    """Give a photo from ``undeleted`` a preset, with its own restrictions; none if it has that.
+
+    The run waits for the restore. A preset that ``restricts`` drops an interrupted replacement.
+    """
+    candidate = interrupted_candidate(photo)
+    if candidate and not restricts(planned.preset, photo.preset):
+        return _new_preset_of_candidate(photo, candidate, planned, at)
+    planned = planned.combined_as(preset_in_trash(photo.preset, planned.preset))
+    if is_same_preset(planned.preset, photo.preset):
+        return []
+    change = rerun(
+        as_finished(_with_outdated_results(photo, planned)),
+        preset=planned.preset,
         pipeline=planned.pipeline,
         from_stage=None,
         blocklist_label=blocklist_label,
         at=at,
     )
     return [replace(replacing_run(photo, change), purge=PurgeCause.TAKEDOWN)]
+
+
+def is_same_preset(first: Preset, second: Preset) -> bool:
+    return (first.name, first.version) == (second.name, second.version)
+
+
+def interrupted_candidate(photo: Photo) -> Candidate | None:
+    """Return the new file of a photo from ``undeleted``, if the deletion interrupted its run."""
+    # The deletion has incremented the run, so compare with the run before.
+    return photo.model_copy(update={"run": photo.run - 1}).pending_candidate
+
+
+def _new_preset_of_candidate(
+    photo: Photo, candidate: Candidate, planned: PlannedPreset, at: datetime
+) -> list[Change]:
+    planned = planned.combined_as(preset_in_trash(candidate.preset, planned.preset))
+    if is_same_preset(planned.preset, candidate.preset):
+        return []
+    sets = {
+        "candidate.preset": planned.preset.document(private=photo.private),
+        "candidate.pipeline": list(planned.pipeline),
+    }
+    entry = TimelineEntry(at=at, type=EventType.PHOTO_EDITED)
+    return [Change(photo_status=photo.status, sets=sets, entry=entry)]
+
+
+def _with_outdated_results(photo: Photo, planned: PlannedPreset) -> Photo:
+    """Drop the recipes from the first stage with new parameters on.
+
+    The trash still shows these renditions, but a restore serves none that lacks its recipe.
+    """
+    stages = dict(photo.stages)
+    is_outdated = False
+    for name in planned.pipeline:
+        is_outdated |= planned.preset.stages.get(name) != photo.preset.stages.get(name)
+        if is_outdated and name in stages:
+            stages[name] = stages[name].model_copy(update={"recipe": None})
+    return photo.model_copy(update={"stages": stages})
 
 
 def as_finished(photo: Photo) -> Photo:

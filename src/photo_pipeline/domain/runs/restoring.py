@@ -20,12 +20,19 @@ from photo_pipeline.domain.moderation import (
 )
 from photo_pipeline.domain.photo import Candidate, OriginalFile, Photo, Trash, created_at, utc_now
 from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.privacy import Privacy, privacy_changes, privacy_of, with_privacy
+from photo_pipeline.domain.presets.preset import Preset, Serve
+from photo_pipeline.domain.privacy import (
+    Privacy,
+    hiding_claims,
+    implied_claims,
+    privacy_changes,
+    with_claims,
+)
 from photo_pipeline.domain.removal.erasure import ERASED, NO_FILE
 from photo_pipeline.domain.removal.takedowns import (
     Takedown,
     TakedownKind,
+    claims_of_deletion,
     keeps_in_trash,
     lacks_text_removal,
 )
@@ -34,7 +41,14 @@ from photo_pipeline.domain.review_changes import decision_withdrawn, photo_judge
 from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_new_picture
 from photo_pipeline.domain.runs.new_photo import new_photo
 from photo_pipeline.domain.runs.replacing import file_fields, with_candidate, with_former_originals
-from photo_pipeline.domain.runs.reprocessing import PlannedPreset, as_finished, replacing_run, rerun
+from photo_pipeline.domain.runs.reprocessing import (
+    PlannedPreset,
+    as_finished,
+    is_same_preset,
+    replacing_run,
+    rerun,
+)
+from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.trace_context import trace_of
 
 MODERATOR: Final = "recover"
@@ -45,6 +59,14 @@ UNKNOWN_PRESET: Final = (
     "the preset {!r} that it had before the database was restored is unknown or has changed; "
     "reprocess the photo before you approve it"
 )
+
+
+def becomes_public(photo: Photo) -> bool:
+    """Return whether visitors get *photo*, at the latest when its run has ended well."""
+    if photo.status is PhotoStatus.DELETED or photo.private or photo.preset.serve is Serve.SIGNED:
+        return False
+    moderation = photo.moderation
+    return moderation is None or moderation.released or moderation.verdict is Verdict.PENDING
 
 
 def repeated_verdict(photo: Photo, record: Takedown, blocklist_label: str | None) -> Change:
@@ -90,11 +112,12 @@ def repeated_restriction(
 
     *planned* is the recorded preset. If that is unknown, the photo keeps its own and is held.
     """
-    privacy = privacy_of(photo)
-    if record.details.private is not None:
-        privacy = Privacy(record.details.private, record.details.private_by_owner)
-    changes = privacy_changes(photo, privacy, at=record.at)
-    run = _restricting_run(with_privacy(photo, privacy), record, planned, blocklist_label)
+    details = record.details
+    claims = details.claims or hiding_claims(photo)
+    if details.claims is None and details.private is not None:
+        claims = implied_claims(Privacy(details.private, details.private_by_owner), record.at)
+    changes = privacy_changes(photo, claims, at=record.at)
+    run = _restricting_run(with_claims(photo, claims), record, planned, blocklist_label)
     return [*changes, run] if run else changes
 
 
@@ -119,9 +142,7 @@ def _restricting_run(
         reason=reason,
         at=at,
     )
-    same_name = photo.preset.name == planned.preset.name
-    same_version = photo.preset.version == planned.preset.version
-    if same_name and same_version and moderation == photo.moderation:
+    if is_same_preset(photo.preset, planned.preset) and moderation == photo.moderation:
         return None
     change = rerun(
         as_finished(photo).model_copy(update={"moderation": moderation}),
@@ -147,7 +168,7 @@ def repeated_deletion(photo: Photo, record: Takedown) -> Change:
     """
     until = record.details.restorable_until
     trash = Trash(until=until) if until and keeps_in_trash(record) else None
-    deletion = photo_trashed(photo, trash, at=record.at, job=record.details.job)
+    deletion = photo_trashed(photo, trash, at=record.at, claims=claims_of_deletion(record))
     deletion = deletion.made_by(Actor(name=MODERATOR))
     # The changes that the photo got in the trash are repeated before its deletion.
     has_later_takedown = photo.taken_down_at is not None and photo.taken_down_at > record.at

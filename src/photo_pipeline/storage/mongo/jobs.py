@@ -5,15 +5,16 @@ numbered "lists" of PHOTOS_PER_LIST ids each.
 """
 
 import json
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Collection, Mapping, Sequence
 from datetime import timedelta
 from math import ceil
 from typing import Any, Final
 
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
+from photo_pipeline.domain.claims import JobRef
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.runs.job import JobState, StoredJob
+from photo_pipeline.domain.runs.job import JobAction, JobState, StoredJob
 from photo_pipeline.domain.runs.reprocessing import RerunPlan
 from photo_pipeline.errors import UnknownJobError
 from photo_pipeline.storage.mongo import client
@@ -32,6 +33,10 @@ _PHOTOS: Final = "photos"
 _PHOTOS_FOR_LATER: Final = "photos_for_later"
 """The field with the photo ids until a scheduled job is due. Earlier releases ignore the schedule,
 but they look for ids only in _PHOTOS, so they cannot process these photos too early."""
+_PHOTOS_TO_UNHIDE: Final = "photos_to_unhide"
+"""The field with the photo ids of a job that undoes ``hide``. Release 0.6.0 would publish all these
+photos, whoever else has hidden them, so it must not find them."""
+_ID_FIELDS: Final = (_PHOTOS, _PHOTOS_FOR_LATER, _PHOTOS_TO_UNHIDE)
 
 _INDEXES: Final = (
     IndexModel("needs_work", partialFilterExpression={"needs_work": True}),
@@ -39,6 +44,7 @@ _INDEXES: Final = (
     IndexModel(
         [("photos", ASCENDING), ("_id", DESCENDING)], partialFilterExpression={"by_owner": True}
     ),
+    IndexModel(["action", "terms_hash"]),
     IndexModel("finished_at", expireAfterSeconds=int(JOBS_KEPT.total_seconds())),
 )
 _WITHOUT_PLAN: Final = {"plan": False}
@@ -82,9 +88,10 @@ class MongoJobs:
 
         counter = await client.upsert(self._state, _LATEST, {"$inc": {"job": 1}})
         job_id: int = counter["job"]
-        field = _PHOTOS_FOR_LATER if job.waiting else _PHOTOS
-        total = await self._store_lists(job_id, all_ids(), field)
-        job = job.model_copy(update={"id": job_id, "total": total, "in_trash": in_trash})
+        total = await self._store_lists(job_id, all_ids(), _id_field(job))
+        # Look only now: a client that repeats a slow request may have started this one meanwhile.
+        repeats = await self._first_of_series(job) if job.terms_hash else None
+        job = job.changed(id=job_id, total=total, in_trash=in_trash, repeats=repeats)
         if not total:
             job = job.end({}, job.created_at)
         document = {
@@ -97,6 +104,16 @@ class MongoJobs:
         with client.mongo_errors():
             await self._jobs.insert_one(document)
         return job
+
+    async def _first_of_series(self, job: StoredJob) -> JobRef | None:
+        """Return the first job that had the action and the terms of the new *job*."""
+        same_hash = {"action": job.action, "terms_hash": job.terms_hash}
+        same_text = {"action": job.action, "terms_hash": None, "photos": json.dumps(job.photos)}
+        for query in (same_hash, same_text):  # the jobs of release 0.6.0 have no hash
+            if document := await client.find_one(self._jobs, query, _WITHOUT_PLAN):
+                earlier = _job(document)
+                return earlier.repeats or earlier.ref
+        return None
 
     async def reserve_ids(self, highest_id: int) -> None:
         """Give new jobs higher ids than *highest_id*."""
@@ -178,24 +195,32 @@ class MongoJobs:
         found = await client.find_all(self._jobs, to_do, _WITHOUT_PLAN, sort=[("_id", ASCENDING)])
         return [_job(document) for document in found]
 
+    async def unfinished(self, actions: Collection[JobAction]) -> list[StoredJob]:
+        """Return the jobs with these *actions* that have not ended, oldest first."""
+        wanted = {"finished_at": None, "action": {"$in": list(actions)}}
+        found = await client.find_all(self._jobs, wanted, _WITHOUT_PLAN)
+        return sorted(map(_job, found), key=lambda job: job.id)
+
     async def next_photos(self, job: StoredJob, limit: int) -> list[str]:
         """Return the ids of at most *limit* photos that are next in *job*.
 
         The list may be shorter, but is empty only if no photos are waiting.
         """
         list_number, offset = divmod(job.begun, PHOTOS_PER_LIST)
-        projection = {_PHOTOS: {"$slice": [offset, limit]}}
+        field = _id_field(job)
+        projection = {field: {"$slice": [offset, limit]}}
         document = await client.find_one(
             self._lists, {"_id": f"{job.id}/{list_number}"}, projection
         )
-        return document[_PHOTOS] if document else []
+        return document[field] if document else []
 
     async def photo_ids(self, job: StoredJob) -> list[str]:
         """Return the ids of all photos of *job*. The list is deleted after the job ends."""
         photo_ids = []
         for list_id in _list_ids(job):
             found = await client.find_one(self._lists, {"_id": list_id}) or {}
-            photo_ids += found.get(_PHOTOS, [])
+            for field in _ID_FIELDS:
+                photo_ids += found.get(field, [])
         return photo_ids
 
     async def plan(self, job_id: int) -> RerunPlan:
@@ -227,7 +252,13 @@ class MongoJobs:
 
 def listing_any(photo_ids: Sequence[str]) -> client.Document:
     """Return the query for the lists in ``job_photos`` that have one of *photo_ids*."""
-    return {"$or": [{field: {"$in": list(photo_ids)}} for field in (_PHOTOS, _PHOTOS_FOR_LATER)]}
+    return {"$or": [{field: {"$in": list(photo_ids)}} for field in _ID_FIELDS]}
+
+
+def _id_field(job: StoredJob) -> str:
+    if job.action is JobAction.UNHIDE and job.hidden_by_job is not None:
+        return _PHOTOS_TO_UNHIDE
+    return _PHOTOS_FOR_LATER if job.waiting else _PHOTOS
 
 
 def _list_ids(job: StoredJob) -> list[str]:

@@ -60,9 +60,11 @@ def stored_moderation(fields: Mapping[str, Any]) -> Document:
 def update_for(changes: Sequence[Change], photo: Photo | None = None) -> Document:
     """Return one update for all *changes*. New texts are merged with the texts of *photo*."""
     sets: dict[str, Any] = {}
-    increments: Counter[str] = Counter(revision=len(changes))
+    entries = [change.entry for change in changes if not change.silent]
+    increments: Counter[str] = Counter(revision=len(entries))
     for change in changes:
-        sets |= {"status": change.photo_status, "updated_at": change.entry.at}
+        if not change.silent:
+            sets |= {"status": change.photo_status, "updated_at": change.entry.at}
         sets |= change.all_sets(photo)
         if change.purge is not None:
             sets |= owing_purge(change.entry.at, change.purge)
@@ -72,12 +74,12 @@ def update_for(changes: Sequence[Change], photo: Photo | None = None) -> Documen
         for path in change.sets:  # MongoDB cannot set and increment one field in one update
             increments.pop(path, None)
     sets |= changed_keys(sets) | stored_moderation(sets)
-    entries = [change.entry.model_dump(mode="python", exclude_none=True) for change in changes]
+    stored_entries = [entry.model_dump(mode="python", exclude_none=True) for entry in entries]
     pending_since = [change.entry.at for change in changes if change.fills_outbox]
     update: Document = {"$set": sets}
     if pending_since:
         # ``owed_since`` is the time of the oldest unpublished change, so keep an earlier value.
         update["$min"] = {"owed_since": min(pending_since)}
     update["$inc"] = dict(increments)
-    update["$push"] = {"timeline": {"$each": entries}}
+    update["$push"] = {"timeline": {"$each": stored_entries}}
     return update

@@ -14,7 +14,7 @@ import structlog
 from pydantic import ValidationError
 from pymongo import ASCENDING, DESCENDING, ReturnDocument
 
-from photo_pipeline.domain.changes import Change, PurgeCause
+from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, Position, Replacement, utc_now
 from photo_pipeline.domain.removal.trash import SAVED_FIELDS, undeleted
 from photo_pipeline.domain.reports import ReviewCause
@@ -190,8 +190,8 @@ class MongoPhotos:
             result = await self._update(photo_id, run, changes)
             reservation.applied = result.applied
         self._on_change(photo_id, result.photo.revision)
-        is_takedown = any(change.purge is PurgeCause.TAKEDOWN for change in changes)
-        if result.applied and is_takedown and self._on_takedown:
+        may_need_record = any(change.may_need_record for change in changes)
+        if result.applied and may_need_record and self._on_takedown:
             await self._on_takedown(result.photo)
         return result
 
@@ -409,17 +409,6 @@ class MongoPhotos:
             found += await self._find(review.decisions(selection, field), latest_first, limit)
         latest = sorted(map(undeleted, found), key=_decision_order, reverse=True)
         return latest[:limit]
-
-    async def note_deleted_again(self, tombstone: Photo, at: datetime) -> None:
-        # Each deletion has a run of its own, and a restore or an erasure clears the job.
-        same_deletion = {"_id": tombstone.id, "run": tombstone.run, "deletion_job": {"$ne": None}}
-        update = {
-            "$set": {"deleted_again_at": at},
-            "$max": {"updated_at": at},  # so that ``reconcile`` checks its record
-        }
-        matching = same_deletion | {"deleted_again_at": None}
-        if await client.update_one(self._collection, matching, update) and self._on_takedown:
-            await self._on_takedown(tombstone.model_copy(update={"deleted_again_at": at}))
 
     async def note_refusal(self, photo: Photo, refusal: Replacement) -> None:
         idle = {"_id": photo.id, "run": photo.run, "status": {"$nin": list(UNFINISHED)}}

@@ -4,7 +4,7 @@ from collections.abc import AsyncGenerator, Sequence
 from datetime import datetime
 from typing import Final
 
-from pymongo import ASCENDING, DESCENDING
+from pymongo import ASCENDING
 
 from photo_pipeline.domain.changes import NO_TEXTS
 from photo_pipeline.domain.owners import owner_hash
@@ -12,7 +12,7 @@ from photo_pipeline.domain.status import VERDICT_EVENTS, EventType, PhotoStatus
 from photo_pipeline.storage.mongo.client import Database, find_all, mongo_errors, update_one
 from photo_pipeline.storage.mongo.photo_changes import changed_keys
 from photo_pipeline.storage.mongo.queries.paging import read_pages
-from photo_pipeline.storage.mongo.queries.photo_indexes import DELETION_JOB
+from photo_pipeline.storage.mongo.queries.photo_indexes import DELETION_JOB, HIDING_JOBS
 from photo_pipeline.storage.mongo.retention import BY_OWNER, WITHDRAW_FROM_OWNER
 
 _PAGE_SIZE: Final = 1000
@@ -74,14 +74,13 @@ class MongoTakedownSources:
                 await photos.update_many({**in_page, "recovered_at_revision": None}, update)
                 await photos.update_many({**in_page, **BY_OWNER}, WITHDRAW_FROM_OWNER)
 
-    async def highest_deletion_job(self) -> int:
-        """Return the highest id of a job that a tombstone names, or 0."""
-        named = {DELETION_JOB: {"$gt": 0}}
-        highest = [(DELETION_JOB, DESCENDING)]
-        found = await find_all(
-            self._database["photos"], named, [DELETION_JOB], sort=highest, limit=1
-        )
-        return int(found[0]["deletion_job"]["id"]) if found else 0
+    async def highest_claiming_job(self) -> int:
+        """Return the highest id of a job that has deleted or hidden a photo, or 0."""
+        job_ids = [0]
+        for field in (DELETION_JOB, HIDING_JOBS):
+            with mongo_errors():
+                job_ids += await self._database["photos"].distinct(field, {field: {"$gt": 0}})
+        return max(job_ids)
 
     async def upload_parts(self) -> set[str]:
         """Return the blob keys of the parts of all resumable uploads that have a record."""

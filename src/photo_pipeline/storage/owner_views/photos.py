@@ -103,10 +103,6 @@ class OwnerPhotos:
         self._require_own(result.photo)  # the photo may have another owner now
         return result
 
-    async def note_deleted_again(self, tombstone: Photo, at: datetime) -> None:
-        self._require_own(tombstone)
-        await self._photos.note_deleted_again(tombstone, at)
-
     async def page(self, selection: Selection, limit: int) -> list[Photo]:
         return await self._photos.page(narrowed(selection, self._owners), limit)
 

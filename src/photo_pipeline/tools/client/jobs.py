@@ -26,11 +26,13 @@ from photo_pipeline.tools.client.console import (
     standard_error,
     standard_output,
 )
+from photo_pipeline.tools.client.kept_photos import describe_kept, photo_count
 
 POLL_INTERVAL_S: Final = 1.0
 FAILED: Final = 1
 INTERRUPTED: Final = 130
 _DELETE: Final = "delete"
+_HIDE: Final = "hide"
 _REPROCESS: Final = "reprocess"
 _TERMS_ERROR_PREFIX: Final = "invalid request body: photos: "
 _USAGE_ERRORS: Final = ("unknown_preset", "unknown_stage")
@@ -99,15 +101,20 @@ def _show_until_finished(
         print_json(out, finished_job)
     else:
         print_message(out, _result(finished_job))
-        if trash_s and finished_job["done"]:
-            print_message(err, _restore_hint(finished_job, trash_s))
+        for line in describe_kept(finished_job):
+            print_message(out, line)
+        if hint := _undo_hint(finished_job, trash_s):
+            print_message(err, hint)
     return FAILED if finished_job["failed"] or finished_job["state"] == "stopped" else 0
 
 
 def _question(job: Json, trash_s: float) -> str:
     if job["action"] == "empty_trash":
-        return f"remove {_photo_count(job['total'])} from the trash? This cannot be undone."
+        return f"remove {photo_count(job['total'])} from the trash? This cannot be undone."
     question = f"{job['action']} {_selected_photos(job)}?"
+    undone_job = _undone_job(job)
+    if undone_job:
+        return f"{question} This undoes job {undone_job}, and no other request."
     if job["action"] == "unhide":
         return f"{question} This also publishes the photos that their owners have hidden."
     if job["action"] != _DELETE:
@@ -115,6 +122,11 @@ def _question(job: Json, trash_s: float) -> str:
     if trash_s:
         return f"{question} The trash keeps deleted photos for {_duration(trash_s)}."
     return f"{question} This cannot be undone."
+
+
+def _undone_job(job: Json) -> str | None:
+    term = {"unhide": "hidden_by_job", "restore": "deleted_by_job"}.get(job["action"])
+    return _format_term(job["photos"][term]) if term in job["photos"] else None
 
 
 def _confirms(console: Console, question: str) -> bool:
@@ -243,6 +255,8 @@ def _describe_state(job: Json) -> str:
     parts = [job["state"]]
     if purges := job.get("purges_owed"):
         parts.append(f"{purges:,} purges pending")
+    if job.get("waits_for"):
+        parts.append(f"waiting for job {job['waits_for']}")
     if job.get("search_owed"):
         parts.append("waiting for the search index")
     return ", ".join(parts)
@@ -252,12 +266,8 @@ def _format_term(value: object) -> str:
     return ",".join(map(str, value)) if isinstance(value, list) else str(value)
 
 
-def _photo_count(number: int) -> str:
-    return f"{number:,} photo{'' if number == 1 else 's'}"
-
-
 def _selected_photos(job: Json) -> str:
-    text = _photo_count(job["total"])
+    text = photo_count(job["total"])
     if in_trash := job.get("in_trash"):
         text += f", and {in_trash:,} in the trash"
     return text
@@ -274,19 +284,27 @@ def _start_message(job: Json, trash_s: float) -> str:
     return text
 
 
-def _restore_hint(job: Json, trash_s: float) -> str:
-    """Return until when all photos of a finished deletion can be restored, and the command."""
+def _undo_hint(job: Json, trash_s: float) -> str | None:
+    """Return the command that undoes a finished job, if there is one."""
+    if not (job["done"] or job.get("in_trash")):
+        return None
+    if job["action"] == _HIDE:
+        return f"to undo this job: photo-pipeline unhide --hidden-by-job {job['id']}"
+    if not trash_s:
+        return None
+    undo = f"to undo this job: photo-pipeline restore --deleted-by-job {job['id']}"
+    if not job["done"]:  # these photos were in the trash already, and keep their dates
+        return undo
     until = datetime.fromisoformat(job["created_at"]) + timedelta(seconds=trash_s)
-    return (
-        f"restorable until {minute(until.isoformat())} UTC; "
-        f"to undo this job: photo-pipeline restore --deleted-by-job {job['id']}"
-    )
+    return f"restorable until {minute(until.isoformat())} UTC; {undo}"
 
 
 def _progress_note(job: Json) -> str:
     facts = [f"{job['failed']:,} failed"] if job["failed"] else []
     if job["state"] == "paused":
         facts.append("paused")
+    elif job.get("waits_for"):
+        facts.append(f"waiting for job {job['waits_for']}")
     elif job["ends_at"]:
         left_s = (datetime.fromisoformat(job["ends_at"]) - utc_now()).total_seconds()
         facts.append(f"about {_duration(left_s)} left")
@@ -303,7 +321,7 @@ def _duration(seconds: float) -> str:
 def _result(job: Json) -> str:
     counts = [f"{job[name]:,} {name}" for name in ("done", "failed", "skipped", "left")]
     if preserved := job.get("preserved"):
-        counts.append(f"the files of {_photo_count(preserved)} are preserved")
+        counts.append(f"the files of {photo_count(preserved)} are preserved")
     if job["reason"]:
         return f"{', '.join(counts)}; stopped: {job['reason']}"
     last = f"; last failure: {job['last_error']}" if job["last_error"] else ""

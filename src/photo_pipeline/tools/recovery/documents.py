@@ -61,6 +61,7 @@ async def create_documents(
             # Schedule a purge: cached pictures may predate an edit, or use a less strict preset.
             await takedowns.stores.purges.owe(photo_id, utc_now())
             await takedowns.repeat(await takedowns.missing.of_photo(photo_id))
+            await takedowns.report_if_public(photo_id)
     return created, failed
 
 

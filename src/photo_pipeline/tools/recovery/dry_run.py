@@ -9,12 +9,13 @@ from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind, keep
 from photo_pipeline.storage.inventory import unknown_photos
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.tools.recovery.files import deleted_with_files, incomplete_photos
-from photo_pipeline.tools.recovery.skipping import format_time
+from photo_pipeline.tools.recovery.jobs import halted_state, jobs_to_halt
+from photo_pipeline.tools.recovery.skipping import SkippedDeletions, brought_back, format_time
 
 MAX_PAUSE: Final = timedelta(minutes=1)  # deletions that are closer together share a line
 
 
-async def describe_recovery(missing: MissingTakedowns) -> list[str]:
+async def describe_recovery(missing: MissingTakedowns, skipped: SkippedDeletions) -> list[str]:
     """Return the lines of the report."""
     photos = missing.stores.photos
     blobs = missing.blobs
@@ -22,7 +23,8 @@ async def describe_recovery(missing: MissingTakedowns) -> list[str]:
     kinds = Counter(record.kind for record in records)
 
     counts = {f"takedowns to reapply, {kind}": kinds[kind] for kind in TakedownKind}
-    counts["deletions to skip"] = len(missing.assumed)  # each assumed record undoes a deletion
+    restored_ids = brought_back(missing.assumed.values())
+    counts["deletions to skip"] = len(restored_ids)
     removable = [photo.id async for photo in deleted_with_files(photos, blobs)]
     counts["deleted photos whose files would be removed again"] = len(removable)
     incomplete = [photo.id async for photo, _ in incomplete_photos(photos, blobs)]
@@ -30,8 +32,10 @@ async def describe_recovery(missing: MissingTakedowns) -> list[str]:
     unknown = [id_ async for id_, _ in unknown_photos(photos, blobs, any_age=True)]
     counts["stored photos without a status document"] = len(unknown)
 
-    lines = [f"{photo_id}: would be brought back" for photo_id in missing.assumed]
+    lines = [f"{photo_id}: would be brought back" for photo_id in restored_ids]
     lines += [f"{what}: {count}" for what, count in counts.items() if count]
+    for job in await jobs_to_halt(missing.stores.jobs):
+        lines.append(f"job {job.id} ({job.action}): would be {halted_state(job, skipped)}")
     if deletions := [each for each in records if each.kind is TakedownKind.DELETED]:
         lines.append("deletions by period, for --skip-deletions:")
         lines += map(_describe, _bursts(deletions))

@@ -32,10 +32,11 @@ from photo_pipeline.tools.recovery.files import (
     replace_files,
     replace_vectors,
 )
+from photo_pipeline.tools.recovery.jobs import halt_jobs
 from photo_pipeline.tools.recovery.skipping import (
     Period,
     SkippedDeletions,
-    stop_deleting_jobs,
+    brought_back,
     undoing_records,
 )
 from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
@@ -66,20 +67,27 @@ async def recover(
         missing = MissingTakedowns(mongo_stores(database), blobs, shared=bool(other_dbs))
         skipped = SkippedDeletions(skip_deletions, skip_jobs)
         # To skip a deletion, add a later recovery record that restores the photo.
-        restore_records = await undoing_records(missing, skipped)
+        undoing = await undoing_records(missing, skipped)
         if dry_run:
-            assumed = {record.subject: record for record in restore_records}
-            lines = await describe_recovery(replace(missing, assumed=assumed))
+            assumed = {record.subject: record for record in undoing}
+            lines = await describe_recovery(replace(missing, assumed=assumed), skipped)
             print("\n".join(lines))  # noqa: T201
             return 0
+        halted_jobs = await halt_jobs(missing.stores.jobs, skipped)
         # Store the records, so that no later recovery repeats the skipped deletions.
-        await record_takedowns(restore_records, blobs)
-        for record in restore_records:  # now, because a second recovery would not find them
-            print(f"{record.subject}: brought back")  # noqa: T201
-        await stop_deleting_jobs(missing.stores.jobs, skipped)
+        await record_takedowns(undoing, blobs)
+        photo_ids = brought_back(undoing)
+        for photo_id in photo_ids:  # now, because a second recovery would not find them
+            print(f"{photo_id}: brought back")  # noqa: T201
         takedowns = await _takedown_recovery(settings, database, missing)
         return await _repair(
-            settings, database, takedowns, preset, other_dbs, skipped=len(restore_records)
+            settings,
+            database,
+            takedowns,
+            preset,
+            other_dbs,
+            skipped=len(photo_ids),
+            halted_jobs=halted_jobs,
         )
 
 
@@ -110,10 +118,12 @@ async def _repair(
     other_dbs: Sequence[str],
     *,
     skipped: int,
+    halted_jobs: Sequence[str],
 ) -> int:
     """Run the repairs, print their results, and return the exit status.
 
     *other_dbs* names other databases that use this storage. *skipped* counts skipped deletions.
+    The lines *halted_jobs* are printed last, because the operator must act on them.
     """
     photos = takedowns.stores.photos
     blobs = takedowns.blobs
@@ -166,6 +176,7 @@ async def _repair(
         "deletions skipped": skipped,
         "owner erasures reapplied": owners_erased,
         "takedowns reapplied": takedowns_repeated,
+        "photos published": len(takedowns.published),
         "photos held for review because their preset is unknown": len(takedowns.unknown_presets),
         "deleted photos whose files were removed again": photos_removed,
         "originals copied from the archive": replaced.originals,
@@ -177,6 +188,7 @@ async def _repair(
         "stored photos without a status document; create them with --preset NAME": without_document,
     }
     lines = [f"{what}: {count}" for what, count in results.items() if count]
+    lines += halted_jobs
     print("\n".join(lines or ["nothing to recover"]))  # noqa: T201  # the result
     has_problems = (
         replaced.lost or unreadable_photos or without_document or takedowns.unknown_presets

@@ -1,20 +1,25 @@
 """Leave out deletions: ``recover --skip-job`` and ``--skip-deletions``."""
 
 import sys
-from collections.abc import AsyncIterator, Collection
+from collections.abc import AsyncIterator, Collection, Iterable
 from dataclasses import dataclass
 from datetime import datetime
 from typing import NamedTuple
 
-from photo_pipeline.domain.photo import DeletionJob, Photo, utc_now
+from photo_pipeline.domain.claims import KEY, OWNER, Claims, JobRef
+from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.removal.deletion_claims import deletion_claims
 from photo_pipeline.domain.removal.takedowns import (
     Takedown,
     TakedownKind,
+    claims_after,
+    claims_of_deletion,
+    claims_record,
     latest,
     repetition_of,
     standing_deletion,
 )
-from photo_pipeline.domain.runs.job import JobAction, JobState, StoredJob
+from photo_pipeline.domain.runs.job import JobAction, StoredJob
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.storage.blobs import SHARDS, Blobs
@@ -52,7 +57,7 @@ def parse_period(text: str) -> Period:
 
 @dataclass(frozen=True, slots=True)
 class SkippedDeletions:
-    """The deletions to leave out: all of a *period*, and those that only one of the jobs made."""
+    """The deletions to leave out: all of a *period*, and those of the jobs."""
 
     period: Period | None = None
     job_ids: Collection[int] = ()
@@ -67,35 +72,56 @@ class SkippedDeletions:
 async def undoing_records(missing: MissingTakedowns, skipped: SkippedDeletions) -> list[Takedown]:
     """Return the records that undo the *skipped* deletions. No erasure is undone.
 
-    Raises SettingsError if one of the ids has been used by several deletion jobs.
+    A photo that somebody else has deleted too only loses the claims of the skipped jobs. Raises
+    SettingsError if one of the ids has been used by several deletion jobs.
     """
     if skipped.period is None and not skipped.job_ids:
         return []
     undoing = []
-    jobs = {job.as_deletion_job async for job in _deletion_jobs(missing.stores.jobs)}
+    jobs = {job.ref async for job in _deletion_jobs(missing.stores.jobs)}
     async for deletion, history in _standing_deletions(missing.blobs):
         is_in_period = skipped.is_in_period(deletion.at)
-        job = await _job_among(skipped.job_ids, deletion, missing.blobs)
-        if not is_in_period and job is None:
+        if not is_in_period and not skipped.job_ids:
             continue
         photo_id = deletion.subject
         photo = await find_photo(missing.stores.photos, photo_id)
         if photo is None and missing.shared:
             continue  # the storage is shared, so the photo may belong to another installation
-        if job is not None:
-            jobs.add(job)
-        if not is_in_period and _is_deleted_again(deletion, history, photo):
-            _warn(f"{photo_id}: stays deleted, because somebody else has deleted it too")
+        claims = await _latest_claims(deletion, history, photo, missing.blobs)
+        jobs.update(claims.jobs)
+        remaining = without_jobs(claims, skipped.job_ids)
+        if remaining.all and not is_in_period:
+            if remaining.parties != claims.parties:
+                _warn(f"{photo_id}: stays deleted, because {_who(remaining)} deleted it too")
+                undoing.append(claims_record(photo_id, TakedownKind.DELETED_AGAIN, remaining))
         elif await _is_restorable(photo_id, photo, missing.blobs):
             undoing.append(Takedown(subject=photo_id, kind=TakedownKind.RESTORED, at=utc_now()))
         else:
             _warn(f"{photo_id}: stays deleted, because the backup does not have this photo")
     _refuse_reused_ids(skipped.job_ids, jobs)
-    if not undoing and skipped.period:
+    if not brought_back(undoing) and skipped.period:
         _warn("--skip-deletions: this period has no deletion that can be left out")
-    if not undoing and skipped.job_ids:
+    if not brought_back(undoing) and skipped.job_ids:
         _warn("--skip-job: this job has no deletion that can be left out")
     return undoing
+
+
+def without_jobs(claims: Claims, job_ids: Collection[int]) -> Claims:
+    """Return the claims that remain when these jobs are undone."""
+    now = utc_now()
+    for job_id in job_ids:
+        claims = claims.without_job(job_id, requested_at=now, at=now)
+    return claims
+
+
+def brought_back(records: Iterable[Takedown]) -> list[str]:
+    """Return the ids of the photos that the result of ``undoing_records`` restores."""
+    return [record.subject for record in records if record.kind is TakedownKind.RESTORED]
+
+
+def _who(claims: Claims) -> str:
+    names = {OWNER: "its owner", KEY: "an API key"}
+    return " and ".join(names.get(party, f"job {party}") for party in claims.parties)
 
 
 async def _standing_deletions(blobs: Blobs) -> AsyncIterator[tuple[Takedown, list[Takedown]]]:
@@ -108,23 +134,20 @@ async def _standing_deletions(blobs: Blobs) -> AsyncIterator[tuple[Takedown, lis
                 yield deletion, history
 
 
-async def _job_among(
-    job_ids: Collection[int], deletion: Takedown, blobs: Blobs
-) -> DeletionJob | None:
-    """Return the job that has made *deletion*, if it has one of *job_ids*."""
-    if not job_ids:  # this saves reading the record
-        return None
-    job = (await with_details(deletion, blobs)).details.job
-    return job if job and job.id in job_ids else None
-
-
-def _is_deleted_again(deletion: Takedown, history: list[Takedown], photo: Photo | None) -> bool:
+async def _latest_claims(
+    deletion: Takedown, history: list[Takedown], photo: Photo | None, blobs: Blobs
+) -> Claims:
+    """Return who wants the photo of a *deletion* deleted."""
+    claims = claims_of_deletion(await with_details(deletion, blobs))
+    if repetition := repetition_of(deletion, history):
+        claims = claims_after(claims, await with_details(repetition, blobs))
+    if photo is None or photo.status is not PhotoStatus.DELETED:
+        return claims
     # Ask the database too, because the storage may have been unavailable at that time.
-    again_at = photo.deleted_again_at if photo else None
-    return bool(repetition_of(deletion, history) or (again_at and again_at > deletion.at))
+    return max(deletion_claims(photo), claims, key=lambda each: each.changed_at)
 
 
-def _refuse_reused_ids(job_ids: Collection[int], jobs: set[DeletionJob]) -> None:
+def _refuse_reused_ids(job_ids: Collection[int], jobs: set[JobRef]) -> None:
     """Raise SettingsError if several *jobs* have one of *job_ids*.
 
     ``recover`` prevents that, unless a job is created before it runs. Release 0.5.0 does not.
@@ -142,18 +165,6 @@ def _refuse_reused_ids(job_ids: Collection[int], jobs: set[DeletionJob]) -> None
 def format_time(at: datetime) -> str:
     """Return *at* as an end of a period."""
     return at.isoformat(timespec="milliseconds").replace("+00:00", "Z")
-
-
-async def stop_deleting_jobs(jobs: MongoJobs, skipped: SkippedDeletions) -> None:
-    """Stop the backup's unfinished deletion jobs, which would delete the restored photos again."""
-    period = skipped.period
-    async for job in _deletion_jobs(jobs):
-        if job.finished_at is not None:
-            continue
-        is_skipped = job.id in skipped.job_ids or (period and job.created_at < period.end)
-        if is_skipped:
-            stopped = job.change_state(JobState.STOPPED, utc_now())
-            await jobs.save(stopped.changed(active=()))
 
 
 async def _deletion_jobs(jobs: MongoJobs) -> AsyncIterator[StoredJob]:

@@ -10,12 +10,13 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
+from itertools import groupby
 from pathlib import PurePosixPath
 from typing import Final
 
 from photo_pipeline.domain.changes import Change, photo_edited
+from photo_pipeline.domain.claims import JobRef
 from photo_pipeline.domain.photo import (
-    DeletionJob,
     Erasure,
     ErasureScope,
     OriginalFile,
@@ -23,8 +24,12 @@ from photo_pipeline.domain.photo import (
     utc_now,
 )
 from photo_pipeline.domain.presets.plans import Plans
+from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.presets.restrictions import combinations
+from photo_pipeline.domain.privacy import privacy_changes
 from photo_pipeline.domain.removal import takedowns
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Likeness
+from photo_pipeline.domain.removal.deletion_claims import deletion_claims, deletion_claims_changes
 from photo_pipeline.domain.removal.takedowns import Takedown, TakedownDetails, TakedownKind
 from photo_pipeline.domain.removal.trash import undeleted
 from photo_pipeline.domain.runs import restoring
@@ -53,6 +58,7 @@ class TakedownRecovery:
     """Applies recovery records. With *had_archive*, an archive may have copies of erased photos.
 
     ``unknown_presets`` collects the photos that are held because *plans* lack their preset.
+    ``published`` collects those that visitors get only because of the recovery.
     """
 
     missing: MissingTakedowns
@@ -64,6 +70,7 @@ class TakedownRecovery:
     plans: Callable[[], Plans]  # called only when needed, because it loads the stages
     max_pixels: int
     unknown_presets: dict[str, str | None] = field(default_factory=dict)
+    published: set[str] = field(default_factory=set)
 
     async def repeat_owner_erasures(self) -> int:
         """Erase owners and their photos again; return how many erasures were missing."""
@@ -139,8 +146,8 @@ class TakedownRecovery:
     async def repeat_all(self) -> int:
         """Repeat the missing changes of all photos; return how many."""
         repeated = 0
-        # A dump reads collections one by one, so its tombstones may name a job that it lacks.
-        if job_id := await self.sources.highest_deletion_job():
+        # A dump reads collections one by one, so its photos may name a job that it lacks.
+        if job_id := await self.sources.highest_claiming_job():
             await self.stores.jobs.reserve_ids(job_id)
         for shard in SHARDS:
             records = await list_takedowns(shard, self.blobs)
@@ -158,12 +165,12 @@ class TakedownRecovery:
     async def _reserve_job_ids(
         self, missing: Sequence[Takedown], histories: Iterable[Sequence[Takedown]]
     ) -> None:
-        """Keep new jobs from getting the id of a lost deletion job, even of one that was undone."""
+        """Keep new jobs from getting the id of a lost job that has hidden or deleted photos."""
         records = list(missing)
         for history in histories:
             undone = takedowns.undone_deletions(history)
             records += [await with_details(each, self.blobs) for each in undone]
-        if job_ids := [each.details.job.id for each in records if each.details.job]:
+        if job_ids := [job.id for record in records for job in record.details.jobs]:
             await self.stores.jobs.reserve_ids(max(job_ids))
 
     async def repeat(self, records: Sequence[Takedown]) -> int:
@@ -171,27 +178,43 @@ class TakedownRecovery:
         if erased_ids := [each.subject for each in records if each.kind is TakedownKind.ERASED]:
             await self.stores.erasures.erase_job_terms(erased_ids)
         records = [each for each in records if not await self._awaits_document(each)]
-        for record in records:
-            if record.kind in takedowns.REMOVALS:
-                await self._remove(record)
-            elif record.kind is TakedownKind.DELETED_AGAIN:
-                tombstone = await self.stores.photos.get(record.subject)
-                await self.stores.photos.note_deleted_again(tombstone, record.at)
-            elif record.kind is TakedownKind.EMPTIED:
-                tombstone = await self.stores.photos.get(record.subject)
-                await empty_trash(tombstone, self.stores.photos, self.blobs)
-            elif record.kind is TakedownKind.PRESERVED:
-                preservation = takedowns.preservation_of(record)
-                await self.stores.photos.retention.preserve(record.subject, preservation)
-            elif record.kind is TakedownKind.RESTRICTED:
-                await self._restrict(record)
-            elif record.kind in takedowns.BLOCKINGS:
-                await self._change_blocklist(record)
-            else:
-                is_verdict = record.kind in takedowns.VERDICTS
-                update = update_even_in_trash if is_verdict else update_photo
-                await update(self.stores.photos, record.subject, partial(self._changes, record))
+        for photo_id, of_photo in groupby(records, key=lambda record: record.subject):
+            was_public = await self._is_public(photo_id)
+            for record in of_photo:
+                await self._repeat_one(await self._without_reused_ids(record))
+            if not was_public:
+                await self.report_if_public(photo_id)
         return len(records)
+
+    async def _repeat_one(self, record: Takedown) -> None:
+        photos = self.stores.photos
+        if record.kind in takedowns.REMOVALS:
+            await self._remove(record)
+        elif record.kind is TakedownKind.DELETED_AGAIN:
+            await update_photo(photos, record.subject, partial(_deletion_claims, record))
+        elif record.kind is TakedownKind.HIDDEN_AGAIN:
+            await update_even_in_trash(photos, record.subject, partial(_hiding_claims, record))
+        elif record.kind is TakedownKind.EMPTIED:
+            await empty_trash(await photos.get(record.subject), photos, self.blobs)
+        elif record.kind is TakedownKind.PRESERVED:
+            await photos.retention.preserve(record.subject, takedowns.preservation_of(record))
+        elif record.kind is TakedownKind.RESTRICTED:
+            await self._restrict(record)
+        elif record.kind in takedowns.BLOCKINGS:
+            await self._change_blocklist(record)
+        else:
+            update = update_even_in_trash if record.kind in takedowns.VERDICTS else update_photo
+            await update(photos, record.subject, partial(self._changes, record))
+
+    async def _is_public(self, photo_id: str) -> bool:
+        photo = await find_photo(self.stores.photos, photo_id)
+        return photo is not None and restoring.becomes_public(photo)
+
+    async def report_if_public(self, photo_id: str) -> None:
+        """Print a photo that was not public before. Its texts may be older than its publication."""
+        if photo_id not in self.published and await self._is_public(photo_id):
+            self.published.add(photo_id)
+            print(f"{photo_id}: published")  # noqa: T201  # now: a second recovery would not find it
 
     async def _awaits_document(self, record: Takedown) -> bool:
         """Return whether *record* must wait until its photo's status document is recreated.
@@ -211,9 +234,6 @@ class TakedownRecovery:
         # nothing to restore, so drop the record's details, which could keep it in the trash.
         if await stores.photos.insert(restoring.placeholder(record.subject)):
             record = record.model_copy(update={"details": TakedownDetails()})
-        elif record.details.job and await self._is_id_reused(record.details.job):
-            details = record.details.model_copy(update={"job": None})
-            record = record.model_copy(update={"details": details})
 
         async def decide(photo: Photo) -> list[Change]:
             is_deleted = photo.status is PhotoStatus.DELETED
@@ -223,10 +243,20 @@ class TakedownRecovery:
         if record.kind is not TakedownKind.DELETED:
             await self._erase(photo, record)
 
-    async def _is_id_reused(self, job: DeletionJob) -> bool:
+    async def _without_reused_ids(self, record: Takedown) -> Takedown:
+        """Count a lost job as a key if another job has its id, so that no undo mistakes the two."""
+        details = record.details
+        reused = [job for job in details.jobs if await self._is_id_reused(job)]
+        if not reused:
+            return record
+        claims = details.claims and details.claims.as_key(reused)
+        details = details.model_copy(update={"job": None, "claims": claims})
+        return record.model_copy(update={"details": details})
+
+    async def _is_id_reused(self, job: JobRef) -> bool:
         """Return whether the database from the backup has given the id of *job* to another job."""
         try:
-            return (await self.stores.jobs.get(job.id)).as_deletion_job != job
+            return (await self.stores.jobs.get(job.id)).ref != job
         except UnknownJobError:
             return False
 
@@ -266,11 +296,11 @@ class TakedownRecovery:
     async def _restrict(self, record: Takedown) -> None:
         stores = self.stores
         details = record.details
-        planned = self._find_preset(details.preset, details.preset_version)
 
         async def decide(photo: Photo) -> list[Change]:
             if not takedowns.lacks_restriction(photo, record):
                 return []
+            planned = self._find_preset(details, photo.preset)
             if planned is None and details.preset_version != photo.preset.version:
                 self.unknown_presets[photo.id] = details.preset
             label = await label_to_hold(photo, stores.blocklist)
@@ -281,10 +311,19 @@ class TakedownRecovery:
             await stores.purges.owe(record.subject, record.at)
             await self.sources.note_takedown(record.subject, record.at)
 
-    def _find_preset(self, name: str | None, version: str | None) -> PlannedPreset | None:
-        for preset in self.plans().presets:
-            if (preset.name, preset.version) == (name, version):
-                return PlannedPreset(preset=preset, pipeline=self.plans().stages_of(preset))
+    def _find_preset(self, details: TakedownDetails, own: Preset) -> PlannedPreset | None:
+        """Return the recorded preset, which may have kept the restrictions of an earlier one."""
+        presets = list(self.plans().presets)
+        named = [preset for preset in presets if preset.name == details.preset]
+        for new in named:
+            planned = PlannedPreset(preset=new, pipeline=self.plans().stages_of(new))
+            if new.version == details.preset_version:
+                return planned
+            if own.version == details.preset_version:  # the photo keeps it, so do not search
+                return None
+            for preset in combinations(new, [own, *presets]):
+                if preset.version == details.preset_version:
+                    return planned.combined_as(preset)
         return None
 
     async def _changes(self, record: Takedown, photo: Photo) -> list[Change]:
@@ -351,3 +390,16 @@ class TakedownRecovery:
             with suppress(BadInputError):
                 return await read_original(key, self.blobs, self.max_pixels)
         return None
+
+
+async def _deletion_claims(record: Takedown, photo: Photo) -> list[Change]:
+    if not takedowns.lacks_deletion_claims(photo, record):
+        return []
+    return deletion_claims_changes(photo, takedowns.claims_after(deletion_claims(photo), record))
+
+
+async def _hiding_claims(record: Takedown, photo: Photo) -> list[Change]:
+    claims = record.details.claims
+    if claims is None or photo.status is PhotoStatus.DELETED:
+        return []
+    return privacy_changes(photo, claims, at=record.at)

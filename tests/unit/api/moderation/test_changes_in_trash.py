@@ -75,13 +75,45 @@ async def test_restriction_can_be_repeated_and_leaves_the_deletion_replayable(
 
 
 async def test_other_changes_skip_the_trash(site: FakeSite) -> None:
-    job = await site.run_job("reprocess", OWNER, to="other")
-
     await site.json("POST", "/photos/{}/reprocess", 410, json={"preset": "other"})
     await site.json("PATCH", "/photos/{}", 410, json={"private": True, "title": "T"})
     await site.restore(site.owner)
-    assert job["state"] == "done"
     assert (await site.json("GET", "/photos/{}"))["preset"] == "default"
+
+
+async def test_job_gives_any_preset_and_the_old_pictures_do_not_return(site: FakeSite) -> None:
+    old_picture = (await site.world.photos.get(site.photo.id)).trash.fields["stages"]["first"]
+    await site.run_job("reprocess", OWNER, to="other")
+    assert "thumbnail" in (await site.json("GET", "/photos/{}"))["links"]
+
+    await site.restore(site.owner)
+    assert not await site.is_served()
+
+    await site.world.run()
+    photo = await site.world.photos.get(site.photo.id)
+    assert await site.is_served()
+    assert photo.preset.name == "other"
+    assert photo.rendition("one").sha256 != old_picture["renditions"][0]["sha256"]
+
+
+async def test_job_with_the_same_preset_changes_nothing(site: FakeSite) -> None:
+    await site.run_job("reprocess", OWNER, to="other")
+    revision = (await site.json("GET", "/photos/{}"))["revision"]
+
+    await site.run_job("reprocess", OWNER, to="other")
+
+    assert (await site.json("GET", "/photos/{}"))["revision"] == revision
+
+
+async def test_looser_preset_keeps_the_restrictions_of_the_photo(site: FakeSite) -> None:
+    await RESTRICTIONS["preset"](site)
+
+    await site.run_job("reprocess", OWNER, to="other")
+    await site.restore(site.owner)
+    await site.world.run()
+
+    assert not await site.is_served()
+    assert (await site.json("GET", "/photos/{}"))["preset"] == "other"
 
 
 @pytest.mark.parametrize(
@@ -117,12 +149,27 @@ async def test_job_leaves_the_trash_of_others_alone(site: FakeSite) -> None:
     assert await site.restore(site.owner) == 202
 
 
-async def test_stricter_preset_drops_an_interrupted_replacement(site: FakeSite) -> None:
+async def interrupt_a_replacement(site: FakeSite) -> None:
     await site.restore(site.owner)
     form = aiohttp.FormData()
     form.add_field("file", PHOTO, filename="new.jpg")
     await site.json("PUT", "/photos/{}/original", 202, data=form)
     await site.delete(site.owner)
+
+
+async def test_other_preset_applies_to_an_interrupted_replacement(site: FakeSite) -> None:
+    await interrupt_a_replacement(site)
+
+    await site.run_job("reprocess", OWNER, to="other")
+    await site.restore(site.owner)
+    await site.world.run()
+
+    photo = await site.json("GET", "/photos/{}")
+    assert (photo["replacement"]["status"], photo["preset"]) == ("done", "other")
+
+
+async def test_stricter_preset_drops_an_interrupted_replacement(site: FakeSite) -> None:
+    await interrupt_a_replacement(site)
 
     await RESTRICTIONS["preset"](site)
     await site.restore(site.owner)

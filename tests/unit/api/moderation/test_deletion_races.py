@@ -4,7 +4,6 @@ from collections.abc import AsyncIterator, Sequence
 
 import pytest
 
-from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.removal.trash import photo_restored
 from photo_pipeline.storage.photos import Selection
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
@@ -25,15 +24,15 @@ async def test_owner_acts_during_the_deletion(
     site: FakeSite, monkeypatch: pytest.MonkeyPatch, deletion: str, escape: str
 ) -> None:
     await site.delete(site.owner)
-    retention = site.world.photos.retention
-    withdraw = retention.withdraw_from_owner
+    photos = site.world.photos
+    apply = photos.apply
 
-    async def interrupted(tombstone: Photo) -> None:
+    async def interrupted(*arguments):
         monkeypatch.undo()
         assert await ESCAPES[escape](site) in (200, 202)
-        await withdraw(tombstone)
+        return await apply(*arguments)
 
-    monkeypatch.setattr(retention, "withdraw_from_owner", interrupted)
+    monkeypatch.setattr(photos, "apply", interrupted)
 
     await DELETIONS[deletion](site)
 

@@ -16,7 +16,8 @@ from photo_pipeline.domain.presets.preset import Preset, Serve, make_presets
 from photo_pipeline.domain.removal.takedowns import TakedownKind, takedowns_of
 from photo_pipeline.domain.runs.job import ActivePhoto, JobAction, StoredJob
 from photo_pipeline.domain.runs.reprocessing import rerun
-from photo_pipeline.jobs.actions import DONE, set_private
+from photo_pipeline.jobs.actions import DONE
+from photo_pipeline.jobs.claims import set_private
 from support.api import PHOTO, SETTINGS, api_over
 from support.fakes.outbox import outbox_of
 from support.owners import Caller

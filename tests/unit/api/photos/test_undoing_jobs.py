@@ -15,7 +15,7 @@ OWNER = {"owner": "ada"}
 OTHER_DELETIONS = {
     "key": lambda site: site.delete(site.operator),
     "token": lambda site: site.delete(site.owner),
-    "job": lambda site: site.run_job("delete", OWNER),
+    "job": lambda site: site.run_job("delete", {"ids": [site.photo.id]}),
 }
 
 
@@ -51,7 +51,9 @@ async def test_photo_that_is_deleted_again_stays_deleted(site: FakeSite, other: 
     await OTHER_DELETIONS[other](site)
 
     assert await listed(site, term) == []
-    assert (await site.run_job("restore", term))["total"] == 0
+    assert (await site.run_job("empty_trash", term))["total"] == 0
+    assert (await site.run_job("restore", term))["kept"] == 1
+    assert not await site.is_served()
     assert await site.restore(site.operator) == 202
 
 
@@ -60,7 +62,8 @@ async def test_photo_that_was_deleted_before_stays_deleted(site: FakeSite, other
     await OTHER_DELETIONS[other](site)
     term = await delete_by_job(site)
 
-    assert (await site.run_job("restore", term))["total"] == 0
+    assert (await site.run_job("restore", term))["kept"] == 1
+    assert not await site.is_served()
 
 
 async def test_deletion_after_the_restore_was_created_stays(site: FakeSite) -> None:
@@ -86,16 +89,16 @@ async def test_restore_forgets_the_job(site: FakeSite) -> None:
     assert await listed(site, await delete_by_job(site)) == [site.photo.id]
 
 
-async def test_only_the_same_job_may_repeat_its_deletion(site: FakeSite) -> None:
+async def test_job_with_a_reused_id_is_somebody_else(site: FakeSite) -> None:
     term = await delete_by_job(site)
     job = await site.services.all_stores.jobs.get(int(term["deleted_by_job"]))
     photos = site.world.photos
 
-    await mark_deleted(photos, site.photo.id, None, job.actor, job.as_deletion_job)
+    await mark_deleted(photos, site.photo.id, None, job.actor, job.claim)
     assert await listed(site, term) == [site.photo.id]
 
     same_id = job.changed(created_at=job.created_at + timedelta(days=1))
-    await mark_deleted(photos, site.photo.id, None, same_id.actor, same_id.as_deletion_job)
+    await mark_deleted(photos, site.photo.id, None, same_id.actor, same_id.claim)
     assert await listed(site, term) == []
 
 

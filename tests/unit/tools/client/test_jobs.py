@@ -18,6 +18,7 @@ from photo_pipeline.errors import PhotoPipelineError, SettingsError
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.tools.client import jobs as commands
 from photo_pipeline.tools.client.jobs import parse_terms
+from photo_pipeline.tools.client.kept_photos import describe_kept
 from support.api import api_over
 from support.pipeline import World, make_photo
 
@@ -126,7 +127,31 @@ async def test_a_deletion_asks_with_the_number(
     ],
 )
 def test_question_with_a_trash_is_no_warning(action: str, question: str) -> None:
-    assert commands._question({"action": action, "total": 3}, trash_s=7 * 86_400) == question
+    job = {"action": action, "photos": {}, "total": 3}
+    assert commands._question(job, trash_s=7 * 86_400) == question
+
+
+def test_only_a_plain_unhide_warns_of_drafts() -> None:
+    job = {"action": "unhide", "photos": {"hidden_by_job": ["7"]}, "total": 3}
+    question = "unhide 3 photos? This undoes job 7, and no other request."
+    assert commands._question(job, trash_s=0) == question
+    assert "owners have hidden" in commands._question(job | {"photos": {}}, trash_s=0)
+
+
+async def test_hide_prints_its_undo(url: str, capsys: pytest.CaptureFixture[str]) -> None:
+    await asyncio.to_thread(commands.run_job, "hide", ["status=done"], url=url)
+    undo = "to undo this job: photo-pipeline unhide --hidden-by-job 1\n"
+    assert capsys.readouterr().err.endswith(undo)
+
+
+def test_undo_says_why_photos_stay() -> None:
+    job = {"id": "9", "action": "restore", "kept": 4, "kept_by": {"key": 1, "8": 3, "owner": 2}}
+    assert list(describe_kept(job)) == [
+        "4 photos stay deleted:",
+        "  3 deleted by job 8; to undo that job: photo-pipeline restore --deleted-by-job 8",
+        "  2 deleted by the owner",
+        "  1 deleted with an API key",
+    ]
 
 
 async def test_a_misspelt_preset_gets_a_warning(

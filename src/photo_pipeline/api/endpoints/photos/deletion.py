@@ -23,7 +23,7 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import parse_query
-from photo_pipeline.storage.photos import mark_deleted, mark_deleted_by_operator
+from photo_pipeline.storage.photos import mark_deleted
 from photo_pipeline.workflows.takedowns import try_to_record
 
 log = structlog.get_logger()
@@ -58,10 +58,7 @@ async def delete_photo(request: web.Request) -> web.Response:
     actor = caller_of(request).actor
     by_owner = actor.by_owner
     trash = None if erase else new_trash(services.settings.store.trash_s, by_owner=by_owner)
-    if by_owner:
-        result = await mark_deleted(services.stores.photos, photo_id, trash, actor)
-    else:
-        result = await mark_deleted_by_operator(services.all_stores.photos, photo_id, trash, actor)
+    result = await mark_deleted(services.stores.photos, photo_id, trash, actor)
     photo = await _update_trash(result.photo, services, erase=erase, by_owner=by_owner)
     if result.applied:
         log.info("photo.deleted", photo_id=photo.id)

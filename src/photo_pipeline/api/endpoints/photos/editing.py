@@ -38,9 +38,8 @@ from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
 from photo_pipeline.domain.privacy import (
     privacy_changes,
-    privacy_of,
-    requested_privacy,
-    with_privacy,
+    requested_claims,
+    with_claims,
 )
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.texts.fields import EDITABLE_DETAILS, PLAIN
@@ -105,7 +104,7 @@ class Edits(picture_edits.PictureEdits, frozen=True, extra="forbid"):
     private: bool = Field(
         default=False,
         description="True hides the photo at once, in any status. False publishes it as far as its "
-        "preset and its verdict allow. A token's false is ignored unless a token has hidden the "
+        "preset and its verdict allow. A token's false is ignored if a key or a job has hidden the "
         "photo.",
     )
 
@@ -190,12 +189,12 @@ async def edit_photo(request: web.Request) -> web.Response:
         nonlocal run_start
         require_match(request, photo.existing())
         new_values = body.merged_into(photo).values() if is_merge_patch else sent_values
-        privacy = privacy_of(photo)
+        changes = []
         if private is not None:
-            privacy = requested_privacy(photo, private=private, by_owner=is_users_choice)
-        switch = privacy_changes(photo, privacy, at=decision_time(photo))
-        changes = [change.made_by(actor) for change in switch]
-        photo = with_privacy(photo, privacy)
+            at = decision_time(photo)
+            claims = requested_claims(photo, private=private, by_owner=is_users_choice, at=at)
+            changes = [change.made_by(actor) for change in privacy_changes(photo, claims, at=at)]
+            photo = with_claims(photo, claims)
         run_start = await picture_edits.picture_change(body, photo, services)
         if run_start is None and "owner" in new_values:
             run_start = await picture_edits.owner_change(body.owner, photo, services)

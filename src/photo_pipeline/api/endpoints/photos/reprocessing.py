@@ -1,5 +1,6 @@
 """Start another run of a photo."""
 
+from functools import partial
 from typing import Final
 
 import structlog
@@ -20,15 +21,17 @@ from photo_pipeline.api.services.runs import (
 from photo_pipeline.api.uploading.fields import MAX_ALT_TEXT_LENGTH, parse_alt_text
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.presets.restrictions import preset_in_trash
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.removal.trash import as_if_restored
 from photo_pipeline.domain.runs.reprocessing import (
     PlannedPreset,
-    as_finished,
+    is_same_preset,
     must_replace_run,
-    replacing_run,
     rerun,
-    restriction_in_trash,
+    rerun_at_once,
+    rerun_in_trash,
+    restricts,
 )
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.validation import BODY_BYTES, read_body
@@ -62,22 +65,17 @@ async def reprocess_photo(request: web.Request) -> web.Response:
 
     async def decide(photo: Photo) -> list[Change]:
         preset = services.plans.usable(current_preset(services.plans.presets, photo, body.preset))
-        pipeline = services.plans.stages_of(preset)
+        planned = PlannedPreset(preset=preset, pipeline=services.plans.stages_of(preset))
         label = await label_to_hold(photo, services.stores.blocklist)
         if photo.trash and photo.status is not PhotoStatus.DELETED:
-            planned = PlannedPreset(preset=preset, pipeline=pipeline)
             return _restriction(photo, planned, label)
-        replaces_run = must_replace_run(photo, preset)
-        change = rerun(
-            as_finished(photo) if replaces_run else photo,
-            preset=preset,
-            pipeline=pipeline,
-            from_stage=body.from_stage,
-            alt_text=parse_alt_text(body.alt_text or ""),
-            blocklist_label=label,
-            at=utc_now(),
-        )
-        return [replacing_run(photo, change) if replaces_run else change]
+        if must_replace_run(photo, preset):
+            start = partial(rerun_at_once, photo, planned)
+        else:
+            start = partial(rerun, photo, preset=preset, pipeline=planned.pipeline)
+        alt_text = parse_alt_text(body.alt_text or "")
+        at = utc_now()
+        return [start(from_stage=body.from_stage, alt_text=alt_text, blocklist_label=label, at=at)]
 
     result = await update_even_in_trash(services.stores.photos, request.match_info["id"], decide)
     photo = result.photo
@@ -90,15 +88,14 @@ async def reprocess_photo(request: web.Request) -> web.Response:
 
 def _restriction(photo: Photo, planned: PlannedPreset, label: str | None) -> list[Change]:
     """Return the changes for a photo in the trash, which takes only a stricter preset."""
-    changes = restriction_in_trash(photo, planned, label, at=decision_time(photo))
-    is_repeated = (
-        photo.status is PhotoStatus.QUEUED and photo.preset.version == planned.preset.version
+    if restricts(planned.preset, photo.preset):
+        return rerun_in_trash(photo, planned, label, at=decision_time(photo))
+    has_preset = is_same_preset(photo.preset, preset_in_trash(photo.preset, planned.preset))
+    if has_preset and photo.status is PhotoStatus.QUEUED:  # the request is repeated
+        return []
+    raise errors.PhotoDeletedError(
+        f"photo {photo.id} was deleted; in the trash, it takes only a stricter preset"
     )
-    if not changes and not is_repeated:
-        raise errors.PhotoDeletedError(
-            f"photo {photo.id} was deleted; in the trash, it takes only a stricter preset"
-        )
-    return changes
 
 
 API_DOCS[reprocess_photo] = EndpointDoc(
@@ -110,11 +107,12 @@ API_DOCS[reprocess_photo] = EndpointDoc(
     "of the previous run stay until a stage replaces them, but the new preset decides at once who "
     "gets them. The run ends with an outcome event, as after an upload.\n\n"
     "A stricter preset is also accepted while the photo is `queued` or `processing`, unless its "
-    "file is being replaced. The run in progress then ends without an outcome. A preset is "
-    "stricter if its gate is stronger or has other rules, or if it needs signed URLs, restricts a "
-    "further picture, or turns on-demand sizes off.\n\n"
-    "A photo in the trash takes only a preset that is stricter or drops a rendition. Its run "
-    "starts when it is restored.",
+    "file is being replaced. The run in progress then ends without an outcome, and the new run "
+    "also repeats the stages before `from_stage` that it cannot reuse. A photo that detection has "
+    "yet to judge keeps its gate. A preset is stricter if its gate is stronger or has other rules, "
+    "or if it needs signed URLs, restricts a further picture, or turns on-demand sizes off.\n\n"
+    "A photo in the trash takes only a preset that is stricter or drops a rendition, and keeps its "
+    "own restrictions too. Its run starts when it is restored.",
     parameters=(ID,),
     body=json_body(
         ReprocessBody,

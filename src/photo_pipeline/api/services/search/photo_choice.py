@@ -1,9 +1,11 @@
 """Select many photos, by id or by search terms."""
 
 import asyncio
+import json
 from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
+from hashlib import sha256
 from typing import Any, Final
 
 from photo_pipeline.api.services import Services
@@ -51,20 +53,22 @@ def choose_photos(
     return {_IDS: photo_ids[:SHOWN_IDS]}, _existing_ids(photo_ids, services.stores.photos)
 
 
-async def also_in_trash(
+async def choose_with_trash(
     terms: Terms, services: Services, *, deleting: bool, since: datetime
-) -> AsyncIterator[Sequence[str]]:
-    """Return the ids in the trash that ``choose_photos`` would select after their restore.
+) -> tuple[Terms, AsyncIterator[Sequence[str]], AsyncIterator[Sequence[str]]]:
+    """Like ``choose_photos``, but also return the ids in the trash that match after their restore.
 
-    Call this before reading that function's ids, and read the result after them. *since* is a time
-    before the call.
+    Read those ids last. *since* is a time before the call.
     """
     photos = services.all_stores.photos
     if _IDS in terms:
+        shown_terms, photo_ids = choose_photos(terms, services)
         selection = Selection(statuses=NOT_DELETED, ids=tuple(_chosen_ids(terms)))
     else:
         selection = _selection(terms, services, deleting=deleting)
         selection = await _with_spellings(selection, photos, deleting=deleting)
+        shown_terms = terms
+        photo_ids = _undeleted_ids(selection, photos)
     # A restore that began before *since* may end between the other two reads, and escape both.
     unseen = {each async for chunk in photos.trashed_ids(selection, since) for each in chunk}
 
@@ -74,10 +78,12 @@ async def also_in_trash(
             yield chunk
         yield sorted(unseen)
 
-    return trashed_ids()
+    return shown_terms, photo_ids, trashed_ids()
 
 
-def choose_trashed(terms: Terms, services: Services) -> tuple[Terms, AsyncIterator[Sequence[str]]]:
+def choose_trashed(
+    terms: Terms, services: Services, *, restoring: bool
+) -> tuple[Terms, AsyncIterator[Sequence[str]]]:
     """Return the terms to show in a job, and the ids that they select in the trash."""
     if _IDS in terms:
         photo_ids = _chosen_ids(terms)
@@ -93,16 +99,41 @@ def choose_trashed(terms: Terms, services: Services) -> tuple[Terms, AsyncIterat
         if query.status and PhotoStatus.DELETED not in query.statuses():
             # Ignoring the term would select the whole trash.
             raise _invalid("status: must be deleted or left out")
+    if restoring:  # an undo also removes the job's claim from the photos that stay deleted
+        job_id = selection.deleted_by_job
+        selection = replace(selection, deleted_by_job=None, claimed_by_deletion_job=job_id)
     trashed = replace(selection, statuses=(PhotoStatus.DELETED,), restorable_after=utc_now())
     return shown_terms, services.stores.photos.ids(trashed)
 
 
-def deletion_job_in(terms: Terms, services: Services) -> int | None:
-    """Return the value of the term ``deleted_by_job``."""
+def job_in(terms: Terms, name: str, services: Services) -> int | None:
+    """Return the value of the term *name*, which is ``deleted_by_job`` or ``hidden_by_job``."""
+    job_id = _values(terms, services).get(name)
+    return None if job_id is None else int(job_id)
+
+
+def sole_job_in(terms: Terms, name: str, services: Services) -> int | None:
+    """Like ``job_in``, but return None if there are further terms."""
+    return job_in(terms, name, services) if len(terms) == 1 else None
+
+
+def hash_of_terms(terms: Terms, services: Services) -> str:
+    """Return a hash that depends on the meaning of *terms*, and not on their spelling or order."""
+    text = json.dumps(_in_order(_values(terms, services)), sort_keys=True)
+    return sha256(text.encode()).hexdigest()
+
+
+def _values(terms: Terms, services: Services) -> dict[str, Any]:
     if _IDS in terms:
-        return None
-    _, selection = _parse_terms(terms, services)
-    return selection.deleted_by_job
+        return {_IDS: _chosen_ids(terms)}
+    query, _ = _parse_terms(terms, services)
+    return query.model_dump(mode="json", exclude_defaults=True)
+
+
+def _in_order(value: Any) -> Any:
+    if isinstance(value, dict):
+        return {name: _in_order(each) for name, each in value.items()}
+    return sorted(set(value)) if isinstance(value, list) else value
 
 
 async def choose_ids(terms: Terms, services: Services) -> list[str]:
@@ -201,9 +232,13 @@ async def _matching_ids(
 ) -> AsyncIterator[Sequence[str]]:
     """Yield the ids of *selection*, without deleted photos."""
     selection = await _with_spellings(selection, photos, deleting=deleting)
-    statuses = tuple(each for each in selection.statuses if each is not PhotoStatus.DELETED)
-    async for chunk in photos.ids(replace(selection, statuses=statuses)):
+    async for chunk in _undeleted_ids(selection, photos):
         yield chunk
+
+
+def _undeleted_ids(selection: Selection, photos: ScopedPhotos) -> AsyncIterator[Sequence[str]]:
+    statuses = tuple(each for each in selection.statuses if each is not PhotoStatus.DELETED)
+    return photos.ids(replace(selection, statuses=statuses))
 
 
 async def _with_spellings(

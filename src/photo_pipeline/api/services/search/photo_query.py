@@ -175,7 +175,14 @@ class PhotoTerms(BaseModel, extra="forbid"):
     deleted_by_job: Annotated[str | None, _JOB_ID] = Field(
         None,
         description="Only photos that the job with this id has deleted, and that nobody else has "
-        "deleted before or since. Not with an owner's token.",
+        "deleted too. A repetition of the job does not count as somebody else. In a job that "
+        "restores, the term undoes that job. Not with an owner's token.",
+        examples=["12"],
+    )
+    hidden_by_job: Annotated[str | None, _JOB_ID] = Field(
+        None,
+        description="Only photos that the job with this id keeps private, also if others have "
+        "hidden them too. In `unhide`, the term undoes that job. Not with an owner's token.",
         examples=["12"],
     )
     restorable: bool = Field(
@@ -324,8 +331,9 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
         raise InvalidQueryError(f"stage: {error}") from None
     if query.match == ALL and not (query.label or query.color):  # this would select all photos
         raise InvalidQueryError("match: needs a label or a color")
-    if query.deleted_by_job and current_owner() is not None:  # end users learn nothing of jobs
-        raise InvalidQueryError("deleted_by_job: not with an owner's token")
+    for name in ("deleted_by_job", "hidden_by_job"):
+        if getattr(query, name) and current_owner() is not None:  # end users learn nothing of jobs
+            raise InvalidQueryError(f"{name}: not with an owner's token")
     match_any = query.match == ANY
     # Each label stands for a group of alternative tags.
     tag_groups = tuple(map(label_names().meant_by, query.label))
@@ -369,6 +377,7 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
         deleted_from=_begin_of(query.deleted_from) if query.deleted_from else None,
         deleted_before=_end_of(query.deleted_to) if query.deleted_to else None,
         deleted_by_job=int(query.deleted_by_job) if query.deleted_by_job else None,
+        hidden_by_job=int(query.hidden_by_job) if query.hidden_by_job else None,
         restorable_after=utc_now() if query.restorable else None,
         deleted_by_owner=query.restorable and current_owner() is not None,
     )

@@ -93,7 +93,7 @@ class MongoErasures:
         terms = erased_terms(json.loads(job["photos"]))
         # Increment the revision, so that a running job cannot write ``last_error`` back.
         update = {
-            "$set": {"photos": json.dumps(terms), "last_error": None},
+            "$set": {"photos": json.dumps(terms), "terms_hash": None, "last_error": None},
             "$inc": {"revision": 1},
         }
         await self._jobs.update_one({"_id": job["_id"]}, update)

@@ -22,6 +22,8 @@ REPORTED: Final[Document] = {"report_count": {"$gt": 0}}
 WITHOUT_ALT_TEXT: Final[Document] = {"alt_text": None}  # also matches a missing field
 
 DELETION_JOB: Final = "deletion_job.id"
+DELETING_JOBS: Final = "deleted_by.all.job.id"
+HIDING_JOBS: Final = "hidden_by.all.job.id"
 KEYS: Final = "found_by.keys"
 """Words and exact values by which a photo is found; ``found_by`` has a list per source field."""
 
@@ -93,6 +95,7 @@ INDEXES: Final[Sequence[IndexModel]] = (
     *_newest_first("error.code", only=_with("error.code")),
     *_newest_first("error.fingerprint", only=_with("error.fingerprint")),
     *_newest_first(DELETION_JOB, only=_with(DELETION_JOB)),
+    IndexModel([HIDING_JOBS, ("_id", DESCENDING)], partialFilterExpression=_with(HIDING_JOBS)),
     IndexModel(  # covers the counts of recently finished photos
         ["status", ("finished_at", DESCENDING), "run", "created_at"],
         name=BY_END,

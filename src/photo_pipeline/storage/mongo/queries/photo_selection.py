@@ -18,7 +18,9 @@ from photo_pipeline.domain.texts.fields import TAKEN_AT
 from photo_pipeline.storage.mongo.client import Collection, Document, one_or_any
 from photo_pipeline.storage.mongo.queries.distinct_keys import distinct_keys
 from photo_pipeline.storage.mongo.queries.photo_indexes import (
+    DELETING_JOBS,
     DELETION_JOB,
+    HIDING_JOBS,
     KEYS,
     MADE_WITH_AI,
     WITHOUT_ALT_TEXT,
@@ -68,6 +70,7 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
         conditions.append({KEYS: await _outdated(selection.outdated, photos)})
     if selection.ids is not None:  # in $and, because paging also filters by _id
         conditions.append({"_id": one_or_any(selection.ids)})
+    conditions += _claimed(selection)
     if selection.public is not None:
         conditions.append(public_condition(public=selection.public))
     if conditions:
@@ -100,6 +103,17 @@ def _deleted(selection: Selection) -> Document:
     if selection.deleted_by_owner:
         matching["trash.by_owner"] = True
     return matching
+
+
+def _claimed(selection: Selection) -> list[Document]:
+    """Return the conditions for the photos that have the claim of a job."""
+    conditions: list[Document] = []
+    if (job_id := selection.hidden_by_job) is not None:
+        # Release 0.6.0 leaves the claims when it publishes a photo.
+        conditions.append({HIDING_JOBS: job_id, "private": True})
+    if (job_id := selection.claimed_by_deletion_job) is not None:
+        conditions.append({"$or": [{DELETION_JOB: job_id}, {DELETING_JOBS: job_id}]})
+    return conditions
 
 
 def owned_by(owners: tuple[str, ...] | None) -> Document:

@@ -1,0 +1,70 @@
+"""Select the photos of a new job, according to its action."""
+
+from collections.abc import AsyncIterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
+
+from photo_pipeline.api.services import Services
+from photo_pipeline.api.services.search.photo_choice import (
+    Terms,
+    choose_photos,
+    choose_trashed,
+    choose_with_trash,
+    sole_job_in,
+)
+from photo_pipeline.domain.runs.job import OPPOSITES, JobAction, StoredJob
+from photo_pipeline.errors import UnknownJobError
+from photo_pipeline.storage.mongo.jobs import MongoJobs
+
+_ONLY_IN_TRASH: Final = (JobAction.RESTORE, JobAction.EMPTY_TRASH)
+_REACH_THE_TRASH: Final = (JobAction.DELETE, JobAction.HIDE, JobAction.UNHIDE, JobAction.REPROCESS)
+_UNDO_TERMS: Final = {JobAction.RESTORE: "deleted_by_job", JobAction.UNHIDE: "hidden_by_job"}
+
+
+@dataclass(frozen=True, slots=True)
+class JobPhotos:
+    """The photos of a job. Read ``trashed_ids`` after ``ids``."""
+
+    shown_terms: Terms
+    ids: AsyncIterator[Sequence[str]]
+    trashed_ids: AsyncIterator[Sequence[str]] | None = None
+    stops: int | None = None  # an unfinished job that this job undoes
+
+
+async def photos_of_job(
+    action: JobAction, terms: Terms, services: Services, now: datetime
+) -> JobPhotos:
+    """Return the photos that *terms* select for *action*, or raise InvalidRequestError."""
+    if undone := await _unfinished_job_to_undo(action, terms, services):
+        # That job may change further photos until this job begins, so select all its photos.
+        return JobPhotos(terms, _listed_ids(undone, services.all_stores.jobs), stops=undone.id)
+    if action in _ONLY_IN_TRASH:
+        restoring = action is JobAction.RESTORE
+        return JobPhotos(*choose_trashed(terms, services, restoring=restoring))
+    if action in _REACH_THE_TRASH:
+        deleting = action is JobAction.DELETE
+        return JobPhotos(*await choose_with_trash(terms, services, deleting=deleting, since=now))
+    return JobPhotos(*choose_photos(terms, services))
+
+
+async def _unfinished_job_to_undo(
+    action: JobAction, terms: Terms, services: Services
+) -> StoredJob | None:
+    """Return the job that a new job undoes completely, unless it has ended."""
+    if action not in _UNDO_TERMS:
+        return None
+    job_id = sole_job_in(terms, _UNDO_TERMS[action], services)
+    if job_id is None:
+        return None
+    try:
+        job = await services.all_stores.jobs.get(job_id)
+    except UnknownJobError:  # it has expired, but its claims remain
+        return None
+    # A job that was just stopped still finishes its active photos.
+    is_unfinished = job.finished_at is None or job.needs_work
+    return job if is_unfinished and job.action is OPPOSITES[action] else None
+
+
+async def _listed_ids(job: StoredJob, jobs: MongoJobs) -> AsyncIterator[Sequence[str]]:
+    yield await jobs.photo_ids(job)
