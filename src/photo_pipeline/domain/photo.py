@@ -331,6 +331,8 @@ class Photo(OriginalFile):
     """Counts the changes of claims that have no revision, so that concurrent changes conflict."""
     preset: Preset
     pipeline: tuple[str, ...]
+    preset_requested_at: datetime | None = Field(None, exclude_if=_is_none)
+    """The time of the latest request that has named a preset; for a job, that of its creation."""
     edit: PhotoEdit | None = Field(None, exclude_if=lambda edit: edit is None)
     """``width``, ``height`` and ``focal_point`` refer to the edited picture."""
     last_edit: LastEdit | None = Field(None, exclude_if=lambda edit: edit is None)

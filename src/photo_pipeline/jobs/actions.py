@@ -19,7 +19,14 @@ from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.restrictions import adds_restriction
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
-from photo_pipeline.domain.runs.reprocessing import RerunPlan, rerun, rerun_in_trash
+from photo_pipeline.domain.runs.reprocessing import (
+    PlannedPreset,
+    RerunPlan,
+    rerun,
+    rerun_in_trash,
+    with_request_time,
+    would_undo_restriction,
+)
 from photo_pipeline.domain.status import TERMINAL, EventType, PhotoStatus
 from photo_pipeline.errors import (
     PermanentError,
@@ -100,6 +107,13 @@ class Reprocess:
             return None
         job_plan = await self._plan_of(job)
         photo_plan = job_plan.for_photo(photo)
+        if job.to and would_undo_restriction(photo, photo_plan.preset, job.created_at):
+            return SKIPPED
+        return await self._rerun(job, photo, photo_plan)
+
+    async def _rerun(
+        self, job: StoredJob, photo: Photo, photo_plan: PlannedPreset
+    ) -> PhotoResult | None:
         if problem := photo_plan.problem or await self._why_not_rerun(photo, photo_plan.preset):
             log.warning("job.photo_unchanged", photo_id=photo.id, job=job.id, error=problem)
             return PhotoResult(Result.FAILED, problem)
@@ -116,7 +130,7 @@ class Reprocess:
             return SKIPPED
         except PermanentError as error:
             return PhotoResult(Result.FAILED, error.message)
-        result = await self._photos.apply(photo.id, photo.run, change.made_by(job.actor))
+        result = await self._photos.apply(photo.id, photo.run, _made_by(job, photo, change))
         if result.applied:
             log.info("photo.requeued", photo_id=photo.id, run=result.photo.run, job=job.id)
             await self._outbox.publish(result.photo)
@@ -140,7 +154,7 @@ class Reprocess:
             label = await label_to_hold(photo, self._blocklist)
             planned = job_plan.for_photo(photo)
             changes = rerun_in_trash(photo, planned, label, at=decision_time(photo))
-            return [change.made_by(job.actor) for change in changes]
+            return [_made_by(job, photo, change) for change in changes]
 
         result = await update_even_in_trash(self._photos, tombstone.id, decide)
         if result.applied:
@@ -152,6 +166,13 @@ class Reprocess:
         if key not in self._plans:
             self._plans[key] = await self._jobs.plan(job.id)
         return self._plans[key]
+
+
+def _made_by(job: StoredJob, photo: Photo, change: Change) -> Change:
+    if job.to:  # a later request keeps its time, because a third job may lie between the two
+        requested_at = max(job.created_at, photo.preset_requested_at or job.created_at)
+        change = with_request_time(change, requested_at)
+    return change.made_by(job.actor)
 
 
 def _end_of_run(photo: Photo, run: int) -> PhotoResult:

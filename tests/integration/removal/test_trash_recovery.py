@@ -80,8 +80,12 @@ async def hide(site: Library, photo_id: str) -> None:
 
 
 async def require_signatures(site: Library, photo_id: str) -> None:
+    await give_preset(site, photo_id, "private")
+
+
+async def give_preset(site: Library, photo_id: str, name: str = "default") -> None:
     plans = read_plans(site.settings)
-    preset = plans.presets.named("private")
+    preset = plans.presets.named(name)
     planned = PlannedPreset(preset=preset, pipeline=plans.stages_of(preset))
 
     async def decide(photo: Photo) -> list[Change]:
@@ -97,6 +101,7 @@ RESTRICTIONS = {
     "dismissed hold": ([hold, dismiss], (None, False, "small")),
     "private": ([hide], (None, True, "small")),
     "preset": ([require_signatures], (None, False, "private")),
+    "preset that stays signed": ([require_signatures, give_preset], (None, False, "default")),
     "held and all": ([hold, hide, require_signatures], (Verdict.REVIEW, True, "private")),
     "rejected last": ([require_signatures, hide, reject], (Verdict.REJECTED, True, "private")),
     "rejected first": ([reject, require_signatures, hide], (Verdict.REJECTED, True, "private")),

@@ -12,6 +12,7 @@ from photo_pipeline.domain.photo import Candidate, Photo, TimelineEntry
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.restrictions import (
+    adds_restriction,
     is_stricter,
     preset_before_detection,
     preset_in_trash,
@@ -105,6 +106,17 @@ def rerun(
         blocklist_label=blocklist_label,
         at=at,
     )
+
+
+def with_request_time(change: Change, at: datetime) -> Change:
+    """Note that a request from the time *at* has chosen the preset that *change* sets."""
+    return replace(change, sets={**change.sets, "preset_requested_at": at})
+
+
+def would_undo_restriction(photo: Photo, preset: Preset, requested_at: datetime) -> bool:
+    """Return whether *preset* lacks a restriction that a later request has given *photo*."""
+    is_later = photo.preset_requested_at is not None and photo.preset_requested_at > requested_at
+    return is_later and adds_restriction(photo.preset, preset)
 
 
 def must_replace_run(photo: Photo, preset: Preset) -> bool:

@@ -47,6 +47,7 @@ from photo_pipeline.domain.runs.reprocessing import (
     is_same_preset,
     replacing_run,
     rerun,
+    with_request_time,
 )
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.trace_context import trace_of
@@ -152,6 +153,8 @@ def _restricting_run(
         blocklist_label=blocklist_label,
         at=at,
     )
+    if not is_same_preset(photo.preset, planned.preset):
+        change = with_request_time(change, record.at)
     sets = {**change.sets, "taken_down_at": record.at}
     return replacing_run(photo, replace(change, sets=sets, purge=PurgeCause.TAKEDOWN))
 

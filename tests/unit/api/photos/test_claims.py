@@ -217,6 +217,22 @@ async def test_emptying_spares_the_photos_of_a_restore_that_waits(site, fields) 
     assert not site.has_original
 
 
+@pytest.mark.parametrize("by_job", [False, True], ids=["request", "job"])
+async def test_older_job_does_not_loosen_a_later_preset(site: FakeSite, by_job: bool) -> None:
+    older = await site.create_job("reprocess", OWNER, to="other")
+    if by_job:
+        await site.run_job("reprocess", OWNER, to="signed")
+    else:
+        await site.json("POST", "/photos/{}/reprocess", 202, json={"preset": "signed"})
+        await site.world.run()
+
+    assert (await site.finish_job(older))["skipped"] == 1
+    assert not await site.is_served()
+
+    await site.run_job("reprocess", OWNER, to="other")
+    assert await site.is_served()
+
+
 async def set_private(site: FakeSite, *, private: bool) -> bool:
     path = f"/photos/{site.photo.id}"
     return (await site.owner.json(path, "PATCH", json={"private": private}))["private"]

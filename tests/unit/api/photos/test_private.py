@@ -308,6 +308,25 @@ async def test_stricter_preset_replaces_the_run_in_progress(back_end, world):
     assert [event.photo.preset for event in world.publisher.outcomes] == ["signed", "signed"]
 
 
+@pytest.mark.parametrize("is_first_stage_done", [False, True])
+async def test_stricter_preset_starts_at_the_first_stage_that_is_not_done(
+    back_end, world, is_first_stage_done
+):
+    _, accepted = await back_end.upload(PHOTO)
+    path = f"/photos/{accepted['id']}"
+    if is_first_stage_done:
+        await world.run()
+        await back_end.json(f"{path}/reprocess", "POST", 202, json={"from_stage": "second"})
+
+    body = {"preset": "signed", "from_stage": "third"}
+    await back_end.json(f"{path}/reprocess", "POST", 202, json=body)
+
+    assert (await stored(world, path)).position.stage == ("first", "second")[is_first_stage_done]
+    await world.run()
+    assert (await back_end.json(path))["status"] == "done"
+    assert not await is_served(back_end, path)
+
+
 async def test_run_that_replaces_an_edit_removes_the_pictures_before_it(back_end, world):
     path = await upload(back_end, world)
     old_keys = {rendition.key for rendition in (await stored(world, path)).renditions}

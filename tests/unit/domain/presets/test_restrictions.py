@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from photo_pipeline.domain.moderation import Gate
+from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset, Serve, make_presets
@@ -15,7 +16,10 @@ from photo_pipeline.domain.presets.restrictions import (
     preset_for_owner,
     preset_in_trash,
 )
+from photo_pipeline.domain.runs.reprocessing import PlannedPreset, rerun_at_once
+from photo_pipeline.domain.verdicts import on_upload
 from photo_pipeline.stages import load_all
+from support.pipeline import make_photo
 
 STAGES = load_all()
 WITHHELD = {"watermark": {"unmarked": "withheld"}}
@@ -138,6 +142,21 @@ def test_proof_takes_another_preset_for_proofs_whole() -> None:
     new = preset({**WITHHELD, "resize": {"sizes": [99]}})
 
     assert preset_in_trash(preset(WITHHELD), new).version == new.version
+
+
+def test_queued_photo_still_waits_for_detection_and_not_for_a_moderator() -> None:
+    own = preset({"gate": "hold"})
+    photo = make_photo(tuple(STAGES), preset=own, moderation=on_upload(own, None, utc_now()))
+    new = PlannedPreset(
+        preset=preset({"serve": "signed", "detect": False}), pipeline=("resize", "watermark")
+    )
+
+    change = rerun_at_once(
+        photo, new, from_stage=None, alt_text=None, blocklist_label=None, at=utc_now()
+    )
+
+    assert change.sets["moderation"]["verdict"] == "pending"
+    assert (change.sets["preset"]["serve"], change.sets["pipeline"]) == ("signed", list(STAGES))
 
 
 def test_queued_photo_keeps_only_its_gate() -> None:

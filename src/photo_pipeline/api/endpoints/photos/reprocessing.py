@@ -32,6 +32,7 @@ from photo_pipeline.domain.runs.reprocessing import (
     rerun_at_once,
     rerun_in_trash,
     restricts,
+    with_request_time,
 )
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.validation import BODY_BYTES, read_body
@@ -64,6 +65,10 @@ async def reprocess_photo(request: web.Request) -> web.Response:
     services = request.app[SERVICES]
 
     async def decide(photo: Photo) -> list[Change]:
+        changes = await start_run(photo)
+        return [with_request_time(each, utc_now()) for each in changes] if body.preset else changes
+
+    async def start_run(photo: Photo) -> list[Change]:
         preset = services.plans.usable(current_preset(services.plans.presets, photo, body.preset))
         planned = PlannedPreset(preset=preset, pipeline=services.plans.stages_of(preset))
         label = await label_to_hold(photo, services.stores.blocklist)
