@@ -92,6 +92,7 @@ def delete(*terms: _Terms, yes: Flag = False, url: Url = None, json: Json = Fals
     The command says whether the deletion is final, or until when `restore` can undo it.
 
     Use `--q` with care: it also matches labels in Spanish, so `--q pie` finds stone walls (piedra).
+    Unlike in a list, `--q` and `--label` match neither detail tags nor the text in pictures.
 
     Parameters
     ----------

@@ -59,6 +59,9 @@ class Selection:
     fingerprint: str | tuple[str, ...] | None = None
     words: tuple[str, ...] = ()  # prefixes of words in the photo's texts
     picture_text: bool = True  # `words` also match the text in the picture; `excluded` always do
+    # Whether `words`, `tag` and `tags` also match detail tags; `excluded` always do. Only `ids` and
+    # `trashed_ids` can leave detail tags out.
+    detail_tags: bool = True
     excluded: tuple[tuple[str, ...], ...] = ()  # no photo has all words of one of these tuples
     # Maps each of `words` and `excluded` to the tags that it names in some language.
     labels: Mapping[str, tuple[str, ...]] = field(default_factory=dict)

@@ -207,7 +207,7 @@ async def test_select_all_covers_the_search_but_no_later_upload(
         await expect(page.get_by_text("230 photos deleted.")).to_be_visible()
         job = await service.only_job()
         assert job.total == 230
-        assert job.photos["q"] == "img"
+        assert list(job.photos) == ["ids"]  # by its words, a deletion would spare detail tags
 
 
 async def test_a_late_count_of_a_search_is_shown(page: Page) -> None:

@@ -11,14 +11,19 @@ from typing import Any
 from photo_pipeline.domain.changes import Change, PurgeCause
 from photo_pipeline.domain.claims import Claims
 from photo_pipeline.domain.moderation import Verdict
-from photo_pipeline.domain.photo import Photo, Position, Removal, Replacement, utc_now
+from photo_pipeline.domain.photo import DETECT, Photo, Position, Removal, Replacement, utc_now
 from photo_pipeline.domain.privacy import hiding_claims
 from photo_pipeline.domain.removal.deletion_claims import deletion_claims
 from photo_pipeline.domain.removal.trash import as_if_restored, undeleted
 from photo_pipeline.domain.reports import ReviewCause, causes_of
 from photo_pipeline.domain.search.index_keys import keys_of, picture_key
 from photo_pipeline.domain.search.taken_order import TakenKey
-from photo_pipeline.domain.search.terms import MAX_DUPLICATE_DISTANCE, SearchTerms, hamming
+from photo_pipeline.domain.search.terms import (
+    MAX_DUPLICATE_DISTANCE,
+    SearchTerms,
+    detail_tags,
+    hamming,
+)
 from photo_pipeline.domain.search.words import has_word
 from photo_pipeline.domain.status import (
     NOT_DELETED,
@@ -223,6 +228,8 @@ class FakePhotos:
 
     async def ids(self, selection: Selection) -> AsyncIterator[list[str]]:
         found = await self.page(selection, len(self._documents))
+        if not selection.detail_tags:
+            found = [photo for photo in found if _matches_without_details(photo, selection)]
         if found:
             yield [photo.id for photo in found]
 
@@ -488,6 +495,16 @@ def _has(found: SearchTerms, selection: Selection) -> bool:
         and set(selection.colours) <= set(found.colours)
         and matches(selection.faces, [found.faces])
         and matches(selection.colour, found.colours)
+    )
+
+
+def _matches_without_details(photo: Photo, selection: Selection) -> bool:
+    found = photo.found or SearchTerms()
+    details = detail_tags(photo.facts(DETECT))
+    tags = tuple(tag for tag in found.tags if tag not in details)
+    found = found.model_copy(update={"tags": tags})
+    return _has(found, selection) and _has_keys(
+        photo.model_copy(update={"found": found}), selection
     )
 
 

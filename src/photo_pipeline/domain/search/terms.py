@@ -65,6 +65,15 @@ class SearchTerms(BaseModel, frozen=True, extra="ignore"):
         )
 
 
+def detail_tags(facts: Mapping[str, Any]) -> set[str]:
+    """Return the tags in *facts* that are only details, and no label, group or object too."""
+    detection = DetectFacts(facts)
+    main_tags = detection.main_tags
+    if len(main_tags) == len(detection.tags):
+        return set()
+    return _words(facts) - _words({**facts, "tags": main_tags})
+
+
 def _words(facts: Mapping[str, Any]) -> set[str]:
     """Return all tags; the synonyms in a label are separate tags."""
     shown = DetectFacts(shown_facts(facts))

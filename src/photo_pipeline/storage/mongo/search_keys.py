@@ -35,10 +35,8 @@ BATCH_SIZE: Final = 200
 """This many documents are read within 20 ms, so that other work hardly waits."""
 
 _FACTS: Final = ("tags", "labels", "groups", "objects", "faces.box")  # they make ``found.tags``
-_FIELDS: Final = (
-    *(*SOURCES, "listed_as", "found_by", "revision"),
-    *(f"stages.{DETECT}.facts.{fact}" for fact in _FACTS),
-)
+TAG_FACTS: Final = tuple(f"stages.{DETECT}.facts.{fact}" for fact in _FACTS)
+_FIELDS: Final = (*SOURCES, "listed_as", "found_by", "revision", *TAG_FACTS)
 _LABEL_SCAN: Final = {"_id": "allowed labels"}
 """This document has the allowed ``labels`` of the latest scan, and the id ``after`` which the scan
 resumes. That id is null when the scan has ended."""

@@ -179,9 +179,11 @@ def _chosen_ids(terms: Terms) -> list[str]:
 
 def _selection(terms: Terms, services: Services, *, deleting: bool = False) -> Selection:
     query, selection = _parse_terms(terms, services, deleting=deleting)
-    # A deletion does not search the text that was read in the pictures. A street sign in the
-    # background, or a misread word, must not get a photo deleted.
-    return replace(selection, folders=query.folder, picture_text=not deleting)
+    if deleting:
+        # A deletion searches neither detail tags nor the text that was read in the pictures. A
+        # window or a sign in the background, or a misread word, must not get a photo deleted.
+        selection = replace(selection, picture_text=False, detail_tags=False)
+    return replace(selection, folders=query.folder)
 
 
 def _parse_terms(

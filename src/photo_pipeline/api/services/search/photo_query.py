@@ -135,8 +135,8 @@ class PhotoTerms(BaseModel, extra="forbid"):
         default_factory=tuple,
         description="The words to search for. Each must be the prefix of a word in the "
         "photo's file name, folder, title, headline, caption, keywords, alt text, creator, "
-        "`details`, a label, a value of its `metadata`, or the text that was read in the picture "
-        "(except in a job that deletes). Labels are also found in other "
+        "`details`, a label, a value of its `metadata`, or the text that was read in the picture. "
+        "A job that deletes ignores that text and detail tags. Labels are also found in other "
         "languages: `gato` finds cats. Letter case, accents, separators and English plurals make "
         "no difference. A word that starts with `-` excludes the photos that it would find, unless "
         "it is inside double quotes, or the `-` is a sign, as in `-5°C`. `-2019` excludes, but "
@@ -254,7 +254,8 @@ class PhotoTerms(BaseModel, extra="forbid"):
     label: validation.Several[Tag] = Field(
         (),
         description="Only photos in which detection found this tag, label, synonym of a label, "
-        "group or object. Spanish names match too. Case does not matter.",
+        "group or object. Spanish names match too. Case does not matter. A job that deletes "
+        "ignores detail tags.",
         examples=["cat"],
     )
     faces: validation.Several[Annotated[int, Field(ge=0, le=9999), validation.WHOLE_NUMBER]] = (

@@ -28,6 +28,15 @@ from photo_pipeline.domain.status import NOT_DELETED, EventType, PhotoStatus
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage.mongo.client import Database, Document, find_all, mongo_errors
 from photo_pipeline.storage.mongo.queries.changing_photos import find_photos
+from photo_pipeline.storage.mongo.queries.detail_tags import (
+    DETECTED_TAGS,
+    TAG_FIELDS,
+    has_wanted_detail,
+    has_wanted_tags,
+    must_check_details,
+    only_words,
+    without_details,
+)
 from photo_pipeline.storage.mongo.queries.horizon import up_to, upload_horizon
 from photo_pipeline.storage.mongo.queries.library import Library
 from photo_pipeline.storage.mongo.queries.paging import PAGE_SIZE, read_pages
@@ -63,8 +72,9 @@ class MongoPhotoIds:
         """
         sources = _sources(selection)
         if await self._is_indexed(sources):
-            async for page in self._pages(selection, (), IDS_PER_PAGE):
-                ids = [document["_id"] for document in page]
+            fields = [DETECTED_TAGS] if must_check_details(selection) else []
+            async for page in self._pages(selection, fields, IDS_PER_PAGE):
+                ids = await self._check_indexed_details(selection, page)
                 if selection.excluded:
                     ids = await self._check_long_texts(selection, ids)
                 yield ids
@@ -72,8 +82,8 @@ class MongoPhotoIds:
             if not await self._is_indexed(sources):
                 raise StoreUnavailableError("an older process has just changed photos; try again")
             return
-        async for page in self._pages(_without_key_terms(selection), sorted(sources), PAGE_SIZE):
-            yield await self._matching(selection, page)
+        async for page in self._pages(_without_key_terms(selection), _fields(selection), PAGE_SIZE):
+            yield await self._selected(selection, page)
 
     async def select_trashed(
         self, selection: Selection, since: datetime
@@ -109,11 +119,44 @@ class MongoPhotoIds:
             {"$match": {"_id": {"$in": ids}}},
             {"$replaceWith": {"$mergeObjects": ["$$ROOT", f"${SAVED_FIELDS}", of_deletion]}},
             {"$match": matching},
-            {"$project": dict.fromkeys(("_id", *_sources(selection)), True)},
+            {"$project": dict.fromkeys(("_id", *_fields(selection)), True)},
         ]
         with mongo_errors():
             documents = await self._collection.aggregate(pipeline).to_list(None)
-        return await self._matching(selection, documents)
+        return await self._selected(selection, documents)
+
+    async def _selected(self, selection: Selection, documents: list[Document]) -> list[str]:
+        """Return the ids of the *documents* that match *selection*. They need its ``_fields``."""
+        ids = await self._matching(selection, documents)
+        if not must_check_details(selection):
+            return ids
+        doubtful = [each for each in documents if has_wanted_detail(each, selection)]
+        confirmed_ids = await self._matching_without_details(selection, doubtful)
+        dropped_ids = {each["_id"] for each in doubtful}.difference(confirmed_ids)
+        return [each for each in ids if each not in dropped_ids]
+
+    async def _check_indexed_details(self, selection: Selection, page: list[Document]) -> list[str]:
+        """Return the ids in *page*, without the photos that match only through ignored details."""
+        ids = [document["_id"] for document in page]
+        if not must_check_details(selection):
+            return ids
+        # Few photos have a detail that a term matches, so only these are read with their texts.
+        doubtful_ids = [each["_id"] for each in page if has_wanted_detail(each, selection)]
+        if not doubtful_ids:
+            return ids
+        query = {"_id": {"$in": doubtful_ids}}
+        doubtful = await find_all(self._collection, query, _fields(only_words(selection)))
+        confirmed_ids = await self._matching_without_details(selection, doubtful)
+        dropped_ids = set(doubtful_ids).difference(confirmed_ids)
+        return [each for each in ids if each not in dropped_ids]
+
+    async def _matching_without_details(
+        self, selection: Selection, documents: list[Document]
+    ) -> list[str]:
+        """Return the ids of the *documents* that have the wanted words and tags without details."""
+        stripped = map(without_details, documents)
+        with_tags = [each for each in stripped if has_wanted_tags(each, selection)]
+        return await self._matching(only_words(selection), with_tags)
 
     async def _matching(self, selection: Selection, documents: list[Document]) -> list[str]:
         """Return the ids of the *documents* whose texts match *selection*."""
@@ -198,6 +241,14 @@ def _sources(selection: Selection) -> set[str]:
     if selection.outdated is not None:
         sources.add(PRESET)
     return sources
+
+
+def _fields(selection: Selection) -> list[str]:
+    """Return the fields that are needed to check a photo against *selection* without an index."""
+    fields = _sources(selection)
+    if must_check_details(selection):
+        fields.update(TAG_FIELDS)
+    return sorted(fields)
 
 
 def _matches(selection: Selection, keys: set[str], tags: Sequence[str]) -> bool:

@@ -2,7 +2,6 @@
 
 import { fetchJson, post } from "./api.js";
 import { asTerms, readChosen } from "./chosen.js";
-import { readsText } from "./presets.js";
 
 const MIN_POLL_MS = 500;
 const MAX_POLL_MS = 5000;
@@ -10,8 +9,8 @@ export const MAX_IDS = 10_000; // in a job
 
 /** Start a job with an *action* such as `delete` or `restore` for chosen photos; return the job. */
 export async function beginJob(action, chosen, options) {
-  // A deletion by words ignores the text in pictures, so it needs the ids of what the gallery shows.
-  const needsIds = action === "delete" && chosen.q && readsText();
+  // A deletion by terms ignores detail tags and the text in pictures, so it needs the ids of what the gallery shows.
+  const needsIds = action === "delete" && (chosen.q || chosen.label);
   const shown = needsIds && (await readChosen(chosen, { limit: MAX_IDS + 1 }));
   const photos = asTerms(shown && shown.length <= MAX_IDS ? shown : chosen);
   return post("/jobs", { action, photos, ...options });

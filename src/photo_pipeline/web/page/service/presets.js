@@ -12,10 +12,6 @@ export async function readPresets() {
   known = await fetchJson("/presets");
 }
 
-/** Whether any preset reads the text in pictures. */
-export const readsText = () =>
-  presets().some(({ stages: { detect } }) => detect?.read_text || detect?.review_text || detect?.review_words);
-
 /** The built-in stages. */
 export const BUILT_IN_STAGES = { resize: 0, watermark: 0, detect: 0 };
 
