@@ -68,6 +68,29 @@ async def test_evidence_outlasts_a_deletion_until_its_preservation_ends(
     assert not site.has_original
 
 
+@pytest.mark.parametrize("repeated", [False, True], ids=["first", "repeated"])
+async def test_owner_cannot_restore_what_was_preserved_in_the_trash(
+    site: FakeSite, repeated: bool
+) -> None:
+    if repeated:
+        await site.review(preserve_until="2099-01-01")
+    await site.delete(site.owner)
+    await site.review(preserve_until="2099-01-01")
+    assert await site.restore(site.owner) == 410
+    assert not await site.is_served()
+    assert await site.restore(site.operator) == 202
+
+
+async def test_other_preservations_leave_the_owner_the_restore(site: FakeSite) -> None:
+    await site.review(preserve_until="2099-01-01")
+    await site.delete(site.owner)
+    assert await site.report(preserve_until="2099-01-02") == 200
+    await site.review(verdict="reject", preserve_until="2099-01-03")
+    await site.review(preserve_until=None)
+    assert await site.restore(site.owner) == 202
+    assert not await site.is_served()
+
+
 async def test_preserved_file_cannot_be_replaced(site: FakeSite) -> None:
     await site.review(preserve_until="2099-01-01")
     form = aiohttp.FormData()

@@ -144,6 +144,9 @@ async def review_photo(request: web.Request) -> web.Response:
         photo = await _preserve_seen_file(request, photo, body, by)
         unused = body.given("verdict", "statement", "known", "copies")
         ignored = _unseen(request, photo, body) | dict.fromkeys(unused, "the photo was deleted")
+        if body.preserve_until and "preserve_until" not in ignored and photo.trash:
+            # No verdict holds the evidence back, so its owner could publish it by a restore.
+            await services.all_stores.photos.retention.withdraw_from_owner(photo)
         return _response(request, photo, ignored=ignored)
     stored_photo = await _give_verdict(request, body, by)
     photo = as_if_restored(stored_photo)
@@ -343,8 +346,8 @@ API_DOCS[review_photo] = EndpointDoc(
     "unless it closes reports or has a new `statement`.\n\n"
     "Until `preserve_until`, the file cannot be replaced. A deletion or an erasure hides the "
     "photo, but `GET /review/{id}/original` still returns it. A deleted photo can be "
-    "preserved while it has its files. If it cannot be restored, all other fields are listed in "
-    "`ignored`.",
+    "preserved while it has its files. If the request has no verdict, its owner can then no longer "
+    "restore it. If the photo cannot be restored at all, all other fields are listed in `ignored`.",
     parameters=(parts.ID, parts.IF_MATCH),
     body=parts.json_body(
         ReviewBody,
