@@ -47,7 +47,7 @@ class InvalidUrlError(UnreachableError):
 
 
 class InvalidWebhookError(PermanentError):
-    """``verify_webhook`` has found a wrong signature or timestamp."""
+    """``verify_webhook`` has found a wrong signature or timestamp, or a body that is no event."""
 
     code = "invalid_webhook"
 
@@ -56,6 +56,13 @@ class UnexpectedAnswerError(PermanentError):
     """The response makes no sense, for example because the URL leads to another service."""
 
     code = "unexpected_answer"
+
+
+class MalformedWebhookError(UnexpectedAnswerError, InvalidWebhookError):
+    """``verify_webhook`` has found a correctly signed body that is no event.
+
+    Programs for release 0.5.0 expect InvalidWebhookError, those for 0.6.0 UnexpectedAnswerError.
+    """
 
 
 class RefusedError(PermanentError):

@@ -8,7 +8,7 @@ from typing import Final
 
 from yarl import URL
 
-from photo_pipeline.client.errors import InvalidWebhookError, UnexpectedAnswerError
+from photo_pipeline.client.errors import InvalidWebhookError, MalformedWebhookError
 from photo_pipeline.domain.messages import OutcomeEvent
 from photo_pipeline.errors import MalformedMessageError
 from photo_pipeline.text.user_input import split_list
@@ -27,7 +27,7 @@ def verify_webhook(
     """Return the event of a webhook, or raise InvalidWebhookError if it is not genuine.
 
     *body* is the raw request body, and *secret* the value of PHOTO_WEBHOOK_SECRET.
-    Raises UnexpectedAnswerError if the signature is right, but the body is no event.
+    If the signature is right, but the body is no event, the error is an UnexpectedAnswerError too.
     """
     keys = signing_keys(secret)
     received_headers = {name.lower(): value for name, value in headers.items()}
@@ -53,7 +53,7 @@ def verify_webhook(
     try:
         return OutcomeEvent.decode(body)
     except MalformedMessageError as error:
-        raise UnexpectedAnswerError(error.message) from error
+        raise MalformedWebhookError(error.message) from error
 
 
 def sign_url(url: str, secret: str, *, lifetime_s: float = 3600) -> str:

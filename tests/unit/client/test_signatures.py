@@ -51,9 +51,13 @@ def test_invalid_webhook_names_the_cause(body: bytes) -> None:
             verify_webhook(sent, headers, NEW)
 
 
-def test_genuine_webhook_without_an_event_is_not_called_forged() -> None:
-    with pytest.raises(UnexpectedAnswerError, match="event_id"):
+@pytest.mark.parametrize("handled", [InvalidWebhookError, UnexpectedAnswerError])
+def test_signed_body_without_an_event_raises_both_errors(
+    handled: type[InvalidWebhookError | UnexpectedAnswerError],
+) -> None:
+    with pytest.raises(handled, match="event_id") as raised:
         verify_webhook(b"{}", headers_for(b"{}"), NEW)
+    assert raised.value.code == UnexpectedAnswerError.code
 
 
 @pytest.mark.parametrize(
