@@ -13,11 +13,13 @@ from typing import Final
 
 from photo_pipeline.domain.search.folding import fold
 
-MAX_QUERY_LENGTH: Final = 100  # characters; MongoDB limits the size of a pattern
+MAX_QUERY_LENGTH: Final = 100  # characters; MongoDB limits a pattern to 16 kB
 
 _ALPHABETS: Final = (range(0x41, 0x530), range(0x1E00, 0x2000))  # Latin, Greek and Cyrillic
 _WORD_START: Final = "(?<![a-z])"  # not \b, because Chinese and Japanese names have no spaces
-_ACCENTS: Final = "[\u0300-\u036f]*"  # those of a decomposed name
+_ACCENTS: Final = "(?-i:[\u0300-\u036f]*+)"
+"""Matches the accents of a decomposed name, without backtracking. Case matters here: otherwise the
+accent U+0345 would match the letter iota, and a row of iotas would take exponential time."""
 _NOTHING: Final = "(?!)"
 
 
@@ -37,9 +39,22 @@ def _letter_pattern(letter: str) -> str:
 
 @cache
 def _spellings() -> Mapping[str, str]:
-    """Return the letters by their folded form, such as ``AaÀÁ…`` for ``a``."""
+    """Return the letters by their folded form, such as ``aàá…`` for ``a``.
+
+    The patterns ignore case, so they need no capitals. With these, a query of MAX_QUERY_LENGTH
+    times ``o`` would exceed MongoDB's limit.
+    """
     spellings: defaultdict[str, str] = defaultdict(str)
     for alphabet in _ALPHABETS:
         for letter in filter(str.isalpha, map(chr, alphabet)):
-            spellings[fold(letter)] += letter
+            if not _has_small_form(letter):
+                spellings[fold(letter)] += letter
     return dict(spellings)
+
+
+def _has_small_form(letter: str) -> bool:
+    """Return whether *letter* is a capital whose small form is in the alphabets too."""
+    small = letter.lower()
+    if small == letter or len(small) > 1:  # İ becomes two characters
+        return False
+    return any(ord(small) in alphabet for alphabet in _ALPHABETS)
