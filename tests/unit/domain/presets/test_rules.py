@@ -98,6 +98,20 @@ def test_another_run_neither_releases_a_flagged_photo_nor_holds_an_approved_one(
 
 
 @pytest.mark.parametrize(
+    ("band", "verdict"),
+    [("ok", Verdict.PASSED), ("review", Verdict.REVIEW), ("block", Verdict.REVIEW)],
+)
+def test_hold_for_an_unchecked_rule_ends_only_if_the_score_was_harmless(
+    band: str, verdict: Verdict
+) -> None:
+    held = judged(Moderation(gate=Gate.HOLD), _facts(band, NOT_CHECKED), utc_now())
+    assert held.verdict is Verdict.REVIEW
+    after = after_detection(held, _facts("ok"), utc_now())
+    assert after is not None
+    assert after.verdict is verdict
+
+
+@pytest.mark.parametrize(
     ("typed", "expected"), [("", 0.18), ("min_rule = 0.5", 0.5), ("min-rule = 0.7", 0.7)]
 )
 def test_worker_gets_the_limit_of_rules(typed: str, expected: float) -> None:
