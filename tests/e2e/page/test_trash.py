@@ -241,11 +241,13 @@ async def test_undo_of_a_job_leaves_what_others_have_deleted(
     await expect(page.locator(ROWS)).to_have_count(3)
 
     await page.get_by_role("link", name="Operations").click()
-    await jobs.get_by_role("button", name="Undo").click()
+    await jobs.get_by_role("button", name="Undo").first.click()
     question = page.get_by_role("dialog", name="Restore 1 photo?")
     await question.get_by_role("button", name="Restore").click()
-    await expect(page.locator("#toast")).to_have_text("1 photo restored.")
-    await expect(jobs.first).to_contain_text(f"Restore: 1 photo, deleted by job {job_id}")
+    await expect(page.locator("#toast")).to_have_text(
+        "1 photo restored. 2 photos stay deleted, because they were also deleted by an API key."
+    )
+    await expect(jobs.first).to_contain_text(f"Restore: 3 photos, deleted by job {job_id}")
     await page.get_by_role("link", name="Trash", exact=True).click()
     await expect(page.locator(ROWS)).to_have_text(["again.jpg", "before.jpg"])
     assert _unexpected(seen) == []
@@ -266,6 +268,6 @@ async def test_undo_that_arrives_after_its_job_restores_the_photos(
     await page.add_init_script(f"localStorage.deletions = JSON.stringify([{json.dumps(pending)}])")
     await page.goto(api.url)
     await page.get_by_role("button", name="Undo").click()
-    await expect(page.locator("#toast")).to_have_text("1 photo restored.")
+    await expect(page.locator("#toast")).to_contain_text("1 photo restored. 1 photo stays deleted")
     await expect(page.locator(TILES)).to_have_text(["mistake.jpg"])
     assert (await client.status(mistake)).status == "done"

@@ -22,3 +22,16 @@ export function openConfirmation({ name, title, help, label, kind, icon }, act) 
     ),
   );
 }
+
+/** Ask whether to undo the job with this *id*. */
+export function confirmUndo(id, help, undo) {
+  const question = {
+    name: "undo-job",
+    title: t("operations.undoJob", { id }),
+    help,
+    label: t("common.undo"),
+    kind: "main",
+    icon: "undo",
+  };
+  openConfirmation(question, undo);
+}

@@ -1,6 +1,7 @@
 // A toast with a progress bar, which stays in every view until its work has ended.
 
 import { followJob, stopJob } from "../service/jobs.js";
+import { waitingText } from "./job-notes.js";
 import { h, render } from "./preact.js";
 import { t } from "./text.js";
 import { button } from "./ui.js";
@@ -42,7 +43,11 @@ export class ProgressToast {
 /** Show the progress of a job, with a button that stops it. Return the job when it has ended. */
 export async function followWithProgress({ id, total }, label) {
   const progress = new ProgressToast(label, total, () => stopJob(id).catch(() => {}));
-  const show = ({ left }) => progress.show(total - left, t("operations.progress", { done: total - left, n: total }));
+  function show(job) {
+    const done = total - job.left;
+    const facts = [t("operations.progress", { done, n: total }), waitingText(job)];
+    progress.show(done, facts.filter(Boolean).join(" · "));
+  }
   show({ left: total });
   try {
     return await followJob(id, show);

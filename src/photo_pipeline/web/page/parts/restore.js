@@ -1,10 +1,12 @@
 // Restore photos from the trash, and report the result.
 
 import { countChosen } from "../service/chosen.js";
-import { beginJob, followJob } from "../service/jobs.js";
+import { beginJob } from "../service/jobs.js";
 import { may } from "../service/session.js";
 import { readTrash, restorePhoto } from "../service/trash.js";
-import { openConfirmation } from "./confirmation.js";
+import { confirmUndo, openConfirmation } from "./confirmation.js";
+import { keptText } from "./job-notes.js";
+import { followWithProgress } from "./progress-toast.js";
 import { sendEach } from "./send-each.js";
 import { t } from "./text.js";
 import { toast } from "./ui.js";
@@ -25,9 +27,8 @@ export async function restoreAll(terms) {
       return await restoreEach(items.map(({ id }) => id));
     }
     const begun = await beginJob("restore", terms);
-    toast(t("trash.begun", { n: begun.total }));
-    const job = await followJob(begun.id);
-    showResult(job.done, job.failed, job.last_error, job.left);
+    const job = await followWithProgress(begun, t("trash.progress"));
+    showResult(job.done, job.failed, job.last_error, job.left, keptText(job));
   } catch (error) {
     toast(t("trash.refused", { reason: error.message }));
   }
@@ -46,18 +47,21 @@ export function confirmRestore(n, terms, restore) {
   openConfirmation(question, restore);
 }
 
-/** Ask, and restore the photos that only the job with this *id* has deleted. */
+/** Ask, and undo the deletion job with this *id*. That restores the photos that nobody else has deleted. */
 export async function undoDeletionJob(id) {
   const terms = { deleted_by_job: id };
   const n = await countChosen({ ...terms, restorable: true });
   if (document.querySelector("dialog[open]")) return; // a second click came before the response
-  if (n === 0) toast(t("trash.noneOfJob", { id }));
-  else confirmRestore(n, terms, () => restoreAll(terms));
+  const undo = () => restoreAll(terms);
+  // Undo the job even if no photo comes back now. Otherwise two jobs with the same photos would block each other.
+  if (n === 0) confirmUndo(id, t("trash.noneOfJob"), undo);
+  else confirmRestore(n, terms, undo);
 }
 
-function showResult(done, failed, reason, left = 0) {
+function showResult(done, failed, reason, left = 0, kept = "") {
   const sentences = [
-    (done > 0 || !failed) && t("trash.restored", { n: done }),
+    (done > 0 || !(failed || kept)) && t("trash.restored", { n: done }),
+    kept,
     failed > 0 && t("trash.failed", { n: failed, reason }),
     left > 0 && t("trash.left", { n: left }),
   ];

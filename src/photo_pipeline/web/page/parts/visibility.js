@@ -6,6 +6,8 @@ import { beginJob } from "../service/jobs.js";
 import { merge } from "../service/photos.js";
 import { isFixed, may, mayEdit, tokenOwner } from "../service/session.js";
 import { whyNotPublic } from "../service/visibility.js";
+import { confirmUndo } from "./confirmation.js";
+import { keptText } from "./job-notes.js";
 import { h } from "./preact.js";
 import { followWithProgress } from "./progress-toast.js";
 import { sendEach } from "./send-each.js";
@@ -42,6 +44,10 @@ export function openVisibilityDialog(chosen, n, done = (_errors) => {}) {
   );
 }
 
+/** Ask, and undo the `hide` job with this *id*. That publishes the photos that nobody else has hidden. */
+export const undoHidingJob = (id) =>
+  confirmUndo(id, t("visibility.undoHelp"), () => setPrivate({ hidden_by_job: id }, false));
+
 /** Set `private` of the chosen photos. Resolve to the errors by photo, or to null if the work is incomplete. */
 export async function setPrivate(chosen, isPrivate) {
   const { ids } = asTerms(chosen);
@@ -57,10 +63,11 @@ export async function setPrivate(chosen, isPrivate) {
 async function runJob(chosen, isPrivate) {
   const begun = await beginJob(isPrivate ? "hide" : "unhide", chosen);
   const job = await followWithProgress(begun, t("gallery.credit.progress"));
-  const n = job.done + job.skipped; // the skipped photos had this value already
+  const n = job.done;
   const result = isPrivate ? t("visibility.hidden", { n }) : t("visibility.unhidden", { n });
+  const kept = keptText(job);
   const inTrash = job.in_trash > 0 && t("visibility.inTrash", { n: job.in_trash });
-  showResult([result, inTrash], job.failed, job.reason ?? job.last_error, job.left);
+  showResult([(n > 0 || !kept) && result, kept, inTrash], job.failed, job.reason ?? job.last_error, job.left);
   return job.failed || job.left ? null : new Map();
 }
 

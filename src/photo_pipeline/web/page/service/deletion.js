@@ -145,7 +145,8 @@ async function undo(deletion) {
   emit("changed");
   try {
     const job = await endJob(deletion.job ?? (await deletion.made).id);
-    if (job.done > 0 && trashMs()) emit("restoreJob", job.id); // the request came after the job had begun
+    const cameLate = job.done > 0 || (job.state === "done" && job.in_trash > 0);
+    if (cameLate && trashMs()) emit("restoreJob", job.id);
   } catch (error) {
     deletion.undone = false;
     hide(deletion.ids);

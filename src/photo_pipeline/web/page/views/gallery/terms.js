@@ -29,7 +29,7 @@ export const swatch = ({ kind, value }) =>
 const KINDS = [
   ...["q", "folder", "from", "to", "preset", "outdated", "status", "stage", "faces", "color", "label", "source"],
   ...["alt_text", "batch", "error", "fingerprint", "id", "order", "cursor"],
-  ...["owner", "creator", "taken_from", "taken_to", "public"],
+  ...["owner", "creator", "taken_from", "taken_to", "public", "hidden_by_job"],
 ];
 const METADATA = "metadata.";
 const FACES = 3; // more are rare
@@ -115,6 +115,7 @@ const TEXTS = {
   color: (name) => (name in COLOURS ? t(`search.colours.${name}`) : name),
   label: labelName,
   batch: (batch) => t("search.batch", { batch }),
+  hidden_by_job: (id) => t("search.hiddenByJob", { id }),
   error: (code) => failure(code).title,
   fingerprint: () => t("operations.sameCause"),
   id: (ids) => t("common.photos", { n: ids.split(",").length }),

@@ -1,9 +1,11 @@
 // The list of jobs, each with its progress and a link to its photos.
 
+import { keptText, waitingText } from "../../parts/job-notes.js";
 import { h } from "../../parts/preact.js";
 import { undoDeletionJob } from "../../parts/restore.js";
 import { t } from "../../parts/text.js";
 import { button, dayAndTime, duration, icon, listed, toast } from "../../parts/ui.js";
+import { undoHidingJob } from "../../parts/visibility.js";
 import { fetchJson, post } from "../../service/api.js";
 import { parameters } from "../../service/chosen.js";
 import { now } from "../../service/clock.js";
@@ -48,8 +50,17 @@ export function jobsSection(jobs, read) {
 const waits = ({ state, begins_at: at }) => state === "running" && Boolean(at) && Date.parse(at) > now();
 /** Whether a job has stopped by itself, and needs a decision. */
 const gaveUp = ({ state, reason, left }) => state === "stopped" && Boolean(reason) && left > 0;
+/** Whether a job has ended, and may have changed photos. Those in the trash count, unless it never began. */
+const hasActed = (job) => isOver(job) && (job.done > 0 || (job.in_trash > 0 && !wasCancelled(job)));
+const wasCancelled = (job) => Date.parse(job.finished_at) < Date.parse(job.begins_at);
 /** Whether a job has ended, and its photos may still be in the trash. */
-const hasTrashed = (job) => job.action === "delete" && isOver(job) && job.done > 0 && trashMs() > 0 && may("read");
+const hasTrashed = (job) => job.action === "delete" && hasActed(job) && trashMs() > 0 && may("read");
+
+/** The function that undoes a job that has ended, by its id; null if the job cannot be undone. */
+function undoOf(job) {
+  if (hasTrashed(job)) return undoDeletionJob;
+  return job.action === "hide" && hasActed(job) ? undoHidingJob : null;
+}
 
 /** @param {Api.JobDocument} job */
 function row(job, change) {
@@ -63,6 +74,7 @@ function row(job, change) {
     });
   const undoLabel = t("operations.buttonOf", { button: t("common.undo"), job: title });
   const open = !isOver(job);
+  const undo = undoOf(job);
   return h(
     "li",
     { key: job.id, "data-state": job.state },
@@ -70,6 +82,7 @@ function row(job, change) {
     h("p", {}, origin(job)),
     !waits(job) && h("progress", { max: Math.max(1, job.total), value: job.total ? over : 1, "aria-label": title }),
     h("p", { class: gaveUp(job) ? "alarm" : null }, gaveUp(job) && icon("alert"), progress(job, over), links(job)),
+    job.kept > 0 && h("p", {}, keptText(job)),
     (open || gaveUp(job)) &&
       h(
         "p",
@@ -79,11 +92,11 @@ function row(job, change) {
           (job.state === "running" ? act(t("operations.pause"), "paused") : act(t("operations.resume"), "running")),
         !waits(job) && open && act(t("operations.stop"), "stopped"),
       ),
-    hasTrashed(job) &&
+    undo &&
       h(
         "p",
         { class: "row" },
-        button(t("common.undo"), { "aria-label": undoLabel, onClick: () => undoDeletionJob(job.id) }, "undo"),
+        button(t("common.undo"), { "aria-label": undoLabel, onClick: () => undo(job.id) }, "undo"),
       ),
   );
 }
@@ -132,11 +145,13 @@ function links(job) {
   const { ids, ...terms } = photos;
   if (action === "reject_copies")
     return [" · ", h("a", { href: `#/photos/${photos.copies_of}` }, t("operations.showRejected"))];
-  if (hasTrashed(job)) return [" · ", h("a", { href: `#/trash?deleted_by_job=${job.id}` }, t("trash.open"))];
+  if (hasTrashed(job) && job.done > 0)
+    return [" · ", h("a", { href: `#/trash?deleted_by_job=${job.id}` }, t("trash.open"))];
   if (!total || (action === "delete" && state === "done")) return null;
   // The gallery cannot search by the time of a deletion, and what these jobs have left is in the trash.
   if (["restore", "empty_trash"].includes(action))
     return (failed > 0 || left > 0) && [" · ", h("a", { href: "#/trash" }, t("trash.open"))];
+  if (action === "unhide" && terms.hidden_by_job && !failed && !left) return null; // the term finds no photo any more
   const chosen = ids ? [["id", ids.join(",")]] : parameters(terms);
   const to = (more) => `#/photos?${new URLSearchParams([...chosen, ...more])}`;
   return [
@@ -155,10 +170,11 @@ function progress(job, over) {
   if (waits(job))
     return t("operations.beginsIn", { time: duration(Math.max(1000, Date.parse(job.begins_at) - now())) });
   const left = job.state === "running" && job.ends_at ? Date.parse(job.ends_at) - now() : 0;
-  const skipped = job.skipped - (job.preserved ?? 0);
+  const skipped = job.skipped - (job.preserved ?? 0) - (job.kept ?? 0);
   return [
     job.state !== "running" && t(`operations.states.${job.state}`),
     (job.total > 0 || !job.in_trash) && t("operations.progress", { done: over, n: job.total }),
+    waitingText(job),
     skipped > 0 && t("operations.nothingToDo", { n: skipped }),
     job.preserved > 0 && t("operations.jobPreserved", { n: job.preserved }),
     job.purges_owed > 0 && t("operations.jobPurges", { n: job.purges_owed }),

@@ -1,6 +1,7 @@
 // Empty the trash with a job, after a confirmation.
 
 import { openConfirmation } from "../../parts/confirmation.js";
+import { keptText } from "../../parts/job-notes.js";
 import { followWithProgress } from "../../parts/progress-toast.js";
 import { t } from "../../parts/text.js";
 import { toast } from "../../parts/ui.js";
@@ -25,6 +26,7 @@ async function empty(chosen) {
     const job = await followWithProgress(begun, t("trash.empty.progress"));
     const sentences = [
       t("trash.empty.done", { n: job.done }),
+      keptText(job),
       job.preserved > 0 && t("trash.empty.preserved", { n: job.preserved }),
       job.failed > 0 && t("trash.empty.failed", { n: job.failed, reason: job.last_error }),
       job.left > 0 && t("trash.left", { n: job.left }),
