@@ -35,13 +35,22 @@ export const parameters = (terms, before = "") =>
     return [value].flat().map((one) => [before + name, String(one)]);
   });
 
-async function readFound(terms, limit, progress) {
+/** Return up to *limit* ids that *terms* find, also of the photos that a waiting deletion hides in this browser. */
+export const readFoundIds = (terms, limit) => readPages(terms, limit, (items) => items.map(({ id }) => id));
+
+function readFound(terms, limit, progress) {
+  const shown = (items) => items.map(merge).filter(({ status }) => status !== "deleted");
+  return readPages(terms, limit, shown, progress);
+}
+
+/** Return up to *limit* results; *convert* makes them from the items of a page. */
+async function readPages(terms, limit, convert, progress = (_count) => {}) {
   const found = [];
   for (let cursor = ""; cursor !== null && found.length < limit; ) {
     const size = Math.min(PAGE, limit - found.length);
     const query = new URLSearchParams([...parameters(terms), ["limit", size], ...(cursor ? [["cursor", cursor]] : [])]);
     const page = await fetchJson(`/photos?${query}`);
-    found.push(...page.items.map(merge).filter(({ status }) => status !== "deleted"));
+    found.push(...convert(page.items));
     cursor = page.next_cursor;
     progress(found.length);
   }

@@ -1,7 +1,7 @@
 // Jobs: bulk actions that continue after the page is closed.
 
 import { fetchJson, post } from "./api.js";
-import { asTerms, readChosen } from "./chosen.js";
+import { asTerms, readFoundIds } from "./chosen.js";
 
 const MIN_POLL_MS = 500;
 const MAX_POLL_MS = 5000;
@@ -11,8 +11,8 @@ export const MAX_IDS = 10_000; // in a job
 export async function beginJob(action, chosen, options) {
   // A deletion by terms ignores detail tags and the text in pictures, so it needs the ids of what the gallery shows.
   const needsIds = action === "delete" && (chosen.q || chosen.label);
-  const shown = needsIds && (await readChosen(chosen, { limit: MAX_IDS + 1 }));
-  const photos = asTerms(shown && shown.length <= MAX_IDS ? shown : chosen);
+  const ids = needsIds && (await readFoundIds(chosen, MAX_IDS + 1));
+  const photos = ids && ids.length <= MAX_IDS ? { ids } : asTerms(chosen);
   return post("/jobs", { action, photos, ...options });
 }
 
