@@ -1,4 +1,4 @@
-"""The actions that jobs apply to each photo.
+"""The actions that jobs apply to each photo, and the action ``reprocess``.
 
 An action takes a photo one step further. It must be safe to repeat, because the process may die
 before it has counted the photo.
@@ -28,17 +28,10 @@ from photo_pipeline.domain.runs.reprocessing import (
     would_undo_restriction,
 )
 from photo_pipeline.domain.status import TERMINAL, EventType, PhotoStatus
-from photo_pipeline.errors import (
-    PermanentError,
-    UnknownStageError,
-)
+from photo_pipeline.errors import PermanentError, UnknownStageError
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.jobs import MongoJobs
-from photo_pipeline.storage.photos import (
-    Photos,
-    find_photo,
-    update_even_in_trash,
-)
+from photo_pipeline.storage.photos import Photos, find_photo, update_even_in_trash
 from photo_pipeline.workflows.blocklist_matching import label_to_hold
 from photo_pipeline.workflows.outbox import Outbox
 

@@ -154,6 +154,18 @@ async def test_claims_for_deleting_survive_a_restore(library: Library, backup_st
     assert deletion_claims(await library.get(photo_id)).parties == (str(ban.id), OWNER, KEY)
 
 
+async def test_claims_of_a_photo_that_is_gone_need_no_second_recovery(library: Library) -> None:
+    backup = await library.snapshot()
+    photo_id = await library.add()
+    await run_job(library, "delete", photo_id, trash_s=0)
+    await mark_deleted(library.stores.photos, photo_id)
+    await library.restore(backup)
+
+    assert await recover(library.settings, preset=None) == 0
+
+    assert await library.verify() != 1
+
+
 async def test_jobs_of_a_backup_are_paused_and_printed(library: Library, capsys) -> None:
     photo_id = await library.add()
     await library.set_privacy(photo_id, DRAFT)

@@ -265,10 +265,9 @@ def lacks_removal(photo: Photo | None, record: Takedown) -> bool:
 
 
 def lacks_deletion_claims(photo: Photo, record: Takedown) -> bool:
-    """Return whether *record* has later claims than the deleted *photo*."""
-    if photo.status is not PhotoStatus.DELETED or photo.erasure:
-        return False
-    return deletion_claims(photo).changed_at < record.at
+    """Return whether *record* has later claims than *photo*, which can be restored."""
+    is_restorable = photo.removal is Removal.RESTORABLE
+    return is_restorable and deletion_claims(photo).changed_at < record.at
 
 
 def lacks_hiding_claims(photo: Photo, record: Takedown) -> bool:

@@ -36,11 +36,7 @@ from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
-from photo_pipeline.domain.privacy import (
-    privacy_changes,
-    requested_claims,
-    with_claims,
-)
+from photo_pipeline.domain.privacy import privacy_changes, requested_claims, with_claims
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.texts.fields import EDITABLE_DETAILS, PLAIN
 from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
