@@ -18,6 +18,13 @@ To read a value from a file, add `_FILE` to the name: `PHOTO_AMQP_URL_FILE=/run/
 The file is UTF-8, or UTF-16 with a byte order mark. Running processes pick up changes to the files
 with the RabbitMQ and MongoDB URLs, the API keys and the presets.
 
+`PHOTO_SETTINGS_FILE` names a file with one `NAME=value` per line, so that roles and commands share
+their settings. A line may begin with `export`, and a value may have quotes. `#` begins a comment at
+the start of a line, or after a space. Nothing is expanded, and relative paths start from the
+working directory. The file may also set other variables, such as `AWS_ACCESS_KEY_ID`. A variable
+of the environment overrides the file, unless it is empty. A missing file or an invalid line is an
+error.
+
 | Kind of value | How you can write it |
 | --- | --- |
 | Bytes | `104857600`, `100MiB` or `100MB` (1 MB is 1,000,000 bytes) |

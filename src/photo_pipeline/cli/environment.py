@@ -36,12 +36,13 @@ class ServiceOptions(TypedDict):
 def service(url: str | None) -> ServiceOptions:
     """Return how to call the service: at *url*, else at PHOTO_URL, else on this machine."""
     from photo_pipeline.http.addresses import local_url
-    from photo_pipeline.settings import read_settings
+    from photo_pipeline.settings import read_settings, with_settings_file
 
     # Read only these variables and their _FILE forms: an invalid server setting must not matter.
     names = ("PHOTO_URL", "PHOTO_HTTP_HOST", "PHOTO_HTTP_PORT", "PHOTO_API_KEY")
+    variables = with_settings_file(os.environ).items()
     client_variables = {
-        name: value for name, value in os.environ.items() if name.removesuffix("_FILE") in names
+        name: value for name, value in variables if name.removesuffix("_FILE") in names
     }
     settings = read_settings(client_variables)
     http = settings.http

@@ -6,6 +6,7 @@ from photo_pipeline.settings.environment import (
     Environment,
     read_settings,
     setting_sources,
+    with_settings_file,
 )
 from photo_pipeline.settings.field_types import each_host
 from photo_pipeline.settings.sections import (
@@ -46,4 +47,5 @@ __all__ = [
     "each_host",
     "read_settings",
     "setting_sources",
+    "with_settings_file",
 ]

@@ -1,4 +1,4 @@
-"""Read the settings from ``PHOTO_…`` environment variables.
+"""Read the settings from ``PHOTO_…`` environment variables, and from the settings file.
 
 All errors are reported together, without the values, because these may be secrets.
 pydantic-settings lacks ``_FILE`` variables and suggestions for misspelt names, so this module feeds
@@ -17,12 +17,14 @@ from pydantic_core import ErrorDetails
 
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.settings.sections import SECTIONS, Section, Settings
+from photo_pipeline.settings.settings_file import parse_settings_file
 from photo_pipeline.settings.url_in_file import UrlInFile
 from photo_pipeline.text.user_input import clean, decode_text, find_similar
 from photo_pipeline.text.validation import validation_message
 
 PREFIX: Final = "PHOTO_"
 FILE_SUFFIX: Final = "_FILE"
+SETTINGS_FILE: Final = f"{PREFIX}SETTINGS_FILE"
 
 # Kubernetes sets such variables for every Service in the namespace. For a Service called "photo" or
 # "photo-http", they look like settings.
@@ -55,7 +57,10 @@ def read_settings(environment: Environment | None = None) -> Settings:
     An empty variable counts as not set. ``PHOTO_X_FILE`` names a file that contains the value of
     ``PHOTO_X``. Raises SettingsError with one line per error.
     """
-    environment = os.environ if environment is None else environment
+    if environment is None:
+        _export_other_variables()
+        environment = os.environ
+    environment = with_settings_file(environment)
     values, errors = _read_values(environment)
     sections: dict[str, Section] = {}
     for name, section in SECTIONS.items():
@@ -76,10 +81,43 @@ def read_settings(environment: Environment | None = None) -> Settings:
 
 def setting_sources(environment: Environment) -> dict[str, str]:
     """Return where each setting that is not a default came from, by the name of its field."""
+    from_file = _from_settings_file(environment)
+    sources = {}
+    for each in _variables({**environment, **from_file}):
+        origin = "settings file" if each.name in from_file else "environment"
+        sources[each.field] = f"file {each.value}" if each.is_file else origin
+    return sources
+
+
+def with_settings_file(environment: Environment) -> dict[str, str]:
+    """Return *environment* with the variables of its settings file; may raise SettingsError."""
+    return {**environment, **_from_settings_file(environment)}
+
+
+def _from_settings_file(environment: Environment) -> dict[str, str]:
+    """Return the variables of the settings file that *environment* does not override."""
+    path = clean(environment.get(SETTINGS_FILE, ""))
+    if not path:
+        return {}
+    try:
+        variables = parse_settings_file(_read_text(path))
+    except OSError as error:
+        raise SettingsError(f"{SETTINGS_FILE}: cannot read {path}: {error.strerror}") from None
+    except ValueError as error:
+        raise SettingsError(f"{SETTINGS_FILE}: {path}: {error}") from None
+    # PHOTO_X and PHOTO_X_FILE are one setting, so each overrides the other.
+    overridden = {each.name.removesuffix(FILE_SUFFIX) for each in _variables(environment)}
     return {
-        each.field: f"file {each.value}" if each.is_file else "environment"
-        for each in _variables(environment)
+        name: value
+        for name, value in variables.items()
+        if name.removesuffix(FILE_SUFFIX) not in overridden and not environment.get(name)
     }
+
+
+def _export_other_variables() -> None:
+    """Put variables such as AWS_ACCESS_KEY_ID where libraries and child processes find them."""
+    variables = _from_settings_file(os.environ).items()
+    os.environ.update({name: value for name, value in variables if not name.startswith(PREFIX)})
 
 
 def _read_values(environment: Environment) -> tuple[dict[str, str], list[str]]:
@@ -102,9 +140,13 @@ def _read_values(environment: Environment) -> tuple[dict[str, str], list[str]]:
 
 
 def _read_file(path: str) -> str:
+    return clean(_read_text(path))
+
+
+def _read_text(path: str) -> str:
     # Path.expanduser would raise RuntimeError for an unknown ~user.
     data = Path(os.path.expanduser(path)).read_bytes()  # noqa: PTH111
-    return clean(decode_text(data))
+    return decode_text(data)
 
 
 def _with_reloadable_urls(section: Section, environment: Environment) -> Section:

@@ -384,6 +384,9 @@ class ArchiveSettings(Section):
 class ProcessSettings(Section):
     """Presets, shutdown and logging."""
 
+    settings_file: FilePath | None = None
+    """A file with further variables, one `NAME=value` per line. Every role and command reads it at
+    startup. The environment overrides it."""
     presets_file: FilePath | None = None
     """A TOML file with your presets. The API reloads it when it changes, and on SIGHUP. See
     docs/reference/presets.md."""
