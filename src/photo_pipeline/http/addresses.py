@@ -7,6 +7,7 @@ import errno
 import socket
 from ipaddress import ip_address
 from typing import Final
+from urllib.parse import urlsplit
 
 from photo_pipeline.text.user_input import split_list
 
@@ -37,6 +38,12 @@ def is_loopback(host: str) -> bool:
         ip_address(each).is_loopback if is_ip_address(each) else each == "localhost"
         for each in each_address(host)
     )
+
+
+def leads_to_other_machine(url: str) -> bool:
+    """Return whether *url* is known, and not only for clients on this machine."""
+    host = urlsplit(url).hostname
+    return host is not None and not is_loopback(host)
 
 
 def is_ip_address(host: str) -> bool:

@@ -54,6 +54,17 @@ async def test_check_covers_everything_that_roles_need(space: Space) -> None:
     assert "clock skew 0.0 s" in checks["MongoDB"]["text"]
 
 
+async def test_check_names_what_is_undone_on_a_public_site(space: Space, tmp_path: Path) -> None:
+    (file := tmp_path / "settings.env").write_text("PHOTO_PUBLIC_URL=https://photos.example\n")
+    environment = space.environment | {"PHOTO_SETTINGS_FILE": str(file)}
+
+    status, output = await _run(environment, "--role", "api")
+
+    assert status == 0, output
+    assert "anyone who can reach https://photos.example can delete photos" in output
+    assert "access, watermark, trash" in output.partition("\nwarnings: ")[2]
+
+
 async def test_check_declares_no_queue_and_claims_no_storage(space: Space) -> None:
     await _check(space.environment, "monitor")
     async with await aio_pika.connect(space.environment["PHOTO_AMQP_URL"]) as connection:

@@ -14,7 +14,7 @@ from aiohttp import hdrs, web
 
 from photo_pipeline.api.http.host_names import HostNames, own_host_names
 from photo_pipeline.errors import ForeignHostError, SettingsError, StoreUnavailableError
-from photo_pipeline.http.addresses import is_loopback
+from photo_pipeline.http.addresses import is_loopback, leads_to_other_machine
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.defaults import Defaults
@@ -40,12 +40,18 @@ class KeylessAccess:
     host: str = "127.0.0.1"
     names: HostNames = field(default_factory=HostNames)
     allowed: bool = False
+    public_url: str = ""
     defaults: Defaults = field(default_factory=lambda: Defaults(strict=False))
 
     @property
     def exposed(self) -> bool:
         """Whether other machines can reach the API although the operator has not allowed it."""
         return not (self.allowed or is_loopback(self.host))
+
+    @property
+    def is_behind_proxy(self) -> bool:
+        """Whether the public URL says that a proxy passes on the requests of other machines."""
+        return leads_to_other_machine(self.public_url)
 
     def check(self, request: web.Request) -> None:
         """Raise ForeignHostError unless a caller without a key may use the API.
@@ -71,7 +77,10 @@ def keyless_access(settings: Settings, defaults: Defaults) -> KeylessAccess:
     allowed = settings.access.open_to_everybody
     host = settings.http.http_host
     names = own_host_names(settings.http, local=allowed)
-    return KeylessAccess(host=host, names=names, allowed=allowed, defaults=defaults)
+    public_url = settings.http.public_url.text
+    return KeylessAccess(
+        host=host, names=names, allowed=allowed, public_url=public_url, defaults=defaults
+    )
 
 
 @asynccontextmanager
@@ -96,7 +105,11 @@ def _refuse_or_warn(keyless: KeylessAccess) -> None:
             f"PHOTO_HTTP_HOST={keyless.host} lets other machines call the API, which has no keys: "
             f"{_DANGER}. Either {_REMEDY}"
         )
-    if not is_loopback(keyless.host):
+    if keyless.is_behind_proxy:
+        log.warning(
+            "api.open_to_everybody", host=keyless.host, url=keyless.public_url, danger=_DANGER
+        )
+    elif not is_loopback(keyless.host):
         log.warning("api.open_to_everybody", host=keyless.host, danger=_DANGER)
 
 

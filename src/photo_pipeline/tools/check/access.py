@@ -31,10 +31,11 @@ async def check_access(settings: Settings) -> Finding:
         return warning("; ".join(risks), REMEDY)
     if access.enabled:
         return ok("callers must have a key, or sign in through a proxy")
-    if is_loopback(host):
+    if is_loopback(host) and not keyless.is_behind_proxy:
         return ok("open to everybody on this machine")
+    place = keyless.public_url if keyless.is_behind_proxy else host
     return warning(
-        f"anyone who can reach {host} can delete photos",
+        f"anyone who can reach {place} can delete photos",
         "set PHOTO_API_KEYS_FILE, see `photo-pipeline key --help`",
     )
 

@@ -24,6 +24,7 @@ class CheckReport:
         self._as_json = as_json
         self._document: dict[str, Any] = {"settings": {}, "checks": {}}
         self._failed = 0
+        self._warnings: list[str] = []
 
     def settings(self, settings: Iterable[Setting]) -> None:
         table = Table.grid("", Column(overflow="fold"), "", padding=(0, 2))
@@ -42,6 +43,8 @@ class CheckReport:
     def finding(self, subject: str, finding: Finding) -> None:
         if finding.verdict is Severity.FAILED:
             self._failed += 1
+        elif finding.verdict is Severity.WARNING:
+            self._warnings.append(subject)
         self._document["checks"][subject] = asdict(finding)
         if self._as_json:
             return
@@ -64,4 +67,7 @@ class CheckReport:
             names = ", ".join(roles)
             result = "would not become ready" if self._failed else "can start"
             console.print_parts(self._console, Text(f"\n{names}: {result}"))
+            if self._warnings:
+                summary = f"warnings: {', '.join(self._warnings)}"
+                console.print_parts(self._console, Text(summary, _STYLES[Severity.WARNING]))
         return 1 if self._failed else 0

@@ -14,12 +14,13 @@ from photo_pipeline.domain.photo import DETECT
 from photo_pipeline.domain.presets.stored import review_words
 from photo_pipeline.errors import SetupError
 from photo_pipeline.extensions import search_role_name, stage_names
+from photo_pipeline.http.addresses import leads_to_other_machine
 from photo_pipeline.migrations.legacy_defaults import insecure_defaults
 from photo_pipeline.roles.presets_file import any_preset, any_preset_reads_text
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.settings import Settings, setting_sources
 from photo_pipeline.subscribers import load
-from photo_pipeline.tools.check import processing
+from photo_pipeline.tools.check import processing, public_site
 from photo_pipeline.tools.check.access import check_access, check_probes
 from photo_pipeline.tools.check.finding import Check, Finding, Severity, failed, warning
 from photo_pipeline.tools.check.report import CheckReport
@@ -86,6 +87,10 @@ def _api_checks(settings: Settings) -> Iterator[tuple[str, Check]]:
     if settings.http.refused_formats:
         yield "formats", partial(processing.check_formats, settings.http)
     yield "access", partial(check_access, settings)
+    if leads_to_other_machine(settings.http.public_url.text):
+        yield "watermark", partial(public_site.check_watermark, settings)
+        yield "gate", partial(public_site.check_gate, settings)
+        yield "trash", partial(public_site.check_trash, settings.store)
 
 
 def _model_checks(settings: Settings) -> Iterator[tuple[str, Check]]:

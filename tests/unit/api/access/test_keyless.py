@@ -118,6 +118,14 @@ async def test_new_installation_is_exposed_only_by_opt_in() -> None:
     assert await _open(OUTSIDE, Defaults(strict=False)) == ["api.open_to_everybody"]
 
 
+@pytest.mark.parametrize(
+    ("url", "events"),
+    [("https://photos.example", ["api.open_to_everybody"]), ("http://localhost:8080", [])],
+)
+async def test_open_api_behind_a_public_url_is_logged(url: str, events: list[str]) -> None:
+    assert await _open({"PHOTO_PUBLIC_URL": url}, Defaults(strict=True)) == events
+
+
 @pytest.mark.parametrize("strict", [True, False])
 async def test_defaults_that_are_read_late_still_apply(
     monkeypatch: pytest.MonkeyPatch, world: World, strict: bool

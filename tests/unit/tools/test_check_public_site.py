@@ -1,0 +1,61 @@
+"""``check`` names what is undone on a site with a public URL."""
+
+from pathlib import Path
+
+import pytest
+
+from photo_pipeline.settings import read_settings
+from photo_pipeline.tools.check.finding import Severity, ok, warning
+from photo_pipeline.tools.check.report import CheckReport
+from photo_pipeline.tools.check.run import checks
+
+SUBJECTS = ("watermark", "gate", "trash")
+HASH = "0" * 64
+GATED = 'default = { gate = "hold", watermark = false }'
+
+
+async def warnings(folder: Path, presets: str = "", **variables: str) -> set[str]:
+    (file := folder / "presets.toml").write_text(presets)
+    environment = {"PHOTO_PUBLIC_URL": "https://photos.example", "PHOTO_PRESETS_FILE": str(file)}
+    found = dict(checks(["api"], read_settings(environment | variables)))
+    return {each for each in SUBJECTS if (await found[each]()).verdict is Severity.WARNING}
+
+
+@pytest.mark.parametrize("url", ["", "http://localhost:8000", "https://[::1]/photos"])
+def test_trial_gets_no_such_checks(url: str) -> None:
+    found = dict(checks(["api"], read_settings({"PHOTO_PUBLIC_URL": url})))
+    assert found.keys().isdisjoint(SUBJECTS)
+
+
+async def test_defaults_get_warnings(tmp_path: Path) -> None:
+    assert await warnings(tmp_path) == {"watermark", "trash"}
+
+
+@pytest.mark.parametrize("trash_s", ["0", "7d"])
+@pytest.mark.parametrize("watermark", ["false", '{ text = "Ada" }'])
+async def test_decisions_get_no_warning(tmp_path: Path, watermark: str, trash_s: str) -> None:
+    presets = f"default.watermark = {watermark}"
+    assert await warnings(tmp_path, presets, PHOTO_TRASH_S=trash_s) == set()
+
+
+@pytest.mark.parametrize(
+    ("key", "warns"),
+    [
+        ("site upload,read", True),
+        ("site upload,read preset=default", False),
+        ("admin upload,review", False),
+        ("reader read", False),
+    ],
+)
+async def test_key_that_can_avoid_the_gate_gets_a_warning(tmp_path, key, warns) -> None:
+    assert ("gate" in await warnings(tmp_path, GATED, PHOTO_API_KEYS=f"{key} {HASH}")) is warns
+
+
+def test_report_ends_with_its_warnings(capsys: pytest.CaptureFixture[str]) -> None:
+    report = CheckReport(as_json=False)
+    report.finding("access", warning("open", "close it"))
+    report.finding("gate", ok("none"))
+    report.finding("trash", warning("none", "set it"))
+
+    assert report.finish(["api"]) == 0
+    assert capsys.readouterr().out.endswith("api: can start\nwarnings: access, trash\n")
