@@ -97,9 +97,16 @@ class Claims(BaseModel, frozen=True, extra="ignore"):
         """Remove the claims that a request from the time *requested_at* overrides."""
         return self._with([each for each in self.all if each.at > requested_at], at)
 
-    def without_job(self, job_id: int, requested_at: datetime, at: datetime) -> Self:
-        """Remove the claim of a job, and those of its repetitions up to *requested_at*."""
+    def without_job(
+        self, job_id: int, requested_at: datetime, at: datetime, *, intended: Claim | None = None
+    ) -> Self:
+        """Remove the claim of a job, and those of its repetitions up to *requested_at*.
+
+        *intended* is the claim of a job that may have been stopped before it reached the photo.
+        """
         own = [each for each in self.all if each.job and each.job.id == job_id]
+        if intended:
+            own.append(intended)
 
         def is_undone(claim: Claim) -> bool:
             is_repetition = any(each.is_repeated_by(claim) for each in own)

@@ -29,7 +29,7 @@ class JobPhotos:
     shown_terms: Terms
     ids: AsyncIterator[Sequence[str]]
     trashed_ids: AsyncIterator[Sequence[str]] | None = None
-    stops: int | None = None  # an unfinished job that this job undoes
+    stops: StoredJob | None = None  # an unfinished job that this job undoes
 
 
 async def photos_of_job(
@@ -38,7 +38,7 @@ async def photos_of_job(
     """Return the photos that *terms* select for *action*, or raise InvalidRequestError."""
     if undone := await _unfinished_job_to_undo(action, terms, services):
         # That job may change further photos until this job begins, so select all its photos.
-        return JobPhotos(terms, _listed_ids(undone, services.all_stores.jobs), stops=undone.id)
+        return JobPhotos(terms, _listed_ids(undone, services.all_stores.jobs), stops=undone)
     if action in _ONLY_IN_TRASH:
         restoring = action is JobAction.RESTORE
         return JobPhotos(*choose_trashed(terms, services, restoring=restoring))

@@ -128,6 +128,7 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     deleted_by_job: int | None = Field(None, exclude_if=lambda job_id: job_id is None)
     hidden_by_job: int | None = Field(None, exclude_if=lambda job_id: job_id is None)
     stops: int | None = None  # the job that it undoes, if that job was still unfinished
+    stopped_claim: Claim | None = None  # the claim of that job, which identifies its repetitions
     waits_for: int | None = None  # an earlier job; see OPPOSITES
     # `recover` has paused the job, so even its active photos wait until the operator resumes it.
     from_backup: bool = False
@@ -183,7 +184,7 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
         undone_job = self.deleted_by_job if is_restore else self.hidden_by_job
         if undone_job is None:
             return claims.without_earlier(self.created_at, at)
-        return claims.without_job(undone_job, self.created_at, at)
+        return claims.without_job(undone_job, self.created_at, at, intended=self.stopped_claim)
 
     @property
     def ended(self) -> int:

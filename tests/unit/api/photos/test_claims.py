@@ -171,6 +171,15 @@ async def test_undo_stops_a_job_that_has_not_ended(site, switch, fields) -> None
     assert await site.is_served()
 
 
+async def test_undo_of_a_job_that_has_not_begun_covers_its_repetition(site, switch) -> None:
+    mistake = await site.create_job(switch.action, OWNER, state="paused")
+    await switch.by_job()
+
+    await switch.undo(mistake)
+
+    assert await site.is_served()
+
+
 async def test_undo_covers_what_the_job_does_during_the_confirmation(site, switch) -> None:
     mistake = await site.create_job(switch.action, OWNER)
     undo = await site.create_job(switch.opposite, {switch.term: mistake}, state="paused")
