@@ -200,8 +200,8 @@ class JobRunner:
         """Make the next photos active, at most *limit*; return None if *job* has changed."""
         if job.state is not JobState.RUNNING or limit <= 0 or job.begun == job.total:
             return job
-        if job.stops is not None and not job.begun:
-            await self._stop(job.stops)
+        if job.undone_claim and not job.begun:
+            await self._stop_undone_jobs(job)
         earlier_job_id = await self._earlier_opposite(job)
         if earlier_job_id != job.waits_for:
             await self.jobs.save(job.changed(waits_for=earlier_job_id))
@@ -219,6 +219,11 @@ class JobRunner:
             for index, each in enumerate(ids, start=job.begun)
         )
         return await self.jobs.save(job.begin(tuple(photos)))
+
+    async def _stop_undone_jobs(self, undo: StoredJob) -> None:
+        for other in await self.jobs.unfinished([OPPOSITES[undo.action]]):
+            if undo.stops(other):
+                await self._stop(other.id)
 
     async def _stop(self, job_id: int) -> None:
         """Stop a job, unless it has ended."""

@@ -1,7 +1,7 @@
 """Select the photos of a new job, according to its action."""
 
 from collections.abc import AsyncIterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Final
 
@@ -13,6 +13,7 @@ from photo_pipeline.api.services.search.photo_choice import (
     choose_with_trash,
     sole_job_in,
 )
+from photo_pipeline.domain.claims import Claim
 from photo_pipeline.domain.runs.job import OPPOSITES, JobAction, StoredJob
 from photo_pipeline.errors import UnknownJobError
 from photo_pipeline.storage.mongo.jobs import MongoJobs
@@ -29,16 +30,27 @@ class JobPhotos:
     shown_terms: Terms
     ids: AsyncIterator[Sequence[str]]
     trashed_ids: AsyncIterator[Sequence[str]] | None = None
-    stops: StoredJob | None = None  # an unfinished job that this job undoes
+    undone_claim: Claim | None = None  # see ``StoredJob``
 
 
 async def photos_of_job(
     action: JobAction, terms: Terms, services: Services, now: datetime
 ) -> JobPhotos:
     """Return the photos that *terms* select for *action*, or raise InvalidRequestError."""
-    if undone := await _unfinished_job_to_undo(action, terms, services):
+    undone = await _job_to_undo(action, terms, services)
+    if undone is None:
+        return await _matching_photos(action, terms, services, now)
+    if undone.finished_at is None or undone.needs_work:  # a stopped job ends its active photos
         # That job may change further photos until this job begins, so select all its photos.
-        return JobPhotos(terms, _listed_ids(undone, services.all_stores.jobs), stops=undone)
+        photos = JobPhotos(terms, _listed_ids(undone, services.all_stores.jobs))
+    else:
+        photos = await _matching_photos(action, terms, services, now)
+    return replace(photos, undone_claim=undone.claim)
+
+
+async def _matching_photos(
+    action: JobAction, terms: Terms, services: Services, now: datetime
+) -> JobPhotos:
     if action in _ONLY_IN_TRASH:
         restoring = action is JobAction.RESTORE
         return JobPhotos(*choose_trashed(terms, services, restoring=restoring))
@@ -48,10 +60,8 @@ async def photos_of_job(
     return JobPhotos(*choose_photos(terms, services))
 
 
-async def _unfinished_job_to_undo(
-    action: JobAction, terms: Terms, services: Services
-) -> StoredJob | None:
-    """Return the job that a new job undoes completely, unless it has ended."""
+async def _job_to_undo(action: JobAction, terms: Terms, services: Services) -> StoredJob | None:
+    """Return the job that a new job undoes for all its photos."""
     if action not in _UNDO_TERMS:
         return None
     job_id = sole_job_in(terms, _UNDO_TERMS[action], services)
@@ -61,9 +71,7 @@ async def _unfinished_job_to_undo(
         job = await services.all_stores.jobs.get(job_id)
     except UnknownJobError:  # it has expired, but its claims remain
         return None
-    # A job that was just stopped still finishes its active photos.
-    is_unfinished = job.finished_at is None or job.needs_work
-    return job if is_unfinished and job.action is OPPOSITES[action] else None
+    return job if job.action is OPPOSITES[action] else None
 
 
 async def _listed_ids(job: StoredJob, jobs: MongoJobs) -> AsyncIterator[Sequence[str]]:

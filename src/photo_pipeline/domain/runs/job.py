@@ -127,8 +127,7 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     # With one of these terms, `restore` or `unhide` undoes that job.
     deleted_by_job: int | None = Field(None, exclude_if=lambda job_id: job_id is None)
     hidden_by_job: int | None = Field(None, exclude_if=lambda job_id: job_id is None)
-    stops: int | None = None  # the job that it undoes, if that job was still unfinished
-    stopped_claim: Claim | None = None  # the claim of that job, which identifies its repetitions
+    undone_claim: Claim | None = None  # the claim of that job, if no further term limits the undo
     waits_for: int | None = None  # an earlier job; see OPPOSITES
     # `recover` has paused the job, so even its active photos wait until the operator resumes it.
     from_backup: bool = False
@@ -184,7 +183,18 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
         undone_job = self.deleted_by_job if is_restore else self.hidden_by_job
         if undone_job is None:
             return claims.without_earlier(self.created_at, at)
-        return claims.without_job(undone_job, self.created_at, at, intended=self.stopped_claim)
+        return claims.without_job(undone_job, self.created_at, at, intended=self.undone_claim)
+
+    def stops(self, other: "StoredJob") -> bool:
+        """Return whether this undo must stop the unfinished job *other*.
+
+        It waits for a running repetition instead, which may have further photos of its own.
+        """
+        undone = self.undone_claim
+        if undone is None or other.id > self.id:
+            return False
+        is_idle_repetition = undone.is_repeated_by(other.claim) and not other.is_running
+        return other.ref == undone.job or is_idle_repetition
 
     @property
     def ended(self) -> int:
@@ -205,11 +215,16 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
         return self.purges_owed > 0 or self.search_owed_since is not None
 
     @property
+    def is_running(self) -> bool:
+        """Whether the job has not ended, and is neither paused nor delayed."""
+        return self.state is JobState.RUNNING and not self.waiting
+
+    @property
     def needs_work(self) -> bool:
         """Whether the job needs work now. A paused job still finishes its active photos."""
         if self.from_backup and self.state is not JobState.RUNNING:
             return False
-        return (self.state is JobState.RUNNING and not self.waiting) or bool(self.active)
+        return self.is_running or bool(self.active)
 
     def ends_at(self, now: datetime) -> datetime | None:
         if self.state is not JobState.RUNNING or not self.speed or self.waits_for_copies:

@@ -70,6 +70,8 @@ def run_job(
     job = asyncio.run(_start(url, headers, body))
     if action == _REPROCESS and presets and not job["total"] and not job["to"]:
         asyncio.run(_explain_preset_term(url, headers, selection, err))
+    if (undone_job := _undone_job(job)) and not job["total"] and not job.get("in_trash"):
+        print_message(err, f"warning: job {undone_job} has left nothing that {action} can undo")
     for word in job.get("ambiguous_words", ()):
         remedy = 'write -"word" to exclude a word'
         print_message(err, f"warning: --q searches for {word!r} instead of excluding it; {remedy}")

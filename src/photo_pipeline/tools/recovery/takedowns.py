@@ -180,10 +180,12 @@ class TakedownRecovery:
         records = [each for each in records if not await self._awaits_document(each)]
         for photo_id, of_photo in groupby(records, key=lambda record: record.subject):
             was_public = await self._is_public(photo_id)
-            for record in of_photo:
-                await self._repeat_one(await self._without_reused_ids(record))
-            if not was_public:
-                await self.report_if_public(photo_id)
+            try:
+                for record in of_photo:
+                    await self._repeat_one(await self._without_reused_ids(record))
+            finally:  # after an error, the next recovery would find the photo public already
+                if not was_public:
+                    await self.report_if_public(photo_id)
         return len(records)
 
     async def _repeat_one(self, record: Takedown) -> None:

@@ -180,6 +180,20 @@ async def test_undo_of_a_job_that_has_not_begun_covers_its_repetition(site, swit
     assert await site.is_served()
 
 
+@pytest.mark.parametrize("fields", [{"state": "paused"}, {"begins_in_s": 600}])
+async def test_undo_stops_only_the_idle_repetitions_before_it(site, switch, fields) -> None:
+    first = await switch.by_job()
+    repetition = await site.create_job(switch.action, OWNER, **fields)
+    other = await site.create_job(switch.action, {"ids": [site.photo.id]}, **fields)
+    undo = await site.create_job(switch.opposite, {switch.term: first})
+    later = await site.create_job(switch.action, OWNER, **fields)
+
+    await site.finish_job(undo)
+
+    jobs = [await site.json("GET", f"/jobs/{job_id}") for job_id in (repetition, other, later)]
+    assert [job["state"] == "stopped" for job in jobs] == [True, False, False]
+
+
 async def test_undo_covers_what_the_job_does_during_the_confirmation(site, switch) -> None:
     mistake = await site.create_job(switch.action, OWNER)
     undo = await site.create_job(switch.opposite, {switch.term: mistake}, state="paused")

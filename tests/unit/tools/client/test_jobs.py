@@ -144,6 +144,11 @@ async def test_hide_prints_its_undo(url: str, capsys: pytest.CaptureFixture[str]
     assert capsys.readouterr().err.endswith(undo)
 
 
+async def test_undo_of_a_wrong_id_gets_a_warning(url: str, capsys) -> None:
+    await asyncio.to_thread(commands.run_job, "unhide", ["--hidden-by-job", "99"], url=url)
+    assert "warning: job 99 has left nothing that unhide can undo" in capsys.readouterr().err
+
+
 def test_undo_says_why_photos_stay() -> None:
     job = {"id": "9", "action": "restore", "kept": 4, "kept_by": {"key": 1, "8": 3, "owner": 2}}
     assert list(describe_kept(job)) == [
