@@ -84,7 +84,7 @@ async def test_photos_that_are_newer_than_the_database_are_recovered(
     assert (status, report["photos"], report["unknown"]) == (1, 1, 1)
     assert await _run(space, "recover", "--preset", "default") == (
         0,
-        "status documents created: 1\n",
+        f"{late}: published\nphotos published: 1\nstatus documents created: 1\n",
     )
     async with _running(fleet) as api:
         after = await fleet.outcome(api, late)
