@@ -12,7 +12,6 @@ from lifecycle.model import (
     CROP,
     EDITS,
     FIXED_CREATOR,
-    LISTED_WORD,
     LOOKALIKE,
     MAX_LISTED_REPORTS,
     MODERATOR,
@@ -30,6 +29,7 @@ from lifecycle.model import (
 )
 from lifecycle.outside import Attempt, Response
 from lifecycle.pictures import NOTICE, SIGN, has_profile, read_crop, read_quadrants
+from lifecycle.presets import LISTED_WORD, Preset
 from lifecycle.service import Service
 from support.tus import VERSION
 
@@ -62,6 +62,7 @@ class Checks:
         self.excused: dict[str, object] = {}  # see ``after_restore``
         self._pictures: dict[str, Pictures] = {}  # what each photo had at its latest check
         self._contents: dict[str, bytes] = {}  # by versioned URL
+        self._presets: dict[tuple[str, str], Preset] = {}  # by name and version
         self._turns = random.Random(0)  # noqa: S311
 
     def photo(self, photo: Photo, *, thoroughly: bool = False) -> dict[str, Any]:
@@ -122,7 +123,7 @@ class Checks:
 
     def _gamut(self, photo: Photo, renditions: list[Response]) -> None:
         """Check that only a preset with ``wide_gamut`` keeps the Display P3 of a JPEG."""
-        is_wide = photo.file.is_jpeg and photo.rules.watermarked
+        is_wide = photo.file.is_jpeg and photo.rules.wide_gamut
         for response in renditions:
             if response.status == 200:
                 assert has_profile(response.body) == is_wide, f"{photo} has the wrong gamut"
@@ -130,7 +131,7 @@ class Checks:
     def _unfinished(self, photo: Photo) -> dict[str, Any]:
         document = self.service.call(BACK_END, "GET", f"/status/{photo.id}")
         assert document["status"] in ("queued", "processing"), f"{photo} has skipped detection"
-        photo.observe(private=document["private"])
+        _compare_privacy(photo, document)
         self._twin(photo)
         if photo.needs_key:
             assert not self._served([photo]), f"a visitor gets {photo} during its run"
@@ -182,7 +183,8 @@ class Checks:
         url = f"/photos?q={SIGN}&id={photo.id}&status={document['status']}"
         is_found = bool(self.service.call(BACK_END, "GET", url)["items"])
         assert is_found == is_stored, f"the search keys of {photo} differ from {lines}"
-        if photo.drawn == LISTED_WORD and not photo.deleted:
+        flags_word = photo.rules.gate is not None and photo.rules.gate.flags_word
+        if flags_word and photo.drawn == LISTED_WORD and not photo.deleted:
             assert {"kind": "text", "name": "word", "checked": True} in detection["flags"], photo
 
     def _version(self, photo: Photo, document: dict[str, Any]) -> None:
@@ -239,12 +241,12 @@ class Checks:
             self._trash(photo, document)
         else:
             assert document["sha256"] == photo.file.sha256, f"{photo.word} has another original"
+            _compare_privacy(photo, document)
             photo.observe(
                 caption=document["caption"],
                 folder=document["folder"],
                 copyright=document["copyright"],
-                preset=document["preset"],
-                private=document["private"],
+                rules=self._read_preset(photo, document),
                 creator=document["creator"],
                 drawn=_drawn_creator(document),
                 edit=_name_edit(document["edit"]),
@@ -263,9 +265,20 @@ class Checks:
         else:
             photo.observe(owner_may_restore=bool(listed))
         if photo.trashed and not photo.running:
-            photo.observe(preset=document["preset"], private=document["private"])
+            _compare_privacy(photo, document)
+            photo.observe(rules=self._read_preset(photo, document))
             reports = _read_reports(photo, document)
             photo.observe(reports=reports, verdict=_verdict_in_trash(photo, document))
+
+    def _read_preset(self, photo: Photo, document: dict[str, Any]) -> Preset:
+        """Return the preset of *photo*. Only the version identifies a combined preset."""
+        name, version = document["preset"], document["preset_version"]
+        named = [each for each in photo.possible("rules") if each.name == name]
+        assert named, f"the preset is {name!r} for {photo}"
+        named.sort(key=lambda each: each.combinations)
+        known = self._presets.setdefault((name, version), named[0])
+        assert known in named, f"the preset is {known} for {photo}"
+        return named[named.index(known)]
 
     def _read_outcome(self, photo: Photo) -> dict[str, Any]:
         document = self.service.call(BACK_END, "GET", f"/status/{photo.id}?wait=1")
@@ -457,12 +470,18 @@ class Checks:
     def log(self) -> None:
         assert not self.service.errors, self.service.errors
 
-    def after_restore(self, undeleted: list[Photo]) -> None:
-        """Check everything; until a takedown, the cache may keep what only the restore hides."""
-        owed = set(self.stale())
-        self.library.restore()
-        for photo in undeleted:
-            photo.undelete()
+    def publications_are_printed(self, output: str) -> None:
+        """Check that the *output* of ``recover`` names what the backup has as private."""
+        for photo in self.library.living:
+            saved = self.library.backup.get(photo.id)
+            if saved and saved.private and photo.public:
+                assert f"{photo.id}: published" in output, f"{output!r} omits {photo}"
+
+    def after_restore(self, owed: set[str]) -> None:
+        """Check everything; until a takedown, the cache may keep what only the restore hides.
+
+        *owed* are the URLs that were stale before the restore.
+        """
         for photo in self.library.photos:
             self._observe(photo)
             photo.see()
@@ -487,6 +506,11 @@ class Checks:
         self.blocklist()
         self.webhooks()
         self.log()
+
+
+def _compare_privacy(photo: Photo, document: dict[str, Any]) -> None:
+    is_private = document["private"]
+    assert is_private == photo.private, f"{photo.word}: private is {is_private}; {photo.hidings}"
 
 
 def _is_decided(photo: Photo, url: str) -> bool:

@@ -5,10 +5,8 @@ values, so that the steps that Hypothesis prints can be pasted into a test.
 """
 
 import sys
-from collections import Counter
 from collections.abc import Callable
 from datetime import datetime, timedelta
-from functools import wraps
 from itertools import count
 from typing import Any
 from urllib.parse import urlsplit
@@ -19,6 +17,10 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
 
 from lifecycle.checks import COMPLAINT, REASON, STATEMENT, Checks
+from lifecycle.drawing import at_most_every, owners, photos, presets, rarely
+from lifecycle.job_actions import JobActions
+from lifecycle.job_checks import JobChecks
+from lifecycle.job_model import Job, Jobs
 from lifecycle.model import (
     BACK_END,
     CLEAN,
@@ -32,39 +34,29 @@ from lifecycle.model import (
     MIRRORED_HASH,
     MODERATOR,
     OPERATOR,
-    PRESETS,
     SIZE,
     SPAM,
-    STRICTEST,
-    TRASH_ACTIONS,
-    UNCHECKED,
     VISITOR,
-    Job,
     Library,
     Photo,
     Report,
-    Selected,
     Upload,
 )
 from lifecycle.outside import Response
 from lifecycle.pictures import File
+from lifecycle.presets import PRESETS, STRICTEST
 from lifecycle.service import ATTEMPTS, Service
 from photo_pipeline.tools.recovery.skipping import Period
 from support.tus import BYTES, VERSION, metadata
 
-photos = st.sampled_from(range(6))  # see ``pick``
-owners = st.sampled_from((0, 1))
 callers = st.sampled_from(("owner", "owner", BACK_END, "stranger"))
-presets = st.sampled_from([name for name in PRESETS if name not in (STRICTEST, UNCHECKED)])
 creators = st.sampled_from(CREATORS)
 good_files = st.sampled_from(("new", "new", "new", "same", "spam", "lookalike", "copied"))
 bad_files = st.sampled_from(("truncated", "truncated", "text", "padded"))
 sizes = st.sampled_from((0, 100))
-rarely = st.sampled_from((False, False, True))
 stricter_presets = st.sampled_from(("signed", "proofs", STRICTEST))
 skipped_deletions = st.sampled_from((None, "period", "job", "job"))
 report_kinds = st.sampled_from(("report", "report", "appeal"))
-JOB_COUNTS = ("total", "done", "failed", "skipped", "in_trash")
 FAR_FUTURE = "2099-01-01T00:00:00Z"
 ROLES = ("detect", "archive", "reconcile")  # those that can be paused
 
@@ -73,20 +65,6 @@ has_uploads = precondition(lambda self: self.library.unfinished)
 has_trash = precondition(lambda self: self.library.trash)
 
 _serial = count()
-
-
-def at_most_every(steps: int) -> Callable[[Callable[..., None]], Callable[..., None]]:
-    """Make an action rare: it is slow, or it would leave other actions nothing to work on."""
-
-    def decorate(action: Callable[..., None]) -> Callable[..., None]:
-        @wraps(action)
-        def noted(self: "PhotoLife", **arguments: Any) -> None:
-            self.next_steps[action] = self.steps + steps
-            action(self, **arguments)
-
-        return precondition(lambda self: self.steps >= self.next_steps.get(action, 0))(noted)
-
-    return decorate
 
 
 def new_word(kind: str) -> str:
@@ -98,7 +76,7 @@ def file_name(word: str) -> str:
     return f"size-chart-{word}.png"  # resembles the folders of on-demand sizes
 
 
-class PhotoLife(RuleBasedStateMachine):
+class PhotoLife(JobActions, RuleBasedStateMachine):
     """A library with two owners, from its first upload on."""
 
     def __init__(self, service: Service) -> None:
@@ -108,10 +86,11 @@ class PhotoLife(RuleBasedStateMachine):
         self.cache, self.receiver = service.cache, service.receiver
         self.owners = [new_word("ada"), new_word("bob")]
         self.check = Checks(service, self.library, self.owners)
+        self.jobs = Jobs(self.library)
+        self.check_jobs = JobChecks(self.check, self.jobs)
         self.erasing: set[str] = set()  # the words of unfinished erasures
         self.fixed: set[str] = set()  # the owners whose tokens fix the creator
         self.confined: set[str] = set()  # the owners whose tokens fix ``private``
-        self.job: Job | None = None  # it waits for ``reconcile``
         self.has_stale_message = False  # of a replaced run; it waits for ``detect``
         self.steps, self.finished = 0, False
         self.next_steps: dict[object, int] = {}  # see ``at_most_every``
@@ -386,6 +365,9 @@ class PhotoLife(RuleBasedStateMachine):
             photo = self.pick_trashed(number)
         else:
             photo = self.pick(number, may_run=True)
+        self.send_hiding(photo, caller)
+
+    def send_hiding(self, photo: Photo, caller: str) -> None:
         caller = self.name_caller(caller, photo)
         if self.send(caller, "PATCH", "/photos/{}", photo, reaches_trash=True, private=True):
             photo.hide(by_owner=caller != BACK_END)
@@ -571,7 +553,8 @@ class PhotoLife(RuleBasedStateMachine):
         self.service.call(MODERATOR, "POST", "/known", json=hashes)
 
     def judge(self, photo: Photo, verdict: str, *outcomes: int, **more: Any) -> bool:
-        if photo.verdict is None and not photo.reports and verdict in ("approve", "undecided"):
+        has_verdict = photo.verdict is not None and not photo.undetected
+        if not has_verdict and not photo.reports and verdict in ("approve", "undecided"):
             outcomes, more = (409,), {}
         body = {"verdict": verdict, "reason": REASON, **more}
         url = "/review/{}"
@@ -623,7 +606,7 @@ class PhotoLife(RuleBasedStateMachine):
         body = {"verdict": "reject", "reason": REASON, "statement": STATEMENT, "copies": True}
         reviewed = self.service.call(MODERATOR, "POST", f"/review/{photo.id}", json=body)
         copies = [each for each in library.copies_of(photo) if each.verdict != "rejected"]
-        job = self.wait_for_job(reviewed["job"])
+        job = self.check_jobs.wait_for(reviewed["job"])
         assert (job["done"], job["failed"]) == (sum(not each.deleted for each in copies), 0), job
         for each in (photo, *copies):
             each.reject(blocklist=False)
@@ -705,7 +688,7 @@ class PhotoLife(RuleBasedStateMachine):
         if "preserve_until" in [each["field"] for each in reviewed.get("ignored", ())]:
             assert photo.replaced_unseen, f"the file that was seen is not preserved: {reviewed}"
         else:
-            photo.evidence = photo.seen_file
+            photo.preserve()
         self.check.photo(photo)
         if photo.preserved:
             self.check.evidence(photo)
@@ -747,8 +730,10 @@ class PhotoLife(RuleBasedStateMachine):
         accepted = self.send(
             OPERATOR, "POST", url, photo, *outcomes, reaches_trash=True, preset=preset
         )
-        if photo.trashed:
-            photo.reprocess_in_trash(preset, is_taken=accepted)
+        if photo.trashed and accepted:
+            photo.reprocess_in_trash(preset)
+        elif photo.trashed:
+            photo.missed_preset = preset
         elif accepted:
             photo.reprocess(preset)
         self.check.photo(photo)
@@ -778,7 +763,8 @@ class PhotoLife(RuleBasedStateMachine):
             return document
 
         moderation = self.service.eventually(waits_for_detection)["moderation"] or {}
-        outcome = 202 if photo.is_restricted_by(preset) and not photo.run_replaces else 409
+        is_stricter = PRESETS[preset].is_stricter_than(photo.rules)
+        outcome = 202 if is_stricter and not photo.run_replaces else 409
         if self.send(OPERATOR, "POST", "/photos/{}/reprocess", photo, outcome, preset=preset):
             photo.replace_run(preset, is_undetected=moderation.get("verdict") == "pending")
             self.has_stale_message = True
@@ -881,12 +867,18 @@ class PhotoLife(RuleBasedStateMachine):
     @rule(delete=st.booleans())
     @at_most_every(12)
     def back_up(self, delete: bool) -> None:
-        self.end_runs()
+        """Make a backup. Jobs keep waiting, unless they need workers."""
+        if self.jobs.running and not self.reprocessing:
+            self.resume("detect")
+            self.end_interrupted_runs(self.library.trash)
+        else:
+            self.end_runs()
         self.service.back_up(delete=delete)
         self.library.back_up()
+        self.jobs.back_up()
 
     def end_runs(self) -> None:
-        """End the job and all runs, because the model has only their outcomes."""
+        """End the running jobs and all runs, because the model has only their outcomes."""
         self.resume("detect", "reconcile")
         self.end_interrupted_runs(self.library.trash)
 
@@ -907,8 +899,10 @@ class PhotoLife(RuleBasedStateMachine):
         whose original is missing afterwards.
         """
         self.end_runs()
+        if self.library.backup_lacks_deep_combination():  # ``recover`` would hold that photo
+            self.back_up(delete=True)
         lacks_takedown = self.library.backup_lacks_takedown()
-        skipped, options = self.choose_mistake(skips)
+        mistake, options = self.choose_mistake(skips)
         with self.service.stopped():
             self.service.restore()
             missed = lacks_takedown and self.service.verify()[0] == 0
@@ -924,22 +918,37 @@ class PhotoLife(RuleBasedStateMachine):
         self.check.unreported.clear()  # the backup lacks later dead letters
         for owner in self.owners:  # later tokens and quotas are lost
             self.sign_in(owner)
-        self.check.after_restore(skipped)
+        owed = set(self.check.stale())
+        self.library.restore()
+        self.jobs.restore()
+        self.leave_out(mistake)
+        self.check_jobs.after_restore(may_stop_deletions=mistake is not None)
+        self.check.after_restore(owed)
+        self.check_jobs.pauses_are_printed(output)
+        self.check.publications_are_printed(output)
         self.finish_erasures()
         assert not missed, "verify has not reported the missing takedowns"
         # An erasure that waits in the backup starts again, and is reported until its job has run.
         self.service.eventually(self.check.verify_passes)
 
-    def choose_mistake(self, skips: str | None) -> tuple[list[Photo], dict[str, Any]]:
-        """Return the photos that must come back, and the options for ``recover``."""
+    def choose_mistake(self, skips: str | None) -> tuple[Photo | Job | None, dict[str, Any]]:
+        """Return the photo or the job whose deletion is left out, and the options for that."""
         library = self.library
         if skips == "period" and library.trash:
-            return library.trash[:1], {"skip_deletions": self.period_of_deletion(library.trash[0])}
-        for job_id in library.deletion_jobs if skips == "job" else ():
-            mistaken = library.deleted_only_by(job_id)
-            if all(photo.trashed for photo in mistaken):  # the model forgets the others
-                return mistaken, {"skip_jobs": [int(job_id)]}
-        return [], {}
+            return library.trash[0], {"skip_deletions": self.period_of_deletion(library.trash[0])}
+        for job in self.jobs.undoable if skips == "job" else ():
+            deleted = [photo for photo in library.deletions if job.is_in_force_for(photo)]
+            is_restorable = all(photo.trashed for photo in deleted)  # the model forgets the others
+            if job.action == "delete" and deleted and is_restorable:
+                return job, {"skip_jobs": [int(job.id)]}
+        return None, {}
+
+    def leave_out(self, mistake: Photo | Job | None) -> None:
+        if isinstance(mistake, Photo):
+            mistake.undelete()
+        elif mistake:
+            for photo in self.jobs.removed_by(mistake):
+                photo.change_deletions(photo.deletions.without(self.jobs.sendings_of(mistake)))
 
     def lose_archived_original(self, number: int) -> Photo | None:
         # For later photos, see test_recover_copies_the_lost_original_of_a_later_upload.
@@ -956,143 +965,6 @@ class PhotoLife(RuleBasedStateMachine):
         document = self.service.call(BACK_END, "GET", f"/status/{photo.id}")
         deleted_at = datetime.fromisoformat(document["finished_at"])
         return Period(deleted_at, deleted_at + timedelta(milliseconds=1))
-
-    # Jobs
-
-    @precondition(lambda self: self.library.living and not self.job)
-    @rule(number=photos, preset=presets)
-    @at_most_every(4)
-    def reprocess_by_job(self, number: int, preset: str) -> None:
-        """Start a job. If the photo is in a run, ``reconcile`` pauses while it waits for that."""
-        photo = self.pick(number % 5, may_run=True)
-        # A job starts no photo while others are queued.
-        running = [each for each in self.library.photos if each.running]
-        if running != [photo] or self.has_stale_message:
-            self.resume("detect")
-        job = self.create_job("reprocess", {"ids": [photo.id]}, [photo], preset)
-        if photo.running and "reconcile" not in self.service.paused:
-
-            def has_begun() -> None:
-                assert self.service.job_has_begun(job.id)
-
-            self.service.eventually(has_begun)
-            self.service.pause("reconcile")
-        self.follow_job()
-
-    @precondition(lambda self: self.library.living and not self.job)
-    @rule(number=photos)
-    @at_most_every(10)
-    def delete_by_job(self, number: int) -> None:
-        photo = self.pick(number % 5, may_run=True)
-        self.create_job("delete", {"ids": [photo.id]}, [photo])
-        self.follow_job()
-
-    @precondition(lambda self: self.library.trash and not self.job)
-    @rule(number=photos)
-    @at_most_every(5)
-    def undelete_by_job(self, number: int) -> None:
-        photo = self.pick_trashed(number)
-        self.create_job("restore", {"ids": [photo.id]}, [photo])
-        self.follow_job()
-
-    @precondition(lambda self: self.library.living and not self.job)
-    @rule(number=photos, action=st.sampled_from(("hide", "unhide")))
-    @at_most_every(6)
-    def switch_by_job(self, number: int, action: str) -> None:
-        hides = action == "hide"
-        photo = self.pick(number % 5, may_run=True) if hides else self.pick_private(number)
-        self.create_job(action, {"ids": [photo.id]}, [photo])
-        self.follow_job()
-
-    @precondition(lambda self: self.library.restorable and not self.job)
-    @rule(owner=owners, preset=presets)
-    @at_most_every(8)
-    def reprocess_owner(self, owner: int, preset: str) -> None:
-        self.resume("detect")
-        self.end_interrupted_runs(self.library.trash)
-        self.start_for_owner("reprocess", owner, preset)
-
-    @precondition(lambda self: self.library.restorable and not self.job)
-    @rule(owner=owners, action=st.sampled_from(("delete", "delete", "hide", "unhide")))
-    @at_most_every(8)
-    def restrict_owner(self, owner: int, action: str) -> None:
-        self.start_for_owner(action, owner)
-
-    @precondition(lambda self: self.library.trash and not self.job)
-    @rule(owner=owners, action=st.sampled_from(("restore", "restore", "empty_trash")))
-    @at_most_every(8)
-    def clear_trash(self, owner: int, action: str) -> None:
-        self.start_for_owner(action, owner)
-
-    @precondition(lambda self: self.library.deletion_jobs and not self.job)
-    @rule(number=photos)
-    @at_most_every(5)
-    def undo_job(self, number: int) -> None:
-        job_ids = self.library.deletion_jobs
-        job_id = job_ids[number % len(job_ids)]
-        mistaken = [photo for photo in self.library.deleted_only_by(job_id) if photo.trashed]
-        self.create_job("restore", {"deleted_by_job": job_id}, mistaken)
-        self.follow_job()
-
-    def start_for_owner(self, action: str, owner: int, preset: str = "") -> None:
-        name, library = self.owners[owner], self.library
-        candidates = library.trash if action in TRASH_ACTIONS else library.restorable
-        owned = [photo for photo in candidates if photo.owner == name]
-        self.create_job(action, {"owner": name}, owned, preset)
-        self.follow_job()
-
-    def create_job(
-        self, action: str, terms: dict[str, Any], matches: list[Photo], preset: str = ""
-    ) -> Job:
-        """Create a job whose *terms* must select the photos *matches*."""
-        wanted = {"action": action, "photos": terms}
-        if preset:
-            wanted["to"] = preset
-        created = self.service.call(OPERATOR, "POST", "/jobs", json=wanted)
-        selected = [Selected(photo, photo.trashed, photo.undeletions) for photo in matches]
-        undoes = terms.get("deleted_by_job")
-        self.job = Job(created["id"], action, selected, self.service.has_trash, preset, undoes)
-        return self.job
-
-    def follow_job(self) -> None:
-        """Unless ``reconcile`` is paused, wait for the job, and check its photos and its counts."""
-        if self.job is None or "reconcile" in self.service.paused:
-            return
-        job, self.job = self.job, None
-        document = self.wait_for_job(job.id)
-        expected = self.apply_job(job)
-        still_deleted = [photo for photo in self.library.trash if job.undoes in photo.deleted_by]
-        for photo in still_deleted + [selected.photo for selected in job.selected]:
-            self.check.photo(photo)
-        counts = Counter({name: document[name] for name in JOB_COUNTS})
-        assert counts == expected, f"{document} does not count {expected}; {job}"
-        self.check.accounts()
-        if job.action == "empty_trash":
-            self.check.stored_data()
-
-    def apply_job(self, job: Job) -> Counter[str]:
-        """Apply a finished job to the model, and return the counts that the job must have."""
-        urls = (f"/status/{selected.photo.id}" for selected in job.selected)
-        documents = [each.json() for each in self.service.get_all((BACK_END, url) for url in urls)]
-        # If the quota has room for only some photos, a restore may choose any of them.
-        pairs = zip(job.selected, documents, strict=True)
-        counts: Counter[str] = Counter()
-        for selected, document in sorted(pairs, key=lambda pair: pair[1]["status"] == "deleted"):
-            photo, was_deleted = selected.photo, selected.photo.deleted
-            result = self.library.run_job(job, selected, document["preset"])
-            is_apart = selected.in_trash and not job.of_trash
-            counts.update(["in_trash"] if is_apart else ["total", result])
-            if photo.deleted != was_deleted:
-                self.check.expect_event(photo, "photo.restored" if was_deleted else "photo.deleted")
-        return counts
-
-    def wait_for_job(self, job_id: str) -> dict[str, Any]:
-        def has_ended() -> dict[str, Any]:
-            document = self.service.call(OPERATOR, "GET", f"/jobs/{job_id}")
-            assert document["finished_at"], document
-            return document
-
-        return self.service.eventually(has_ended)
 
     # Roles
 
@@ -1112,9 +984,9 @@ class PhotoLife(RuleBasedStateMachine):
 
     def resume(self, *roles: str) -> None:
         """Let those of *roles* continue that are paused, and check what they have caught up on."""
-        if "reconcile" in roles and self.job and self.job.action == "reprocess":
+        if "reconcile" in roles and self.reprocessing:
             roles = ("detect", *roles)
-            self.end_interrupted_runs([selected.photo for selected in self.job.selected])
+            self.end_interrupted_runs(self.jobs.photos_of(self.reprocessing))
         for role in [role for role in ROLES if role in roles and role in self.service.paused]:
             self.service.resume(role)
             if role == "detect":
@@ -1122,7 +994,7 @@ class PhotoLife(RuleBasedStateMachine):
                 for photo in self.library.living:
                     if photo.running:
                         self.check.photo(photo)
-            self.follow_job()
+            self.follow_jobs()
             self.settle()
 
     def settle(self) -> None:

@@ -11,6 +11,8 @@ Two promises compare a photo with a *twin*, which exists only here:
   whether a photo is in the trash, and ``Photo.undeleted_twin`` gets the presets that it has missed.
 - A dismissed report changes nothing. So ``Photo.unreported_twins`` get every action but the hold,
   and a dismissal gives the photo their verdict.
+
+history.py has a third twin, for jobs that were undone. job_model.py has the promises about jobs.
 """
 
 from collections.abc import Callable
@@ -19,7 +21,9 @@ from dataclasses import dataclass, field
 from functools import wraps
 from typing import Any, NamedTuple
 
+from lifecycle.history import KEY, OWNER, History, Request, now
 from lifecycle.pictures import SIDE, File
+from lifecycle.presets import PRESETS, STRICTEST, Preset
 
 VISITOR, BACK_END, MODERATOR, OPERATOR = "visitor", "back-end", "moderator", "operator"
 """Every other caller is the id of an owner, who uses a token."""
@@ -35,35 +39,7 @@ MIRRORED_HASH = "bbf4d8fb0c550628"
 RELEASED = frozenset({None, "passed", "approved"})
 WAITING = frozenset({"review", "blocked"})
 CREATORS = ("X", "Y")  # short enough for the watermark of a tiny picture
-LISTED_WORD = "Y"  # the preset `credited` flags it
 FIXED_CREATOR = "Z"
-TRASH_ACTIONS = ("restore", "empty_trash")
-
-
-class Preset(NamedTuple):
-    detected: str | None = None  # the verdict of its gate
-    signed: bool = False
-    watermarked: bool = False  # in a wide gamut, and the other pictures are withheld
-    credited: bool = False  # the watermark shows the creator
-    reads_text: bool = False
-
-    @property
-    def access(self) -> tuple[bool, bool]:
-        return self.signed, self.watermarked
-
-
-STRICTEST = "strictest"
-UNCHECKED = "unchecked"  # one of its checks cannot run
-PRESETS = {
-    "public": Preset(),
-    "signed": Preset(signed=True),
-    "proofs": Preset(watermarked=True),
-    "screened": Preset(detected="passed", reads_text=True),
-    UNCHECKED: Preset(detected="review"),
-    "moderated": Preset(detected="review"),
-    "credited": Preset(detected="review", watermarked=True, credited=True, reads_text=True),
-    STRICTEST: Preset(detected="review", signed=True, watermarked=True),
-}
 
 
 class Edit(NamedTuple):
@@ -116,7 +92,7 @@ class Photo:
     word: str
     file: File
     owner: str | None
-    preset: str
+    rules: Preset
     caption: str | None
     creator: str | None
     folder: str | None = None
@@ -125,8 +101,7 @@ class Photo:
     drawn: str | None = None  # the creator that the watermark shows
     embedded: Credits | None = None  # in the metadata of the renditions; None if unknown
     edit: str = "none"
-    private: bool = False  # the last accepted switch has hidden it; no other action changes that
-    owner_may_publish: bool = False  # only a token has hidden it
+    hidings: History = field(default_factory=History)
     verdict: str | None = None
     blocklisted: frozenset[File] = frozenset()  # the files that its rejections have added
     former_files: tuple[File, ...] = ()  # one for each replacement
@@ -135,7 +110,8 @@ class Photo:
     closed: frozenset[Reports] = frozenset({()})  # by the last decision; a restore adds doubt
     without_hold: frozenset[str | None] = frozenset()  # its possible verdicts without those reports
     evidence: File | None = None  # the file that a moderator believes to be preserved
-    deleted_by: frozenset[str] = frozenset()  # the callers and jobs that want it deleted
+    deletions: History = field(default_factory=History)
+    deleted_at: int = field(default=0, compare=False)  # when it has entered the trash
     undeletions: int = field(default=0, compare=False)
     missed_preset: str | None = field(default=None, compare=False)  # asked for in the trash
     owes_run: bool = False  # it has got a preset in the trash
@@ -146,11 +122,13 @@ class Photo:
     running: bool = False  # its run waits for detection; the other fields describe its outcome
     run_replaces: bool = field(default=False, compare=False)  # its latest run has a new file
     takedowns: int = 0
-    presets: frozenset[str] = frozenset()  # those that it has had since its latest takedown
+    presets: frozenset[Preset] = frozenset()  # those that it has had since its latest takedown
     moderated: bool = False  # it was held or judged at some time
     released_whole: bool = False  # it was released at some time without a crop
     former_owners: frozenset[str | None] = frozenset()  # its earlier events name them
     reprocessings: int = 0
+    preset_chosen_at: int = field(default=0, compare=False)
+    deep_combinations: int = 0  # how often a combined preset was combined again
     exempt: bool = field(default=False, compare=False)  # an approval may override the blocklist
     restored: bool = field(default=False, compare=False)
     gated: bool = False  # it had a gate at some time
@@ -177,8 +155,8 @@ class Photo:
             setattr(self, name, value)
         if "verdict" not in values:
             return
-        alike = {name for name in self.presets if PRESETS[name].access == self.rules.access}
-        self.presets = frozenset({self.preset, *alike})
+        alike = {each for each in self.presets if each.access == self.rules.access}
+        self.presets = frozenset({self.rules, *alike})
         self.gated |= self.rules.detected is not None
         if not self.is_held:
             self.without_hold = frozenset()
@@ -207,7 +185,24 @@ class Photo:
 
     @property
     def deleted(self) -> bool:
-        return bool(self.deleted_by)
+        return bool(self.deletions.standing)
+
+    @property
+    def private(self) -> bool:
+        return bool(self.hidings.standing)
+
+    @property
+    def owner_may_publish(self) -> bool:
+        return self.hidings.parties == {OWNER}
+
+    @property
+    def state(self) -> str:
+        """What hidings and deletions have made of it, whatever its preset and verdict."""
+        if not self.deleted:
+            return "private" if self.private else "public"
+        if not self.trashed:
+            return "destroyed"
+        return "private in the trash" if self.private else "in the trash"
 
     @property
     def preserved(self) -> bool:
@@ -219,8 +214,8 @@ class Photo:
         return any(report.hold for report in self.reports)
 
     @property
-    def rules(self) -> Preset:
-        return PRESETS[self.preset]
+    def preset(self) -> str:
+        return self.rules.name
 
     @property
     def cropped(self) -> bool:
@@ -268,7 +263,7 @@ class Photo:
     def may_have_text(self) -> bool:
         """Whether the text of its sign may be stored and found."""
         is_visible = self.file.has_sign and not self.cropped and not self.deleted
-        return is_visible and self.rules.reads_text
+        return is_visible and self.rules.gate is not None and self.rules.gate.reads_text
 
     @property
     def needs_key(self) -> bool:
@@ -329,7 +324,7 @@ class Photo:
     def _take_down(self) -> None:
         """Note a change that no restore of the database may undo, nor the preset that it had."""
         self.takedowns += 1
-        self.presets = frozenset(self.possible("preset"))
+        self.presets = frozenset(self.possible("rules"))
 
     @also_for_twins
     def run(self) -> None:
@@ -398,15 +393,21 @@ class Photo:
             self.verdict = self.rules.detected
         self.run()
 
-    def _change_preset(self, preset: str) -> None:
-        before, self.preset = self.rules, preset
+    def _change_preset(self, preset: Preset) -> None:
+        before, self.rules = self.rules, preset
+        self.preset_chosen_at = now()
+        if preset.combinations > 1:
+            self.deep_combinations += 1
         begins_to_hold = self.verdict in (None, "passed") and self.rules.detected == "review"
         if begins_to_hold or before.access != self.rules.access:
             self._take_down()
         self.reprocessings += 1
 
-    @also_for_twins
     def reprocess(self, preset: str) -> None:
+        self._run_with(PRESETS[preset])
+
+    @also_for_twins
+    def _run_with(self, preset: Preset) -> None:
         self._change_preset(preset)
         if self.verdict not in (None, "passed"):
             self.run()
@@ -423,53 +424,58 @@ class Photo:
         self.reprocess(preset)
 
     @also_for_twins
-    def reprocess_in_trash(self, preset: str, *, is_taken: bool) -> None:
-        """Note whether the photo has taken *preset*. If not, only its twin gets that preset."""
-        self.missed_preset = None if is_taken else preset
-        if not is_taken:
+    def reprocess_in_trash(self, preset: str) -> None:
+        """Take *preset*, but lose no restriction. The run waits for the restore."""
+        self.missed_preset = None
+        combined = PRESETS[preset].with_restrictions_of(self.rules)
+        if combined == self.rules:
             return
-        self._change_preset(preset)
-        if self.undetected:  # escaping detection releases no photo
-            self.verdict = self.rules.detected or "review"
-        elif self.verdict in (None, "passed"):
+        self._change_preset(combined)
+        if self.undetected or self.verdict in (None, "passed"):
             self.verdict = self.rules.detected
         self.owes_run, self.swapped = True, None
         self._check_blocklist()
 
-    def is_restricted_by(self, preset: str) -> bool:
-        """Return whether *preset* keeps a picture from visitors that its own preset shows them."""
-        pairs = zip(PRESETS[preset].access, self.rules.access, strict=True)
-        return any(new and not own for new, own in pairs)
-
     @also_for_twins
     def replace_run(self, preset: str, *, is_undetected: bool) -> None:
-        """Abandon the run for one with *preset*. Escaping detection releases no photo."""
+        """Abandon the run for one with *preset*. A photo that awaits its verdict still gets one."""
         self.gated |= self.rules.detected is not None  # ``observe`` has not seen the abandoned run
+        rules = PRESETS[preset]
         if is_undetected:
+            rules = rules.with_gate_of(self.rules)
             self.allowed.pop("verdict", None)
-            self.verdict = "review"
-        self.reprocess(preset)
+            self.verdict = None
+        self._run_with(rules)
         if self.file == SPAM and is_undetected:
             self.allow(verdict=set(WAITING))
         self.swapped = None
 
     def hide(self, *, by_owner: bool) -> None:
-        """Make the photo private. What a key has hidden stays out of its owner's hands."""
-        if not self.private or (self.owner_may_publish and not by_owner):
-            self._take_down()
-            self.private, self.owner_may_publish = True, by_owner
+        request = Request(OWNER if by_owner else KEY, now())
+        self.change_hidings(self.hidings.plus(request))
 
     def publish(self, *, by_owner: bool) -> None:
-        """Undo ``hide``. A token undoes only what a token did."""
+        """Undo ``hide``. A token is ignored if anybody else wants the photo hidden."""
         if self.private and (self.owner_may_publish or not by_owner):
+            self.change_hidings(self.hidings.revoked(OWNER if by_owner else KEY))
+
+    def change_hidings(self, hidings: History) -> None:
+        before = self.private, self.owner_may_publish
+        self.hidings = hidings
+        if (self.private, self.owner_may_publish) != before:
             self._take_down()
-            self.private = self.owner_may_publish = False
 
     def transfer(self, owner: str) -> None:
         self.former_owners |= {self.owner}
         self.owner = owner
         if self.rules.credited:  # the watermark may show the owner's name
             self.run()
+
+    def preserve(self) -> None:
+        """Keep the file that the moderator saw. No owner takes evidence out of the trash."""
+        self.evidence = self.seen_file
+        if self.trashed:
+            self.owner_may_restore = False
 
     def see(self) -> None:
         self.seen, self.seen_file, self.replaced_unseen = self.revision, self.file, False
@@ -541,24 +547,34 @@ class Photo:
         elif any(holds):
             self.allow(verdict=held | self.without_hold)
 
-    def delete(self, by: str, *, trash: bool) -> None:
+    def delete(self, request: Request, *, trash: bool) -> None:
         """Delete the photo. If anybody but its owner repeats that, the owner cannot restore it."""
         if not self.deleted:
             self.takedowns += 1
             self.trashed, self.owner_may_restore = trash, True
-        self.deleted_by |= {by}
-        self.owner_may_restore &= by == self.owner
+            self.deleted_at = now()
+        self.deletions = self.deletions.plus(request)
+        self.owner_may_restore &= request.party == OWNER
 
     def erase(self, *, by_owner: bool = False) -> None:
-        self.delete(OPERATOR, trash=False)
+        self.delete(Request(KEY, now()), trash=False)
         self.trashed = False
         self.erased |= not by_owner
 
-    @also_for_twins
     def undelete(self) -> None:
+        self.change_deletions(self.deletions.revoked(KEY))
+
+    def change_deletions(self, deletions: History) -> None:
+        """Restore the deleted photo, unless somebody still wants it deleted."""
+        self.deletions = deletions
+        if not self.deleted:
+            self._leave_trash()
+
+    @also_for_twins
+    def _leave_trash(self) -> None:
         """Take the photo out of the trash. Only the blocklist or a run may change its verdict."""
         self._take_down()
-        self.deleted_by, self.trashed = frozenset(), False
+        self.trashed = False
         self.undeletions += 1
         if "creator" in self.allowed:
             self._run_after_recovery()
@@ -595,6 +611,8 @@ class Photo:
         self.owner_may_restore = False  # a key may have deleted it again since the backup
         if saved == self or self.erased:
             return
+        self.hidings = self.hidings.after_restore(saved.hidings if saved else History())
+        self.deletions = self.deletions.after_restore(saved.deletions if saved else History())
 
         def then_or_now(name: str) -> set[Any]:
             return self.possible(name) | (saved.possible(name) if saved else {None})
@@ -616,11 +634,11 @@ class Photo:
         self.allow(caption=then_or_now("caption") if saved else {None})
         self.allow(folder=saved.possible("folder") if saved else {None})
         self._restore_copyright(saved)
-        self.allow(preset=self.possible("preset") | self.presets)
+        self.allow(rules=self.possible("rules") | self.presets)
         if saved is None:  # ``recover`` creates a document from the files
             self.reprocessings += 1
             if not self.takedowns - self.deleted:
-                self.allowed["preset"].add(STRICTEST)
+                self.allowed["rules"].add(PRESETS[STRICTEST])
         if self.verdict == "rejected":
             self.without_hold = frozenset({"rejected"})
             return
@@ -689,28 +707,6 @@ class Upload:
         self.offset = saved.offset if saved else 0
 
 
-class Selected(NamedTuple):
-    """A photo of a job, and its state when the job was created."""
-
-    photo: Photo
-    in_trash: bool
-    undeletions: int
-
-
-class Job(NamedTuple):
-    id: str
-    action: str
-    selected: list[Selected]
-    has_trash: bool  # when it was created
-    preset: str  # the target of a reprocessing
-    undoes: str | None  # the id of a deletion job
-
-    @property
-    def of_trash(self) -> bool:
-        """Whether it selects only the trash. Other jobs count the trash apart."""
-        return self.action in TRASH_ACTIONS
-
-
 @dataclass
 class Library:
     """All photos and resumable uploads, and what the latest backup has of them."""
@@ -718,7 +714,6 @@ class Library:
     photos: list[Photo] = field(default_factory=list)
     uploads: list[Upload] = field(default_factory=list)
     files: int = 0
-    deletions: list[Photo] = field(default_factory=list)  # by their latest deletion, oldest first
     erased_owners: set[str] = field(default_factory=set)
     erased_since_backup: set[str] = field(default_factory=set)  # also the owners who returned
     backup: dict[str, Photo] | None = None
@@ -737,6 +732,12 @@ class Library:
         return [photo for photo in self.photos if not photo.deleted]
 
     @property
+    def deletions(self) -> list[Photo]:
+        """The deleted photos, oldest deletion first."""
+        deleted = [photo for photo in self.photos if photo.deleted]
+        return sorted(deleted, key=lambda photo: photo.deleted_at)
+
+    @property
     def trash(self) -> list[Photo]:
         return [photo for photo in self.deletions if photo.trashed]
 
@@ -749,68 +750,17 @@ class Library:
         """The photos that are served, or that a restore could serve."""
         return self.living + self.trash
 
-    @property
-    def deletion_jobs(self) -> list[str]:
-        """The ids of the jobs that want a photo of the trash deleted."""
-        return sorted({by for photo in self.trash for by in photo.deleted_by if by.isdigit()})
-
-    def deleted_only_by(self, job_id: str) -> list[Photo]:
-        return [photo for photo in self.deletions if photo.deleted_by == {job_id}]
-
     def copies_of(self, photo: Photo) -> list[Photo]:
         return [each for each in self.restorable if each.file == photo.file and each is not photo]
 
     def delete(self, photo: Photo, by: str, *, trash: bool) -> list[Photo]:
         """Delete *photo*, and return the photos for which its owner's trash has no more room."""
-        is_repeated = photo.deleted
-        photo.delete(by, trash=trash)
-        if not is_repeated:
-            self.deletions = [*(each for each in self.deletions if each is not photo), photo]
+        party = OWNER if by == photo.owner else KEY
+        photo.delete(Request(party, now()), trash=trash)
         if not (by == photo.owner and photo.trashed):
             return []
         own = [each for each in self.trash if each.owner == photo.owner and each.owner_may_restore]
         return own[:-MAX_PHOTOS]
-
-    def run_job(self, job: Job, selected: Selected, preset_afterwards: str) -> str:
-        """Apply *job* to one photo as it is now, and return how the job counts the photo."""
-        photo = selected.photo
-        if job.action == "delete":
-            self.delete(photo, job.id, trash=job.has_trash)
-            return "done"
-        if job.action == "restore":
-            return self._undelete(photo, job.undoes)
-        if job.action == "empty_trash":
-            return self._empty(selected)
-        if photo.deleted and not photo.trashed:
-            return "skipped"
-        if job.action in ("hide", "unhide"):
-            switch = photo.hide if job.action == "hide" else photo.publish
-            switch(by_owner=False)
-        elif photo.trashed:
-            is_taken = photo.preset != job.preset == preset_afterwards
-            photo.reprocess_in_trash(job.preset, is_taken=is_taken)
-            return "skipped"
-        else:
-            photo.reprocess(job.preset)
-        return "done"
-
-    def _empty(self, selected: Selected) -> str:
-        photo = selected.photo
-        if photo.undeletions > selected.undeletions:
-            return "skipped"
-        photo.trashed = False
-        return "skipped" if photo.preserved else "done"
-
-    def _undelete(self, photo: Photo, undone_job: str | None) -> str:
-        """Undoing a job brings back only what nobody else wants deleted."""
-        if not photo.deleted:
-            return "done"
-        if undone_job and photo.deleted_by != {undone_job}:
-            return "skipped"
-        if not photo.trashed or (photo.owner and not self.has_room(photo.owner)):
-            return "failed"
-        photo.undelete()
-        return "done"
 
     def owned_by(self, owner: str) -> list[Photo]:
         return [photo for photo in self.living if photo.owner == owner]
@@ -820,15 +770,18 @@ class Library:
         photos = self.owned_by(owner)
         return {"photos": len(photos), "bytes": sum(len(photo.file.data) for photo in photos)}
 
-    def has_room(self, owner: str, finishing: Upload | None = None) -> bool:
-        """Unfinished uploads count too."""
+    def used_by(self, owner: str, finishing: Upload | None = None) -> int:
+        """Return how many photos count for the quota. Unfinished uploads count too."""
         uploads = [
             each for each in self.unfinished if each.owner == owner and each is not finishing
         ]
-        return len(self.owned_by(owner)) + len(uploads) < MAX_PHOTOS
+        return len(self.owned_by(owner)) + len(uploads)
 
-    def add(self, *, hidden_by: str | None, **fields: Any) -> Photo:
-        photo = Photo(**fields, copyright=fields["file"].copyright)
+    def has_room(self, owner: str, finishing: Upload | None = None) -> bool:
+        return self.used_by(owner, finishing) < MAX_PHOTOS
+
+    def add(self, *, preset: str, hidden_by: str | None, **fields: Any) -> Photo:
+        photo = Photo(**fields, rules=PRESETS[preset], copyright=fields["file"].copyright)
         if hidden_by:
             photo.hide(by_owner=hidden_by == photo.owner)
         photo.run()
@@ -873,6 +826,12 @@ class Library:
             photo.restore(self.backup.get(photo.id), self.erased_since_backup)
         for upload in self.uploads:
             upload.restore(self.saved_uploads.get(upload.url))
+
+    def backup_lacks_deep_combination(self) -> bool:
+        """Return whether a photo has had a preset since that ``recover`` may not reconstruct."""
+        assert self.backup is not None
+        saved = {photo.id: photo.deep_combinations for photo in self.backup.values()}
+        return any(photo.deep_combinations != saved.get(photo.id, 0) for photo in self.photos)
 
     def backup_lacks_takedown(self) -> bool:
         """Return whether the backup has a photo in a state that was taken down since."""

@@ -6,6 +6,7 @@ after each step.
 
 To add an action, write a rule in machine.py that sends a request and changes the model.
 Write the expected behaviour in model.py from the manual, without importing the product's code.
+Jobs have files of their own: job_actions.py, job_model.py and job_checks.py.
 
 Each seed gives one sequence of steps. To try other seeds:
 
@@ -30,13 +31,12 @@ from lifecycle.model import (
     MAX_PHOTOS,
     OPERATOR,
     ORIGINAL,
-    STRICTEST,
-    UNCHECKED,
     VISITOR,
     WAITING,
     Report,
 )
 from lifecycle.pictures import SIGN, File
+from lifecycle.presets import STRICTEST, UNCHECKED
 from lifecycle.service import Service
 from photo_pipeline.storage.blobs import _SIZES, rendition_key
 
@@ -218,7 +218,8 @@ def test_a_stricter_preset_replaces_a_run_and_survives_a_restore(life, preset):
     life.back_up(delete=True)
     life.reprocess_during_run(number=0, preset=preset)
     life.restore()
-    assert (life.pick(0).preset, life.pick(0).verdict) == (preset, "review")
+    verdict = "review" if preset == STRICTEST else "passed"
+    assert (life.pick(0).preset, life.pick(0).verdict) == (preset, verdict)
 
 
 def test_the_trash_keeps_takedowns_across_a_restore(life):
