@@ -32,9 +32,10 @@ ORIGINAL, CLEAN, WATERMARKED, SIZE = "original", "size-l", "size-l-watermarked",
 CROP = f"w{SIDE}-16x9.png"  # no picture is wider, so this is the largest crop of that ratio
 MAX_PHOTOS, MAX_BYTES = 3, 100_000  # the quota of each owner; only a padded file exceeds the bytes
 MAX_LISTED_REPORTS = 20
-SPAM = File(-1)  # the moderator has imported its hash into the blocklist
+# ``random`` ignores the sign of a seed, so these seeds are far from those of the other files.
+SPAM = File(-24_001)  # the moderator has imported its hash into the blocklist
 LOOKALIKE = File(-100_010)  # only its mirror image is on the blocklist
-COPIED = File(-3)  # several photos have it, so no moderator blocks it
+COPIED = File(-24_003)  # several photos have it, so no moderator blocks it
 MIRRORED_HASH = "bbf4d8fb0c550628"
 RELEASED = frozenset({None, "passed", "approved"})
 WAITING = frozenset({"review", "blocked"})
