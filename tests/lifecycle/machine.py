@@ -241,6 +241,8 @@ class PhotoLife(JobActions, RuleBasedStateMachine):
         if self.send(caller, "PATCH", "/photos/{}", photo, edit=EDITS[edit].request, **switch):
             if hides:
                 photo.hide(by_owner=caller != BACK_END)
+            if caller == BACK_END and edit != photo.edit:
+                photo.take_current_preset()
             photo.change_edit(edit)
         self.check.photo(photo)
         self.check.awaits_detection(photo)
@@ -265,6 +267,8 @@ class PhotoLife(JobActions, RuleBasedStateMachine):
             photo.creator = photo.creator or FIXED_CREATOR  # it cannot change what others have sent
         if not keep_texts:
             photo.copyright = None
+        if self.name_caller(caller, photo) not in self.owners:
+            photo.take_current_preset()
         photo.replace(file)
         document = self.check.photo(photo)
         if photo.running:
@@ -329,6 +333,8 @@ class PhotoLife(JobActions, RuleBasedStateMachine):
         if self.send(caller, "PATCH", "/photos/{}", photo, creator=creator, **focus):
             if caller not in self.fixed:
                 photo.creator = creator
+            if moves_focus and caller == BACK_END:
+                photo.take_current_preset()
             if moves_focus:
                 photo.run()
         self.check.photo(photo)

@@ -404,6 +404,11 @@ class Photo:
             self._take_down()
         self.reprocessings += 1
 
+    def take_current_preset(self) -> None:
+        """Drop the restrictions that it has kept. A key's edit uses the preset of the file."""
+        if self.rules != PRESETS[self.preset]:
+            self._change_preset(PRESETS[self.preset])
+
     def reprocess(self, preset: str) -> None:
         self._run_with(PRESETS[preset])
 
