@@ -34,7 +34,7 @@ class JobChecks:
         """Wait for the running jobs, apply them to the model, and return their photos."""
         running = self.jobs.running
         documents = {job: self.wait_for(job.id) for job in running}
-        undone = [job.undoes for job in running if job.undoes in self.jobs.paused]
+        undone = self.jobs.paused_and_undone
         for job in undone:
             assert self.document(job.id)["state"] == "stopped", f"job {job.id} can still run"
         ended = running + undone

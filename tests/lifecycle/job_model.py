@@ -92,6 +92,12 @@ class Jobs:
         return [job for job in self.unfinished if job.paused]
 
     @property
+    def paused_and_undone(self) -> list[Job]:
+        """The paused jobs that a running undo must stop, so that nobody can resume them."""
+        undos = [job for job in self.running if job.undoes not in self.lost]
+        return [job for job in self.paused if any(job.at in undo.undone_times for undo in undos)]
+
+    @property
     def undoable(self) -> list[Job]:
         """The jobs that hide or delete a photo, or that will."""
         photos = self.library.restorable

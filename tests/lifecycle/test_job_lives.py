@@ -114,6 +114,13 @@ def test_a_waiting_job_is_undone_with_its_repetition(life, action):
     assert states(life) == ["public", "public"]
 
 
+def test_an_undo_stops_a_paused_repetition(life):
+    first = life.start_job("delete", {"owner": life.owners[0]})
+    life.create_job("delete", first.terms, paused=True)
+    life.send_undo(first)
+    assert not life.jobs.unfinished
+
+
 def test_undoing_a_hiding_leaves_the_choices_of_others(life):
     life.upload(owner=0, with_token=True, preset="public", private=True)
     life.upload(owner=0, with_token=True, preset="public")
