@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, field
-from itertools import permutations
+from itertools import combinations, permutations
 from typing import Any, NamedTuple
 
 from lifecycle.history import History, Request, now
@@ -46,6 +46,7 @@ class Job:
     preset: str = ""  # the target of a reprocessing
     undoes: "Job | None" = None
     undone_times: frozenset[int] = frozenset()  # of the undone job and its repetitions
+    unfinished_before: tuple["Job", ...] = ()  # when it was created
     paused: bool = False
     at: int = field(default_factory=now)
     series: int = 0  # the time of the first job with this action and these terms
@@ -125,6 +126,7 @@ class Jobs:
         known = [each for each in self.created if each not in self.lost]
         alike = [each for each in known if (each.action, each.terms) == (job.action, job.terms)]
         job.series = alike[0].series if alike else job.at
+        job.unfinished_before = tuple(self.unfinished)
         self.created.append(job)
         self.unfinished.append(job)
 
@@ -190,7 +192,7 @@ def _steps(job: Job, photo: Photo, paused: list[Job]) -> Iterator[Step]:
     elif job.action == "restore":
         yield from _restore(job, photo)
     elif job.action == "empty_trash":
-        yield _empty(job, deepcopy(photo), paused)
+        yield from _empty(job, photo, paused)
     elif photo.deleted and not photo.trashed:
         yield Step(photo, ["skipped"])
     elif job.action == "hide":
@@ -235,15 +237,22 @@ def _restore(job: Job, photo: Photo) -> Iterator[Step]:
             yield Step(changed, _kept(remaining.parties) if changed.deleted else ["done"])
 
 
-def _empty(job: Job, photo: Photo, paused: list[Job]) -> Step:
+def _empty(job: Job, photo: Photo, paused: list[Job]) -> Iterator[Step]:
     if not photo.deleted or photo.undeletions > job.selected[photo.id].undeletions:
-        return Step(photo, ["skipped"])
-    earlier = [each for each in paused if each.action == "restore" and each.at < job.at]
-    restoring = {each.id for each in earlier if photo.id in each.selected}
-    if restoring and photo.trashed:
-        return Step(photo, _kept(restoring))
-    photo.trashed = False
-    return Step(photo, ["skipped" if photo.preserved else "done"])
+        yield Step(photo, ["skipped"])
+        return
+    earlier = [each for each in job.unfinished_before if each.action == "restore"]
+    restores = [each for each in earlier if photo.trashed and photo.id in each.selected]
+    waiting = {each.id for each in restores if each in paused}
+    may_have_failed = [each.id for each in restores if each not in paused]
+    for count in range(len(may_have_failed) + 1):
+        for failed in combinations(may_have_failed, count):
+            if parties := waiting.union(failed):
+                yield Step(photo, _kept(parties))
+    if not waiting:
+        emptied = deepcopy(photo)
+        emptied.trashed = False
+        yield Step(emptied, ["skipped" if photo.preserved else "done"])
 
 
 def _reprocess(job: Job, photo: Photo) -> Step:

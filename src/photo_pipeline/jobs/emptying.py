@@ -44,12 +44,14 @@ class EmptyTrash:
             return PhotoResult(Result.FAILED, error.message)
 
     async def _earlier_restores(self, job: StoredJob, photo_id: str) -> tuple[str, ...]:
-        """Return the ids of the unfinished earlier jobs that would restore a photo.
+        """Return the ids of the earlier jobs that were to restore a photo, and may not have.
 
-        The runner waits for a running restore, but a paused one may never be resumed.
+        The runner waits for a running restore. But a paused one may never be resumed, and whoever
+        has created *job* did not know of the failures that a restore has had since.
         """
         jobs = self.stores.jobs
         restores = await jobs.unfinished([JobAction.RESTORE])
+        restores += await jobs.failed_since(JobAction.RESTORE, job.created_at)
         async with self._reading_lists:  # the photos of a batch need the same lists
             lists = self._restore_lists
             for ended in lists.keys() - {each.ref for each in restores}:
@@ -58,7 +60,8 @@ class EmptyTrash:
             for restore in earlier:
                 if restore.ref not in lists:
                     lists[restore.ref] = frozenset(await jobs.photo_ids(restore))
-            return tuple(str(each.id) for each in earlier if photo_id in lists[each.ref])
+            job_ids = {each.id for each in earlier if photo_id in lists[each.ref]}
+        return tuple(map(str, sorted(job_ids)))
 
     async def _empty(self, tombstone: Photo) -> PhotoResult | None:
         photos = self.stores.photos

@@ -92,6 +92,18 @@ async def test_job_repeats_the_first_job_with_its_action_and_terms(library: Libr
     assert (second.repeats, third.repeats, other.repeats) == (of_0_6.ref, of_0_6.ref, None)
 
 
+async def test_only_jobs_that_have_failed_since_a_time_are_found(library: Library) -> None:
+    photo_id = await library.add()
+    await run_job(library, "delete", photo_id, trash_s=0)
+    earlier = await run_job(library, "restore", photo_id)
+    later = await run_job(library, "restore", photo_id)
+    await run_job(library, "restore", await library.add())
+
+    found = await library.stores.jobs.failed_since(JobAction.RESTORE, later.finished_at)
+
+    assert (earlier.failed, [job.id for job in found]) == (1, [later.id])
+
+
 async def test_erasure_removes_the_hash_of_the_terms(library: Library) -> None:
     photo_id = await library.add()
     job = await add_job(library, "hide", photo_id, photos={"owner": "ada"}, terms_hash="a")

@@ -77,6 +77,10 @@ class FakeJobs:
     async def unfinished(self, actions) -> list[StoredJob]:
         return [job for job in self._jobs.values() if job.action in actions and not job.finished_at]
 
+    async def failed_since(self, action, since) -> list[StoredJob]:
+        ended = [job for job in self._jobs.values() if job.finished_at and job.finished_at >= since]
+        return [job for job in ended if job.action is action and job.failed]
+
     async def next_photos(self, job: StoredJob, limit: int) -> list[str]:
         end = min(job.begun + limit, job.begun - job.begun % 3 + 3)
         return self._photos[job.id][job.begun : end]

@@ -226,7 +226,7 @@ API_DOCS[create_job] = EndpointDoc(
     "`kept_by` count these photos.\n\n"
     "`empty_trash` ends the time in the trash, and removes the photos' files for good. Preserved "
     "files stay. It skips a photo that was restored meanwhile, even if it was deleted again, and "
-    "the photos of an earlier restore that has not ended.\n\n"
+    "the photos of an earlier restore that has not ended, or that fails meanwhile.\n\n"
     "`begins_in_s` lets users undo a deletion: the job exists at once, but does nothing "
     "until `begins_at`. `POST /jobs/{id}` with `stopped` cancels it before any photo changes.\n\n"
     "Photos stay unchanged until the job reprocesses them. Each gets an "

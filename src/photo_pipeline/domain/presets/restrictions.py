@@ -1,7 +1,7 @@
 """Compare the restrictions of presets, and give a photo a new preset without losing its own.
 
-Only the operator may loosen a photo's preset, by reprocessing it while it is finished and not
-deleted. Owners' edits, queued photos and the trash get the result of ``with_restrictions``.
+Only an API key may loosen a photo's preset, and not in the trash. Owners' edits, queued photos and
+the trash get the result of ``with_restrictions``.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping

@@ -6,7 +6,7 @@ numbered "lists" of PHOTOS_PER_LIST ids each.
 
 import json
 from collections.abc import AsyncIterator, Collection, Mapping, Sequence
-from datetime import timedelta
+from datetime import datetime, timedelta
 from math import ceil
 from typing import Any, Final
 
@@ -200,6 +200,11 @@ class MongoJobs:
         wanted = {"finished_at": None, "action": {"$in": list(actions)}}
         found = await client.find_all(self._jobs, wanted, _WITHOUT_PLAN)
         return sorted(map(_job, found), key=lambda job: job.id)
+
+    async def failed_since(self, action: JobAction, since: datetime) -> list[StoredJob]:
+        """Return the jobs with this *action* that have ended with failures *since* that time."""
+        wanted = {"finished_at": {"$gte": since}, "action": action, "failed": {"$gt": 0}}
+        return [_job(each) for each in await client.find_all(self._jobs, wanted, _WITHOUT_PLAN)]
 
     async def next_photos(self, job: StoredJob, limit: int) -> list[str]:
         """Return the ids of at most *limit* photos that are next in *job*.

@@ -31,7 +31,7 @@ def describe_kept(job: Json) -> Iterator[str]:
 
 def _reason(action: str, party: str) -> str:
     if action not in _STATES:
-        return f"for job {party}, an earlier restore that has not ended; resume or stop it"
+        return f"for job {party}, an earlier restore that is paused, delayed or has failed"
     state = _STATES[action]
     if party == OWNER:
         return f"{state} by the owner"

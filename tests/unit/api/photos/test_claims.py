@@ -1,10 +1,12 @@
 """The later request wins, and an undo removes only its own job's claim. Both switches are alike."""
 
 from dataclasses import dataclass
+from unittest.mock import AsyncMock
 
 import pytest
 
 from photo_pipeline.domain.claims import MAX_CLAIMS
+from photo_pipeline.errors import QuotaExceededError
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 
 OWNER = {"owner": "ada"}
@@ -238,6 +240,19 @@ async def test_emptying_spares_the_photos_of_a_restore_that_waits(site, fields) 
     await site.json("POST", f"/jobs/{restore}", json={"state": "stopped"})
     assert (await site.run_job("empty_trash", {}))["done"] == 1
     assert not site.has_original
+
+
+async def test_emptying_spares_what_an_earlier_restore_fails_to_restore(site, monkeypatch) -> None:
+    await site.delete(site.operator)
+    restore = await site.create_job("restore", OWNER)
+    emptying = await site.create_job("empty_trash", {})
+    with monkeypatch.context() as full_quota:
+        full_quota.setattr(site.world.photos, "apply", AsyncMock(side_effect=QuotaExceededError()))
+        assert (await site.finish_job(restore))["failed"] == 1
+
+    assert (await site.finish_job(emptying))["kept_by"] == {restore: 1}
+    assert site.has_original
+    assert (await site.run_job("empty_trash", {}))["done"] == 1
 
 
 @pytest.mark.parametrize("by_job", [False, True], ids=["request", "job"])
