@@ -202,7 +202,7 @@ class JobRunner:
             return job
         if job.undone_claim and not job.begun:
             await self._stop_undone_jobs(job)
-        earlier_job_id = await self._earlier_opposite(job)
+        earlier_job_id = await self._job_to_wait_for(job)
         if earlier_job_id != job.waits_for:
             await self.jobs.save(job.changed(waits_for=earlier_job_id))
             return None
@@ -231,11 +231,11 @@ class JobRunner:
             if await self.jobs.save(job.change_state(JobState.STOPPED, utc_now())):
                 log.info("job.ended", job=job.id, state=JobState.STOPPED, reason="undone")
 
-    async def _earlier_opposite(self, job: StoredJob) -> int | None:
+    async def _job_to_wait_for(self, job: StoredJob) -> int | None:
         """Return the id of the job that *job* must wait for, if there is one."""
         if job.action not in OPPOSITES:
             return None
         for other in await self.jobs.to_do():
-            if other.id < job.id and other.action is OPPOSITES[job.action]:
+            if job.must_follow(other):
                 return other.id
         return None

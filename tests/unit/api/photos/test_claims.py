@@ -217,6 +217,14 @@ async def test_restore_skips_a_photo_that_was_restored_and_deleted_again(site: F
     assert (await site.finish_job(waiting))["kept_by"] == {"owner": 1}
 
 
+async def test_restore_that_is_sent_twice_does_not_compete_for_the_quota(site: FakeSite) -> None:
+    await site.delete(site.operator)
+    first = await site.create_job("restore", OWNER)
+    second = await site.create_job("restore", OWNER)
+
+    assert (await site.step_job(second))["waits_for"] == first
+
+
 async def test_emptying_waits_for_an_earlier_restore(site: FakeSite) -> None:
     await site.delete(site.operator)
     restore = await site.create_job("restore", OWNER)
