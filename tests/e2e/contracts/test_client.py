@@ -91,7 +91,8 @@ async def test_client_and_commands_restore_from_the_trash(fleet: Fleet) -> None:
     assert await trash() == {ada, grace}
     suggested = messages.rpartition("photo-pipeline ")[2].split()
     status, result, _ = await run_command(*suggested, "--yes", "--url", api.url)
-    assert (status, result) == (0, "1 done, 0 failed, 0 skipped, 0 left\n")
+    kept = "1 photo stays deleted:\n  1 deleted with an API key\n"
+    assert (status, result) == (0, f"1 done, 0 failed, 1 skipped, 0 left\n{kept}")
     assert await trash() == {grace}
 
     status, _, messages = await run_command("restore", "--label", "cat", "--yes", "--url", api.url)
