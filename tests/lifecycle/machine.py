@@ -240,7 +240,7 @@ class PhotoLife(JobActions, RuleBasedStateMachine):
         switch = {"private": True} if hides else {}
         if self.send(caller, "PATCH", "/photos/{}", photo, edit=EDITS[edit].request, **switch):
             if hides:
-                photo.hide(by_owner=caller != BACK_END)
+                photo.hide(by_owner=self.is_free_choice(caller))
             if caller == BACK_END and edit != photo.edit:
                 photo.take_current_preset()
             photo.change_edit(edit)
@@ -373,10 +373,14 @@ class PhotoLife(JobActions, RuleBasedStateMachine):
             photo = self.pick(number, may_run=True)
         self.send_hiding(photo, caller)
 
+    def is_free_choice(self, caller: str) -> bool:
+        """A token that fixes ``private`` hides a photo in the name of the back end."""
+        return caller != BACK_END and caller not in self.confined
+
     def send_hiding(self, photo: Photo, caller: str) -> None:
         caller = self.name_caller(caller, photo)
         if self.send(caller, "PATCH", "/photos/{}", photo, reaches_trash=True, private=True):
-            photo.hide(by_owner=caller != BACK_END)
+            photo.hide(by_owner=self.is_free_choice(caller))
         self.check.photo(photo)
 
     @has_photos
