@@ -26,6 +26,11 @@ COPY deploy/requirements/build.lock ./
 RUN python -m venv --without-pip /build/backend \
  && pip --python /build/backend install --require-hashes --only-binary :all: -r build.lock
 
+# mongodump and mongorestore for backups, from conda-forge because Debian has neither.
+COPY deploy/requirements/rattler.lock deploy/container/install_mongo_tools.py ./
+RUN pip --python /build/backend install --require-hashes --only-binary :all: -r rattler.lock \
+ && /build/backend/bin/python install_mongo_tools.py /build/mongo-tools
+
 # The dependencies, in their own layer because they change rarely.
 # Without pip, because nothing is installed in a running container.
 COPY deploy/requirements/runtime.lock ./
@@ -66,13 +71,14 @@ LABEL org.opencontainers.image.title="Photo Pipeline" \
       org.opencontainers.image.vendor="The Photo Pipeline developers"
 
 # Pillow needs FriBiDi for watermarks in joined or right-to-left scripts. Noto adds Urdu, Thai and the
-# scripts of India; imaging/watermark/font_files.py uses only its regular weight.
+# scripts of India; imaging/watermark/font_files.py uses only its regular weight. restic stores the backups.
 # hadolint ignore=DL3008
 RUN apt-get update \
- && apt-get install -y --no-install-recommends fonts-noto-core libfribidi0 \
+ && apt-get install -y --no-install-recommends fonts-noto-core libfribidi0 restic \
  && find /usr/share/fonts/truetype/noto -type f ! -name '*-Regular.ttf' -delete \
  && rm -rf /var/lib/apt/lists/*
 
+COPY --from=build /build/mongo-tools/bin/mongodump /build/mongo-tools/bin/mongorestore /usr/local/bin/
 # In their own layer, because they change less often than the code.
 COPY --from=build /models /opt/photo-pipeline/cache
 COPY --from=build /opt/photo-pipeline /opt/photo-pipeline

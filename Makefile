@@ -133,6 +133,7 @@ lock: $(VENV)/.dev ## Update the lock files after a change of pyproject.toml
 		$(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/example.lock
 	printf 'hatchling\neditables\n' | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/build.lock
 	echo 'thumbor>=7.8,<8' | $(COMPILE) - -o $(LOCKS)/thumbor.lock
+	echo py-rattler | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/rattler.lock
 	echo uv | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/uv.lock
 
 INSTALLED := --extra detect --extra s3 --extra pgvector --extra credentials --extra raw --extra jxl
@@ -193,8 +194,8 @@ servers: $(VENV)/.python ## Install RabbitMQ if it is missing (Debian, Ubuntu)
 	@sh .ci/install-packages rabbitmq-server
 
 system-test-programs: servers $(NODE_TOOLS)
-	@sh .ci/install-packages awscli chromium-headless-shell curl faketime git iproute2 jq \
-		libfribidi-bin libimage-exiftool-perl nftables nginx openssl pgbouncer rsync varnish
+	@sh .ci/install-packages awscli caddy chromium-headless-shell curl faketime git iproute2 jq \
+		libfribidi-bin libimage-exiftool-perl nftables nginx openssl pgbouncer restic rsync varnish
 
 clean: ## Delete the virtual environments, caches and build results, but keep the photos
 	rm -rf $(VENV) $(VENV)-$(NEWEST_PYTHON) htmlcov .coverage*

@@ -807,6 +807,18 @@ def reading_setting(name: str) -> Iterator[None]:
         raise SettingsError(f"{name}: {error}") from None
 
 
+class MissingProgramError(SetupError, own_code=False):
+    """A program that the command calls is not installed."""
+
+
+class BackupError(PhotoPipelineError, own_code=False):
+    """A backup or a restore has failed."""
+
+
+class MissingRepositoryError(BackupError, own_code=False):
+    """The repository of the backups does not exist, or restic cannot reach it."""
+
+
 class EmbeddedServerError(SetupError):
     """An embedded server is missing or did not start."""
 

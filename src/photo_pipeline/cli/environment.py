@@ -19,6 +19,24 @@ def run_async(work: Coroutine[Any, Any, T]) -> T:
     return asyncio.run(work)
 
 
+def run_interruptible(work: Coroutine[Any, Any, int]) -> int:
+    """Return the exit status of *work*. SIGTERM cancels it as Ctrl+C does, so that it cleans up."""
+    import asyncio
+    import signal
+
+    from photo_pipeline.running.lifecycle import SIGNAL_EXIT_BASE
+
+    async def run() -> int:
+        task = asyncio.create_task(work)
+        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, task.cancel)
+        return await task
+
+    try:
+        return asyncio.run(run())
+    except asyncio.CancelledError:
+        return SIGNAL_EXIT_BASE + signal.SIGTERM
+
+
 def run_service(work: Coroutine[Any, Any, None]) -> None:
     """Run *work* in uvloop, which has less overhead than asyncio's event loop."""
     import uvloop

@@ -22,6 +22,7 @@ from photo_pipeline.storage.inventory import aged_pages, is_photo_id, is_shared
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 from photo_pipeline.storage.photos import Photos, Selection
+from photo_pipeline.storage.upload_records import upload_record_key
 from photo_pipeline.workflows.file_removal import needed_keys
 
 log = structlog.get_logger()
@@ -103,10 +104,10 @@ async def sweep(
             break
         if photo_id in picture_keys_by_id:
             picture_keys = picture_keys_by_id[photo_id]  # empty if the photo is deleted
-            sizes_to_keep = used if picture_keys else ()
-            other_keys = [
-                key for key in keys if key not in picture_keys and key not in sizes_to_keep
-            ]
+            other_keys = list(keys)
+            if picture_keys:
+                known_keys = {*picture_keys, upload_record_key(photo_id)}
+                other_keys = [key for key in keys if key not in known_keys and key not in used]
             orphans = await _orphans(photo_id, other_keys, photos) if other_keys else []
         elif not storage_is_shared and await _was_never_accepted(photo_id, photos):
             orphans = list(keys)

@@ -39,6 +39,7 @@ from photo_pipeline.reconcile.dead_letters import (
 )
 from photo_pipeline.reconcile.deleted_texts import ERASE_INTERVAL_S, DeletedTexts
 from photo_pipeline.reconcile.missing_subscribers import MissingSubscribers
+from photo_pipeline.reconcile.overdue_backup import OverdueBackup
 from photo_pipeline.roles.consumers import consuming_queue
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.running.lifecycle import run_in_background
@@ -87,6 +88,7 @@ async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
         consuming_queue(resources, "filing", queue, recorder, prefetch=PREFETCH),
         open_link(url, name=f"{name} counter", topology=resources.topology) as link,
         _watching_subscribers(resources, link),
+        _watching_backups(resources),
         asyncio.TaskGroup() as group,
     ):
         tasks = [
@@ -107,6 +109,14 @@ async def _watching_subscribers(resources: Resources, link: Link) -> AsyncIterat
     missing = MissingSubscribers(queues, partial(count_messages, link))
     with resources.health.watching("subscribers", missing.check, optional=True):
         async with run_in_background(missing.watch()):
+            yield
+
+
+@asynccontextmanager
+async def _watching_backups(resources: Resources) -> AsyncIterator[None]:
+    overdue = OverdueBackup(resources.database)
+    with resources.health.watching("backup", overdue.check, optional=True):
+        async with run_in_background(overdue.watch()):
             yield
 
 

@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager
 from photo_pipeline.errors import WrongStorageError
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.settings import StoreSettings
-from photo_pipeline.storage.backends import open_blobs
+from photo_pipeline.storage.backends import local_folder, open_blobs
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.comparison import StorageIdentity
 from photo_pipeline.storage.identity.confirmed_blobs import ConfirmedBlobs
@@ -29,6 +29,7 @@ def storage_identity(url: str, purpose: Purpose, database: Database) -> StorageI
         host=socket.gethostname(),
         database=database.name,
         takedowns=TakedownCount(blobs, database) if purpose is PHOTOS else None,
+        can_be_restored=purpose is PHOTOS and local_folder(url) is not None,
     )
 
 

@@ -19,12 +19,16 @@ def open_blobs(url: str) -> Blobs:
 
     Raises SettingsError if S3 cannot be used because a package or the credentials are missing.
     """
-    if not url.startswith(_S3):
-        folder = unquote(urlsplit(url).path)
-        return FileBlobs(Path(folder))
+    if folder := local_folder(url):
+        return FileBlobs(folder)
     with _needing_s3():
         from photo_pipeline.storage.s3.blobs import S3Blobs  # noqa: PLC0415
     return S3Blobs(S3Url.parse(url))
+
+
+def local_folder(url: str) -> Path | None:
+    """Return the folder of the blob store at *url*, or None if it is in S3."""
+    return None if url.startswith(_S3) else Path(unquote(urlsplit(url).path))
 
 
 def open_picture_links(url: str) -> PictureLinks:

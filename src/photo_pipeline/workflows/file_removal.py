@@ -14,6 +14,7 @@ from photo_pipeline.storage.blobs import Blobs, photo_prefixes
 from photo_pipeline.storage.inventory import recorded_files
 from photo_pipeline.storage.photos import Photos
 from photo_pipeline.storage.takedown_files import write_takedown
+from photo_pipeline.storage.upload_records import upload_record_key
 
 log = structlog.get_logger()
 
@@ -24,6 +25,7 @@ def needed_keys(photo: Photo) -> set[str]:
         return set()
     photo = undeleted(photo)
     keys = {*recorded_files(photo), *(each.original for each in photo.former_originals)}
+    keys.add(upload_record_key(photo.id))
     if photo.trash and photo.candidate:  # a restore resumes the replacement
         keys.add(photo.candidate.original)
     return keys

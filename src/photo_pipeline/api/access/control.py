@@ -50,19 +50,25 @@ _BEARER: Final = "bearer"
 class AccessControl:
     """Who may call the API. If no keys or proxies are configured, ``keyless`` decides.
 
-    ``notice`` returns a warning for operators if an earlier release's default settings apply.
+    ``legacy_notice`` returns a warning if an earlier release's default settings apply.
     """
 
     sessions: MongoSessions
     keyring: Keyring = field(default_factory=Keyring)
     proxies: TrustedProxies = field(default_factory=TrustedProxies)
     keyless: KeylessAccess = field(default_factory=KeylessAccess)
-    notice: Callable[[], str | None] = lambda: None
+    legacy_notice: Callable[[], str | None] = lambda: None
 
     @property
     def enabled(self) -> bool:
         """Whether callers need a key."""
         return bool(self.keyring.keys or self.proxies.networks)
+
+    def notice(self) -> str | None:
+        """Return a warning for operators, or None."""
+        if not self.enabled and self.keyless.is_behind_proxy:
+            return self.keyless.notice
+        return self.legacy_notice()
 
 
 ACCESS: Final = web.AppKey("access", AccessControl)

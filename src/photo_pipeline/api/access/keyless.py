@@ -53,6 +53,14 @@ class KeylessAccess:
         """Whether the public URL says that a proxy passes on the requests of other machines."""
         return leads_to_other_machine(self.public_url)
 
+    @property
+    def notice(self) -> str:
+        """The warning that the web UI shows behind a proxy."""
+        return (
+            f"This site has no API keys: everybody who reaches {self.public_url} can delete photos "
+            "and see originals. Set PHOTO_API_KEYS_FILE; see docs/start/going-live.md."
+        )
+
     def check(self, request: web.Request) -> None:
         """Raise ForeignHostError unless a caller without a key may use the API.
 

@@ -40,7 +40,7 @@ async def open_access(
             scopes=scopes,
         ),
         keyless=keyless,
-        notice=notice,
+        legacy_notice=notice,
     )
     if settings.api_keys_file is not None:
         async with following_key_file(settings.api_keys_file, keyring):

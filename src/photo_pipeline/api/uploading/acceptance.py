@@ -5,7 +5,8 @@
 3. Claim the idempotency key, if there is one: every retry then gets the same photo id.
 4. Reserve the photo's share of its owner's quota, and give the file its final name.
 5. Insert the status document, with the first message in its outbox. This accepts the photo.
-6. Respond, publish the message, clear the outbox. A low-priority upload is published later.
+6. Store the photo's owner and preset beside its files, for ``recover``.
+7. Respond, publish the message, clear the outbox. A low-priority upload is published later.
 
 All uploads to one upload URL have the same photo id, so only the first insert succeeds.
 
@@ -48,6 +49,7 @@ from photo_pipeline.storage.blobs import Upload, Written, original_key
 from photo_pipeline.storage.mongo.access.credentials import StoredUploadUrl
 from photo_pipeline.storage.photos import find_photo
 from photo_pipeline.workflows.file_removal import remove_deleted
+from photo_pipeline.workflows.takedowns import record_upload
 
 log = structlog.get_logger()
 
@@ -324,6 +326,8 @@ async def _store(
                 raise errors.OwnerErasedError
             inserted = await _insert(services, photo, repeatable=repeatable)
             reservation.applied = inserted  # otherwise the reserved quota is released
+            if inserted:
+                await record_upload(photo, services.blobs)
         return inserted
     finally:
         if sender.limits.max_per_day is not None and not inserted:

@@ -26,13 +26,16 @@ from photo_pipeline.domain.privacy import (
     hiding_claims,
     implied_claims,
     privacy_changes,
+    requested_claims,
     with_claims,
 )
 from photo_pipeline.domain.removal.erasure import ERASED, NO_FILE
 from photo_pipeline.domain.removal.takedowns import (
     Takedown,
+    TakedownDetails,
     TakedownKind,
     claims_of_deletion,
+    decision_time,
     keeps_in_trash,
     lacks_text_removal,
 )
@@ -40,7 +43,12 @@ from photo_pipeline.domain.removal.trash import photo_restored, photo_trashed
 from photo_pipeline.domain.review_changes import decision_withdrawn, photo_judged
 from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_new_picture
 from photo_pipeline.domain.runs.new_photo import new_photo
-from photo_pipeline.domain.runs.replacing import file_fields, with_candidate, with_former_originals
+from photo_pipeline.domain.runs.replacing import (
+    file_fields,
+    file_since,
+    with_candidate,
+    with_former_originals,
+)
 from photo_pipeline.domain.runs.reprocessing import (
     PlannedPreset,
     as_finished,
@@ -218,6 +226,23 @@ def repeated_replacement(
     return replace(change, sets={**sets, **change.sets})
 
 
+def lost_replacement(photo: Photo, record: Takedown, blocklist_label: str | None) -> list[Change]:
+    """Return the changes for a photo whose new file is lost: it keeps its file, but is private.
+
+    Somebody may have replaced the picture to withdraw it. The photo also gets its own edit again,
+    with today's time, so that the edits and approvals of the lost file no longer apply.
+    """
+    at = decision_time(photo)
+    without_candidate = dict.fromkeys(("candidate", "replacement"))
+    photo = photo.model_copy(update=without_candidate)
+    claims = requested_claims(photo, private=True, by_owner=False, at=at)
+    details = TakedownDetails(edit=photo.edit)
+    own_edit = Takedown(subject=photo.id, kind=TakedownKind.EDITED, at=at, details=details)
+    run = repeated_edit(with_claims(photo, claims), own_edit, blocklist_label, at=at)
+    sets = {"replaced_at": record.at, "file_since": file_since(photo), **without_candidate}
+    return [*privacy_changes(photo, claims, at=at), replace(run, sets={**run.sets, **sets})]
+
+
 def placeholder(photo_id: str) -> Photo:
     """Return an empty photo that stands in for a deleted photo that the backup lacks.
 
@@ -235,6 +260,14 @@ def placeholder(photo_id: str) -> Photo:
 
 
 def recreated(photo: Photo) -> Photo:
-    """Mark a new status document as the substitute for a lost one, and date it by its id."""
-    fields = {"created_at": created_at(photo.id), "recovered_at_revision": 0}
+    """Mark a new status document as the substitute for a lost one, and date it by its id.
+
+    A private photo counts as private since that date, so that all its recovery records are later.
+    """
+    fields = {
+        "created_at": created_at(photo.id),
+        "recovered_at_revision": 0,
+        "hidden_by": None,
+        "taken_down_at": None,
+    }
     return photo.model_copy(update=fields)

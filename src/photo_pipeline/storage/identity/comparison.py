@@ -40,6 +40,9 @@ RENEW: Final = timedelta(seconds=10)  # how often one of the roles renews the re
 UNUSED: Final = timedelta(seconds=30)
 """If the record was not renewed for this long, no running role uses the storage."""
 
+RESTORING: Final = "restoring.txt"
+"""A storage has this marker file until ``recover --from-backup`` has ended."""
+
 PHOTOS_TO_CHECK: Final = 20  # more than one, because some may have been deleted by hand
 
 
@@ -60,6 +63,11 @@ RESTORED: Final = Mismatch(
     "run photo-pipeline recover --dry-run, and then photo-pipeline recover",
     RecoveryNeededError,
 )
+UNFINISHED_RESTORE: Final = Mismatch(
+    "the restore of a backup is running, or was interrupted",
+    "wait for photo-pipeline recover --from-backup, or repeat that command",
+    RecoveryNeededError,
+)
 
 
 @dataclass(eq=False, repr=False)
@@ -78,6 +86,7 @@ class StorageIdentity:
     host: str
     database: str = ""
     takedowns: TakedownCount | None = None  # only the photo storage has recovery records
+    can_be_restored: bool = False  # by ``recover --from-backup``, which needs a folder
     _new_id: str = field(default_factory=lambda: uuid4().hex)
     _lock: asyncio.Lock = field(default_factory=asyncio.Lock)
     _compared_at: float = float("-inf")
@@ -102,7 +111,7 @@ class StorageIdentity:
         if not self._has_result and not storage_has_failed:
             with suppress(RetryableError):
                 await self.refresh()
-        return self._problem is RESTORED
+        return self._problem in (RESTORED, UNFINISHED_RESTORE)
 
     async def raise_if_unusable(self) -> None:
         """Like ``raise_if_unconfirmed``, but also raise the last comparison's StorageDownError.
@@ -147,7 +156,7 @@ class StorageIdentity:
     async def _compare(self) -> None:
         """Compare once, and store the result or the error."""
         try:
-            problem = await self.find_problem() or await self.find_restore()
+            problem = await self.find_mismatch()
         except RetryableError as error:
             self._last_error = error
             return
@@ -167,6 +176,13 @@ class StorageIdentity:
                 # Nothing else depends on this task, so a bug here must not end the process.
                 log.exception("storage.not_confirmed", error=str(error))
             await asyncio.sleep(CHECK_INTERVAL_S)
+
+    async def find_mismatch(self, *, may_claim: bool = True) -> Mismatch | None:
+        """Return why the roles must not use this storage with the database, or None."""
+        # This comes first, so that no role claims the storage for a half-restored database.
+        if unfinished := await self.find_unfinished_restore():
+            return unfinished
+        return await self.find_problem(may_claim=may_claim) or await self.find_restore()
 
     async def find_problem(self, *, may_claim: bool = True) -> Mismatch | None:
         """Return why this is not the right storage, or None if it is.
@@ -210,6 +226,11 @@ class StorageIdentity:
         if lacks_database_name(marker_size):
             with suppress(BlobUnavailableError):  # the old marker works too
                 await self._write_note(record.id)
+
+    async def find_unfinished_restore(self) -> Mismatch | None:
+        if self.can_be_restored and await self.blobs.size(RESTORING) is not None:
+            return UNFINISHED_RESTORE
+        return None
 
     async def find_restore(self) -> Mismatch | None:
         """Return RESTORED if this storage has recovery records that are newer than the database."""

@@ -11,9 +11,11 @@ from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.presets.preset import DEFAULT_PRESET
 from photo_pipeline.domain.presets.stored import WATERMARK_TEXT
-from photo_pipeline.errors import reading_setting
+from photo_pipeline.errors import StoreUnavailableError, reading_setting
 from photo_pipeline.roles.presets_file import read_plans, read_presets_file
 from photo_pipeline.settings import AccessSettings, Settings, StoreSettings
+from photo_pipeline.storage.mongo.client import open_database
+from photo_pipeline.storage.mongo.installation.backups import latest_backup
 from photo_pipeline.tools.check.finding import Finding, ok, warning
 
 
@@ -68,3 +70,17 @@ async def check_trash(store: StoreSettings) -> Finding:
         "there is none, so deletions are final",
         "set PHOTO_TRASH_S to a time such as 7d, or to 0 if you want no trash",
     )
+
+
+async def check_backup(store: StoreSettings) -> Finding:
+    remedy = "run photo-pipeline backup every day; this check cannot see other backup tools"
+    try:
+        async with open_database(store.mongo_url) as database:
+            latest = await latest_backup(database)
+    except StoreUnavailableError:
+        return warning("unknown, because MongoDB is unavailable", "")
+    if latest is None:
+        return warning("photo-pipeline backup has never succeeded", remedy)
+    if latest.is_overdue:
+        return warning(str(latest), remedy)
+    return ok(str(latest))

@@ -31,7 +31,8 @@ async def running_findings(settings: Settings, own: Mapping[str, Finding]) -> di
         return {}  # the check of MongoDB reports an outage
     findings = {}
     for failure in failures:
-        if not _repeats_postgres_problem(failure, failures, own):
+        repeats_backup_warning = failure.check == "backup" and "backup" in own
+        if not repeats_backup_warning and not _repeats_postgres_problem(failure, failures, own):
             text = f"{failure.reason} (reported by {', '.join(failure.processes)})"
             findings[f"running: {failure.check}"] = warning(text, "")
     if own["RabbitMQ"].verdict is not Severity.FAILED:

@@ -126,7 +126,7 @@ async def _find_mismatch(url: str, purpose: Purpose, store: StoreSettings) -> Mi
     """Return why the storage at *url* does not match the database, without changing either."""
     async with open_database(store.mongo_url) as database:
         identity = storage_identity(url, purpose, database)
-        return await identity.find_problem(may_claim=False) or await identity.find_restore()
+        return await identity.find_mismatch(may_claim=False)
 
 
 async def _try_to_write(blobs: Blobs) -> int:

@@ -6,23 +6,52 @@ starts their runs.
 
 import asyncio
 import sys
+from dataclasses import dataclass
+from typing import Final
 
+from photo_pipeline.domain.owners import owner_hash
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.presets.plans import Plans
-from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.presets.preset import DEFAULT_PRESET, Preset
+from photo_pipeline.domain.presets.restrictions import is_stricter
+from photo_pipeline.domain.removal.blocklist import Likeness
+from photo_pipeline.domain.removal.takedowns import TakedownKind, latest
 from photo_pipeline.domain.runs.editing import with_edit
 from photo_pipeline.domain.runs.new_photo import new_photo
 from photo_pipeline.domain.runs.restoring import recreated
 from photo_pipeline.domain.trace_context import trace_of
 from photo_pipeline.errors import BadInputError, MissingBlobError
-from photo_pipeline.settings import Settings
 from photo_pipeline.storage import inventory
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.edit_files import read_edit
 from photo_pipeline.storage.inventory import unknown_photos
+from photo_pipeline.storage.mongo.owners.usage import OwnerUsage
 from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.upload_records import (
+    UploadRecord,
+    read_upload_record,
+    write_upload_record,
+)
 from photo_pipeline.tools.recovery.files import read_original
 from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
+
+_NO_RECORD: Final = "its owner and its preset are not recorded"
+
+
+@dataclass(slots=True)
+class RecreatedDocuments:
+    """Counts the stored photos that had no status document, by their result."""
+
+    created: int = 0
+    unreadable: int = 0
+    left: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class _ChosenPreset:
+    """The preset for a new document, and the reason if that preset may publish too much."""
+
+    preset: Preset
+    doubt: str | None = None
 
 
 async def wait_for_new_files(photos: Photos, blobs: Blobs) -> None:
@@ -39,43 +68,109 @@ async def wait_for_new_files(photos: Photos, blobs: Blobs) -> None:
         await asyncio.sleep(seconds + 1)  # S3 rounds times to seconds
 
 
-async def create_documents(
-    takedowns: TakedownRecovery, settings: Settings, *, preset: str
-) -> tuple[int, int]:
-    """Create all missing documents with *preset*; return the numbers created and failed."""
-    photos = takedowns.stores.photos
-    blobs = takedowns.blobs
-    plans = takedowns.plans()
-    chosen_preset = plans.presets.named(preset)
-    created = 0
-    failed = 0
-    async for photo_id, key in unknown_photos(photos, blobs):
-        try:
-            photo = await _photo_of(photo_id, key, blobs, chosen_preset, plans, settings)
-        except (BadInputError, MissingBlobError) as error:
-            print(f"{key}: {error.message}", file=sys.stderr)  # noqa: T201
-            failed += 1
-        else:
-            if await photos.insert(photo):
-                created += 1
-            # Schedule a purge: cached pictures may predate an edit, or use a less strict preset.
-            await takedowns.stores.purges.owe(photo_id, utc_now())
-            await takedowns.repeat(await takedowns.missing.of_photo(photo_id))
-            await takedowns.report_if_public(photo_id)
-    return created, failed
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DocumentRecovery:
+    """Creates the missing documents, with the *preset* of ``--preset`` or else the recorded one.
 
+    *from_backup* means that the roles are waiting, so no upload is in progress. Every photo then
+    gets a document, even if nothing names its preset.
+    """
 
-async def _photo_of(
-    photo_id: str, key: str, blobs: Blobs, preset: Preset, plans: Plans, settings: Settings
-) -> Photo:
-    original = await read_original(key, blobs, settings.work.max_pixels)
-    photo = new_photo(
-        id=photo_id,
-        **vars(original),
-        preset=preset,
-        pipeline=plans.stages_of(preset),
-        trace=trace_of({}),
-    )
-    if stored := await read_edit(photo_id, blobs):
-        photo = with_edit(photo, stored.edit, focal_point=None, at=stored.at)
-    return recreated(photo)
+    takedowns: TakedownRecovery
+    usage: OwnerUsage
+    preset: str | None
+    from_backup: bool
+
+    async def create_all(self) -> RecreatedDocuments:
+        photos = self.takedowns.stores.photos
+        blobs = self.takedowns.blobs
+        if not self.from_backup:
+            await wait_for_new_files(photos, blobs)
+        documents = RecreatedDocuments()
+        async for photo_id, key in unknown_photos(photos, blobs, any_age=self.from_backup):
+            record = await read_upload_record(photo_id, blobs)
+            chosen = self._choose_preset(record)
+            if chosen is None:
+                documents.left += 1
+                continue
+            try:
+                photo = await self._photo_of(photo_id, key, record, chosen)
+            except (BadInputError, MissingBlobError) as error:
+                print(f"{key}: {error.message}", file=sys.stderr)  # noqa: T201
+                documents.unreadable += 1
+                continue
+            if record and record.owner != photo.owner:
+                await write_upload_record(photo, blobs)
+            documents.created += await self._insert(photo, chosen.doubt)
+        return documents
+
+    def _choose_preset(self, record: UploadRecord | None) -> _ChosenPreset | None:
+        """Return the preset for a photo with this *record*, or None if it would be a guess."""
+        if record is None and self.preset is None and not self.from_backup:
+            return None
+        presets = self.takedowns.plans().presets
+        requested = presets.named(self.preset or DEFAULT_PRESET)
+        if record is None:
+            return _ChosenPreset(requested, _NO_RECORD if self.from_backup else None)
+        same_name = (each for each in presets if each.name == record.preset)
+        recorded = next((each for each in same_name if each.version == record.preset_version), None)
+        if recorded is None:
+            doubt = f"its preset {record.preset!r} is unknown or has changed"
+            return _ChosenPreset(requested, doubt)
+        if self.preset is None:
+            return _ChosenPreset(recorded)
+        if is_stricter(recorded, requested):
+            doubt = f"its preset {recorded.name!r} is stricter than {requested.name!r}"
+            return _ChosenPreset(requested, doubt)
+        return _ChosenPreset(requested)
+
+    async def _photo_of(
+        self, photo_id: str, key: str, record: UploadRecord | None, chosen: _ChosenPreset
+    ) -> Photo:
+        takedowns = self.takedowns
+        original = await read_original(key, takedowns.blobs, takedowns.max_pixels)
+        label = await takedowns.stores.blocklist.label_of(
+            Likeness(original.sha256), ignore=photo_id
+        )
+        photo = new_photo(
+            id=photo_id,
+            **vars(original),
+            owner=await self._owner(record),
+            preset=chosen.preset,
+            pipeline=takedowns.plans().stages_of(chosen.preset),
+            private=chosen.doubt is not None,
+            blocklist_label=label,
+            trace=trace_of({}),
+        )
+        # After a replacement, the stored edit is that of another file. The records have both.
+        history = await takedowns.missing.history(photo_id)
+        was_replaced = latest(history, TakedownKind.REPLACED) is not None
+        if not was_replaced and (stored := await read_edit(photo_id, takedowns.blobs)):
+            photo = with_edit(photo, stored.edit, focal_point=None, at=stored.at)
+        return recreated(photo)
+
+    async def _owner(self, record: UploadRecord | None) -> str | None:
+        """Return the recorded owner, unless that owner has been erased since.
+
+        A photo that has survived the erasure was transferred, and its record is from a backup.
+        """
+        if record is None or record.owner is None:
+            return None
+        erased_at = await self.takedowns.stores.erasures.remembered_owner(owner_hash(record.owner))
+        return None if erased_at and erased_at >= record.at else record.owner
+
+    async def _insert(self, photo: Photo, doubt: str | None) -> bool:
+        """Store *photo*, and apply its recovery records; return whether it was still missing."""
+        takedowns = self.takedowns
+        if photo.owner:
+            await self.usage.create(photo.owner)  # this may have been the owner's first photo
+        is_new = await takedowns.stores.photos.insert(photo)
+        # Schedule a purge: cached pictures may predate an edit, or use a less strict preset.
+        await takedowns.stores.purges.owe(photo.id, utc_now())
+        records = await takedowns.missing.of_photo(photo.id)
+        await takedowns.repeat(records)
+        # The record of a restriction ends the doubt, because it names the preset and the privacy.
+        if doubt and latest(records, TakedownKind.RESTRICTED) is None:
+            takedowns.report_private(photo.id, doubt)
+        await takedowns.report_if_public(photo.id)
+        return is_new

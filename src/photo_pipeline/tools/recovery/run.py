@@ -1,17 +1,18 @@
 """Repair what a backup lacks, and report the rest."""
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import cache, partial
 
 from photo_pipeline.domain.photo import Removal
+from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.errors import WrongStorageError
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
 from photo_pipeline.reconcile.takedowns import BOOKMARK
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.roles.resources import mongo_stores
-from photo_pipeline.roles.storages import open_verified
+from photo_pipeline.roles.storages import open_verified, storage_identity
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.identity.notes import other_databases
 from photo_pipeline.storage.identity.purpose import ARCHIVE, PHOTOS
@@ -24,7 +25,7 @@ from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords,
 from photo_pipeline.storage.mongo.owners.usage import OwnerUsage
 from photo_pipeline.storage.mongo.server_time import synchronize_clock
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
-from photo_pipeline.tools.recovery.documents import create_documents, wait_for_new_files
+from photo_pipeline.tools.recovery.documents import DocumentRecovery, RecreatedDocuments
 from photo_pipeline.tools.recovery.dry_run import describe_recovery
 from photo_pipeline.tools.recovery.files import (
     remove_deleted_files,
@@ -51,15 +52,22 @@ async def recover(
     dry_run: bool = False,
     skip_deletions: Period | None = None,
     skip_jobs: Sequence[int] = (),
+    from_backup: bool = False,
 ) -> int:
     """Apply recovery records, replace missing files and documents, and return the exit status.
 
-    Missing documents are created with *preset*, or only counted if it is None. Raises
-    WrongStorageError if the photos may belong to another database, unless *yes* is set.
+    ``DocumentRecovery`` describes *preset* and *from_backup*. Raises WrongStorageError if *preset*
+    is for photos that may belong to another database, unless *yes* is set.
     """
     limit_pixels(settings.work.max_pixels)
+    plans = cache(partial(read_plans, settings))
+    if preset is not None:
+        plans().presets.named(preset)  # fail before anything changes
     async with open_database(settings.store.mongo_url) as database:
         await synchronize_clock(database)
+        identity = storage_identity(settings.store.storage_url, PHOTOS, database)
+        if not from_backup and (problem := await identity.find_unfinished_restore()):
+            raise problem.error(str(problem))
         blobs = await open_verified(settings.store.storage_url, PHOTOS, database)
         other_dbs: list[str] = []  # other databases that use this storage
         if not yes:
@@ -79,20 +87,17 @@ async def recover(
         photo_ids = brought_back(undoing)
         for photo_id in photo_ids:  # now, because a second recovery would not find them
             print(f"{photo_id}: brought back")  # noqa: T201
-        takedowns = await _takedown_recovery(settings, database, missing)
+        takedowns = await _takedown_recovery(settings, database, missing, plans)
+        documents = DocumentRecovery(
+            takedowns=takedowns, usage=OwnerUsage(database), preset=preset, from_backup=from_backup
+        )
         return await _repair(
-            settings,
-            database,
-            takedowns,
-            preset,
-            other_dbs,
-            skipped=len(photo_ids),
-            halted_jobs=halted_jobs,
+            database, documents, other_dbs, skipped=len(photo_ids), halted_jobs=halted_jobs
         )
 
 
 async def _takedown_recovery(
-    settings: Settings, database: Database, missing: MissingTakedowns
+    settings: Settings, database: Database, missing: MissingTakedowns, plans: Callable[[], Plans]
 ) -> TakedownRecovery:
     archive_url = settings.archive.archive_url
     archive = await open_verified(archive_url, ARCHIVE, database) if archive_url else None
@@ -105,16 +110,14 @@ async def _takedown_recovery(
         blobs=missing.blobs,
         archive=archive,
         had_archive=archive_or_last_use is not None,
-        plans=cache(partial(read_plans, settings)),
+        plans=plans,
         max_pixels=settings.work.max_pixels,
     )
 
 
 async def _repair(
-    settings: Settings,
     database: Database,
-    takedowns: TakedownRecovery,
-    preset: str | None,
+    documents: DocumentRecovery,
     other_dbs: Sequence[str],
     *,
     skipped: int,
@@ -125,6 +128,7 @@ async def _repair(
     *other_dbs* names other databases that use this storage. *skipped* counts skipped deletions.
     The lines *halted_jobs* are printed last, because the operator must act on them.
     """
+    takedowns = documents.takedowns
     photos = takedowns.stores.photos
     blobs = takedowns.blobs
     archive = takedowns.archive
@@ -137,7 +141,7 @@ async def _repair(
     photos_removed = await remove_deleted_files(photos, blobs)
     # A storage from an older backup lacks recovery records. Make reconcile write them again.
     await MongoBookmark(database, BOOKMARK).reset()
-    if preset is not None and other_dbs:
+    if documents.preset is not None and other_dbs:
         raise WrongStorageError(
             f"the photo storage belongs to another database too ({'; '.join(other_dbs)}), and "
             f"PHOTO_MONGO_URL names {database.name}. Correct it; or, if the other database is "
@@ -149,19 +153,14 @@ async def _repair(
     replaced = await replace_files(photos, blobs, archive)
     without_vector = await replace_vectors(photos)
     await takedowns.stores.search_progress.begin_generation()  # resynchronizes the search index
-    # Recount usage: a dump reads collections one by one, so its counts may be inconsistent.
-    await OwnerUsage(database).invalidate()
 
-    documents_created = 0
-    unreadable_photos = 0
-    without_document = 0
-    await wait_for_new_files(photos, blobs)
-    if preset is not None:
-        documents_created, unreadable_photos = await create_documents(
-            takedowns, settings, preset=preset
-        )
+    if other_dbs:
+        unknown_ids = [photo_id async for photo_id, _ in unknown_photos(photos, blobs)]
+        recreated = RecreatedDocuments(left=len(unknown_ids))
     else:
-        without_document = len([photo async for photo in unknown_photos(photos, blobs)])
+        recreated = await documents.create_all()
+    # Recount usage: a dump reads collections one by one, so its counts may be inconsistent.
+    await documents.usage.invalidate()
     # Note that the database has all recorded changes. Do this last: the roles then resume work.
     await TakedownCount(blobs, database).catch_up()
 
@@ -177,20 +176,21 @@ async def _repair(
         "owner erasures reapplied": owners_erased,
         "takedowns reapplied": takedowns_repeated,
         "photos published": len(takedowns.published),
+        "photos made private": len(takedowns.made_private),
         "photos held for review because their preset is unknown": len(takedowns.unknown_presets),
         "deleted photos whose files were removed again": photos_removed,
         "originals copied from the archive": replaced.originals,
         "photos to reprocess because renditions were missing": replaced.runs,
         "photos to reprocess because their vector was missing": without_vector,
         "photos whose original is lost": len(replaced.lost),
-        "status documents created": documents_created,
-        "stored photos that cannot be read": unreadable_photos,
-        "stored photos without a status document; create them with --preset NAME": without_document,
+        "status documents created": recreated.created,
+        "stored photos that cannot be read": recreated.unreadable,
+        "stored photos without a status document; create them with --preset NAME": recreated.left,
     }
     lines = [f"{what}: {count}" for what, count in results.items() if count]
     lines += halted_jobs
     print("\n".join(lines or ["nothing to recover"]))  # noqa: T201  # the result
     has_problems = (
-        replaced.lost or unreadable_photos or without_document or takedowns.unknown_presets
+        replaced.lost or recreated.unreadable or recreated.left or takedowns.unknown_presets
     )
     return 1 if has_problems else 0

@@ -7,11 +7,9 @@ sends the purges, and ``archive`` removes its copies. Every step is idempotent.
 import sys
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import groupby
-from pathlib import PurePosixPath
 from typing import Final
 
 from photo_pipeline.domain.changes import Change, photo_edited
@@ -19,7 +17,6 @@ from photo_pipeline.domain.claims import JobRef
 from photo_pipeline.domain.photo import (
     Erasure,
     ErasureScope,
-    OriginalFile,
     Photo,
     utc_now,
 )
@@ -35,15 +32,17 @@ from photo_pipeline.domain.removal.trash import undeleted
 from photo_pipeline.domain.runs import restoring
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, rerun
 from photo_pipeline.domain.status import NOT_DELETED, TERMINAL, PhotoStatus
-from photo_pipeline.errors import BadInputError, UnknownJobError
-from photo_pipeline.storage.blobs import SHARDS, Blobs, archived_originals, photo_prefixes, shard_of
+from photo_pipeline.errors import MissingBlobError, UnknownJobError
+from photo_pipeline.storage.blobs import SHARDS, Blobs, shard_of
 from photo_pipeline.storage.inventory import is_photo_id
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 from photo_pipeline.storage.photos import Selection, find_photo, update_even_in_trash, update_photo
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.storage.takedown_files import list_takedowns, with_details
-from photo_pipeline.tools.recovery.files import copy_from_archive, has_original, read_original
+from photo_pipeline.storage.upload_records import write_upload_record
+from photo_pipeline.tools.recovery.files import has_original
+from photo_pipeline.tools.recovery.replacements import ReplacementFiles
 from photo_pipeline.workflows.blocklist_matching import find_label, label_to_hold
 from photo_pipeline.workflows.file_removal import empty_trash
 from photo_pipeline.workflows.takedowns import record_takedowns
@@ -51,6 +50,7 @@ from photo_pipeline.workflows.takedowns import record_takedowns
 LABEL: Final = "restored"  # for blocklist entries, because a recovery record stores no label
 NO_JOB: Final = 0  # lower than the id of any job, so that a later erasure looks at the photo again
 ALL_JOBS: Final = sys.maxsize  # higher than the id of any job
+_ABOUT_DELETION: Final = (*takedowns.REMOVALS, TakedownKind.DELETED_AGAIN, TakedownKind.EMPTIED)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -58,7 +58,8 @@ class TakedownRecovery:
     """Applies recovery records. With *had_archive*, an archive may have copies of erased photos.
 
     ``unknown_presets`` collects the photos that are held because *plans* lack their preset.
-    ``published`` collects those that visitors get only because of the recovery.
+    ``published`` collects those that visitors get only because of the recovery, and
+    ``made_private`` those that might otherwise be more public than they were.
     """
 
     missing: MissingTakedowns
@@ -71,6 +72,13 @@ class TakedownRecovery:
     max_pixels: int
     unknown_presets: dict[str, str | None] = field(default_factory=dict)
     published: set[str] = field(default_factory=set)
+    made_private: set[str] = field(default_factory=set)
+
+    @property
+    def _files(self) -> ReplacementFiles:
+        return ReplacementFiles(
+            missing=self.missing, archive=self.archive, max_pixels=self.max_pixels
+        )
 
     async def repeat_owner_erasures(self) -> int:
         """Erase owners and their photos again; return how many erasures were missing."""
@@ -123,7 +131,9 @@ class TakedownRecovery:
                 await self.repeat([each for each in missing if each.kind is TakedownKind.RESTORED])
         async for photo_ids in photos.ids(Selection(statuses=NOT_DELETED, owners=(owner,))):
             for photo_id in photo_ids:
-                await update_photo(photos, photo_id, remove_owner)
+                result = await update_photo(photos, photo_id, remove_owner)
+                if result.applied:
+                    await write_upload_record(result.photo, self.blobs)
 
     async def _without_owner(self, owner: str, photo: Photo) -> list[Change]:
         if photo.owner != owner or photo.status is PhotoStatus.DELETED:
@@ -181,15 +191,49 @@ class TakedownRecovery:
         for photo_id, of_photo in groupby(records, key=lambda record: record.subject):
             was_public = await self._is_public(photo_id)
             try:
-                for record in of_photo:
-                    await self._repeat_one(await self._without_reused_ids(record))
+                await self._repeat_for_photo(list(of_photo))
             finally:  # after an error, the next recovery would find the photo public already
                 if not was_public:
                     await self.report_if_public(photo_id)
         return len(records)
 
-    async def _repeat_one(self, record: Takedown) -> None:
+    async def _repeat_for_photo(self, records: Sequence[Takedown]) -> None:
+        if replacement := takedowns.latest(records, TakedownKind.REPLACED):
+            photo = await self.stores.photos.get(replacement.subject)
+            if await self._files.file_of(photo, replacement) is None:
+                await self._keep_earlier_file(photo, replacement, records)
+                return
+        for record in records:
+            await self._repeat_one(record)
+
+    async def _keep_earlier_file(
+        self, photo: Photo, lost: Takedown, records: Sequence[Takedown]
+    ) -> None:
+        """Repeat the *records* of a photo whose latest replacement is *lost*, and make it private.
+
+        It becomes private after the other changes, because one of them may publish it. Only its
+        deletion comes later, because the trash takes no new run.
+        """
+        history = await self._files.history_without_lost_files(photo)
+        for record in await self.missing.among({photo.id: history}):
+            if record.kind not in (*takedowns.BLOCKINGS, *_ABOUT_DELETION):
+                await self._repeat_one(record)
+
+        async def decide(current: Photo) -> list[Change]:
+            if not takedowns.lacks_change(current, lost):
+                return []
+            label = await label_to_hold(current, self.stores.blocklist)
+            return restoring.lost_replacement(current, lost, label)
+
+        if (await update_photo(self.stores.photos, photo.id, decide)).applied:
+            self.report_private(photo.id, "its new file is lost, and it keeps the earlier one")
+        for record in records:
+            if record.kind in (*takedowns.BLOCKINGS, *_ABOUT_DELETION):
+                await self._repeat_one(record)
+
+    async def _repeat_one(self, stored: Takedown) -> None:
         photos = self.stores.photos
+        record = await self._without_reused_ids(stored)
         if record.kind in takedowns.REMOVALS:
             await self._remove(record)
         elif record.kind is TakedownKind.DELETED_AGAIN:
@@ -217,6 +261,10 @@ class TakedownRecovery:
         if photo_id not in self.published and await self._is_public(photo_id):
             self.published.add(photo_id)
             print(f"{photo_id}: published")  # noqa: T201  # now: a second recovery would not find it
+
+    def report_private(self, photo_id: str, reason: str) -> None:
+        self.made_private.add(photo_id)
+        print(f"{photo_id}: made private, because {reason}")  # noqa: T201  # now, as above
 
     async def _awaits_document(self, record: Takedown) -> bool:
         """Return whether *record* must wait until its photo's status document is recreated.
@@ -345,53 +393,21 @@ class TakedownRecovery:
             label = await label_to_hold(photo, blocklist)
             return [restoring.repeated_edit(photo, record, label, at=utc_now())]
         if record.kind is TakedownKind.REPLACED:
-            file = await self._new_original(photo, record)
+            file = await self._files.file_of(photo, record)
+            if file is None:
+                raise MissingBlobError(f"the new file of photo {photo.id} has just disappeared")
             replacement = restoring.repeated_replacement(
                 photo,
                 record,
                 file,
                 await blocklist.label_of(Likeness(file.sha256)),
-                formers=await self._files_in_between(photo, record),
+                formers=await self._files.files_before(photo, record),
                 has_archive=self.had_archive,
                 at=utc_now(),
             )
             return [replacement]
         label = await find_label(photo, partial(blocklist.label_of, ignore=photo.id))
         return [restoring.repeated_verdict(photo, record, label)]
-
-    async def _new_original(self, photo: Photo, record: Takedown) -> OriginalFile:
-        """Return the original that the replacement *record* has put in place.
-
-        If that file is lost, return a file with a key that does not exist, because the replaced
-        picture must not come back.
-        """
-        subfolder = record.details.subfolder
-        originals, _ = photo_prefixes(photo.id)
-        folder = f"{originals}/{subfolder}"
-        if self.archive and not await self.blobs.keys_under(folder):
-            for source in await self.archive.keys_under(archived_originals(photo, subfolder)):
-                target = f"{folder}/{PurePosixPath(source).name}"
-                await copy_from_archive(self.archive, source, self.blobs, target, sha256=None)
-        lost_file = OriginalFile(**vars(photo) | {"original": f"{folder}/lost"})
-        return await self._read_file(folder) or lost_file
-
-    async def _files_in_between(self, photo: Photo, last: Takedown) -> list[OriginalFile]:
-        """Return the stored files of the replacements since the backup, except the *last*."""
-        originals, _ = photo_prefixes(photo.id)
-        files = []
-        for record in await self.missing.history(photo.id):
-            is_earlier = record.kind is TakedownKind.REPLACED and record.at < last.at
-            if is_earlier and takedowns.lacks_change(photo, record):
-                detailed = await with_details(record, self.blobs)
-                if file := await self._read_file(f"{originals}/{detailed.details.subfolder}"):
-                    files.append(file)
-        return files
-
-    async def _read_file(self, folder: str) -> OriginalFile | None:
-        for key in await self.blobs.keys_under(folder):
-            with suppress(BadInputError):
-                return await read_original(key, self.blobs, self.max_pixels)
-        return None
 
 
 async def _deletion_claims(record: Takedown, photo: Photo) -> list[Change]:

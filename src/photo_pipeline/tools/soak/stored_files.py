@@ -7,11 +7,12 @@ from datetime import timedelta
 from pathlib import PurePosixPath
 from typing import Final
 
-from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.photo import WITH_FILES, Photo, utc_now
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import MissingBlobError
 from photo_pipeline.storage.blobs import SHARDS, Blobs, original_key
 from photo_pipeline.storage.inventory import recorded_files
+from photo_pipeline.storage.upload_records import upload_record_key
 
 ENDED: Final = frozenset({PhotoStatus.DONE, PhotoStatus.FAILED})
 """The final statuses. DELETED is omitted, because the test deletes no photo."""
@@ -43,6 +44,9 @@ async def scan(
         photo.id: await _damages(blobs, photo, uploads) for photo in photos.values()
     }
     referenced = {key for photo in photos.values() for key in recorded_files(photo)}
+    referenced |= {
+        upload_record_key(each.id) for each in photos.values() if each.removal in WITH_FILES
+    }
     unreferenced = []
     interrupted = []
     cutoff = utc_now() + timedelta(days=1)  # includes every file

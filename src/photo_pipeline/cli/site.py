@@ -1,0 +1,138 @@
+"""The commands that set up a site, back it up and restore it."""
+
+from functools import partial
+from pathlib import Path
+from typing import Annotated
+
+from cyclopts import Parameter
+
+from photo_pipeline.cli.arguments import Json
+from photo_pipeline.cli.environment import run_async, run_interruptible, set_up
+
+
+def init(
+    folder: Path,
+    *,
+    url: str,
+    origin: Annotated[list[str] | None, Parameter(negative=())] = None,
+    backup: str | None = None,
+    json: Json = False,
+) -> int:
+    """Write the settings, presets and API keys of a new site.
+
+    The site has API keys, a gate, a trash and no watermark. The command needs no server, and prints
+    the keys only once. See docs/start/going-live.md.
+
+    Parameters
+    ----------
+    folder
+        A new or empty folder for the files.
+    url
+        URL at which clients will reach the API, such as https://photos.example.org
+    origin
+        Origin of web pages that may call the API, such as https://example.org. May be repeated.
+    backup
+        Repository of restic for the backups, such as s3:s3.example.net/photo-backups
+
+    Notes
+    -----
+    | File | Has |
+    |---|---|
+    | `settings.env` | the settings; name this file in `PHOTO_SETTINGS_FILE` |
+    | `presets.toml` | the preset `default`, with `gate = "hold"` |
+    | `keys` | the hashes of the keys `website`, `moderator` and `admin` |
+    | `Caddyfile` | a proxy with TLS |
+    | `backup.env` | the repository and the password of the backups |
+
+    The folder's group can read all files except `backup.env`. `--json` prints
+    `{"keys": {"website": …, "moderator": …, "admin": …}}`.
+    """
+    from photo_pipeline.tools.init import init_site
+
+    return init_site(folder, url=url, origins=origin or (), repository=backup, as_json=json)
+
+
+def backup(*, keep: str = "14d") -> int:
+    """Back up the database and the photos with mongodump and restic, while the roles run.
+
+    RESTIC_REPOSITORY, RESTIC_PASSWORD and restic's other variables come from the environment, or
+    else from backup.env beside the file that PHOTO_SETTINGS_FILE names. The first backup creates
+    the repository. The exit status is 0 only if the snapshot is complete.
+
+    Parameters
+    ----------
+    keep
+        Remove the snapshots that are this much older than the new one.
+
+    Notes
+    -----
+    The backup has neither the archive nor your settings, presets and keys. To restore it, run
+    `recover --from-backup`. See docs/operations/backup.md.
+    """
+    from photo_pipeline.errors import reading_setting
+    from photo_pipeline.text.user_input import parse_seconds
+    from photo_pipeline.tools.backup.run import back_up
+
+    with reading_setting("--keep"):
+        keep_s = parse_seconds(keep)
+    return run_interruptible(back_up(set_up(quiet=True), keep_s=keep_s))
+
+
+def recover(
+    *,
+    from_backup: str | None = None,
+    preset: str | None = None,
+    yes: bool = False,
+    dry_run: bool = False,
+    skip_job: Annotated[list[int] | None, Parameter(negative=())] = None,
+    skip_deletions: str | None = None,
+) -> int:
+    """Restore a backup, or repair photos after you have restored one with other tools.
+
+    Run it before you start the roles. It repeats the rejections, edits, replacements, restrictions,
+    deletions and erasures since the backup, and removes the files of deleted photos that are not in
+    the trash. Missing originals are copied from the archive, if PHOTO_ARCHIVE_URL is set, and
+    missing renditions are made again. Photos that were uploaded after the backup of the database
+    get a new status document: they keep their ids, URLs, owners and presets, but lose the metadata
+    sent with them. A photo that might otherwise be more public than it was becomes private.
+
+    Parameters
+    ----------
+    from_backup
+        First restore this snapshot of the command "backup": an id, or latest.
+    preset
+        Preset for the recreated status documents, instead of the one that each photo had.
+    yes
+        With --from-backup, replace a database that has photos. Otherwise, create status documents
+        and apply recovery records even if the photos also belong to another database.
+    dry_run
+        Show what would happen, including the jobs and periods of deletions, and change nothing.
+        With --from-backup, only list the snapshots.
+    skip_job
+        Leave out the deletions of the job with this id for good. Photos that somebody else has
+        deleted too stay deleted. Repeat the option for several jobs.
+    skip_deletions
+        Leave out the deletions of the period FROM..TO for good, such as
+        2026-12-24T14:00Z..2026-12-24T14:30Z. Days and times without a zone are in UTC. Erasures and
+        rejections are still repeated.
+
+    Notes
+    -----
+    `recover` lists the originals that it cannot find. Copy each to the path that it prints, or
+    delete the photo and upload it again. See docs/operations/backup.md.
+    """
+    from photo_pipeline.tools.backup.restore import list_snapshots, restore
+    from photo_pipeline.tools.recovery.run import recover as recover_photos
+    from photo_pipeline.tools.recovery.skipping import parse_period
+
+    period = None if skip_deletions is None else parse_period(skip_deletions)
+    settings = set_up(quiet=True)
+    recovery = partial(
+        recover_photos, settings, preset=preset, skip_deletions=period, skip_jobs=skip_job or ()
+    )
+    if from_backup is None:
+        return run_async(recovery(yes=yes, dry_run=dry_run))
+    if dry_run:
+        return run_async(list_snapshots())
+    after_restore = partial(recovery, from_backup=True)
+    return run_interruptible(restore(settings, from_backup, after_restore, preset=preset, yes=yes))

@@ -1,0 +1,29 @@
+"""Notice that ``photo-pipeline backup`` has stopped working."""
+
+import asyncio
+from contextlib import suppress
+from typing import Final, Never
+
+from photo_pipeline.errors import RetryableError, StoreUnavailableError
+from photo_pipeline.storage.mongo.client import Database
+from photo_pipeline.storage.mongo.installation.backups import LatestBackup, latest_backup
+
+INTERVAL_S: Final = 30.0
+
+
+class OverdueBackup:
+    """A health check that passes until the first backup, because a site may use another tool."""
+
+    def __init__(self, database: Database) -> None:
+        self._database = database
+        self._latest: LatestBackup | None = None
+
+    async def check(self) -> None:
+        if self._latest and self._latest.is_overdue:
+            raise RetryableError(f"{self._latest}; run photo-pipeline backup, and read its errors")
+
+    async def watch(self) -> Never:
+        while True:
+            with suppress(StoreUnavailableError):  # the check of MongoDB reports the outage
+                self._latest = await latest_backup(self._database)
+            await asyncio.sleep(INTERVAL_S)

@@ -1,0 +1,1 @@
+"""Back up an installation with mongodump and restic, and restore it."""

@@ -1,0 +1,68 @@
+"""The storage's folder, as a backup and a restore use it."""
+
+import fcntl
+import os
+import shutil
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Final, TextIO
+
+from photo_pipeline.errors import BackupError, SettingsError
+from photo_pipeline.storage.backends import local_folder
+from photo_pipeline.storage.local.durable import TEMPORARY
+from photo_pipeline.tools.backup.programs import format_size
+
+DUMP: Final = "database.archive"
+LOCK: Final = "backup.lock"
+STAGING: Final = "restored"  # a restore writes its files here first
+NOT_BACKED_UP: Final = (TEMPORARY, LOCK, STAGING, "lost+found")
+
+
+def storage_folder(storage_url: str) -> Path:
+    """Return the folder of the photo storage; raise SettingsError for S3."""
+    folder = local_folder(storage_url)
+    if folder is None:
+        raise SettingsError(
+            "PHOTO_STORAGE_URL is in S3, and restic handles only a folder; "
+            "see docs/operations/backup.md#other-backup-tools"
+        )
+    return folder.resolve()
+
+
+@contextmanager
+def only_command(folder: Path) -> Iterator[TextIO]:
+    """Yield the locked file that keeps out other backups and restores; remove the dump afterwards.
+
+    The kernel releases the lock when the process ends, so a killed command blocks no other.
+    """
+    with (folder / LOCK).open("a+", encoding="utf-8") as file:
+        try:
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise BackupError("another backup or restore of this storage is running") from None
+        (folder / DUMP).unlink(missing_ok=True)  # of a killed command
+        try:
+            yield file
+        finally:
+            (folder / DUMP).unlink(missing_ok=True)
+
+
+def require_space(folder: Path, needed_bytes: int, purpose: str) -> None:
+    """Raise BackupError instead of filling a disk that MongoDB and RabbitMQ may share."""
+    free_bytes = shutil.disk_usage(folder).free
+    if free_bytes < needed_bytes:
+        raise BackupError(
+            f"no space left: {purpose} needs {format_size(needed_bytes)} in {folder}, "
+            f"which has {format_size(free_bytes)} free"
+        )
+
+
+def move_into(source: Path, target: Path) -> None:
+    """Move the content of the folder *source* into *target*; each file is replaced at once."""
+    for entry in list(os.scandir(source)):
+        destination = target / entry.name
+        if entry.is_dir(follow_symlinks=False) and destination.is_dir():
+            move_into(Path(entry.path), destination)
+        else:
+            Path(entry.path).replace(destination)

@@ -1,0 +1,239 @@
+"""Use a repository of restic, which does the encryption, the history and the remote storage.
+
+This works with restic 0.14, which Debian 12 has, and with newer releases.
+"""
+
+import asyncio
+import hashlib
+import json
+import math
+import os
+import shutil
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any, Final
+
+from pydantic import BaseModel, TypeAdapter
+
+from photo_pipeline.errors import BackupError, MissingProgramError, MissingRepositoryError
+from photo_pipeline.settings.restic import REPOSITORY, restic_environment
+from photo_pipeline.tools.backup.programs import (
+    PROGRESS_INTERVAL_S,
+    ProgramResult,
+    format_size,
+    run_program,
+    show,
+)
+
+HOST: Final = "photo-pipeline"  # fixed, because each container has another name
+LATEST: Final = "latest"
+OPEN_TIMEOUT_S: Final = 120.0  # restic would try to reach an unavailable server for 15 minutes
+UNREAD_FILES: Final = 3  # the exit status of a backup that could not read some files
+
+_STORAGE_TAG: Final = "storage="
+_NO_REPOSITORY: Final = "Is there a repository at the following location?"
+_WRONG_PASSWORD: Final = "wrong password"  # noqa: S105  # a part of restic's message
+
+
+class Snapshot(BaseModel, frozen=True):
+    """One backup in the repository."""
+
+    id: str
+    short_id: str
+    time: datetime
+    tags: tuple[str, ...] = ()
+
+    @property
+    def storage_id(self) -> str | None:
+        """The id of the installation that made this backup."""
+        tags = (tag for tag in self.tags if tag.startswith(_STORAGE_TAG))
+        return next((tag.removeprefix(_STORAGE_TAG) for tag in tags), None)
+
+    def __str__(self) -> str:
+        return f"{self.short_id} from {self.time.astimezone(UTC):%F %T} UTC"
+
+
+@dataclass(frozen=True, slots=True)
+class BackupSummary:
+    """The id of a new snapshot, the size of its files, and how much of that was new."""
+
+    snapshot_id: str
+    files: int
+    total_bytes: int
+    added_bytes: int
+
+
+@dataclass(frozen=True, slots=True)
+class Repository:
+    """The repository that *environment* names. The methods raise BackupError."""
+
+    program: str
+    environment: Mapping[str, str]
+
+    @classmethod
+    def from_environment(cls) -> "Repository":
+        """Raise a SetupError if restic or one of its settings is missing."""
+        environment = restic_environment(os.environ)
+        program = shutil.which("restic")
+        if program is None:
+            raise MissingProgramError("restic is not installed; on Debian: apt-get install restic")
+        progress = {"RESTIC_PROGRESS_FPS": str(1 / PROGRESS_INTERVAL_S)}
+        return cls(str(Path(program).absolute()), environment | progress)
+
+    @property
+    def location(self) -> str:
+        return self.environment.get(REPOSITORY) or self.environment[f"{REPOSITORY}_FILE"]
+
+    @property
+    def location_hash(self) -> str:
+        """Identifies the repository without its URL, which may contain a password."""
+        return hashlib.sha256(self.location.rstrip("/").encode()).hexdigest()
+
+    async def snapshots(self) -> list[Snapshot]:
+        """Return the snapshots, oldest first. Raises MissingRepositoryError if there is none."""
+        try:
+            async with asyncio.timeout(OPEN_TIMEOUT_S):
+                lines = await self._run("snapshots", "--no-lock", "--json", f"--host={HOST}")
+        except TimeoutError:
+            raise BackupError(f"no response from {REPOSITORY} in {OPEN_TIMEOUT_S:.0f} s") from None
+        snapshots = TypeAdapter(list[Snapshot] | None).validate_json(lines[-1]) or []
+        return sorted(snapshots, key=lambda snapshot: snapshot.time)
+
+    async def create(self) -> None:
+        await self._run("init")
+
+    async def unlock(self, ended_host: str) -> None:
+        """Remove the locks of backups that were killed; the previous one ran on *ended_host*.
+
+        restic by itself takes the lock of another host for stale only after 30 minutes.
+        """
+        lock_ids = await self._run("list", "locks", "--no-lock", "--quiet")
+        if not lock_ids:
+            return
+        hosts = set()
+        for lock_id in lock_ids:
+            lines = await self._run("cat", "lock", lock_id, "--no-lock", "--quiet")
+            hosts.add(json.loads("".join(lines))["hostname"])
+        was_another_container = hosts == {ended_host} and ended_host != os.uname().nodename
+        await self._run("unlock", *(["--remove-all"] if was_another_container else []))
+
+    async def back_up(
+        self, folder: Path, *, excluded: Sequence[str], database: str, storage_id: str
+    ) -> BackupSummary:
+        """Make a snapshot of *folder*, without the files and folders with the *excluded* names.
+
+        restic reads in the order of names. So it reads the originals before their upload records,
+        and the recovery records last.
+        """
+        options = [f"--host={HOST}", f"--tag={database}", f"--tag={_STORAGE_TAG}{storage_id}"]
+        options += [f"--exclude={_escaped(folder / name)}" for name in excluded]
+        summary: dict[str, Any] = {}
+
+        def on_output(line: str) -> None:
+            message = _parse(line)
+            if message.get("message_type") == "summary":
+                summary.update(message)
+            elif message.get("message_type") == "status" and message.get("seconds_elapsed"):
+                done = format_size(message.get("bytes_done", 0))
+                show(f"  {done} of {format_size(message.get('total_bytes', 0))}")
+
+        command = [self.program, "backup", "--json", *options, "."]
+        environment = {**self.environment, "PWD": str(folder)}
+        result = await run_program(
+            command, environment=environment, folder=folder, on_output=on_output
+        )
+        if result.status == UNREAD_FILES:
+            _require_only_vanished_files(result, folder)
+        elif result.status:
+            raise _failure("backup", result)
+        return BackupSummary(
+            snapshot_id=summary["snapshot_id"][:8],
+            files=summary["total_files_processed"],
+            total_bytes=summary["total_bytes_processed"],
+            added_bytes=summary["data_added"],
+        )
+
+    async def forget(self, keep_s: float) -> None:
+        """Remove the snapshots that are *keep_s* older than the latest, and all their data."""
+        hours = max(1, math.ceil(keep_s / 3600))
+        await self._run(
+            "forget",
+            f"--host={HOST}",
+            "--group-by=host",  # otherwise the snapshots of a former folder would stay for ever
+            f"--keep-within={hours}h",
+            "--prune",
+            "--max-unused=0",  # otherwise erased photos could stay in the repository
+        )
+
+    async def restored_bytes(self, snapshot: Snapshot) -> int:
+        lines = await self._run("stats", "--no-lock", "--json", snapshot.id)
+        return int(json.loads(lines[-1])["total_size"])
+
+    async def restore(self, snapshot: Snapshot, target: Path, filters: Sequence[str]) -> None:
+        """Write the files of *snapshot* that pass restic's *filters* into *target*."""
+        # Without a lock, so that the lock of a lost machine does not delay its restore.
+        await self._run("restore", "--no-lock", f"--target={target}", *filters, snapshot.id)
+
+    async def _run(self, command: str, *arguments: str) -> list[str]:
+        """Return the lines that restic prints."""
+        lines: list[str] = []
+        result = await run_program(
+            [self.program, command, *arguments],
+            environment=self.environment,
+            on_output=lines.append,
+            on_error=_show_retry,
+        )
+        if result.status:
+            raise _failure(command, result)
+        return lines
+
+
+def _show_retry(line: str) -> None:
+    if "retrying after" in line:
+        show(f"  {line}")
+
+
+def _parse(line: str) -> dict[str, Any]:
+    """Return a JSON message of restic; empty if *line* is plain text."""
+    try:
+        return dict(json.loads(line[line.index("{") :]))
+    except ValueError:
+        return {}
+
+
+def _escaped(path: Path) -> str:
+    """Return the pattern that matches only *path*."""
+    return "".join(f"\\{letter}" if letter in "\\*?[" else letter for letter in str(path))
+
+
+def _failure(command: str, result: ProgramResult) -> BackupError:
+    errors = [_parse(line).get("message", line) for line in result.errors]
+    reason = ProgramResult(result.status, errors).reason
+    if _WRONG_PASSWORD in reason:
+        return BackupError("RESTIC_PASSWORD is not the password of the repository")
+    if _NO_REPOSITORY in reason:
+        return MissingRepositoryError(f"restic finds no repository: {reason}")
+    return BackupError(f"restic {command} failed: {reason}")
+
+
+def _require_only_vanished_files(result: ProgramResult, folder: Path) -> None:
+    """Raise BackupError unless the roles have deleted every file that restic could not read."""
+    messages = map(_parse, result.errors)
+    unread = [each["item"] for each in messages if each.get("message_type") == "error"]
+    if not unread:
+        raise _failure("backup", result)
+    if unreadable := [item for item in unread if not _has_vanished(folder / item)]:
+        raise BackupError(
+            f"the backup is incomplete: restic cannot read {folder / unreadable[0]} "
+            f"({len(set(unreadable))} in all); run the command as the user of the roles"
+        )
+
+
+def _has_vanished(path: Path) -> bool:
+    try:
+        path.lstat()
+    except OSError as error:
+        return isinstance(error, FileNotFoundError)
+    return False

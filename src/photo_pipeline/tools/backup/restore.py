@@ -1,0 +1,186 @@
+"""Restore a snapshot, and repair the result: ``photo-pipeline recover --from-backup``.
+
+Every step can be repeated. A marker file keeps the roles waiting until the last step has ended.
+"""
+
+import asyncio
+import os
+import shutil
+from collections.abc import Awaitable, Callable, Sequence
+from pathlib import Path
+from typing import Final, Never
+
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.presets.preset import DEFAULT_PRESET
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.errors import BackupError
+from photo_pipeline.roles.presets_file import read_plans
+from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.settings import Settings
+from photo_pipeline.storage.backends import open_blobs
+from photo_pipeline.storage.blobs import ORIGINALS
+from photo_pipeline.storage.identity import comparison
+from photo_pipeline.storage.identity.notes import key_of
+from photo_pipeline.storage.mongo.client import Database, open_database
+from photo_pipeline.storage.mongo.installation.backups import (
+    LatestBackup,
+    drop_collections,
+    record_backup,
+)
+from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
+from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.mongo.server_time import synchronize_clock
+from photo_pipeline.storage.photos import Selection
+from photo_pipeline.tools.backup.database_dump import find_mongo_tool, load_database
+from photo_pipeline.tools.backup.folder import (
+    DUMP,
+    STAGING,
+    move_into,
+    only_command,
+    require_space,
+    storage_folder,
+)
+from photo_pipeline.tools.backup.programs import PROGRESS_INTERVAL_S, format_size, show
+from photo_pipeline.tools.backup.repository import LATEST, Repository, Snapshot
+from photo_pipeline.tools.verify.run import NOTHING_TO_CHECK, verify
+
+_MARKER_TEXT: Final = b"photo-pipeline recover --from-backup has not ended, so the roles wait.\n"
+
+_PARTS: Final = (
+    ("--exclude=/*/[0-9a-f][0-9a-f]",),
+    *((f"--include=/*/{digit}[0-9a-f]",) for digit in "0123456789abcdef"),
+)
+"""Filters that divide a snapshot: what is in no shard, and then 16 shards at a time."""
+_ROOM_FOR_A_PART: Final = 1 / 8  # of the snapshot's size; twice the usual size of a part
+
+
+async def list_snapshots() -> int:
+    snapshots = await Repository.from_environment().snapshots()
+    lines = [f"snapshot {each}" for each in snapshots] or ["the repository has no snapshot"]
+    print("\n".join([*lines, "nothing was changed"]))  # noqa: T201  # the result
+    return 0
+
+
+async def restore(
+    settings: Settings,
+    snapshot_id: str,
+    recover: Callable[[], Awaitable[int]],
+    *,
+    preset: str | None,
+    yes: bool,
+) -> int:
+    """Restore the snapshot, call *recover*, verify the result, and return the exit status."""
+    store = settings.store
+    folder = storage_folder(store.storage_url)
+    read_plans(settings).presets.named(preset or DEFAULT_PRESET)  # fail before anything changes
+    repository = Repository.from_environment()
+    mongorestore = await find_mongo_tool("mongorestore")
+    snapshot = _choose(await repository.snapshots(), snapshot_id)
+    blobs = open_blobs(store.storage_url)
+    folder.mkdir(parents=True, exist_ok=True)
+    async with open_database(store.mongo_url) as database:
+        with only_command(folder):
+            is_repetition = await blobs.size(comparison.RESTORING) is not None
+            if not is_repetition:
+                await _require_replaceable(database, yes=yes)
+            await blobs.write(comparison.RESTORING, _MARKER_TEXT)
+            try:
+                await _restore_files(repository, snapshot, folder)
+            except BaseException:
+                if not is_repetition:  # the database is as it was, so the roles may use it
+                    (folder / comparison.RESTORING).unlink()
+                raise
+
+            show("loading the database")
+            replaced = await MongoStorageRecords(database).find()
+            if replaced and replaced.id != snapshot.storage_id:
+                await blobs.delete(key_of(replaced.id))  # or the storage would count as shared
+            await drop_collections(database)
+            await load_database(mongorestore, store.mongo_url, database.name, folder / DUMP)
+            await record_backup(database, LatestBackup(snapshot.time, repository.location_hash))
+
+            show("repeating the changes since the dump")
+            has_problems = await recover() != 0
+            show("verifying the photos")
+            status = await verify(settings, photo_id=None, jobs=1, as_json=False, quick=True)
+            has_problems |= status not in (0, NOTHING_TO_CHECK)
+            await blobs.delete(comparison.RESTORING)
+    ending = "with the problems above" if has_problems else "completely"
+    print(f"restored snapshot {snapshot} {ending}; you can start the roles")  # noqa: T201
+    return 1 if has_problems else 0
+
+
+def _choose(snapshots: Sequence[Snapshot], snapshot_id: str) -> Snapshot:
+    wanted = snapshot_id.strip().lower()
+    if wanted == LATEST:
+        matches = snapshots[-1:]
+    else:
+        matches = [each for each in snapshots if each.id.startswith(wanted)]
+    if len(matches) != 1:
+        raise BackupError(
+            f"the repository has {len(matches) or 'no'} snapshots that match {snapshot_id!r}; "
+            "add --dry-run to list the snapshots"
+        )
+    return matches[0]
+
+
+async def _require_replaceable(database: Database, *, yes: bool) -> None:
+    """Raise BackupError if the database has photos that nobody has given up, or roles use it."""
+    any_photo = await MongoPhotos(database).page(Selection(statuses=tuple(PhotoStatus)), 1)
+    if any_photo and not yes:
+        raise BackupError(
+            f"the database {database.name} has photos; to replace it with the backup, add --yes"
+        )
+    await synchronize_clock(database)
+    records = MongoStorageRecords(database)
+    before = await records.find()
+    if before is None or utc_now() - before.used_at >= comparison.UNUSED:
+        return
+    show(f"waiting up to {comparison.UNUSED.seconds} s, to see whether roles are running")
+    while utc_now() - before.used_at < comparison.UNUSED:
+        await asyncio.sleep(0.5)
+        if (latest := await records.find()) and latest != before:
+            raise BackupError(f"a role is running on {latest.host}; stop all roles first")
+
+
+async def _restore_files(repository: Repository, snapshot: Snapshot, folder: Path) -> None:
+    """Add the files of *snapshot* to *folder*, and delete none.
+
+    restic writes into a separate folder, because an interruption or a full disk would otherwise
+    damage the files that the storage still has. If the disk has no room for a second copy of these,
+    the files are restored in parts.
+    """
+    staging = folder / STAGING
+    shutil.rmtree(staging, ignore_errors=True)  # of a killed restore
+    total_bytes = await repository.restored_bytes(snapshot)
+    parts: Sequence[Sequence[str]] = [()]
+    needed_bytes = total_bytes
+    if (folder / ORIGINALS).exists() and shutil.disk_usage(folder).free < 2 * total_bytes:
+        parts = _PARTS
+        needed_bytes = round(total_bytes * _ROOM_FOR_A_PART)
+    require_space(folder, needed_bytes, "the restore")
+    show(f"restoring {format_size(total_bytes)} of snapshot {snapshot}")
+    try:
+        for number, filters in enumerate(parts, start=1):
+            staging.mkdir(mode=0o700)
+            if len(parts) > 1:
+                show(f"  part {number} of {len(parts)}")
+            async with run_in_background(_show_progress(folder)):
+                await repository.restore(snapshot, staging, filters)
+            await asyncio.to_thread(os.sync)  # restic does not, and good files are replaced next
+            await asyncio.to_thread(move_into, staging, folder)
+            shutil.rmtree(staging)
+    finally:
+        shutil.rmtree(staging, ignore_errors=True)
+    await asyncio.to_thread(os.sync)
+    if not (folder / DUMP).exists():
+        raise BackupError(f"snapshot {snapshot} has no dump of the database; choose another")
+
+
+async def _show_progress(folder: Path) -> Never:
+    """Show how much the disk has filled, because restic reports no progress before 0.16."""
+    used_before = shutil.disk_usage(folder).used
+    while True:
+        await asyncio.sleep(PROGRESS_INTERVAL_S)
+        written_bytes = shutil.disk_usage(folder).used - used_before
+        show(f"  about {format_size(max(written_bytes, 0))} written")
