@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from photo_pipeline.client import Client
-from support.manual import blocks, page
+from support.manual import blocks, page, section
 from support.owners import KEYS, Caller
 from support.paths import ROOT
 from support.pictures import gaussian_noise, save
@@ -53,13 +53,12 @@ class Terminal:
     s3: S3Server | None
 
     def steps(self) -> tuple[str, str, str]:
-        back_up, s3_back_up, restore, s3_restore, repair, *_ = blocks(
-            "sh", page("operations/backup")
-        )
+        recipe = section(page("operations/backup"), "Other backup tools")
+        back_up, s3_back_up, restore, s3_restore, repair = blocks("sh", recipe)
         if self.s3:
             back_up = f"{back_up.splitlines()[0]}\n{s3_back_up}"
             restore = f"{restore.splitlines()[0]}\n{s3_restore}"
-        return back_up, restore, repair.replace("NAME", "default")
+        return back_up, restore, repair
 
     async def run(self, commands: str, status: int = 0, *, within_s: float = 200) -> str:
         storage = self.space.environment["PHOTO_STORAGE_URL"].partition("?")[0]

@@ -10,20 +10,13 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
-import pytest
-
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from support.manual import blocks, page, section
 from support.paths import ROOT, SAMPLES
 from support.programs import mongodump
+from support.servers.commands import run_command
 from support.servers.processes import Fleet, Space
 
-PAGE = (ROOT / "docs" / "operations/backup.md").read_text()
-
-
-@pytest.fixture
-def space(servers: EmbeddedServers, tmp_path: Path) -> Space:
-    """Return the new servers, with the database name that the embedded ones use."""
-    return Space.on(servers, name="photo_pipeline", storage=tmp_path / "new" / "photos")
+(BACK_UP,) = blocks("sh", section(page("operations/backup"), "Move the demo's photos"))
 
 
 @asynccontextmanager
@@ -53,6 +46,10 @@ async def test_all_photos_and_dead_letters_move_to_other_servers(
 ) -> None:
     damaged = tmp_path / "damaged.jpg"
     damaged.write_bytes((SAMPLES / "cat-small.jpg").read_bytes()[:3000])
+    site = ("site", "--url", "https://photos.example.org", "--backup", "repository")
+    assert (await run_command("init", *site, folder=str(tmp_path))).status == 0
+    (tmp_path / ".venv").symlink_to(sys.prefix)
+    variables = {"PATH": f"{mongodump().parent}:{os.environ['PATH']}", "PYTHONPATH": f"{ROOT}/src"}
     async with _running(tmp_path, "--role all --embedded") as old:
         ids = [await fleet.upload(old, SAMPLES / "cat-small.jpg")]
         await fleet.outcomes(old, ids)
@@ -61,19 +58,14 @@ async def test_all_photos_and_dead_letters_move_to_other_servers(
         ids.append(await fleet.upload(old, damaged))
         before = await fleet.outcomes(old, ids)
         ids += [await fleet.upload(old, SAMPLES / "dandelion-16mp.jpg") for _ in range(5)]
-
-    embedded, copying = re.findall(r"^   ```sh\n(.*?)^   ```", PAGE, flags=re.DOTALL | re.MULTILINE)
-    copying = copying.replace("/srv/photos", str(space.storage))
-    copying = re.sub(r"mongodb://\S+", f"'{space.environment['PHOTO_MONGO_URL']}'", copying)
-    space.storage.mkdir(parents=True)
-    _, _, options = embedded.partition("photo-pipeline ")
-    async with _running(tmp_path, options):
         shell = await asyncio.create_subprocess_exec(
-            *("bash", "-euo", "pipefail", "-c", copying),
-            cwd=tmp_path,
-            env=os.environ | {"PATH": f"{mongodump().parent}:{os.environ['PATH']}"},
+            *("bash", "-euo", "pipefail", "-c", BACK_UP), cwd=tmp_path, env=os.environ | variables
         )
-        assert await asyncio.wait_for(shell.wait(), 60) == 0
+        assert await asyncio.wait_for(shell.wait(), 120) == 0
+
+    variables |= {**space.environment, "PHOTO_SETTINGS_FILE": f"{tmp_path}/site/settings.env"}
+    restored = await run_command("recover", "--from-backup", "latest", environment=variables)
+    assert restored.status == 0, restored.output + restored.errors
 
     new = await fleet.start_api("api,workers,reconcile")
     assert [await fleet.status(new, each["id"]) for each in before] == before

@@ -12,7 +12,6 @@ import pytest
 
 from photo_pipeline.storage.mongo.client import open_database
 from support.backups import ROLES, Library, Terminal, terminal_for_each_storage  # noqa: F401
-from support.manual import blocks, page
 from support.outcome_watcher import watching_outcomes
 from support.owners import OPERATOR, Caller, http_session
 from support.servers.processes import Fleet
@@ -126,9 +125,13 @@ async def test_replaced_picture_stays_away_if_the_new_file_is_lost(terminal: Ter
         for file in space.files():
             file.unlink()
         await terminal.run(restore)
-        await terminal.run("photo-pipeline recover", status=1)
+        output = await terminal.run(
+            "photo-pipeline recover; photo-pipeline verify --quick || [ $? = 2 ]"
+        )
+        assert f"{photos.ids['replaced']}: made private, because its new file is lost" in output
         photos = photos.at((await fleet.start_api(ROLES)).url)
-        assert await photos.seen_by_visitors() == {"replaced": (404, 240)}
+        assert await photos.seen_by_visitors() == {"replaced": (403, 240)}
+        assert await photos.api.status(f"/photos/{photos.ids['replaced']}/160") == 200
 
 
 @pytest.mark.parametrize("terminal", ["local"], indirect=True)
@@ -246,27 +249,28 @@ async def test_mistaken_deletion_can_be_left_out(terminal: Terminal) -> None:
         }
 
 
-@pytest.mark.parametrize("terminal", ["local"], indirect=True)
-async def test_preset_of_the_manual_holds_every_recreated_photo(
-    terminal: Terminal, models: None
-) -> None:
+async def test_later_uploads_keep_their_owners_and_presets(terminal: Terminal) -> None:
     space, (back_up, restore, repair) = terminal.space, terminal.steps()
-    (preset,) = blocks("toml", page("operations/backup"))
-    with (terminal.folder / "presets.toml").open("a") as presets:
-        presets.write(preset)
     async with Fleet(space) as fleet, http_session() as http:
         service = await fleet.start_api(ROLES)
         photos = Library(Caller(http, service.url, OPERATOR), {})
         await photos.upload("early")
         await terminal.run(back_up)
-        await photos.upload("late", preset="private")
+        await photos.upload("signed", preset="private", owner="ada")
+        await photos.upload("transferred", owner="ada")
+        await photos.change("transferred", owner="bob")
+        before = await photos.seen_by_visitors()
         assert await service.terminate() == 0
 
-        await terminal.run(restore)
-        await terminal.run(repair.replace("default", "recovered"))
-        photos = photos.at((await fleet.start_api("api,workers,reconcile")).url)
-        document = await photos.status("late")
-        assert (document["moderation"]["verdict"], document["renditions"]) == ("review", [])
+        await terminal.run(restore + repair)
+        photos = photos.at((await fleet.start_api(ROLES)).url)
+        assert await photos.seen_by_visitors() == before
+        owners = {name: (await photos.status(name)).get("owner") for name in photos.ids}
+        assert owners == {"early": None, "signed": "ada", "transferred": "bob"}
+        assert (await photos.api.json("/owners/ada"))["usage"]["photos"] == 1
+
+        await photos.remove("/owners/ada")
+        assert [file for file in space.files() if photos.ids["signed"] in file.parts] == []
 
 
 @pytest.mark.parametrize("terminal", ["local"], indirect=True)

@@ -258,7 +258,7 @@ class Fleet:
         async def asked() -> bool:
             async with self.http.get(f"{role.url}/readyz") as response:
                 checks = (await response.json())["checks"]
-            others = {"start-up", "mongodb", "storage", "uploads", "subscribers"}
+            others = {"start-up", "mongodb", "storage", "uploads", "subscribers", "backup"}
             others |= {"models", "fallback model"}
             found = {result == "ok" for name, result in checks.items() if name not in others}
             return found == {connected}

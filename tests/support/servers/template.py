@@ -45,7 +45,8 @@ MODULES = (
     "uvloop",
     *(f"photo_pipeline.roles.{name}" for name in ("api", "consumers", "reconcile", "subscribers")),
     "photo_pipeline.worker.sandbox.executor",
-    *(f"photo_pipeline.tools.{name}.run" for name in ("check", "recovery", "verify")),
+    *(f"photo_pipeline.tools.{name}.run" for name in ("backup", "check", "recovery", "verify")),
+    "photo_pipeline.tools.backup.restore",
     "photo_pipeline.tools.client.dead_letters.commands",
     "photo_pipeline.tools.submit.command",
 )

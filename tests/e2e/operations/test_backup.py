@@ -1,0 +1,199 @@
+"""``backup`` and ``recover --from-backup`` on a site that is in use."""
+
+import json
+import os
+import stat
+from collections.abc import AsyncIterator, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import psutil
+import pytest
+
+from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from support.backups import ROLES, Library
+from support.owners import OPERATOR, Caller, http_session
+from support.servers.processes import Fleet
+from support.snapshots import POLL_S, RESTORE, Server
+from support.waiting import until
+
+CHANGES = ("replaced", "transferred", "hidden", "deleted", "untouched")
+MOMENTS = ("dump", "originals")  # the changes happen after the backup has copied this
+PADDING_BYTES = 60_000_000
+
+
+@pytest.fixture
+def repository(tmp_path: Path) -> Path:
+    return tmp_path / "repository"
+
+
+@pytest.fixture
+def old(servers: EmbeddedServers, tmp_path: Path, repository: Path) -> Server:
+    return Server.new(servers, tmp_path / "old [1]", repository)
+
+
+@pytest.fixture
+def new(servers: EmbeddedServers, tmp_path: Path, repository: Path) -> Server:
+    return Server.new(servers, tmp_path / "new", repository)
+
+
+@pytest.fixture
+async def old_fleet(old: Server) -> AsyncIterator[Fleet]:
+    async with Fleet(old.space) as fleet:
+        yield fleet
+
+
+@pytest.fixture
+async def photos() -> AsyncIterator[Library]:
+    async with http_session() as http:
+        yield Library(Caller(http, "", OPERATOR), {})
+
+
+@contextmanager
+def suspended(process: psutil.Process) -> Iterator[None]:
+    process.suspend()
+    try:
+        yield
+    finally:
+        process.resume()
+
+
+async def change_photos(photos: Library, moment: str) -> None:
+    await photos.upload(f"public {moment}", owner="ada")
+    await photos.upload(f"signed {moment}", owner="bob", preset="private")
+    await photos.replace(f"replaced {moment}", 200)
+    await photos.change(f"transferred {moment}", owner="bob")
+    await photos.change(f"hidden {moment}", private=True)
+    await photos.remove(f"/photos/{photos.ids[f'deleted {moment}']}")
+
+
+async def test_backup_of_a_busy_site_is_restored_on_empty_servers(
+    old: Server, old_fleet: Fleet, new: Server, photos: Library
+) -> None:
+    photos = photos.at((await old_fleet.start_api(ROLES)).url)
+    for moment in MOMENTS:
+        await photos.upload(*(f"{change} {moment}" for change in CHANGES), owner="ada")
+    # restic reads these between originals and renditions. Two keep both of its readers busy.
+    padding = old.space.storage / "padding"
+    padding.mkdir()
+    for name in "abcd":
+        (padding / name).touch()
+        os.truncate(padding / name, PADDING_BYTES)
+
+    async with old.running("backup") as backup:
+        restic = await backup.program("restic", "backup")
+        with suspended(restic):
+            assert stat.S_IMODE((old.space.storage / "database.archive").stat().st_mode) == 0o600
+            assert "another backup" in (await old.run("backup", status=1)).errors
+            await change_photos(photos, "dump")
+
+        def reads_padding() -> bool:
+            return any(
+                file.path.endswith(("padding/a", "padding/b")) for file in restic.open_files()
+            )
+
+        await until(reads_padding, interval_s=POLL_S)
+        with suspended(restic):
+            await change_photos(photos, "originals")
+            (padding / "d").unlink()  # restic has listed it, and ends with status 3
+        assert await backup.process.wait() == 0, backup.printed()
+    assert not (old.space.storage / "database.archive").exists()
+    before = await photos.seen_by_visitors()
+
+    async with Fleet(new.space) as fleet:
+        assert await (await fleet.start("reconcile")).terminate() == 0  # it claims the storage
+        await new.forget_stopped_roles()
+        restored = await new.run(*RESTORE)
+        photos = photos.at((await fleet.start_api(ROLES)).url)
+        for too_late in ("public originals", "signed originals"):
+            del before[too_late]
+            assert await photos.api.status(f"/status/{photos.ids.pop(too_late)}") == 404
+
+        assert await photos.seen_by_visitors() == before | {"replaced originals": (403, 240)}
+        assert f"{photos.ids['replaced originals']}: made private" in restored.output
+        for name, photo_id in photos.ids.items():
+            if name.startswith("deleted"):
+                await photos.restore(name)
+            document = await photos.status(name)
+            assert document["status"] == "done"
+            assert document["owner"] == ("bob" if name.startswith("signed") else "ada")
+            assert await photos.api.status(f"/photos/{photo_id}/original") == 200
+        await new.run("verify")
+        assert len(list((new.space.storage / "storage-ids").iterdir())) == 1
+
+
+async def test_restore_over_a_site_undoes_a_mistake_and_keeps_later_changes(
+    old: Server, old_fleet: Fleet, photos: Library
+) -> None:
+    service = await old_fleet.start_api(ROLES, environment={"PHOTO_TRASH_S": "0"})
+    photos = photos.at(service.url)
+    await photos.upload("mistake", owner="ada")
+    await photos.upload("hidden", "erased")
+    snapshot = (await old.run("backup")).output.split()[1].rstrip(":")
+    await photos.upload("late", owner="bob", preset="private")
+    await photos.change("hidden", private=True)
+    await photos.remove("/photos/{erased}?erase=true")
+    expected = await photos.seen_by_visitors()
+    mistake = {"action": "delete", "photos": {"owner": "ada"}}
+    job = await photos.api.json("/jobs", "POST", 202, json=mistake)
+    await until(lambda: not list(old.space.storage.glob(f"*/*/{photos.ids['mistake']}")))
+
+    assert f"snapshot {snapshot} from " in (await old.run(*RESTORE, "--dry-run")).output
+    assert "add --yes" in (await old.run(*RESTORE, status=1)).errors
+    assert "stop all roles" in (await old.run(*RESTORE, "--yes", status=1)).errors
+    assert await service.terminate() == 0
+    await old.forget_stopped_roles()
+    await old.run("recover", "--from-backup", snapshot, "--yes", "--skip-job", job["id"])
+
+    photos = photos.at((await old_fleet.start_api(ROLES)).url)
+    assert await photos.seen_by_visitors() == expected
+    assert not list(old.space.storage.glob(f"*/*/{photos.ids['erased']}"))
+
+
+async def test_failures_are_named_and_destroy_nothing(
+    old: Server, old_fleet: Fleet, new: Server, photos: Library, repository: Path, tmp_path: Path
+) -> None:
+    assert "nothing to back up" in (await old.run("backup", status=1)).errors
+    photos = photos.at((await old_fleet.start_api(ROLES)).url)
+    await photos.upload("kept")
+    await old.run("backup")
+    stored = {path: path.read_bytes() for path in repository.rglob("*") if path.is_file()}
+
+    for command in (("backup",), (*RESTORE, "--yes")):
+        wrong = await old.run(*command, status=1, RESTIC_PASSWORD="another")  # noqa: S106
+        assert "RESTIC_PASSWORD is not the password" in wrong.errors
+        missing = await old.run(*command, status=2, PATH=str(tmp_path))
+        assert "restic is not installed" in missing.errors
+    in_s3 = await old.run("backup", status=2, PHOTO_STORAGE_URL="s3://photos")
+    assert "backup.md#other-backup-tools" in in_s3.errors
+    unmounted = await old.run("backup", status=1, PHOTO_STORAGE_URL=(tmp_path / "empty").as_uri())
+    assert "mount the missing volume" in unmounted.errors
+    repository.rename(tmp_path / "elsewhere")
+    assert "Mount its disk" in (await old.run("backup", status=1)).errors
+    (tmp_path / "elsewhere").rename(repository)
+    async with Fleet(new.space) as fleet:
+        await fleet.start("reconcile")
+        assert "another installation" in (await new.run("backup", status=1)).errors
+
+    assert {path: path.read_bytes() for path in repository.rglob("*") if path.is_file()} == stored
+    assert await photos.seen_by_visitors() == {"kept": (200, 240)}
+
+
+async def test_overdue_backup_is_reported(old: Server, old_fleet: Fleet) -> None:
+    async def finding() -> dict[str, str]:
+        public = {"PHOTO_PUBLIC_URL": "https://photos.example"}
+        ended = await old.run("check", "--role", "api", "--json", **public)
+        return json.loads(ended.output)["checks"]["backup"]
+
+    first = await old_fleet.start("reconcile")
+    assert "cannot see other backup tools" in (await finding())["remedy"]
+    await old.run("backup")
+    assert (await finding())["verdict"] == "ok"
+    assert await first.terminate() == 0
+
+    await old.set_time("backup", "at")
+
+    assert (await finding())["verdict"] == "warning"
+    second = await old_fleet.start("reconcile")  # it is ready all the same
+    async with old_fleet.http.get(f"{second.url}/readyz") as response:
+        assert "is from 2020-01-01" in (await response.json())["checks"]["backup"]

@@ -1,0 +1,203 @@
+"""A photo that a backup lacks returns with its owner, and no more public than it was."""
+
+from collections.abc import AsyncIterator
+from dataclasses import dataclass
+from datetime import timedelta
+from random import Random
+from unittest.mock import AsyncMock
+
+import pytest
+
+from photo_pipeline.domain.moderation import Verdict
+from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.pictures.edit import PhotoEdit
+from photo_pipeline.domain.presets.plans import Plans
+from photo_pipeline.domain.presets.preset import make_presets
+from photo_pipeline.domain.removal.blocklist import BlocklistEntry
+from photo_pipeline.domain.removal.takedowns import Takedown, TakedownDetails, TakedownKind
+from photo_pipeline.domain.runs.restoring import becomes_public
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.storage import inventory
+from photo_pipeline.storage.blobs import replacement_key
+from photo_pipeline.storage.missing_takedowns import MissingTakedowns
+from photo_pipeline.storage.upload_records import (
+    read_upload_record,
+    upload_record_key,
+    write_upload_record,
+)
+from photo_pipeline.tools.recovery.documents import DocumentRecovery
+from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
+from photo_pipeline.workflows.file_removal import needed_keys
+from photo_pipeline.workflows.takedowns import record_takedowns
+from support.fakes.site import FakeSite, fake_site  # noqa: F401
+from support.pipeline import STAGES, make_photo
+from support.stored_photos import small_photo
+
+PLANS = Plans(make_presets({"signed": {"serve": "signed"}}, STAGES), STAGES)
+UNKNOWN = make_presets({"signed": {"serve": "signed", "on_demand": False}}, STAGES).named("signed")
+PICTURE = small_photo(Random(1))  # noqa: S311
+LEFT, RIGHT = PhotoEdit(crop=(0, 0, 0.5, 1)), PhotoEdit(crop=(0.5, 0, 0.5, 1))
+
+
+@dataclass
+class Backup:
+    """The storage of a site, and a database that lacks its latest changes."""
+
+    site: FakeSite
+    takedowns: TakedownRecovery
+    seconds: int = 0
+
+    async def later_upload(self, preset, *, recorded: bool = True) -> Photo:
+        photo = make_photo(owner="ada", preset=preset)
+        await self.takedowns.blobs.write(photo.original, PICTURE)
+        if recorded:
+            await write_upload_record(photo, self.takedowns.blobs)
+        return photo
+
+    async def recreate(self, photo: Photo, preset=None, *, from_backup=False) -> Photo | None:
+        documents = DocumentRecovery(
+            takedowns=self.takedowns, usage=AsyncMock(), preset=preset, from_backup=from_backup
+        )
+        await documents.create_all()
+        found = await self.takedowns.stores.photos.get_all([photo.id])
+        return found[0] if found else None
+
+    async def record(self, kind: TakedownKind, **details) -> None:
+        """Record a change of the site's photo, later than all earlier ones and before now."""
+        self.seconds += 1
+        at = utc_now() - timedelta(seconds=100 - self.seconds)
+        details = TakedownDetails(**details)
+        record = Takedown(subject=self.site.photo.id, kind=kind, at=at, details=details)
+        await record_takedowns([record], self.takedowns.blobs)
+
+    async def replace(self, *, lost: bool) -> str:
+        key = replacement_key(self.site.photo.id, "new.jpg", "jpeg")
+        if not lost:
+            await self.takedowns.blobs.write(key, PICTURE)
+        await self.record(TakedownKind.REPLACED, subfolder=key.split("/")[-2])
+        return key
+
+    async def repeat(self) -> Photo:
+        """Return the site's photo after a recovery, which must leave nothing to repeat."""
+        missing = self.takedowns.missing
+        await self.takedowns.repeat(await missing.of_photos())
+        assert await missing.of_photos() == []
+        return await self.takedowns.stores.photos.get(self.site.photo.id)
+
+
+@pytest.fixture
+async def backup(site: FakeSite, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Backup]:
+    monkeypatch.setattr(inventory, "MIN_AGE", -timedelta(minutes=1))
+    stores, blobs = site.services.all_stores, site.world.blobs
+    monkeypatch.setattr(stores.erasures, "remembered_owner", AsyncMock(return_value=None), False)
+    takedowns = TakedownRecovery(
+        missing=MissingTakedowns(stores, blobs, shared=False),
+        sources=AsyncMock(),
+        stores=stores,
+        blobs=blobs,
+        archive=None,
+        had_archive=False,
+        plans=lambda: PLANS,
+        max_pixels=10**6,
+    )
+    return Backup(site, takedowns)
+
+
+@pytest.mark.parametrize(
+    ("recorded", "requested", "preset", "private"),
+    [
+        (PLANS.presets.named("default"), None, "default", False),
+        (PLANS.presets.named("signed"), None, "signed", False),
+        (PLANS.presets.named("default"), "signed", "signed", False),
+        (PLANS.presets.named("signed"), "default", "default", True),
+        (UNKNOWN, None, "default", True),
+        (UNKNOWN, "signed", "signed", True),
+    ],
+)
+async def test_upload_keeps_its_owner_and_restrictions(
+    backup: Backup, recorded, requested, preset, private, capsys
+) -> None:
+    photo = await backup.recreate(await backup.later_upload(recorded), requested)
+
+    assert (photo.owner, photo.preset.name, photo.private) == ("ada", preset, private)
+    assert not photo.private_by_owner
+    assert (f"{photo.id}: made private" in capsys.readouterr().out) is private
+
+
+async def test_upload_without_a_record_is_published_only_on_request(backup: Backup) -> None:
+    first = await backup.later_upload(UNKNOWN, recorded=False)
+    assert await backup.recreate(first) is None
+    assert (await backup.recreate(first, from_backup=True)).private
+
+    second = await backup.later_upload(UNKNOWN, recorded=False)
+    assert becomes_public(await backup.recreate(second, "default"))
+
+
+async def test_erased_owner_does_not_return(backup: Backup) -> None:
+    upload = await backup.later_upload(PLANS.presets.named("default"))
+    backup.takedowns.stores.erasures.remembered_owner.return_value = utc_now() + timedelta(1)
+
+    assert (await backup.recreate(upload)).owner is None
+    assert (await read_upload_record(upload.id, backup.takedowns.blobs)).owner is None
+
+
+async def test_blocked_upload_stays_blocked(backup: Backup) -> None:
+    first = await backup.recreate(await backup.later_upload(PLANS.presets.named("default")))
+    entry = BlocklistEntry(id="entry", label="spam", sha256=first.sha256, at=utc_now())
+    await backup.takedowns.stores.blocklist.put([entry])
+
+    second = await backup.recreate(await backup.later_upload(PLANS.presets.named("default")))
+
+    assert second.moderation.verdict is Verdict.BLOCKED
+
+
+async def test_queued_upload_and_transfer_are_recorded(site: FakeSite) -> None:
+    status, accepted = await site.owner.upload(PICTURE, preset="signed")
+    assert status == 202
+    record = await read_upload_record(accepted["id"], site.world.blobs)
+    assert (record.owner, record.preset) == ("ada", "signed")
+
+    await site.json("PATCH", "/photos/{}", json={"owner": "bob"})
+
+    assert (await read_upload_record(site.photo.id, site.world.blobs)).owner == "bob"
+    assert upload_record_key(site.photo.id) in needed_keys(site.photo)
+
+
+async def test_photo_with_a_lost_replacement_keeps_its_file_in_private(backup: Backup) -> None:
+    earlier = backup.site.photo
+    await backup.record(TakedownKind.EDITED, edit=LEFT)
+    await backup.replace(lost=True)
+    await backup.record(TakedownKind.EDITED, edit=RIGHT)
+    version = earlier.preset.version
+    await backup.record(TakedownKind.RESTRICTED, preset_version=version, private=False)
+
+    photo = await backup.repeat()
+
+    assert (photo.original, photo.edit, photo.private) == (earlier.original, LEFT, True)
+    assert backup.takedowns.made_private == {photo.id}
+
+
+async def test_photo_keeps_its_latest_stored_file(backup: Backup) -> None:
+    stored = await backup.replace(lost=False)
+    await backup.replace(lost=True)
+
+    photo = await backup.repeat()
+
+    assert (photo.original, photo.private) == (stored, True)
+
+
+async def test_approval_of_a_lost_file_does_not_release_the_rejected_one(backup: Backup) -> None:
+    await backup.record(TakedownKind.REJECTED)
+    await backup.replace(lost=True)
+    await backup.record(TakedownKind.APPROVED)
+
+    assert (await backup.repeat()).moderation.verdict is Verdict.REJECTED
+
+
+async def test_lost_replacement_is_private_when_it_leaves_the_trash(backup: Backup) -> None:
+    await backup.replace(lost=True)
+    await backup.record(TakedownKind.DELETED, restorable_until=utc_now() + timedelta(hours=1))
+
+    assert (await backup.repeat()).status is PhotoStatus.DELETED
+    assert await backup.site.restore(backup.site.operator) == 202
+    assert (await backup.site.json("GET", "/status/{}"))["private"]
