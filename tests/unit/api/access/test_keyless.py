@@ -159,3 +159,13 @@ async def test_defaults_that_are_read_late_still_apply(
                 await serve()
         else:
             await serve()
+
+
+@pytest.mark.parametrize(("url", "has_notice"), [("https://photos.example", True), ("", False)])
+async def test_open_api_behind_a_public_url_has_a_notice(
+    world: World, url: str, has_notice: bool
+) -> None:
+    access = AccessControl(sessions=FakeSessions(), keyless=keyless(True, PHOTO_PUBLIC_URL=url))
+    async with TestClient(TestServer(api_over(world, access=access))) as client:
+        session = await (await client.get("/session")).json()
+    assert (f"everybody who reaches {url}" in session.get("notice", "")) is has_notice

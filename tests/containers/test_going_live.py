@@ -1,0 +1,163 @@
+"""The commands of "Go live" run as printed, behind Caddy, with the backups in S3.
+
+Only the machine's own administration is left out: packages, systemd and cron.
+"""
+
+import asyncio
+import json
+import os
+import re
+import shlex
+import shutil
+import ssl
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, closing, suppress
+from pathlib import Path
+from uuid import uuid4
+
+import aiohttp
+import pytest
+
+from photo_pipeline.tools.embedded.ports import LOOPBACK, free_ports
+from photo_pipeline.tools.embedded.seaweedfs import BUCKET
+from support.backups import Library
+from support.manual import blocks, page
+from support.owners import Caller
+from support.paths import ROOT
+from support.servers.compose_stack import run, show
+from support.servers.s3 import s3_server
+from support.waiting import until
+
+HOST = "photos.example.org"
+*SET_UP, CHECK, ADD_KEY, AFTER_A_LOSS = blocks("sh", page("start/going-live"))
+WITHOUT_ADMINISTRATION = """
+sudo() { case $1 in apt-get | systemctl) ;; *) "$@" ;; esac; }
+crontab() { [ "$1" = -l ] || cat >../crontab; }
+"""
+CADDY_OPTIONS = """\
+{{
+	admin off
+	default_bind 127.0.0.1
+	http_port {http_port}
+	https_port {https_port}
+	local_certs
+	skip_install_trust
+}}
+"""
+
+
+def clone(folder: Path) -> Path:
+    """Copy the files that git tracks, and the models for the image."""
+    for name in run("git", "ls-files", "-z").rstrip("\0").split("\0"):
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(ROOT / name, folder / name)
+    shutil.copytree(ROOT / "deploy/models", folder / "deploy/models", dirs_exist_ok=True)
+    return folder
+
+
+@asynccontextmanager
+async def reachable_from_containers(port: int) -> AsyncIterator[str]:
+    """Forward a port of Docker's bridge to *port* on loopback; yield its address."""
+
+    async def copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with closing(writer), suppress(ConnectionError):
+            while data := await reader.read(2**16):
+                writer.write(data)
+                await writer.drain()
+
+    async def forward(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        server_reader, server_writer = await asyncio.open_connection(LOOPBACK, port)
+        await asyncio.gather(copy(reader, server_writer), copy(server_reader, writer))
+
+    (bridge,) = json.loads(run("docker", "network", "inspect", "bridge"))
+    subnet = bridge["IPAM"]["Config"][0]["Subnet"]
+    gateway = re.sub(r"\d+/\d+$", "1", subnet)
+    async with await asyncio.start_server(forward, gateway) as server:
+        yield f"{gateway}:{server.sockets[0].getsockname()[1]}"
+
+
+@asynccontextmanager
+async def behind_caddy(caddyfile: Path, api_port: int) -> AsyncIterator[aiohttp.ClientSession]:
+    """Run Caddy, and yield a client that trusts its certificate and finds HOST on loopback."""
+    folder = caddyfile.parent
+    caddyfile.write_text(caddyfile.read_text().replace(":8000", f":{api_port}"))
+    caddy = await asyncio.create_subprocess_exec(
+        *("caddy", "run", "--config", caddyfile, "--adapter", "caddyfile"),
+        env={"PATH": os.environ["PATH"], "HOME": str(folder)},
+    )
+    try:
+        await until(lambda: list(folder.rglob(f"{HOST}.crt")))
+        context = ssl.create_default_context(cafile=next(folder.rglob("root.crt")))
+        connector = aiohttp.TCPConnector(ssl=context, resolver=OnLoopback(), force_close=True)
+        async with aiohttp.ClientSession(connector=connector) as http:
+            yield http
+    finally:
+        caddy.terminate()
+        await caddy.wait()
+
+
+class OnLoopback(aiohttp.ThreadedResolver):
+    async def resolve(self, host, port=0, family=0):
+        return await super().resolve(LOOPBACK, port, family)
+
+
+@pytest.mark.usefixtures("image")
+async def test_site_goes_live_and_returns_after_a_loss(tmp_path: Path) -> None:
+    api_port, management_port, http_port, https_port = free_ports(4)
+    caddyfile = tmp_path / "Caddyfile"
+    caddyfile.write_text(CADDY_OPTIONS.format(http_port=http_port, https_port=https_port))
+    environment = os.environ | {
+        "COMPOSE_PROJECT_NAME": f"compose-check-{uuid4().hex[:8]}",
+        "API_PORT": str(api_port),
+        "MANAGEMENT_PORT": str(management_port),
+    }
+    checkout = clone(tmp_path / "first")
+    own_values = {"/etc/caddy/Caddyfile": str(caddyfile)}
+
+    async def shell(commands: str) -> str:
+        for printed, own in own_values.items():
+            commands = commands.replace(printed, own)
+        script = f"{WITHOUT_ADMINISTRATION}cd {shlex.quote(str(checkout))}\n{commands}"
+        return await asyncio.to_thread(run, "sh", "-ec", script, environment=environment)
+
+    async with (
+        s3_server(tmp_path / "s3") as s3,
+        reachable_from_containers(int(s3.endpoint.rpartition(":")[2])) as address,
+    ):
+        own_values["s3.example.net/photo-backups"] = f"http://{address}/{BUCKET}/backups"
+        own_values["YOUR_KEY_ID"], own_values["YOUR_SECRET"] = s3.environment.values()
+        try:
+            output = await shell("".join(SET_UP))
+            keys = dict(re.findall(r"^  (\w+) +(photo_\S+)", output, flags=re.MULTILINE))
+            report = await shell(CHECK)
+            show(report)
+            warnings = report.partition("\nwarnings: ")[2].split(", ")
+            assert {"access", "watermark", "gate", "trash", "backup"}.isdisjoint(warnings)
+            await shell(ADD_KEY)
+
+            async with behind_caddy(caddyfile, api_port) as http:
+                url = f"https://{HOST}:{https_port}"
+                assert await Caller(http, url).status("/photos") == 401
+                photos = Library(Caller(http, url, keys["website"]), {})
+                await photos.upload("public", "hidden", "deleted", owner="ada")
+                await photos.change("hidden", private=True)
+                await photos.remove("/photos/{deleted}")
+                before = {name: await photos.status(name) for name in photos.ids}
+                nightly = (tmp_path / "crontab").read_text().removeprefix("17 3 * * * ")
+                show(await shell(nightly))
+
+                await shell("docker compose down --volumes")
+                shutil.copytree(checkout / "site", tmp_path / "second" / "site")
+                checkout = clone(tmp_path / "second")
+                show(await shell(AFTER_A_LOSS))
+
+                for name, document in before.items():
+                    after = await photos.status(name)
+                    for field in ("status", "owner", "private", "moderation", "sha256"):
+                        assert after.get(field) == document.get(field)
+                await photos.restore("deleted")
+                for photo_id in photos.ids.values():
+                    assert await photos.api.status(f"/photos/{photo_id}/original") == 200
+                await shell("docker compose exec -T api photo-pipeline verify")
+        finally:
+            await shell("docker compose down --volumes --remove-orphans")

@@ -1,0 +1,91 @@
+"""site.yml runs the site that the first commands of "Go live" write."""
+
+import os
+import stat
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from photo_pipeline.settings import read_settings
+from support.deployment.containers import copy_deployment, read_compose, role_services
+from support.manual import PAGES, blocks, page
+from support.paths import ROOT
+
+WRITE_FILES, START, _, BACK_UP, *_ = blocks("sh", page("start/going-live"))
+WITHOUT_ENGINE = """
+docker() {  # runs the command of "docker compose run … api init" here, and ignores all others
+  while [ $# != 0 ] && [ "$1" != init ]; do shift; done
+  [ $# = 0 ] || "$PYTHON" -m photo_pipeline "$@"
+}
+crontab() { [ "$1" = -l ] || cat >crontab; }
+"""
+
+
+@pytest.fixture(scope="module")
+def checkout(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("checkout")
+    copy_deployment(folder)
+    variables = {
+        "PATH": os.environ["PATH"],
+        "PYTHON": sys.executable,
+        "PYTHONPATH": str(ROOT / "src"),
+        "DOCKER_HOST": "unix:///nonexistent",  # so make-env sets a key, as on older Docker
+    }
+    script = WITHOUT_ENGINE + WRITE_FILES + START + BACK_UP
+    subprocess.run(["sh", "-ec", script], cwd=folder, env=variables, check=True)
+    return folder
+
+
+def services_of(checkout: Path, *, small: bool = True, **variables: str) -> dict[str, Any]:
+    lines = (checkout / ".env").read_text().splitlines()
+    files = lines[-1].removeprefix("COMPOSE_FILE=").split(":")
+    paths = [checkout / name for name in files if small or "small" not in name]
+    return role_services(read_compose(*paths, COMPOSE_PROFILES="tools", **variables)["services"])
+
+
+@pytest.mark.parametrize("small", [True, False])
+def test_every_role_gets_the_settings_of_the_site(checkout: Path, small: bool) -> None:
+    for name, service in services_of(checkout, small=small).items():
+        settings = read_settings(service["environment"])
+        assert settings.http.public_url.text == "https://photos.example.org", name
+        assert settings.store.trash_s == 7 * 86400
+        assert settings.access.signing_secrets
+        assert not settings.access.open_to_everybody
+        assert not settings.archive.archive_url
+        (mount,) = (each for each in service["volumes"] if each["type"] == "bind")
+        assert (mount["source"], mount["read_only"]) == (str(checkout / "site"), True)
+        for file in (settings.access.api_keys_file, settings.process.presets_file):
+            assert (checkout / "site" / file.relative_to(mount["target"])).exists()
+
+
+def test_only_the_backup_gets_its_secrets(checkout: Path) -> None:
+    services = services_of(checkout)
+    backup = services.pop("backup")
+
+    assert backup["environment"]["RESTIC_REPOSITORY"] == "s3:s3.example.net/photo-backups"
+    assert backup["environment"]["AWS_ACCESS_KEY_ID"] == "YOUR_KEY_ID"
+    assert set(backup["networks"]) == {"inside", "outside"}
+    assert "deploy" not in backup  # small.yml gives the service that it extends no replicas
+    assert backup["environment"]["RESTIC_PASSWORD"] not in str(services)
+    assert "YOUR_SECRET" not in str(services)
+    assert "docker compose run --rm -T backup" in (checkout / "crontab").read_text()
+
+
+def test_passwords_stay_out_of_reach(checkout: Path) -> None:
+    assert stat.S_IMODE((checkout / ".env").stat().st_mode) == 0o600
+    assert "/site" in (ROOT / ".gitignore").read_text().split()
+
+
+def test_readme_shows_the_start_of_the_page() -> None:
+    assert WRITE_FILES in blocks("sh", PAGES["README.md"])
+
+
+@pytest.mark.parametrize(
+    "variable", ["PHOTO_API_KEYS", "PHOTO_API_KEYS_FILE", "PHOTO_TRUSTED_PROXIES"]
+)
+def test_access_settings_in_dot_env_reach_the_api(variable: str) -> None:
+    services = read_compose(ROOT / "compose.yml", **{variable: "value"})["services"]
+    assert services["api"]["environment"][variable] == "value"
