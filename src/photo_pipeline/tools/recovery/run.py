@@ -34,6 +34,7 @@ from photo_pipeline.tools.recovery.files import (
     replace_vectors,
 )
 from photo_pipeline.tools.recovery.jobs import halt_jobs
+from photo_pipeline.tools.recovery.owners import correct_upload_records
 from photo_pipeline.tools.recovery.skipping import (
     Period,
     SkippedDeletions,
@@ -159,6 +160,7 @@ async def _repair(
         recreated = RecreatedDocuments(left=len(unknown_ids))
     else:
         recreated = await documents.create_all()
+        await correct_upload_records(photos, blobs)
     # Recount usage: a dump reads collections one by one, so its counts may be inconsistent.
     await documents.usage.invalidate()
     # Note that the database has all recorded changes. Do this last: the roles then resume work.
