@@ -26,12 +26,9 @@ from photo_pipeline.storage.edit_files import read_edit
 from photo_pipeline.storage.inventory import unknown_photos
 from photo_pipeline.storage.mongo.owners.usage import OwnerUsage
 from photo_pipeline.storage.photos import Photos
-from photo_pipeline.storage.upload_records import (
-    UploadRecord,
-    read_upload_record,
-    write_upload_record,
-)
+from photo_pipeline.storage.upload_records import UploadRecord, read_upload_record
 from photo_pipeline.tools.recovery.files import read_original
+from photo_pipeline.tools.recovery.owners import change_recorded_owner
 from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
 
 _NO_RECORD: Final = "its owner and its preset are not recorded"
@@ -100,7 +97,7 @@ class DocumentRecovery:
                 documents.unreadable += 1
                 continue
             if record and record.owner != photo.owner:
-                await write_upload_record(photo, blobs)
+                await change_recorded_owner(photo_id, photo.owner, blobs)
             documents.created += await self._insert(photo, chosen.doubt)
         return documents
 

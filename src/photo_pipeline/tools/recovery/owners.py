@@ -10,11 +10,7 @@ from photo_pipeline.domain.photo import WITH_FILES, utc_now
 from photo_pipeline.storage.blobs import SHARDS, Blobs
 from photo_pipeline.storage.inventory import END_OF_TIME, aged_pages
 from photo_pipeline.storage.photos import Photos, find_photo
-from photo_pipeline.storage.upload_records import (
-    UploadRecord,
-    read_upload_record,
-    upload_record_key,
-)
+from photo_pipeline.storage.upload_records import read_upload_record, upload_record_key
 from photo_pipeline.tools.recovery.files import has_original
 
 
@@ -27,15 +23,25 @@ async def correct_upload_records(photos: Photos, blobs: Blobs) -> None:
             owners = {photo.id: photo.owner for photo in await photos.get_all(ids)}
             for photo_id, record in zip(ids, records, strict=True):
                 if record and record.owner != owners.get(photo_id):
-                    await _correct(photo_id, record, photos, blobs)
+                    await _correct(photo_id, photos, blobs)
 
 
-async def _correct(photo_id: str, record: UploadRecord, photos: Photos, blobs: Blobs) -> None:
+async def _correct(photo_id: str, photos: Photos, blobs: Blobs) -> None:
     photo = await find_photo(photos, photo_id)  # again, because the roles may be running
     if photo is None and await has_original(photo_id, blobs):
         return  # a later recovery needs the owner to create the document
     if photo and photo.removal not in WITH_FILES:
         return
-    owner = photo.owner if photo else None
+    await change_recorded_owner(photo_id, photo.owner if photo else None, blobs)
+
+
+async def change_recorded_owner(photo_id: str, owner: str | None, blobs: Blobs) -> None:
+    """Change the owner in a photo's record, if it has one.
+
+    The record keeps its preset, because the gate of that preset may still hold the photo.
+    """
+    record = await read_upload_record(photo_id, blobs)
+    if record is None:
+        return
     corrected = record.model_copy(update={"owner": owner, "at": utc_now()})
     await blobs.write(upload_record_key(photo_id), corrected.model_dump_json().encode())
