@@ -38,6 +38,7 @@ from PIL import Image
 
 from lifecycle.model import BACK_END, MODERATOR, OPERATOR, VISITOR
 from lifecycle.outside import Cache, Receiver, Response
+from lifecycle.shortcuts import frozen_objects, taking_shortcuts
 from photo_pipeline.api.endpoints.pictures import sizing
 from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.domain.messages import SizeMessage
@@ -458,6 +459,7 @@ def running_service(space: Space) -> Iterator[Service]:
             with suppress(ImportError, AttributeError):  # an earlier release may lack it
                 found = pkgutil.resolve_name(f"photo_pipeline.{module}")
                 stack.enter_context(patch.object(found, constant, value))
+        stack.enter_context(taking_shortcuts(space.storage))
         # A role expects to have its process to itself.
         stack.enter_context(patch("photo_pipeline.roles.freeze_existing_objects"))
         stack.enter_context(patch.object(Image, "MAX_IMAGE_PIXELS", Image.MAX_IMAGE_PIXELS))
@@ -476,6 +478,7 @@ def running_service(space: Space) -> Iterator[Service]:
         runner.run(running.enter_async_context(service.running()))
         stack.callback(lambda: runner.run(running.aclose()))
         service.note_installation()
+        stack.enter_context(frozen_objects())
         yield service
 
 
