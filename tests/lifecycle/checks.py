@@ -1,7 +1,9 @@
 """Compare the service with the model."""
 
+import json
 import random
 import re
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -28,7 +30,7 @@ from lifecycle.model import (
     Upload,
 )
 from lifecycle.outside import Attempt, Response
-from lifecycle.pictures import NOTICE, SIGN, has_profile, read_crop, read_quadrants
+from lifecycle.pictures import NOTICE, SIGN, File, has_profile, read_crop, read_quadrants
 from lifecycle.presets import LISTED_WORD, Preset
 from lifecycle.service import Service
 from support.tus import VERSION
@@ -36,6 +38,7 @@ from support.tus import VERSION
 REASON = "moderatorsreason"
 STATEMENT = "moderatorsstatement"
 COMPLAINT = "visitorscomplaint"
+UPLOAD_RECORD = "upload.json"  # it names the owner
 SAMPLED_REQUESTS = 3
 NO_EDIT = {"flip": False, "rotate": 0, "crop": None}
 
@@ -365,7 +368,7 @@ class Checks:
         entries = self.service.call(MODERATOR, "GET", "/known?limit=200")["items"]
         listed = {entry["sha256"] for entry in entries}
         for photo in self.library.photos:
-            for file in {photo.file, *photo.former_files} - {SPAM}:
+            for file in {photo.file, *photo.former_files} - {SPAM, *photo.lost_files}:
                 is_listed = file.sha256 in listed
                 assert photo.erased or is_listed == (file in photo.blocklisted), (photo, entries)
 
@@ -406,8 +409,12 @@ class Checks:
             assert not lost, f"neither the storage nor the archive has {lost} of {photo}"
 
     def original_is_in(self, folder: Path, photo: Photo) -> bool:
-        originals = self.service.originals(folder)
-        return photo.file.data in {content for name, content in originals if photo.id in name}
+        return photo.file in self.files_in(folder, photo)
+
+    def files_in(self, folder: Path, photo: Photo) -> set[File]:
+        """Return the current and the former files of *photo* that *folder* has."""
+        contents = {content for name, content in self.service.originals(folder) if photo.id in name}
+        return {file for file in (photo.file, *photo.former_files) if file.data in contents}
 
     def archive_is_complete(self) -> None:
         """Check that the archive has caught up, and that replaced files have left the storage."""
@@ -433,12 +440,25 @@ class Checks:
             for photo in gone:
                 in_reach = photo.word in self.erased_at or not place.startswith("archive/")
                 assert not (is_picture and in_reach and photo.id in place), f"{place} remains"
+                is_record = place.endswith(f"{photo.id}/{UPLOAD_RECORD}")
+                assert not is_record, f"{place} remains"
                 has_caption = place.startswith("photos/") and f"{photo.word} " in text
                 assert not has_caption, f"the caption of {photo.word} remains in {place}"
                 has_notice = place == f"photos/{photo.id}" and NOTICE in text
                 assert not has_notice, f"the copyright of {photo.word} remains in {place}"
             for word in self.erased_at:
                 assert not self._reveals(word, place, text), f"erased {word} remains in {place}"
+
+    def upload_records(self) -> None:
+        """Check that no record names another owner than an erasure would find for its photo."""
+        owners = {photo.id: photo.owner for photo in self.library.photos}
+        removed = {photo.id for photo in self.library.photos if photo.gone or photo.erased}
+        for path in self.service.storage.glob(f"renditions/*/*/{UPLOAD_RECORD}"):
+            if path.parent.name in removed:
+                continue  # see ``stored_data``
+            with suppress(FileNotFoundError):  # the service keeps running
+                recorded = json.loads(path.read_bytes())["owner"]
+                assert recorded == owners.get(path.parent.name), f"{path} names {recorded}"
 
     def stored_pictures(self, photo: Photo) -> set[bytes]:
         files = self.service.storage.glob(f"**/{photo.id}/**/*.*")
@@ -499,6 +519,7 @@ class Checks:
             self.upload(upload)
         for photo in self.library.preserved:
             self.evidence(photo)
+        self.upload_records()
         self.review_queue()
         self.public_list()
         self.accounts()

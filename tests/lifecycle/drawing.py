@@ -12,6 +12,7 @@ from lifecycle.presets import PRESETS, STRICTEST, UNCHECKED
 photos = st.sampled_from(range(6))  # see ``PhotoLife.pick``
 owners = st.sampled_from((0, 1))
 presets = st.sampled_from([name for name in PRESETS if name not in (STRICTEST, UNCHECKED)])
+recovery_presets = st.sampled_from((None, None, STRICTEST))  # for ``recover --preset``
 rarely = st.sampled_from((False, False, True))
 
 

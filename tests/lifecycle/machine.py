@@ -5,7 +5,7 @@ values, so that the steps that Hypothesis prints can be pasted into a test.
 """
 
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from itertools import count
 from typing import Any
@@ -16,8 +16,9 @@ from hypothesis import assume
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
 
+from lifecycle.backup_actions import BackupActions, BackupPlan, backup_plans
 from lifecycle.checks import COMPLAINT, REASON, STATEMENT, Checks
-from lifecycle.drawing import at_most_every, owners, photos, presets, rarely
+from lifecycle.drawing import at_most_every, owners, photos, presets, rarely, recovery_presets
 from lifecycle.job_actions import JobActions
 from lifecycle.job_checks import JobChecks
 from lifecycle.job_model import Job, Jobs
@@ -76,7 +77,7 @@ def file_name(word: str) -> str:
     return f"size-chart-{word}.png"  # resembles the folders of on-demand sizes
 
 
-class PhotoLife(JobActions, RuleBasedStateMachine):
+class PhotoLife(BackupActions, JobActions, RuleBasedStateMachine):
     """A library with two owners, from its first upload on."""
 
     def __init__(self, service: Service) -> None:
@@ -92,6 +93,7 @@ class PhotoLife(JobActions, RuleBasedStateMachine):
         self.fixed: set[str] = set()  # the owners whose tokens fix the creator
         self.confined: set[str] = set()  # the owners whose tokens fix ``private``
         self.has_stale_message = False  # of a replaced run; it waits for ``detect``
+        self.recovery_preset: str | None = None  # of an earlier restore of the latest backup
         self.steps, self.finished = 0, False
         self.next_steps: dict[object, int] = {}  # see ``at_most_every``
         for owner in self.owners:
@@ -160,15 +162,18 @@ class PhotoLife(JobActions, RuleBasedStateMachine):
         assert response.status in expected, f"{caller}: {method} {url}: {response}; {photo}"
         return response.status < 300
 
-    @initialize(first=presets, second=presets)
-    def begin(self, first: str, second: str) -> None:
+    @initialize(first=presets, second=presets, plan=st.none() | backup_plans)
+    def begin(self, first: str, second: str, plan: BackupPlan | None = None) -> None:
         assume(first != second)  # also skips the first example of Hypothesis, which only repeats
         self.upload(owner=0, with_token=True, preset=first)
         self.upload(owner=1, with_token=True, preset=second)
+        if plan:  # few lives would otherwise be long enough for a whole backup
+            self.back_up_while_busy(plan)
 
     @invariant()
     def after_each_step(self) -> None:
         self.steps += 1
+        self.continue_backup()
         self.check.originals_exist()
         self.check.public_list()
         self.check.webhooks()
@@ -253,9 +258,12 @@ class PhotoLife(JobActions, RuleBasedStateMachine):
         photo = self.pick(number)
         files = {"same": photo.file, "spam": SPAM, "copied": COPIED}
         # Only one photo gets this file, because rejecting that photo would block the others.
-        if not any(LOOKALIKE in (each.file, *each.former_files) for each in self.library.photos):
+        all_photos = self.library.photos + self.library.absent
+        if not any(LOOKALIKE in (each.file, *each.former_files) for each in all_photos):
             files["lookalike"] = LOOKALIKE
         file = files.get(kind) or self.library.new_file()
+        if self.busy_backup and file in (photo.file, *photo.former_files):
+            file = self.library.new_file()  # only its content shows whether the backup has a file
         outdated = self.check.stored_pictures(photo) if file != photo.file else set()
         outdated -= {each.data for each in (*photo.former_files, photo.file)}  # see ``settle``
         outcome = 409 if photo.preserved else 202
@@ -874,6 +882,7 @@ class PhotoLife(JobActions, RuleBasedStateMachine):
         self.service.eventually(self.check.stored_data)
 
     @has_photos
+    @precondition(lambda self: not self.busy_backup)
     @rule(delete=st.booleans())
     @at_most_every(12)
     def back_up(self, delete: bool) -> None:
@@ -886,6 +895,7 @@ class PhotoLife(JobActions, RuleBasedStateMachine):
         self.service.back_up(delete=delete)
         self.library.back_up()
         self.jobs.back_up()
+        self.busy_backup = self.recovery_preset = None
 
     def end_runs(self) -> None:
         """End the running jobs and all runs, because the model has only their outcomes."""
@@ -897,20 +907,31 @@ class PhotoLife(JobActions, RuleBasedStateMachine):
             if photo.trashed and photo.running:
                 self.end_time_in_trash(photo)
 
-    @precondition(lambda self: self.library.backup is not None)
-    @rule(starts_early=rarely, skips=skipped_deletions, loses=st.none() | photos)
+    @precondition(lambda self: self.library.backup is not None and not self.busy_backup)
+    @rule(
+        starts_early=rarely,
+        skips=skipped_deletions,
+        loses=st.none() | photos,
+        preset=recovery_presets,
+    )
     @at_most_every(8)
     def restore(
-        self, starts_early: bool = False, skips: str | None = None, loses: int | None = None
+        self,
+        starts_early: bool = False,
+        skips: str | None = None,
+        loses: int | None = None,
+        preset: str | None = STRICTEST,
     ) -> None:
         """Restore the backup. The operator may start the roles before running ``recover``.
 
         *skips* says how ``recover`` selects mistaken deletions. *loses* picks an archived photo
-        whose original is missing afterwards.
+        whose original is missing afterwards. *preset* is for the photos that the backup lacks.
         """
         self.end_runs()
         if self.library.backup_lacks_deep_combination():  # ``recover`` would hold that photo
             self.back_up(delete=True)
+        # No record has the preset that ``recover`` gave a photo, so the operator repeats it.
+        preset = self.recovery_preset = self.recovery_preset or preset
         lacks_takedown = self.library.backup_lacks_takedown()
         mistake, options = self.choose_mistake(skips)
         with self.service.stopped():
@@ -920,24 +941,41 @@ class PhotoLife(JobActions, RuleBasedStateMachine):
             if starts_early and lacks_takedown:
                 with self.service.started_too_early():
                     self.check.serves_nothing()
-            status, output = self.service.recover(STRICTEST, **options)
+            status, output = self.service.recover(preset, **options)
             assert status == 0, output
         is_repaired = not lost or self.check.original_is_in(self.service.storage, lost)
         assert is_repaired, f"recover has not copied the original of {lost} from the archive"
+        owed = set(self.check.stale())
+        self.restore_model(output, preset)
+        self.leave_out(mistake)
+        self.check_recovery(output, owed, may_stop_deletions=mistake is not None)
+        assert not missed, "verify has not reported the missing takedowns"
+
+    def restore_model(
+        self, output: str, preset: str | None, withdrawn: Sequence[Photo] = ()
+    ) -> None:
+        """Return to the backup. Only *preset* may hide a photo that is not *withdrawn*."""
         self.check.tokens()
         self.check.unreported.clear()  # the backup lacks later dead letters
         for owner in self.owners:  # later tokens and quotas are lost
             self.sign_in(owner)
-        owed = set(self.check.stale())
-        self.library.restore()
+        self.library.restore(preset)
         self.jobs.restore()
-        self.leave_out(mistake)
-        self.check_jobs.after_restore(may_stop_deletions=mistake is not None)
+        for photo in self.library.photos:
+            if photo not in withdrawn and f"{photo.id}: made private" in output:
+                may_be_hidden = preset and photo.gated and photo.id not in self.library.backup
+                assert may_be_hidden, f"{output!r} hides {photo}"
+                photo.hide(by_owner=False)
+
+    def check_recovery(
+        self, output: str, owed: set[str], *, may_stop_deletions: bool = False
+    ) -> None:
+        """Check the service after ``recover``. The cache must not keep the *owed* URLs."""
+        self.check_jobs.after_restore(may_stop_deletions=may_stop_deletions)
         self.check.after_restore(owed)
         self.check_jobs.pauses_are_printed(output)
         self.check.publications_are_printed(output)
         self.finish_erasures()
-        assert not missed, "verify has not reported the missing takedowns"
         # An erasure that waits in the backup starts again, and is reported until its job has run.
         self.service.eventually(self.check.verify_passes)
 

@@ -23,7 +23,7 @@ from typing import Any, NamedTuple
 
 from lifecycle.history import KEY, OWNER, History, Request, now
 from lifecycle.pictures import SIDE, File
-from lifecycle.presets import PRESETS, STRICTEST, Preset
+from lifecycle.presets import PRESETS, Preset
 
 VISITOR, BACK_END, MODERATOR, OPERATOR = "visitor", "back-end", "moderator", "operator"
 """Every other caller is the id of an owner, who uses a token."""
@@ -71,6 +71,14 @@ class Credits(NamedTuple):
     copyright: str | None
 
 
+class FormerPicture(NamedTuple):
+    """What a photo showed until a replacement."""
+
+    file: File
+    edit: str
+    released_whole: bool
+
+
 def also_for_twins(action: Callable[..., None]) -> Callable[..., None]:
     """Apply *action* to a photo, and to its twins that no report holds."""
 
@@ -106,6 +114,8 @@ class Photo:
     verdict: str | None = None
     blocklisted: frozenset[File] = frozenset()  # the files that its rejections have added
     former_files: tuple[File, ...] = ()  # one for each replacement
+    former_pictures: tuple[FormerPicture, ...] = ()
+    lost_files: frozenset[File] = frozenset()  # the former files that no backup had
     owed_to_archive: frozenset[File] = frozenset()  # the former files that were not held
     reports: Reports = ()  # the open ones
     closed: frozenset[Reports] = frozenset({()})  # by the last decision; a restore adds doubt
@@ -373,6 +383,7 @@ class Photo:
     def replace(self, file: File) -> None:
         self._swap()
         self.former_files += (self.file,)
+        self.former_pictures += (FormerPicture(self.file, self.edit, self.released_whole),)
         if self.verdict in RELEASED:
             self.owed_to_archive |= {self.file}
         self.replaced_unseen |= file != self.file
@@ -611,8 +622,11 @@ class Photo:
         self.allow(verdict=verdicts)
         self.running = self.rules.detected is not None and (self.owes_run or self.undetected)
 
-    def restore(self, saved: "Photo | None", erased_since: set[str]) -> None:
-        """Keep every takedown. Other changes since the backup, which has *saved*, may be lost."""
+    def restore(self, saved: "Photo | None", earlier_owner: str | None, preset: str | None) -> None:
+        """Keep every takedown. Other changes since the backup, which has *saved*, may be lost.
+
+        The backup names the *earlier_owner*. *preset* is that of ``recover --preset``.
+        """
         self.restored, self.swapped, self.missed_preset = True, None, None
         self.owner_may_restore = False  # a key may have deleted it again since the backup
         if saved == self or self.erased:
@@ -624,8 +638,7 @@ class Photo:
             return self.possible(name) | (saved.possible(name) if saved else {None})
 
         self.former_owners |= {self.owner}
-        saved_owner = saved.owner if saved and saved.owner not in erased_since else None
-        self.allow(owner={saved_owner, self.owner})
+        self.allow(owner={earlier_owner, self.owner})
         if self.gone:
             return
         self.embedded = None
@@ -643,8 +656,8 @@ class Photo:
         self.allow(rules=self.possible("rules") | self.presets)
         if saved is None:  # ``recover`` creates a document from the files
             self.reprocessings += 1
-            if not self.takedowns - self.deleted:
-                self.allowed["rules"].add(PRESETS[STRICTEST])
+            if preset and not self.takedowns - self.deleted:
+                self.allowed["rules"].add(PRESETS[preset])
         if self.verdict == "rejected":
             self.without_hold = frozenset({"rejected"})
             return
@@ -724,6 +737,8 @@ class Library:
     erased_since_backup: set[str] = field(default_factory=set)  # also the owners who returned
     backup: dict[str, Photo] | None = None
     saved_uploads: dict[str, Upload] = field(default_factory=dict)
+    copied_owners: dict[str, str | None] = field(default_factory=dict)  # with the renditions
+    absent: list[Photo] = field(default_factory=list)  # they were lost with the machine
 
     def new_file(self) -> File:
         self.files += 1
@@ -803,6 +818,9 @@ class Library:
         for upload in self.uploads:
             upload.erased |= upload.owner == owner
         self.erased_since_backup.add(owner)
+        for photo_id, copied_owner in self.copied_owners.items():
+            if copied_owner == owner:
+                self.copied_owners[photo_id] = None
         if not returns:
             self.erased_owners.add(owner)
         return photos
@@ -810,6 +828,9 @@ class Library:
     def may_name(self, erased_owner: str, place: str, text: str) -> bool:
         """Return whether the manual lists this record among those that an erasure leaves."""
         if place.startswith("jobs/"):
+            return True
+        # See test_recover_copies_the_lost_original_of_a_later_upload.
+        if place.startswith("archive/") and any(photo.id in place for photo in self.absent):
             return True
         return place.startswith(("archive/", "dead_letters/")) and any(
             photo.id in text and erased_owner in photo.former_owners
@@ -825,13 +846,23 @@ class Library:
         self.backup = {photo.id: deepcopy(photo) for photo in self.photos}
         self.saved_uploads = {upload.url: deepcopy(upload) for upload in self.uploads}
         self.erased_since_backup.clear()
+        self.copied_owners = {}
 
-    def restore(self) -> None:
+    def restore(self, preset: str | None) -> None:
         assert self.backup is not None
         for photo in self.photos:
-            photo.restore(self.backup.get(photo.id), self.erased_since_backup)
+            saved = self.backup.get(photo.id)
+            photo.restore(saved, self._earlier_owner(photo, saved), preset)
         for upload in self.uploads:
             upload.restore(self.saved_uploads.get(upload.url))
+
+    def _earlier_owner(self, photo: Photo, saved: Photo | None) -> str | None:
+        """Return the owner that a restore may give *photo* instead of its current owner."""
+        if saved:
+            return None if saved.owner in self.erased_since_backup else saved.owner
+        if photo.gone:
+            return None
+        return self.copied_owners.get(photo.id, photo.owner)
 
     def backup_lacks_deep_combination(self) -> bool:
         """Return whether a photo has had a preset since that ``recover`` may not reconstruct."""

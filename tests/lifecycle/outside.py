@@ -37,6 +37,10 @@ class Cache:
         if fresh and not re.search(r"private|no-store|no-cache", control):
             self.entries[url] = response
 
+    def expire(self, photo_id: str) -> None:
+        for url in [url for url in self.entries if photo_id in url]:
+            del self.entries[url]
+
     async def purge(self, request: web.Request) -> web.Response:
         tags = (await request.json())["tags"]
         if len(tags) > MAX_TAGS or tags != request.headers["Surrogate-Key"].split():

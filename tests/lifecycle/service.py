@@ -371,6 +371,17 @@ class Service:
             shutil.rmtree(self._saved_files, ignore_errors=True)
         _copy_files(self.storage, self._saved_files)
 
+    def back_up_folder(self, name: str) -> None:
+        """Replace one folder of the backup with its current content."""
+        shutil.rmtree(self._saved_files / name, ignore_errors=True)
+        _copy_files(self.storage / name, self._saved_files / name)
+
+    def lose_storage(self) -> None:
+        """Empty the storage, except for the file that lets the idle workers use it."""
+        for child in self.storage.iterdir():
+            if child.name != "storage-ids":
+                shutil.rmtree(child)
+
     def restore(self) -> None:
         self._load(self._saved_documents)
         _copy_files(self._saved_files, self.storage)
@@ -438,7 +449,7 @@ class Service:
             verify(self._settings, photo_id=None, jobs=1, as_json=False, quick=True)
         )
 
-    def recover(self, preset: str, **options: Any) -> tuple[int, str]:
+    def recover(self, preset: str | None, **options: Any) -> tuple[int, str]:
         return self._command(recover(self._settings, preset=preset, **options))
 
     def _command(self, command: Awaitable[int]) -> tuple[int, str]:

@@ -6,7 +6,8 @@ after each step.
 
 To add an action, write a rule in machine.py that sends a request and changes the model.
 Write the expected behaviour in model.py from the manual, without importing the product's code.
-Jobs have files of their own: job_actions.py, job_model.py and job_checks.py.
+Jobs have files of their own: job_actions.py, job_model.py and job_checks.py. So has the loss
+of the machine: backup_actions.py and backup_model.py.
 
 Each seed gives one sequence of steps. To try other seeds:
 
@@ -69,7 +70,7 @@ def explore(service: Service, capsys, *, first_seed: int, steps: int) -> None:
         machines.append(PhotoLife(service))
         return machines[-1]
 
-    number, done = first_seed - 1, 0
+    number, done, losses = first_seed - 1, 0, 0
     try:
         while done < steps:
             number += 1
@@ -77,10 +78,12 @@ def explore(service: Service, capsys, *, first_seed: int, steps: int) -> None:
             # Hypothesis ignores failures in the teardown of an example that it has abandoned.
             assert all(each.finished for each in machines if each.steps), "a final check has failed"
             done += sum(machine.steps for machine in machines)
+            losses += sum(machine.losses for machine in machines)
             machines.clear()
     finally:
         with capsys.disabled():
-            print(f"\n{done} steps have passed; the last seed was {number}")  # noqa: T201
+            passed = f"{done} steps and {losses} losses of the machine have passed"
+            print(f"\n{passed}; the last seed was {number}")  # noqa: T201
 
 
 def test_random_lives_keep_the_promises(service, capsys):
@@ -581,9 +584,8 @@ def test_a_token_keeps_the_creator_that_the_back_end_has_fixed(life):
 def test_a_fixed_creator_binds_the_replacement_of_a_photo_without_one(life):
     life.back_up(delete=True)
     life.upload(owner=0, with_token=True, preset="public")
-    life.restore()  # the photo loses its texts and its owner
+    life.restore()  # the photo loses its texts
     photo = life.pick(2)
-    life.transfer(number=2)
     life.fix_creator(owner=0)
     life.replace(number=2, caller="owner", kind="new")
     assert photo.creator == "Z"
@@ -749,3 +751,45 @@ def test_a_restore_keeps_the_parts_that_the_backup_lists(life, service):
     life.back_up(delete=True)
     life.restore()
     assert service.parts_of(life.library.uploads[0].url)
+
+
+def test_uploads_during_a_backup_keep_owner_and_preset_or_are_absent(life):
+    life.back_up(delete=True)
+    life.upload(owner=0, with_token=True, preset="signed")
+    life.upload(owner=1, with_token=True, preset="moderated")
+    life.copy_folder("originals")
+    life.upload(owner=0, with_token=True, preset="public")
+    life.transfer(number=0)
+    life.copy_folder("renditions")
+    life.lose_machine()
+    assert [photo.owner for photo in life.library.photos] == life.owners * 2
+    assert [photo.public for photo in life.library.photos] == [True, True, False, False]
+    life.erase_owner(owner=1, returns=False)
+    life.erase_owner(owner=0, returns=False)
+    life.finish()
+
+
+def test_a_photo_whose_new_file_is_lost_keeps_its_file_and_edit(life):
+    life.back_up(delete=True)
+    life.service.pause("archive")
+    life.edit(number=0, caller="owner", edit="left half")
+    life.upload(owner=0, with_token=True, preset="public")
+    life.copy_folder("originals")
+    for number in (0, 2):
+        life.replace(number=number, caller="owner", kind="new")
+        life.edit(number=number, caller="owner", edit="rotated")
+    life.copy_folder("renditions")
+    life.lose_machine(from_backup=True)
+    pictures = [(photo.file, photo.edit, photo.private) for photo in life.library.photos]
+    assert pictures[::2] == [(File(1), "left half", True), (File(3), "none", True)]
+    life.finish()
+
+
+@pytest.mark.xfail(strict=True, reason="a transfer replaces the preset in upload.json")
+def test_a_held_upload_stays_held_after_a_transfer_and_a_restore(life):
+    life.back_up(delete=True)
+    life.upload(owner=0, with_token=True, preset="moderated")
+    life.reprocess(number=2, preset="public")
+    life.transfer(number=2)
+    life.restore(preset=None)
+    assert life.pick(2).verdict == "review"
