@@ -87,13 +87,13 @@ def explore(service: Service, capsys, *, first_seed: int, steps: int) -> None:
 
 
 def test_random_lives_keep_the_promises(service, capsys):
-    explore(service, capsys, first_seed=1, steps=STEPS_PER_SEED)
+    explore(service, capsys, first_seed=2, steps=STEPS_PER_SEED)
 
 
 @pytest.mark.long
 @pytest.mark.timeout(0)  # every wait has a deadline of its own
 def test_many_random_lives_keep_the_promises(service, capsys):
-    first_seed = int(os.environ.get("LIFECYCLE_SEED", "2"))
+    first_seed = int(os.environ.get("LIFECYCLE_SEED", "1"))
     steps = int(os.environ.get("LIFECYCLE_STEPS", "5000"))
     explore(service, capsys, first_seed=first_seed, steps=steps)
 
