@@ -38,6 +38,7 @@ from PIL import Image
 
 from lifecycle.model import BACK_END, MODERATOR, OPERATOR, VISITOR
 from lifecycle.outside import Cache, Receiver, Response
+from lifecycle.shortcuts import frozen_objects, taking_shortcuts
 from photo_pipeline.api.endpoints.pictures import sizing
 from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.domain.messages import SizeMessage
@@ -370,6 +371,17 @@ class Service:
             shutil.rmtree(self._saved_files, ignore_errors=True)
         _copy_files(self.storage, self._saved_files)
 
+    def back_up_folder(self, name: str) -> None:
+        """Replace one folder of the backup with its current content."""
+        shutil.rmtree(self._saved_files / name, ignore_errors=True)
+        _copy_files(self.storage / name, self._saved_files / name)
+
+    def lose_storage(self) -> None:
+        """Empty the storage, except for the file that lets the idle workers use it."""
+        for child in self.storage.iterdir():
+            if child.name != "storage-ids":
+                shutil.rmtree(child)
+
     def restore(self) -> None:
         self._load(self._saved_documents)
         _copy_files(self._saved_files, self.storage)
@@ -437,7 +449,7 @@ class Service:
             verify(self._settings, photo_id=None, jobs=1, as_json=False, quick=True)
         )
 
-    def recover(self, preset: str, **options: Any) -> tuple[int, str]:
+    def recover(self, preset: str | None, **options: Any) -> tuple[int, str]:
         return self._command(recover(self._settings, preset=preset, **options))
 
     def _command(self, command: Awaitable[int]) -> tuple[int, str]:
@@ -458,6 +470,7 @@ def running_service(space: Space) -> Iterator[Service]:
             with suppress(ImportError, AttributeError):  # an earlier release may lack it
                 found = pkgutil.resolve_name(f"photo_pipeline.{module}")
                 stack.enter_context(patch.object(found, constant, value))
+        stack.enter_context(taking_shortcuts(space.storage))
         # A role expects to have its process to itself.
         stack.enter_context(patch("photo_pipeline.roles.freeze_existing_objects"))
         stack.enter_context(patch.object(Image, "MAX_IMAGE_PIXELS", Image.MAX_IMAGE_PIXELS))
@@ -476,6 +489,7 @@ def running_service(space: Space) -> Iterator[Service]:
         runner.run(running.enter_async_context(service.running()))
         stack.callback(lambda: runner.run(running.aclose()))
         service.note_installation()
+        stack.enter_context(frozen_objects())
         yield service
 
 
