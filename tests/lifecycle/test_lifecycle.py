@@ -785,7 +785,6 @@ def test_a_photo_whose_new_file_is_lost_keeps_its_file_and_edit(life):
     life.finish()
 
 
-@pytest.mark.xfail(strict=True, reason="a transfer replaces the preset in upload.json")
 def test_a_held_upload_stays_held_after_a_transfer_and_a_restore(life):
     life.back_up(delete=True)
     life.upload(owner=0, with_token=True, preset="moderated")

@@ -18,7 +18,7 @@ _NAME: Final = "upload.json"
 
 
 class UploadRecord(BaseModel, frozen=True, extra="ignore"):
-    """The owner and the preset that a photo had ``at`` its upload or its latest transfer."""
+    """The preset of a photo's upload, and the owner that the photo has had since ``at``."""
 
     owner: str | None
     preset: str
@@ -37,6 +37,16 @@ async def write_upload_record(photo: Photo, blobs: Blobs) -> None:
         owner=photo.owner, preset=preset.name, preset_version=preset.version, at=utc_now()
     )
     await blobs.write(upload_record_key(photo.id), record.model_dump_json().encode())
+
+
+async def change_recorded_owner(photo_id: str, owner: str | None, blobs: Blobs) -> None:
+    """Change the owner in a photo's record, if it has one.
+
+    The record keeps its preset, because the gate of that preset may still hold the photo.
+    """
+    if record := await read_upload_record(photo_id, blobs):
+        changed = record.model_copy(update={"owner": owner, "at": utc_now()})
+        await blobs.write(upload_record_key(photo_id), changed.model_dump_json().encode())
 
 
 async def read_upload_record(photo_id: str, blobs: Blobs) -> UploadRecord | None:

@@ -19,7 +19,6 @@ from photo_pipeline.errors import RetryableError
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.storage.takedown_files import write_takedown
-from photo_pipeline.storage.upload_records import write_upload_record
 
 log = structlog.get_logger()
 
@@ -28,16 +27,16 @@ CONCURRENT_WRITES: Final = 16
 
 
 @asynccontextmanager
-async def unless_unavailable() -> AsyncIterator[None]:
+async def unless_unavailable(event: str = "takedown.not_recorded") -> AsyncIterator[None]:
     """Abandon the block, with a warning, if the storage is down or full.
 
-    The change itself must still succeed. ``reconcile`` writes its record later.
+    The change itself must still succeed. ``reconcile`` writes a takedown's record later.
     """
     try:
         async with asyncio.timeout(MAX_WAIT_S):
             yield
     except (RetryableError, TimeoutError) as error:
-        log.warning("takedown.not_recorded", error=str(error) or "no response from the storage")
+        log.warning(event, error=str(error) or "no response from the storage")
 
 
 async def record_takedowns(records: Iterable[Takedown], blobs: Blobs) -> int:
@@ -59,19 +58,6 @@ async def try_to_record(records: Iterable[Takedown], blobs: Blobs) -> None:
 async def record_takedowns_of(photo: Photo, blobs: Blobs) -> None:
     """Write the recovery records of *photo*, as the callback of ``Photos.on_takedown``."""
     await try_to_record(takedowns_of(photo), blobs)
-
-
-async def record_upload(photo: Photo, blobs: Blobs) -> None:
-    """Store the owner and the preset of a new or transferred photo, if the storage is available.
-
-    The request has succeeded by now. Without the record, only ``recover`` knows less.
-    """
-    try:
-        async with asyncio.timeout(MAX_WAIT_S):
-            await write_upload_record(photo, blobs)
-    except (RetryableError, TimeoutError) as error:
-        reason = str(error) or "no response from the storage"
-        log.warning("upload.not_recorded", photo_id=photo.id, error=reason)
 
 
 async def record_owner_erasure(job: StoredJob, stores: Stores, blobs: Blobs) -> int:

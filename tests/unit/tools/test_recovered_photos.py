@@ -157,9 +157,11 @@ async def test_queued_upload_and_transfer_are_recorded(site: FakeSite) -> None:
     record = await read_upload_record(accepted["id"], site.world.blobs)
     assert (record.owner, record.preset) == ("ada", "signed")
 
+    await write_upload_record(site.photo.model_copy(update={"preset": UNKNOWN}), site.world.blobs)
     await site.json("PATCH", "/photos/{}", json={"owner": "bob"})
 
-    assert (await read_upload_record(site.photo.id, site.world.blobs)).owner == "bob"
+    record = await read_upload_record(site.photo.id, site.world.blobs)
+    assert (record.owner, record.preset_version) == ("bob", UNKNOWN.version)
     assert upload_record_key(site.photo.id) in needed_keys(site.photo)
 
 

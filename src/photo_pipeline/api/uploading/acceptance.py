@@ -48,8 +48,9 @@ from photo_pipeline.imaging.decode.probe import Probe, probe
 from photo_pipeline.storage.blobs import Upload, Written, original_key
 from photo_pipeline.storage.mongo.access.credentials import StoredUploadUrl
 from photo_pipeline.storage.photos import find_photo
+from photo_pipeline.storage.upload_records import write_upload_record
 from photo_pipeline.workflows.file_removal import remove_deleted
-from photo_pipeline.workflows.takedowns import record_upload
+from photo_pipeline.workflows.takedowns import unless_unavailable
 
 log = structlog.get_logger()
 
@@ -327,7 +328,8 @@ async def _store(
             inserted = await _insert(services, photo, repeatable=repeatable)
             reservation.applied = inserted  # otherwise the reserved quota is released
             if inserted:
-                await record_upload(photo, services.blobs)
+                async with unless_unavailable("upload.not_recorded"):
+                    await write_upload_record(photo, services.blobs)
         return inserted
     finally:
         if sender.limits.max_per_day is not None and not inserted:

@@ -26,9 +26,12 @@ from photo_pipeline.storage.edit_files import read_edit
 from photo_pipeline.storage.inventory import unknown_photos
 from photo_pipeline.storage.mongo.owners.usage import OwnerUsage
 from photo_pipeline.storage.photos import Photos
-from photo_pipeline.storage.upload_records import UploadRecord, read_upload_record
+from photo_pipeline.storage.upload_records import (
+    UploadRecord,
+    change_recorded_owner,
+    read_upload_record,
+)
 from photo_pipeline.tools.recovery.files import read_original
-from photo_pipeline.tools.recovery.owners import change_recorded_owner
 from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
 
 _NO_RECORD: Final = "its owner and its preset are not recorded"

@@ -6,11 +6,15 @@ from a transfer that the database lacks, or belong to an upload whose original i
 
 import asyncio
 
-from photo_pipeline.domain.photo import WITH_FILES, utc_now
+from photo_pipeline.domain.photo import WITH_FILES
 from photo_pipeline.storage.blobs import SHARDS, Blobs
 from photo_pipeline.storage.inventory import END_OF_TIME, aged_pages
 from photo_pipeline.storage.photos import Photos, find_photo
-from photo_pipeline.storage.upload_records import read_upload_record, upload_record_key
+from photo_pipeline.storage.upload_records import (
+    change_recorded_owner,
+    read_upload_record,
+    upload_record_key,
+)
 from photo_pipeline.tools.recovery.files import has_original
 
 
@@ -33,15 +37,3 @@ async def _correct(photo_id: str, photos: Photos, blobs: Blobs) -> None:
     if photo and photo.removal not in WITH_FILES:
         return
     await change_recorded_owner(photo_id, photo.owner if photo else None, blobs)
-
-
-async def change_recorded_owner(photo_id: str, owner: str | None, blobs: Blobs) -> None:
-    """Change the owner in a photo's record, if it has one.
-
-    The record keeps its preset, because the gate of that preset may still hold the photo.
-    """
-    record = await read_upload_record(photo_id, blobs)
-    if record is None:
-        return
-    corrected = record.model_copy(update={"owner": owner, "at": utc_now()})
-    await blobs.write(upload_record_key(photo_id), corrected.model_dump_json().encode())

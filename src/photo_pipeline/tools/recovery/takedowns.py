@@ -40,8 +40,8 @@ from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 from photo_pipeline.storage.photos import Selection, find_photo, update_even_in_trash, update_photo
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.storage.takedown_files import list_takedowns, with_details
+from photo_pipeline.storage.upload_records import change_recorded_owner
 from photo_pipeline.tools.recovery.files import has_original
-from photo_pipeline.tools.recovery.owners import change_recorded_owner
 from photo_pipeline.tools.recovery.replacements import ReplacementFiles
 from photo_pipeline.workflows.blocklist_matching import find_label, label_to_hold
 from photo_pipeline.workflows.file_removal import empty_trash

@@ -43,7 +43,8 @@ from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.imaging.metadata.items import unique_keywords
 from photo_pipeline.storage.sizes import remove_sizes
-from photo_pipeline.workflows.takedowns import record_upload
+from photo_pipeline.storage.upload_records import change_recorded_owner
+from photo_pipeline.workflows.takedowns import unless_unavailable
 
 log = structlog.get_logger()
 
@@ -214,7 +215,8 @@ async def edit_photo(request: web.Request) -> web.Response:
             publishing = services.publisher.status(latest_event(photo), trace=photo.trace)
             services.background.spawn(f"edit {photo.id}", publishing)
         if "owner" in body.model_fields_set:
-            await record_upload(photo, services.blobs)
+            async with unless_unavailable("transfer.not_recorded"):
+                await change_recorded_owner(photo.id, photo.owner, services.blobs)
     response = changed_response(request, photo)
     if ignored := _ignored_names(sent_body, unwritable, photo):
         response.headers[_IGNORED] = ", ".join(ignored)
