@@ -23,13 +23,20 @@ help: ## List the targets
 demo: installed $(DATA)/trash-seconds ## Install everything, start the pipeline and process the samples
 	@$(BIN)/photo-pipeline demo $(SAMPLES) --data $(DATA)
 
-run: export PHOTO_UNDERSTANDING ?= search
-run: export PHOTO_TRASH_S ?= $(shell cat $(DATA)/trash-seconds 2>/dev/null)
-run: export PHOTO_SIGNING_SECRETS ?= $(if $(PHOTO_SIGNING_SECRETS_FILE),,$(file <$(DATA)/signing-secret))
+# The environment overrides PHOTO_SETTINGS_FILE, so "run" has defaults only for the settings that this file lacks.
+# tr removes a byte order mark, and the zero bytes of UTF-16.
+names_in_file = $(shell cat '$(PHOTO_SETTINGS_FILE)' 2>/dev/null | tr -d '\000\200-\377' | \
+	sed -nE 's/^\s*(export\s+)?(\w+)\s*=.*/\2/p')
+run_default = $(if $(filter $(1) $(1)_FILE,$(names_in_file)),,$(2))
+kept_secret = $(if $(PHOTO_SIGNING_SECRETS_FILE),,$(file <$(DATA)/signing-secret))
+
+run: export PHOTO_UNDERSTANDING ?= $(call run_default,PHOTO_UNDERSTANDING,search)
+run: export PHOTO_TRASH_S ?= $(call run_default,PHOTO_TRASH_S,$(shell cat $(DATA)/trash-seconds 2>/dev/null))
+run: export PHOTO_SIGNING_SECRETS ?= $(call run_default,PHOTO_SIGNING_SECRETS,$(kept_secret))
 run: installed $(DATA)/trash-seconds $(DATA)/signing-secret ## Serve on http://localhost:8000, at first with the samples
-	@if [ -d $(DATA)/photos/originals ]; then \
+	@if [ -d $(DATA)/photos/originals ] || [ -n "$$PHOTO_SETTINGS_FILE" ]; then \
 		echo "starting RabbitMQ, MongoDB and the pipeline with the photos in $(DATA)"; \
-		PHOTO_LOG_LEVEL=$${PHOTO_LOG_LEVEL:-warning} \
+		PHOTO_LOG_LEVEL=$${PHOTO_LOG_LEVEL:-$(call run_default,PHOTO_LOG_LEVEL,warning)} \
 			$(BIN)/photo-pipeline --role all --embedded --data $(DATA); \
 	else \
 		$(BIN)/photo-pipeline demo $(SAMPLES) --data $(DATA) --keep-serving; \

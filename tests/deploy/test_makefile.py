@@ -199,3 +199,34 @@ def test_run_keeps_a_signing_secret_unless_one_is_given(clone: Path) -> None:
     assert _setting_of(clone, name, "run", f"{name}=mine") == "mine"
     assert _setting_of(clone, name, "run", f"{name}_FILE=mine") == ""
     assert (clone / "data/signing-secret").stat().st_mode & 0o777 == 0o600
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "encoding"),
+    [
+        ("PHOTO_UNDERSTANDING", "PHOTO_UNDERSTANDING=off\r\n", "utf-8-sig"),
+        ("PHOTO_TRASH_S", "# A month.\n  export PHOTO_TRASH_S = 30d", "utf-8"),
+        ("PHOTO_SIGNING_SECRETS", "PHOTO_SIGNING_SECRETS='mine'\n", "utf-16"),
+        ("PHOTO_SIGNING_SECRETS", "PHOTO_SIGNING_SECRETS_FILE=mine\n", "utf-8"),
+        ("PHOTO_LOG_LEVEL", "PHOTO_LOG_LEVEL=info\n", "utf-8"),
+    ],
+)
+def test_run_does_not_override_the_settings_file(
+    clone: Path, name: str, text: str, encoding: str
+) -> None:
+    (clone / "my settings.env").write_text(text, encoding=encoding)
+    assert _setting_of(clone, name, "run", "PHOTO_SETTINGS_FILE=my settings.env") == ""
+
+
+def test_run_keeps_the_defaults_that_the_settings_file_lacks(clone: Path) -> None:
+    (clone / "settings.env").write_text("# PHOTO_UNDERSTANDING=off\nPHOTO_TRASH_S=30d\n")
+    with_file = "PHOTO_SETTINGS_FILE=settings.env"
+    assert _setting_of(clone, "PHOTO_UNDERSTANDING", "run", with_file) == "search"
+    assert _trash_of(clone, "run", with_file, "PHOTO_TRASH_S=60") == "60"
+
+
+def test_run_with_a_settings_file_submits_no_samples(clone: Path) -> None:
+    """A site with API keys would refuse them."""
+    _write_program(clone / ".venv/bin/photo-pipeline", 'echo "$@"')
+    result = _make(clone, "--old-file=installed", "run", "PHOTO_SETTINGS_FILE=settings.env")
+    assert "--role all --embedded" in result.stdout
