@@ -24,6 +24,8 @@ from typing import Any, Final
 
 import aiohttp
 
+from photo_pipeline.settings import with_settings_file
+from support.manual import page, section
 from support.models import USUAL_NSFW_MODEL
 from support.paths import SAMPLES
 from support.servers.commands import forking_functions
@@ -34,9 +36,11 @@ from support.waiting import until
 MAX_BLOCK_S: Final = 240
 UNDERSTANDING: Final = {"PHOTO_UNDERSTANDING": "search"}
 """As in ``make run``."""
+SITE_SETUP: Final = section(page("start/quickstart"), "Add API keys")
+"""The setup that the guides with API keys share."""
 
 _BLOCK: Final = re.compile(r"((?:^(?!```).+\n)*)\n```(\w+)\n((?s:.*?))^```$", re.MULTILINE)
-_FILE: Final = re.compile(r"`([\w-]+\.(?:py|m?js|html|toml|csv))`")
+_FILE: Final = re.compile(r"`((?:data/site/)?[\w-]+\.(?:py|m?js|html|toml|csv))`")
 _PORT: Final = re.compile(r"(?:(?<=:)|(?<=port=)|(?<=listen\())(?:8000|3000)\b")
 _TAGS: Final = re.compile(r'("tags":\\\[[^]]+)(?=\\\])')  # in an escaped text
 _SHELL: Final = """
@@ -113,8 +117,9 @@ class Reader:
         return "".join(file.read_text() for file in self.folder.glob(".out-*"))
 
     async def get(self, path: str) -> Any:
-        """Return the JSON at *path* of the API, with the shell's key if it has one."""
-        key = self.variables.get("PHOTO_API_KEY")
+        """Return the JSON at *path* of the API, with the site's key ``admin`` or the shell's."""
+        admin = self.folder / "data/site/admin.key"
+        key = admin.read_text().strip() if admin.exists() else self.variables.get("PHOTO_API_KEY")
         headers = {"Authorization": f"Bearer {key}"} if key else {}
         async with self.fleet.http.get(self.url + path, headers=headers) as response:
             assert response.status == 200, await response.text()
@@ -128,10 +133,9 @@ class Reader:
             for name, value in variables.items()
             if name.startswith("PHOTO_")
         }
-        self._has_presets_file = "PHOTO_PRESETS_FILE" in settings
-        roles = (
-            "api,notify" if settings.keys() & {"PHOTO_WEBHOOK_URLS", "PHOTO_PURGE_URLS"} else "api"
-        )
+        names = with_settings_file(settings).keys()
+        self._has_presets_file = "PHOTO_PRESETS_FILE" in names
+        roles = "api,notify" if names & {"PHOTO_WEBHOOK_URLS", "PHOTO_PURGE_URLS"} else "api"
         self._api = await self.fleet.start_api(roles, environment=UNDERSTANDING | settings)
 
     async def close(self) -> None:
@@ -154,7 +158,7 @@ class Reader:
             presets = (await self.get("/presets"))["presets"]
             return tomllib.loads(code).keys() <= {preset["name"] for preset in presets}
 
-        if name == "presets.toml" and self._has_presets_file:
+        if name.endswith("presets.toml") and self._has_presets_file:
             await until(is_loaded)
 
     async def _site_responds(self) -> bool:

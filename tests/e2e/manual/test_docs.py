@@ -14,7 +14,7 @@ from playwright.async_api import Page, Route, expect
 from photo_pipeline.client import Client, RefusedError
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.exports import takeout_json, write_files
-from support.guides import UNDERSTANDING, Reader, reading
+from support.guides import SITE_SETUP, UNDERSTANDING, Reader, reading
 from support.manual import PAGES, blocks, page, section
 from support.node import esbuild
 from support.paths import ROOT, SAMPLES
@@ -104,7 +104,7 @@ async def test_readme(reader: Reader, space: Space) -> None:
 
 async def test_quickstart(reader: Reader, tmp_path: Path) -> None:
     reader.forks = False  # one page runs the installed program
-    await reader.follow(page("start/quickstart"))
+    await reader.follow(page("start/quickstart").replace(SITE_SETUP, ""))  # the guides follow that
     assert size(tmp_path / "watermarked.jpg") == (600, 400)
     assert size(tmp_path / "small.webp") == (480, 320)
     assert size(tmp_path / "finished/mountains-orientation-3-card.jpg") == (400, 300)
@@ -112,7 +112,7 @@ async def test_quickstart(reader: Reader, tmp_path: Path) -> None:
 
 
 async def test_build_an_app(reader: Reader, page: Page) -> None:
-    await reader.follow(PAGES["docs/guides/build-an-app.md"])
+    await reader.follow(SITE_SETUP + PAGES["docs/guides/build-an-app.md"])
     await page.goto(reader.site, wait_until="networkidle")
     await page.locator("input").set_input_files(SAMPLES / "astronaut.jpg")
     await expect(page.locator("img")).to_have_js_property(
@@ -130,7 +130,7 @@ async def test_build_an_app(reader: Reader, page: Page) -> None:
 @pytest.mark.usefixtures("same_utc_day")
 async def test_javascript(reader: Reader, page: Page, tmp_path: Path) -> None:
     (tmp_path / "node_modules").symlink_to(ROOT / "node_modules")
-    setup = PAGES["docs/guides/build-an-app.md"].partition("## The Python client")[0]
+    setup = SITE_SETUP + section(PAGES["docs/guides/build-an-app.md"], "Configure webhooks")
     await reader.follow(setup + PAGES["docs/guides/javascript.md"].replace('"ada"', "4711"))
     client, requests = Client(reader.url, reader.variables["PHOTO_API_KEY"]), []
     page.on("request", lambda request: requests.append(f"{request.method} {request.url}"))
@@ -177,14 +177,15 @@ async def test_javascript(reader: Reader, page: Page, tmp_path: Path) -> None:
     """)
     for props, url in json.loads(await reader.run("node next.mjs")):
         assert props["blurDataURL"] == photo.placeholder
+        assert url.endswith(f"?v={photo.picture_version}")
 
-        async def cached_picture(url: str = url) -> bytes | None:
+        async def final_picture(url: str = url) -> bytes | None:
             async with reader.fleet.http.get(url, allow_redirects=False) as response:
                 assert response.status == 200
-                is_final = "immutable" in response.headers["Cache-Control"]
+                is_final = "no-store" not in response.headers["Cache-Control"]
                 return await response.read() if is_final else None
 
-        width, height = Image.open(io.BytesIO(await until(cached_picture))).size
+        width, height = Image.open(io.BytesIO(await until(final_picture))).size
         assert (width, height) == (384, pytest.approx(props["height"] * 384 / 640, abs=1))
 
 
@@ -238,7 +239,7 @@ async def test_watermarks(reader: Reader, tmp_path: Path) -> None:
 
 
 async def test_moderation(reader: Reader) -> None:
-    await reader.follow(page("guides/moderation"))
+    await reader.follow(SITE_SETUP + page("guides/moderation"))
     photo = await reader.get(f"/status/{reader.variables['ID']}")
     assert (photo["status"], photo["moderation"]["verdict"]) == ("done", "rejected")
 
@@ -282,7 +283,7 @@ async def test_handle_incidents(servers: EmbeddedServers, tmp_path: Path) -> Non
     """It has a library of its own, because it takes down every copy of a sample."""
     folder = tmp_path / "reader"
     folder.mkdir()
-    guide = page("guides/handle-incidents")
+    guide = SITE_SETUP + page("guides/handle-incidents")
     async with Fleet(new_space(servers, tmp_path)) as fleet, reading(fleet, folder) as reader:
         await fleet.start("workers,reconcile")
         await reader.follow(guide)
@@ -290,10 +291,12 @@ async def test_handle_incidents(servers: EmbeddedServers, tmp_path: Path) -> Non
         assert (folder / "appealed.jpg").read_bytes() == CAT.read_bytes()
 
         # The guide shows no output for the commands that have these effects.
+        new_key = (folder / "data/site/shop-2.key").read_text().strip()
         site, moderator = (
-            Client(reader.url, json.loads((folder / f"{name}.key").read_text())["key"])
-            for name in ("site-2", "mia")
+            Client(reader.url, (folder / f"data/site/{name}.key").read_text().strip())
+            for name in ("website", "moderator")  # the other guides still need these keys
         )
+        assert (await Client(reader.url, new_key).call("GET", "session"))["name"] == "shop-2"
         assert (await moderator.call("GET", "known"))["items"] == []
         assert [each async for each in moderator.review_queue()] == []
         jobs = (await site.call("GET", "jobs"))["items"]
@@ -308,7 +311,7 @@ async def test_handle_incidents(servers: EmbeddedServers, tmp_path: Path) -> Non
 
 
 async def test_private_photos(reader: Reader) -> None:
-    guide = page("guides/private-photos")
+    guide = SITE_SETUP + page("guides/private-photos")
     await reader.follow(guide)
     assert len(list(reader.folder.glob(".out-*"))) == guide.count("```sh")
 

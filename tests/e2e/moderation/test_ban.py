@@ -2,12 +2,11 @@
 
 import asyncio
 import io
-import json
 from dataclasses import replace
 from pathlib import Path
 
 from support.backups import Library
-from support.guides import Reader
+from support.guides import SITE_SETUP, Reader
 from support.manual import blocks, page
 from support.owners import OPERATOR, Caller, http_session
 from support.pictures import gaussian_noise, save
@@ -21,8 +20,9 @@ JUGGLED = [f"juggled {number}" for number in range(6)]
 
 
 def commands(part: str, url: str) -> str:
-    """Return the guide's block that has *part*, for the API at *url*."""
-    (block,) = (each for each in blocks("sh", page("guides/handle-incidents")) if part in each)
+    """Return the block of the guide or its setup that has *part*, for the API at *url*."""
+    guide = SITE_SETUP + page("guides/handle-incidents")
+    (block,) = (each for each in blocks("sh", guide) if part in each)
     return block.replace("http://localhost:8000", url)
 
 
@@ -62,8 +62,8 @@ async def public_names(photos: Library) -> set[str]:
 
 async def test_ban_holds_until_it_is_lifted(space: Space, tmp_path: Path) -> None:
     folder = tmp_path / "reader"
-    folder.mkdir()
-    (folder / "site.key").write_text(json.dumps({"key": OPERATOR}))
+    (folder / "data/site").mkdir(parents=True)
+    (folder / "data/site/website.key").write_text(OPERATOR)
     async with Fleet(configured(space, PHOTO_TRASH_S="7d")) as fleet, http_session() as http:
         api = await fleet.start_api("api,resize")
         operator = Caller(http, api.url, OPERATOR)
@@ -75,8 +75,7 @@ async def test_ban_holds_until_it_is_lifted(space: Space, tmp_path: Path) -> Non
         await photos.remove("/photos/{restored}")
         unfinished = await begin_upload(bob)
         reader = Reader(fleet, folder)
-        script, _, _ = commands("cat > api", api.url).partition("ID=")
-        await reader.run(script)
+        await reader.run(commands("cat > api", api.url))
 
         async def has_job() -> bool:
             return bool((await operator.json("/jobs"))["items"])
