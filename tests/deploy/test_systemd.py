@@ -1,8 +1,10 @@
 """The systemd unit agrees with the code and the manual."""
 
+import os
 import re
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -10,10 +12,12 @@ import pytest
 from photo_pipeline.api.server.app import ABORT_TIMEOUT_S
 from photo_pipeline.roles import expand_roles
 from photo_pipeline.settings import read_settings
+from support.manual import blocks, page, section
 from support.paths import ROOT
 
 UNIT = (ROOT / "deploy/systemd/photo-pipeline@.service").read_text()
-PAGE = (ROOT / "docs/operations/running.md").read_text().partition("## Several machines")[2]
+PAGE = page("operations/running")
+RECIPE = section(PAGE, "systemd")
 
 
 def option(name: str) -> str:
@@ -29,14 +33,33 @@ def test_a_role_can_finish_its_photos_before_systemd_kills_it() -> None:
     assert option("KillMode") == "mixed"
 
 
-def test_documented_services_are_roles() -> None:
-    (command,) = re.findall(r"^systemctl enable --now ([^#\n]*)", PAGE, flags=re.MULTILINE)
-    for service in command.split():
-        assert expand_roles(service.removeprefix("photo-pipeline@"), ("notify",))
+@pytest.mark.parametrize("text", [RECIPE, page("operations/upgrade")], ids=["install", "upgrade"])
+def test_documented_services_run_every_role_once(text: str) -> None:
+    (services,) = re.findall(r"systemctl (?:enable --now|start) (.*)", text.replace("\\\n", ""))
+    subscribers = ("notify", "archive", "monitor")
+    names = re.findall(r"photo-pipeline@(\w+)", services)
+    roles = [role for name in names for role in expand_roles(name, subscribers)]
+    assert sorted(roles) == sorted(expand_roles("all", subscribers))
 
 
-def test_documented_settings_are_valid() -> None:
-    block = PAGE.split("```sh\n")[2].split("```")[0]
+def test_recipe_writes_settings_that_suit_the_unit(tmp_path: Path) -> None:
+    (commands,) = (each for each in blocks("sh", RECIPE) if " init " in each)
+    commands = commands.replace(
+        option("ExecStart").split()[0], f"{sys.executable} -m photo_pipeline"
+    )
+    commands = commands.replace("/etc/", f"{tmp_path}/etc/")
+    commands = commands.replace("chgrp -R photo-pipeline", f"chgrp -R {os.getgid()}")
+    commands = commands.replace("chown photo-pipeline", f"chown {os.getuid()}")
+    subprocess.run(["sh", "-ec", commands], check=True, capture_output=True)
+
+    file, _ = re.findall(r"^EnvironmentFile=(.*)$", UNIT, flags=re.MULTILINE)
+    settings = read_settings({"PHOTO_SETTINGS_FILE": f"{tmp_path}{file}"})
+    assert settings.store.storage_url == f"file:///var/lib/{option('StateDirectory')}/photos"
+    assert Path(f"{tmp_path}{option('InaccessiblePaths').removeprefix('-')}").is_file()
+
+
+def test_settings_for_several_machines_are_valid() -> None:
+    (block,) = blocks("sh", section(PAGE, "Several machines"))
     settings = read_settings(dict(line.split("=", 1) for line in block.splitlines()))
     assert settings.store.storage_url.startswith("s3://")
 
