@@ -57,7 +57,7 @@ test: servers ## Run linters, type checks, the quick tests, and the main job on 
 test-quick: $(VENV)/.dev $(NODE_TOOLS) ## Run the unit tests that need no server, browser or model; T=path runs a part
 	$(PYTEST) -q -m quick $(or $(T),--numprocesses=auto --dist=loadfile tests/unit)
 
-test-newest: $(VENV)/.dev ## Run the tests of "make test" on the newest supported Python
+test-newest: $(VENV)/.dev ## Run the tests of "make test" on the newest supported Python; T=paths
 	python=$$($(BIN)/python .ci/install-python $(NEWEST_PYTHON)) && \
 		$(MAKE) --no-print-directory quick-and-smoke PYTHON="$$python" VENV=$(VENV)-$(NEWEST_PYTHON)
 
@@ -68,9 +68,9 @@ test-long: system-test-programs large-models byte-code ## Run the tests of sheer
 	$(PYTEST) $(SIDE_BY_SIDE) -m long $(T)
 
 # The folders are named, because every test process imports all that it collects.
+QUICK_AND_SMOKE := tests/smoke tests/integration/stores tests/unit tests/released tests/deploy
 quick-and-smoke: servers $(NODE_TOOLS) small-models byte-code
-	$(PYTEST) $(SIDE_BY_SIDE) -m "quick or smoke" \
-		tests/smoke tests/integration/stores tests/unit tests/released tests/deploy
+	$(PYTEST) $(SIDE_BY_SIDE) -m "quick or smoke" $(or $(T),$(QUICK_AND_SMOKE))
 
 coverage: system-test-programs large-models byte-code ## Measure branch coverage, also in child processes; T=path
 	$(BIN)/coverage erase

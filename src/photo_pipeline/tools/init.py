@@ -35,6 +35,11 @@ gate = "hold"
 watermark = false
 """
 
+_COMPOSE_STEPS: Final = """\
+Next, start the site, and continue with docs/start/going-live.md:
+  echo COMPOSE_FILE=compose.yml:deploy/compose/small.yml:deploy/compose/site.yml >> .env
+  docker compose up --detach --wait"""
+
 
 def init_site(
     folder: Path, *, url: str, origins: Sequence[str], repository: str | None, as_json: bool
@@ -122,11 +127,12 @@ def _key_file(keys: Mapping[str, str]) -> str:
 
 def _caddyfile(url: PublicUrl) -> str:
     address = url.origin.removeprefix("https://")
+    redirect = f"\tredir {url.path} {url.path}/\n" if url.path else ""
     matcher = f"{url.path}/* " if url.path else ""
     return f"""\
 # Caddy obtains and renews the certificate for this name: docs/operations/proxy.md.
 {address} {{
-\t# The API listens only on this machine.
+{redirect}\t# The API listens only on this machine.
 \treverse_proxy {matcher}127.0.0.1:8000
 }}
 """
@@ -160,6 +166,13 @@ def _write(path: Path, text: str, mode: int) -> None:
         file.write(text)
 
 
+def _next_steps(folder: Path) -> str:
+    if folder.name == "site" and folder.with_name("compose.yml").exists():
+        return _COMPOSE_STEPS
+    setting = f"PHOTO_SETTINGS_FILE={shlex.quote(str(folder / SETTINGS_FILE))}"
+    return f"Next, start the roles and run every command with this setting:\n  {setting}"
+
+
 def _report(folder: Path, url: PublicUrl, keys: Mapping[str, str]) -> str:
     return f"""\
 Wrote the site's files into {folder}.
@@ -169,11 +182,7 @@ Save these API keys now. They are shown only this once:
   moderator  {keys["moderator"]}  for your moderators
   admin      {keys["admin"]}  for you
 
-Next, with Docker Compose (docs/start/going-live.md):
-  echo COMPOSE_FILE=compose.yml:deploy/compose/small.yml:deploy/compose/site.yml >> .env
-  docker compose up --detach --wait
-Without Compose, set this for every role and command:
-  PHOTO_SETTINGS_FILE={shlex.quote(str(folder / SETTINGS_FILE))}
+{_next_steps(folder)}
 
 Doubtful photos and animations wait for a moderator at {url.http("/#/review")}.
 

@@ -101,18 +101,18 @@ def test_shell_reads_unusual_paths_as_the_service_does(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("url", "address", "proxy"),
+    ("url", "expected"),
     [
-        (URL, "photos.example.org {", "reverse_proxy 127.0.0.1:8000"),
-        ("https://example.org:8443/a/", "example.org:8443 {", "reverse_proxy /a/* 127.0.0.1:8000"),
-        ("http://intranet", "http://intranet {", "reverse_proxy 127.0.0.1:8000"),
+        (URL, "photos.example.org { reverse_proxy 127.0.0.1:8000 }"),
+        ("https://a.org:8443/b/", "a.org:8443 { redir /b /b/ reverse_proxy /b/* 127.0.0.1:8000 }"),
+        ("http://intranet", "http://intranet { reverse_proxy 127.0.0.1:8000 }"),
     ],
 )
-def test_caddyfile_serves_the_url(tmp_path: Path, url: str, address: str, proxy: str) -> None:
+def test_caddyfile_serves_the_url(tmp_path: Path, url: str, expected: str) -> None:
     init(tmp_path, url=url)
 
     lines = [line.strip() for line in (tmp_path / "Caddyfile").read_text().splitlines()]
-    assert [line for line in lines if not line.startswith("#")] == [address, proxy, "}"]
+    assert " ".join(line for line in lines if not line.startswith("#")) == expected
 
 
 def test_restic_gets_its_variables_from_the_environment_or_the_file(tmp_path, monkeypatch) -> None:

@@ -4,7 +4,7 @@ import fcntl
 import os
 import shutil
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final, TextIO
 
@@ -37,6 +37,8 @@ def only_command(folder: Path) -> Iterator[TextIO]:
     The kernel releases the lock when the process ends, so a killed command blocks no other.
     """
     with (folder / LOCK).open("a+", encoding="utf-8") as file:
+        with suppress(PermissionError):  # so that one run as root does not block later ones
+            os.fchown(file.fileno(), folder.stat().st_uid, -1)
         try:
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:

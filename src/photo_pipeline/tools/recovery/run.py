@@ -191,7 +191,8 @@ async def _repair(
     }
     lines = [f"{what}: {count}" for what, count in results.items() if count]
     lines += halted_jobs
-    print("\n".join(lines or ["nothing to recover"]))  # noqa: T201  # the result
+    nothing = "no change since the dump" if documents.from_backup else "nothing to recover"
+    print("\n".join(lines or [nothing]))  # noqa: T201  # the result
     has_problems = (
         replaced.lost or recreated.unreadable or recreated.left or takedowns.unknown_presets
     )
