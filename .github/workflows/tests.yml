@@ -27,7 +27,7 @@ jobs:
       fail-fast: false
       matrix:
         runner: ${{ fromJSON(inputs.runners || '["ubuntu-24.04", "ubuntu-24.04-arm"]') }}
-        # Together, the jobs run what .ci/run does.
+        # Together, the jobs run what .ci/run does, and the rest of test-newest.
         target: >-
           ${{ fromJSON(inputs.long && '["test-long"]' || '[
           "test",

@@ -40,7 +40,7 @@ def test_the_base_is_a_supported_python() -> None:
 def test_image_installs_only_hashed_runtime_dependencies() -> None:
     installs = re.findall(r"pip .*? install((?:.*\\\n)*.*)", CONTAINERFILE)
     locks = [re.findall(r"-r (\S+)", i) for i in installs if "-r" in i]
-    assert locks == [["build.lock"], ["runtime.lock"]]
+    assert locks == [["build.lock"], ["rattler.lock"], ["runtime.lock"]]
     assert all("--require-hashes" in i or "--no-index" in i for i in installs)
 
 

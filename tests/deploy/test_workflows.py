@@ -53,7 +53,7 @@ def test_called_targets_exist() -> None:
 
 def test_parallel_jobs_run_the_targets_of_ci_run() -> None:
     assert JOBS["tests/tests"]["steps"][-1] == {"run": "make ${{ matrix.target }}"}
-    in_turn = re.findall(r"^make (.*)", (ROOT / ".ci/run").read_text(), flags=re.MULTILINE)
+    in_turn = re.findall(r"^make (\S+)", (ROOT / ".ci/run").read_text(), flags=re.MULTILINE)
     assert {arguments.split()[0] for arguments in USUAL_JOBS} == set(in_turn)
 
 

@@ -165,7 +165,7 @@ async def test_deletion_removes_only_its_own_files(service: Service, photo: Docu
     assert await service.api.status(f"/photos/{unwanted['id']}/320") == 410
     assert (await service.next_event(unwanted)).type == "photo.deleted"
     await until(lambda: not files_of(unwanted))
-    assert len(files_of(photo)) == 1 + len(photo["renditions"])
+    assert len(files_of(photo)) == 2 + len(photo["renditions"])  # with original and upload record
 
 
 async def test_api_serves_its_documentation(service: Service) -> None:

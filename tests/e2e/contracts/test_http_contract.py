@@ -271,7 +271,7 @@ async def test_every_documented_response_is_provoked(
     ids["lost"] = await fleet.upload(api, PHOTO)
     ids["deleted"] = await fleet.upload(api, PHOTO)
     await _ask(fleet, api, Case(202, "/photos/{deleted}", method="DELETE"), ids)
-    next(path for path in space.files() if ids["lost"] in path.parts).unlink()
+    next(path for path in space.pictures() if ids["lost"] in path.parts).unlink()
     chosen = {"photos": {"ids": [ids["done"]]}}
     async with fleet.http.post(f"{api.url}/downloads", json=chosen) as response:
         ids["download"] = (await response.json())["url"].rpartition("/")[2]

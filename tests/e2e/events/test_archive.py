@@ -160,7 +160,7 @@ async def test_a_corrupt_rendition_becomes_a_dead_letter(
     async with watching_outcomes(space) as watcher:  # declares the queue of the archive
         api = await fleet.start_api("api,workers")
         spoilt = await fleet.outcome(api, await fleet.upload(api, SMALL))
-        victim = next(p for p in space.files() if which in p.parts)
+        victim = next(p for p in space.pictures() if which in p.parts)
         data = bytearray(victim.read_bytes())
         data[len(data) // 2] ^= 1
         victim.write_bytes(data)

@@ -266,7 +266,7 @@ async def test_repeated_requests_stay_within_the_limits(space: Space, tmp_path: 
 
         for photo_id, runs in ((ada.kept, 0), (ada.edited, MAX_RUNS_PER_PHOTO)):
             document = await back_end.json(f"/status/{photo_id}")
-            stored = [file for file in space.files() if photo_id in str(file)]
+            stored = [file for file in space.pictures() if photo_id in str(file)]
             archived = [file for file in files_in(archive) if photo_id in file.parts]
             sizes = sum(is_size(file.relative_to(space.storage).as_posix()) for file in stored)
             outcomes = sum(file.name == "status.json" for file in archived)

@@ -95,7 +95,9 @@ async def test_dead_letters_are_diagnosed_fixed_and_replayed(
     assert (status, tried["trial"]["error"], tried["trial"]["stage"]) == (200, None, "resize")
     photo_id = tried["trial"]["photo_id"]
     assert await fleet.status(api, photo_id) == documents[photo_id], "a dry run changed something"
-    assert all(photo_id not in path.parts for path in space.files() if "renditions" in path.parts)
+    assert all(
+        photo_id not in path.parts for path in space.pictures() if "renditions" in path.parts
+    )
     assert await _waiting(fleet, api) == PHOTOS
 
     status, response = await _call(fleet, api, "POST", "/dead/replay", {"fingerprint": one})

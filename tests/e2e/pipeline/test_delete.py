@@ -71,7 +71,7 @@ async def test_a_done_photo_is_deleted_with_every_byte(fleet: Fleet, space: Spac
     api = await fleet.start_api("api,workers")
     photo_id = await fleet.upload(api, PHOTO, metadata='{"album": "secret"}')
     done = await fleet.outcome(api, photo_id)
-    assert len(space.files()) == 1 + len(done["renditions"])
+    assert len(space.pictures()) == 1 + len(done["renditions"])
     async with fleet.http.ws_connect(f"{api.url}/ws") as everything:
         assert (await everything.receive_json())["type"] == "snapshot"
         await _delete(fleet, api, photo_id)

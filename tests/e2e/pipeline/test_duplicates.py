@@ -80,6 +80,6 @@ async def test_duplicate_deliveries_produce_one_outcome_and_one_set_of_files(
     per_photo = {tuple(sorted(r["sha256"] for r in d["renditions"])) for d in documents}
     assert len(per_photo) == 1, "of the same upload, the same bytes each time"
     originals = {d["sha256"] for d in documents}
-    kept = [path.read_bytes() for path in space.files()]
+    kept = [path.read_bytes() for path in space.pictures()]
     assert {hashlib.sha256(data).hexdigest() for data in kept} == set(named) | originals
     assert len(kept) == sum(1 + len(d["renditions"]) for d in documents), "no file too many"

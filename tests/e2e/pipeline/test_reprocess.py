@@ -191,7 +191,7 @@ async def test_refused_reprocessing_has_a_reason(fleet: Fleet) -> None:
 async def test_failed_photo_can_be_reprocessed(fleet: Fleet, space: Space) -> None:
     api = await fleet.start_api()
     photo_id = await fleet.upload(api, PHOTO)
-    (original,) = space.files()
+    (original,) = space.pictures()
     original.unlink()
     await fleet.start("workers")
     failed = await fleet.outcome(api, photo_id)

@@ -184,4 +184,4 @@ async def test_photo_is_whole_while_its_workers_are_killed(
 
         worker = await fleet.start("resize", environment=environment)
         assert (await client.wait(id_)).sha256 == sha256(data).hexdigest()
-        assert len([file for file in space.files() if id_ in file.parts]) == 3  # with the edit
+        assert len([file for file in space.pictures() if id_ in file.parts]) == 3  # with the edit

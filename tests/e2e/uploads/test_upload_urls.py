@@ -136,7 +136,7 @@ async def test_replicas_accept_one_photo_together(
         for url in urls:
             assert await post(http, url) == refused
     assert sorted(await photos(http, apis[1])) == sorted(each["id"] for each in upload_urls)
-    assert len(space.files()) == len(upload_urls)
+    assert len(space.pictures()) == len(upload_urls)
 
 
 async def test_an_interrupted_upload_is_repeated(
@@ -160,7 +160,7 @@ async def test_an_interrupted_upload_is_repeated(
     assert await post(http, first, key="k") == accepted
     assert await post(http, first) == (409, "upload_address_used")
     assert await photos(http, apis[0]) == [upload_url["id"]]
-    assert len(space.files()) == 1
+    assert len(space.pictures()) == 1
 
 
 async def test_late_or_oversized_upload_leaves_nothing(

@@ -47,6 +47,11 @@ class FakeBlobs:
         self.uploads_in_progress = 0
         self._injector = injector or FaultInjector()
 
+    @property
+    def pictures(self) -> dict[str, bytes]:
+        """All blobs except upload records."""
+        return {key: data for key, data in self.data.items() if not key.endswith("/upload.json")}
+
     def of_photos(self) -> set[str]:
         """Return all keys except those of takedown records."""
         return {key for key in self.data if not key.startswith("takedowns/")}

@@ -81,6 +81,10 @@ class Space:
         """Every file of photos in the storage, temporary ones included."""
         return [path for path in self._all_files() if not {IDENTITIES, TAKEDOWNS} & {*path.parts}]
 
+    def pictures(self) -> list[Path | StoredObject]:
+        """The ``files`` except upload records."""
+        return [path for path in self.files() if path.name != "upload.json"]
+
     def takedowns(self) -> list[Path | StoredObject]:
         """The records of takedowns."""
         files = (path for path in self._all_files() if TAKEDOWNS in path.parts)

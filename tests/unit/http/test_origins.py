@@ -99,7 +99,7 @@ async def test_a_foreign_form_uploads_nothing(client: Client, world: World) -> N
         form.add_field("file", PHOTO, filename="cat.jpg")
         async with client.post("/upload/", data=form, headers={"Origin": origin}) as response:
             assert response.status == status
-        assert len(world.blobs.data) == len(await world.photos._all()) == (status == 202)
+        assert len(world.blobs.pictures) == len(await world.photos._all()) == (status == 202)
 
 
 async def test_allowed_origin_reads_responses_errors_and_streams(

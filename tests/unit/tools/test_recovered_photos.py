@@ -1,7 +1,6 @@
 """A photo that a backup lacks returns with its owner, and no more public than it was."""
 
-from collections.abc import AsyncIterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from random import Random
 from unittest.mock import AsyncMock
@@ -19,18 +18,17 @@ from photo_pipeline.domain.runs.restoring import becomes_public
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.storage import inventory
 from photo_pipeline.storage.blobs import replacement_key
-from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.storage.upload_records import (
     read_upload_record,
     upload_record_key,
     write_upload_record,
 )
-from photo_pipeline.tools.recovery.documents import DocumentRecovery
 from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
 from photo_pipeline.workflows.file_removal import needed_keys
 from photo_pipeline.workflows.takedowns import record_takedowns
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pipeline import STAGES, make_photo
+from support.recovery import recreate_documents, takedown_recovery
 from support.stored_photos import small_photo
 
 PLANS = Plans(make_presets({"signed": {"serve": "signed"}}, STAGES), STAGES)
@@ -55,10 +53,7 @@ class Backup:
         return photo
 
     async def recreate(self, photo: Photo, preset=None, *, from_backup=False) -> Photo | None:
-        documents = DocumentRecovery(
-            takedowns=self.takedowns, usage=AsyncMock(), preset=preset, from_backup=from_backup
-        )
-        await documents.create_all()
+        await recreate_documents(self.takedowns, preset, from_backup=from_backup)
         found = await self.takedowns.stores.photos.get_all([photo.id])
         return found[0] if found else None
 
@@ -86,21 +81,11 @@ class Backup:
 
 
 @pytest.fixture
-async def backup(site: FakeSite, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Backup]:
+def backup(site: FakeSite, monkeypatch: pytest.MonkeyPatch) -> Backup:
     monkeypatch.setattr(inventory, "MIN_AGE", -timedelta(minutes=1))
-    stores, blobs = site.services.all_stores, site.world.blobs
-    monkeypatch.setattr(stores.erasures, "remembered_owner", AsyncMock(return_value=None), False)
-    takedowns = TakedownRecovery(
-        missing=MissingTakedowns(stores, blobs, shared=False),
-        sources=AsyncMock(),
-        stores=stores,
-        blobs=blobs,
-        archive=None,
-        had_archive=False,
-        plans=lambda: PLANS,
-        max_pixels=10**6,
-    )
-    return Backup(site, takedowns)
+    erasures = site.services.all_stores.erasures
+    monkeypatch.setattr(erasures, "remembered_owner", AsyncMock(return_value=None), raising=False)
+    return Backup(site, replace(takedown_recovery(site.services), plans=lambda: PLANS))
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ import pytest
 
 from photo_pipeline.errors import BackupError
 from photo_pipeline.tools.backup import restore
-from photo_pipeline.tools.backup.repository import Repository, Snapshot
+from photo_pipeline.tools.backup.repository import BackupSnapshot, Repository
 
 pytestmark = pytest.mark.slow  # it needs restic
 
@@ -36,7 +36,7 @@ def content(folder: Path) -> dict[str, str]:
 
 
 @pytest.fixture(scope="module")
-async def backup(tmp_path_factory: pytest.TempPathFactory) -> tuple[Repository, Snapshot]:
+async def backup(tmp_path_factory: pytest.TempPathFactory) -> tuple[Repository, BackupSnapshot]:
     folder = tmp_path_factory.mktemp("backup")
     variables = {"RESTIC_REPOSITORY": f"{folder}/repository", "RESTIC_PASSWORD": "word"}
     repository = Repository(shutil.which("restic"), variables | {"HOME": str(folder)})

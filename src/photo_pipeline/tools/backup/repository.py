@@ -37,7 +37,7 @@ _NO_REPOSITORY: Final = "Is there a repository at the following location?"
 _WRONG_PASSWORD: Final = "wrong password"  # noqa: S105  # a part of restic's message
 
 
-class Snapshot(BaseModel, frozen=True):
+class BackupSnapshot(BaseModel, frozen=True):
     """One backup in the repository."""
 
     id: str
@@ -91,14 +91,14 @@ class Repository:
         """Identifies the repository without its URL, which may contain a password."""
         return hashlib.sha256(self.location.rstrip("/").encode()).hexdigest()
 
-    async def snapshots(self) -> list[Snapshot]:
+    async def snapshots(self) -> list[BackupSnapshot]:
         """Return the snapshots, oldest first. Raises MissingRepositoryError if there is none."""
         try:
             async with asyncio.timeout(OPEN_TIMEOUT_S):
                 lines = await self._run("snapshots", "--no-lock", "--json", f"--host={HOST}")
         except TimeoutError:
             raise BackupError(f"no response from {REPOSITORY} in {OPEN_TIMEOUT_S:.0f} s") from None
-        snapshots = TypeAdapter(list[Snapshot] | None).validate_json(lines[-1]) or []
+        snapshots = TypeAdapter(list[BackupSnapshot] | None).validate_json(lines[-1]) or []
         return sorted(snapshots, key=lambda snapshot: snapshot.time)
 
     async def create(self) -> None:
@@ -167,11 +167,11 @@ class Repository:
             "--max-unused=0",  # otherwise erased photos could stay in the repository
         )
 
-    async def restored_bytes(self, snapshot: Snapshot) -> int:
+    async def restored_bytes(self, snapshot: BackupSnapshot) -> int:
         lines = await self._run("stats", "--no-lock", "--json", snapshot.id)
         return int(json.loads(lines[-1])["total_size"])
 
-    async def restore(self, snapshot: Snapshot, target: Path, filters: Sequence[str]) -> None:
+    async def restore(self, snapshot: BackupSnapshot, target: Path, filters: Sequence[str]) -> None:
         """Write the files of *snapshot* that pass restic's *filters* into *target*."""
         # Without a lock, so that the lock of a lost machine does not delay its restore.
         await self._run("restore", "--no-lock", f"--target={target}", *filters, snapshot.id)

@@ -41,7 +41,7 @@ from photo_pipeline.tools.backup.folder import (
     storage_folder,
 )
 from photo_pipeline.tools.backup.programs import PROGRESS_INTERVAL_S, format_size, show
-from photo_pipeline.tools.backup.repository import LATEST, Repository, Snapshot
+from photo_pipeline.tools.backup.repository import LATEST, BackupSnapshot, Repository
 from photo_pipeline.tools.verify.run import NOTHING_TO_CHECK, verify
 
 _MARKER_TEXT: Final = b"photo-pipeline recover --from-backup has not ended, so the roles wait.\n"
@@ -110,7 +110,7 @@ async def restore(
     return 1 if has_problems else 0
 
 
-def _choose(snapshots: Sequence[Snapshot], snapshot_id: str) -> Snapshot:
+def _choose(snapshots: Sequence[BackupSnapshot], snapshot_id: str) -> BackupSnapshot:
     wanted = snapshot_id.strip().lower()
     if wanted == LATEST:
         matches = snapshots[-1:]
@@ -143,7 +143,7 @@ async def _require_replaceable(database: Database, *, yes: bool) -> None:
             raise BackupError(f"a role is running on {latest.host}; stop all roles first")
 
 
-async def _restore_files(repository: Repository, snapshot: Snapshot, folder: Path) -> None:
+async def _restore_files(repository: Repository, snapshot: BackupSnapshot, folder: Path) -> None:
     """Add the files of *snapshot* to *folder*, and delete none.
 
     restic writes into a separate folder, because an interruption or a full disk would otherwise

@@ -21,14 +21,14 @@ from photo_pipeline.domain.removal.blocklist import listed_picture
 from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.stages import load_all
 from photo_pipeline.storage.inventory import recorded_files
-from photo_pipeline.tools.recovery.documents import _photo_of
 from photo_pipeline.tools.recovery.files import replace_files
 from photo_pipeline.tools.verify.photo_check import PhotoCheck
 from photo_pipeline.worker.sandbox.inputs import step_inputs
-from support.api import SETTINGS, Client, api_over
+from support.api import Client, api_over
 from support.certificates import make_certificate
 from support.pictures import gaussian_noise, save
 from support.pipeline import World, make_photo
+from support.recovery import recreate_documents, takedown_recovery
 
 pytestmark = pytest.mark.slow
 
@@ -122,7 +122,7 @@ async def start():
                 sha256=sha256(data).hexdigest(),
             )
             await world.accept(photo)
-            world.blobs.data[photo.original] = data
+            await world.blobs.write(photo.original, data)
             await world.run()
             server = TestServer(api_over(world, plans=plans))
             return Service(world, await stack.enter_async_context(TestClient(server)), photo.id)
@@ -329,8 +329,9 @@ async def test_recover_keeps_an_edit_that_the_database_has_lost(start):
     await world.run()
     assert _urls(await service.status()) == _urls(edited)
 
-    plans = service.client.app[SERVICES].plans
-    created = await _photo_of(photo.id, photo.original, world.blobs, photo.preset, plans, SETTINGS)
+    del world.photos._documents[photo.id]
+    await recreate_documents(takedown_recovery(service.client.app[SERVICES]), from_backup=True)
+    created = await world.photos.get(photo.id)
     assert (created.edit.crop, created.width) == ((0, 0, 0.5, 1), 120)
 
 

@@ -123,7 +123,7 @@ async def test_retry_gets_the_same_response_with_the_replayed_header(
     assert second == first
     assert headers[hdrs.LOCATION] == first["links"]["self"]
     assert _photos(world) == [first["id"]]
-    assert len(world.blobs.data) == 1
+    assert len(world.blobs.pictures) == 1
     # The response stays the same when the photo is done, and when it was deleted.
     await world.run()
     assert (await _post(client, _form(fields=again)))[1] == first
@@ -152,7 +152,7 @@ async def test_another_upload_under_the_key_is_422(
     _, first, _ = await _post(client, _form())
     status, problem, _ = await _post(client, _form(data, filename, fields))
     assert (status, problem["code"]) == (422, "idempotency_key_reused")
-    assert (_photos(world), len(world.blobs.data)) == ([first["id"]], 1)
+    assert (_photos(world), len(world.blobs.pictures)) == ([first["id"]], 1)
     status, second, _ = await _post(client, _form(data), {"Idempotency-Key": "another"})
     assert (status, second["id"] != first["id"]) == (202, True)
 
@@ -188,7 +188,7 @@ async def test_a_repeat_does_not_wait_for_the_first(client: Client, world: World
     first.resume.set()
     status, replayed, headers = await first.response
     assert (status, replayed, headers[REPLAYED]) == (202, accepted, "true")
-    assert (_photos(world), len(world.blobs.data)) == ([accepted["id"]], 1)
+    assert (_photos(world), len(world.blobs.pictures)) == ([accepted["id"]], 1)
 
 
 async def test_of_two_uploads_the_first_to_finish_has_the_key(client: Client, world: World) -> None:
@@ -199,7 +199,7 @@ async def test_of_two_uploads_the_first_to_finish_has_the_key(client: Client, wo
     first.resume.set()
     status, problem, _ = await first.response
     assert (status, problem["code"]) == (422, "idempotency_key_reused")
-    assert (_photos(world), len(world.blobs.data)) == ([accepted["id"]], 1)
+    assert (_photos(world), len(world.blobs.pictures)) == ([accepted["id"]], 1)
 
 
 async def test_a_refused_upload_leaves_the_key_free(client: Client, world: World) -> None:
@@ -265,7 +265,7 @@ async def test_the_same_upload_twice_at_a_time_is_one_photo(
     status, replayed, headers = await late
     assert (status, replayed) == (202, accepted)
     assert sorted([*replays, headers.get(REPLAYED)], key=bool) == [None, "true"]
-    assert (_photos(world), len(world.blobs.data)) == ([accepted["id"]], 0 if deleted else 1)
+    assert (_photos(world), len(world.blobs.pictures)) == ([accepted["id"]], 0 if deleted else 1)
 
 
 # ---------------------------------------------------------------- limits

@@ -68,7 +68,7 @@ class Site:
 
     @property
     def files(self) -> set[str]:
-        return {key for key in self.world.blobs.data if f"/{self.id}/" in key}
+        return {key for key in self.world.blobs.pictures if f"/{self.id}/" in key}
 
     @property
     def vector(self) -> Any:

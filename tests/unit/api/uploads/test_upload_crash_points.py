@@ -79,7 +79,7 @@ class Service:
         assert {slot.attempts for slot in photo.stages.values()} == {1}, where
         assert self.world.blobs.data[photo.original] == PHOTO, where
         kept = {photo.original, *(r.key for r in photo.renditions)}
-        assert set(self.world.blobs.data) == kept, where
+        assert set(self.world.blobs.pictures) == kept, where
         assert len({event.event_id for event in self.world.publisher.outcomes}) == 1, where
 
 
@@ -87,7 +87,7 @@ async def test_the_effects_of_an_upload_in_order() -> None:
     service = Service(key="k")
     assert await service.upload(FaultInjector()) is not None
     assert service.world.injector.names == [
-        *("claim", "write cat.jpg", "insert"),
+        *("claim", "write cat.jpg", "insert", "write upload.json"),
         *("publish status", "publish first", "paid"),
     ]
 

@@ -62,11 +62,11 @@ async def test_a_page_uploads_one_photo_without_a_key(client: Client, world: Wor
     assert accepted["links"] == created["links"]
     photo = await world.photos.get(created["id"])
     assert (photo.metadata, photo.focal_point) == ({"album": "Iceland"}, (0.5, 0.4))
-    assert world.blobs.data == {photo.original: PHOTO}
+    assert world.blobs.pictures == {photo.original: PHOTO}
     for again in (PHOTO, OTHER_PHOTO):
         assert await post(client, created["url"], again) == (409, "upload_address_used")
     assert photos(world) == [photo.id]
-    assert world.blobs.data == {photo.original: PHOTO}
+    assert world.blobs.pictures == {photo.original: PHOTO}
 
 
 async def test_token_opens_only_its_own_photo(client: Client) -> None:
@@ -163,7 +163,7 @@ async def test_an_interrupted_upload_is_repeated_with_its_key(client: Client, wo
     assert await post(client, url, OTHER_PHOTO, key="b") == (409, "upload_address_used")
     assert await post(client, url, OTHER_PHOTO, key="b") == (409, "upload_address_used")
     assert photos(world) == [created["id"]]
-    assert [*world.blobs.data.values()] == [PHOTO]
+    assert [*world.blobs.pictures.values()] == [PHOTO]
     other = await create_url(client)  # with keys of its own
     assert (await post(client, other["url"], OTHER_PHOTO, key="a"))[1]["id"] == other["id"]
 
@@ -196,7 +196,7 @@ async def test_concurrent_uploads_make_one_whole_photo(
         )
         assert sorted(status for status, _ in results) in ([202, 409], [202, 422])
         photo = await world.photos.get(created["id"])
-        kept = {name: data for name, data in world.blobs.data.items() if photo.id in name}
+        kept = {name: data for name, data in world.blobs.pictures.items() if photo.id in name}
         assert list(kept) == [photo.original]
         assert len(kept[photo.original]) == photo.bytes
 
