@@ -29,7 +29,7 @@ from support.servers.s3 import s3_server
 from support.waiting import until
 
 HOST = "photos.example.org"
-*SET_UP, CHECK, ADD_KEY, AFTER_A_LOSS = blocks("sh", page("start/going-live"))
+*SET_UP, CHECK, ADD_KEY, JOBS, AFTER_A_LOSS = blocks("sh", page("start/going-live"))
 WITHOUT_ADMINISTRATION = """
 sudo() { case $1 in apt-get | systemctl) ;; *) "$@" ;; esac; }
 crontab() { [ "$1" = -l ] || cat >../crontab; }
@@ -133,7 +133,7 @@ async def test_site_goes_live_and_returns_after_a_loss(tmp_path: Path) -> None:
             show(report)
             warnings = report.partition("\nwarnings: ")[2].split(", ")
             assert {"access", "watermark", "gate", "trash", "backup"}.isdisjoint(warnings)
-            await shell(ADD_KEY)
+            await shell(ADD_KEY + JOBS.replace("YOUR_ADMIN_KEY", keys["admin"]))
 
             async with behind_caddy(caddyfile, api_port) as http:
                 url = f"https://{HOST}:{https_port}"

@@ -622,10 +622,12 @@ class Photo:
         self.allow(verdict=verdicts)
         self.running = self.rules.detected is not None and (self.owes_run or self.undetected)
 
-    def restore(self, saved: "Photo | None", earlier_owner: str | None, preset: str | None) -> None:
+    def restore(
+        self, saved: "Photo | None", earlier_owners: set[str | None], preset: str | None
+    ) -> None:
         """Keep every takedown. Other changes since the backup, which has *saved*, may be lost.
 
-        The backup names the *earlier_owner*. *preset* is that of ``recover --preset``.
+        The backup names the *earlier_owners*. *preset* is that of ``recover --preset``.
         """
         self.restored, self.swapped, self.missed_preset = True, None, None
         self.owner_may_restore = False  # a key may have deleted it again since the backup
@@ -638,7 +640,7 @@ class Photo:
             return self.possible(name) | (saved.possible(name) if saved else {None})
 
         self.former_owners |= {self.owner}
-        self.allow(owner={earlier_owner, self.owner})
+        self.allow(owner={*earlier_owners, self.owner})
         if self.gone:
             return
         self.embedded = None
@@ -852,17 +854,16 @@ class Library:
         assert self.backup is not None
         for photo in self.photos:
             saved = self.backup.get(photo.id)
-            photo.restore(saved, self._earlier_owner(photo, saved), preset)
+            photo.restore(saved, self._earlier_owners(photo, saved), preset)
         for upload in self.uploads:
             upload.restore(self.saved_uploads.get(upload.url))
 
-    def _earlier_owner(self, photo: Photo, saved: Photo | None) -> str | None:
-        """Return the owner that a restore may give *photo* instead of its current owner."""
-        if saved:
-            return None if saved.owner in self.erased_since_backup else saved.owner
-        if photo.gone:
-            return None
-        return self.copied_owners.get(photo.id, photo.owner)
+    def _earlier_owners(self, photo: Photo, saved: Photo | None) -> set[str | None]:
+        """Return the owners that a restore may give *photo* instead of its current owner."""
+        recorded = self.copied_owners.get(photo.id, photo.owner)
+        if saved is None:
+            return {None if photo.gone else recorded}
+        return {recorded, None if saved.owner in self.erased_since_backup else saved.owner}
 
     def backup_lacks_deep_combination(self) -> bool:
         """Return whether a photo has had a preset since that ``recover`` may not reconstruct."""

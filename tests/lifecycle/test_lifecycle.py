@@ -785,6 +785,14 @@ def test_a_photo_whose_new_file_is_lost_keeps_its_file_and_edit(life):
     life.finish()
 
 
+def test_a_former_owner_does_not_get_a_photo_back(life):
+    life.back_up(delete=True)
+    life.transfer(number=0)
+    new_owner = life.pick(0).owner
+    life.restore(preset=None)
+    assert life.pick(0).owner == new_owner
+
+
 def test_a_held_upload_stays_held_after_a_transfer_and_a_restore(life):
     life.back_up(delete=True)
     life.upload(owner=0, with_token=True, preset="moderated")

@@ -86,7 +86,7 @@ def _parse_urls(url: str, origins: Sequence[str]) -> tuple[PublicUrl, Sequence[s
 def _settings(folder: Path, url: PublicUrl, origins: Sequence[str]) -> str:
     return f"""\
 # The settings of every role and command: docs/reference/settings.md.
-# Restart the roles after a change.
+# A change needs new processes; with Compose, run "docker compose up --detach".
 
 # The URL at which clients reach the API.
 PHOTO_PUBLIC_URL={_quoted(url.text)}
@@ -186,5 +186,5 @@ Save these API keys now. They are shown only this once:
 
 Doubtful photos and animations wait for a moderator at {url.http("/#/review")}.
 
-Complete {BACKUP_FILE}, and then copy the folder to another machine.
+Check the repository and its access key in {BACKUP_FILE}. Then copy the folder to another machine.
 Without {BACKUP_FILE}, nobody can read your backups."""

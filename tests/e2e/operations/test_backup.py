@@ -116,7 +116,9 @@ async def test_backup_of_a_busy_site_is_restored_on_empty_servers(
                 await photos.restore(name)
             document = await photos.status(name)
             assert document["status"] == "done"
-            assert document["owner"] == ("bob" if name.startswith("signed") else "ada")
+            assert document["owner"] == (
+                "bob" if name.startswith(("signed", "transferred")) else "ada"
+            )
             assert await photos.api.status(f"/photos/{photo_id}/original") == 200
         await new.run("verify")
         assert len(list((new.space.storage / "storage-ids").iterdir())) == 1
@@ -143,7 +145,10 @@ async def test_restore_over_a_site_undoes_a_mistake_and_keeps_later_changes(
     assert "stop all roles" in (await old.run(*RESTORE, "--yes", status=1)).errors
     assert await service.terminate() == 0
     await old.forget_stopped_roles()
-    await old.run("recover", "--from-backup", snapshot, "--yes", "--skip-job", job["id"])
+    restore = ("recover", "--from-backup", snapshot, "--yes", "--skip-job")
+    assert "no deletion that can be left out" in (await old.run(*restore, "99")).errors
+    await old.forget_stopped_roles()
+    await old.run(*restore, job["id"])
 
     photos = photos.at((await old_fleet.start_api(ROLES)).url)
     assert await photos.seen_by_visitors() == expected

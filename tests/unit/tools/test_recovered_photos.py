@@ -19,10 +19,12 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.storage import inventory
 from photo_pipeline.storage.blobs import replacement_key
 from photo_pipeline.storage.upload_records import (
+    UploadRecord,
     read_upload_record,
     upload_record_key,
     write_upload_record,
 )
+from photo_pipeline.tools.recovery.owners import repeat_transfers
 from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
 from photo_pipeline.workflows.file_removal import needed_keys
 from photo_pipeline.workflows.takedowns import record_takedowns
@@ -148,6 +150,19 @@ async def test_queued_upload_and_transfer_are_recorded(site: FakeSite) -> None:
     record = await read_upload_record(site.photo.id, site.world.blobs)
     assert (record.owner, record.preset_version) == ("bob", UNKNOWN.version)
     assert upload_record_key(site.photo.id) in needed_keys(site.photo)
+
+
+@pytest.mark.parametrize(("age_s", "owner"), [(-1, "bob"), (60, "ada")])
+async def test_later_of_record_and_document_names_the_owner(backup: Backup, age_s, owner) -> None:
+    photo_id, blobs = backup.site.photo.id, backup.takedowns.blobs
+    at = utc_now() - timedelta(seconds=age_s)
+    record = UploadRecord(owner="bob", preset="default", preset_version="1", at=at)
+    await blobs.write(upload_record_key(photo_id), record.model_dump_json().encode())
+
+    await repeat_transfers(backup.takedowns, AsyncMock())
+
+    assert (await backup.takedowns.stores.photos.get(photo_id)).owner == owner
+    assert (await read_upload_record(photo_id, blobs)).owner == owner
 
 
 async def test_photo_with_a_lost_replacement_keeps_its_file_in_private(backup: Backup) -> None:

@@ -23,7 +23,6 @@ from photo_pipeline.storage.identity import comparison
 from photo_pipeline.storage.identity.notes import key_of
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.installation.backups import (
-    LatestBackup,
     drop_collections,
     record_backup,
 )
@@ -97,7 +96,7 @@ async def restore(
                 await blobs.delete(key_of(replaced.id))  # or the storage would count as shared
             await drop_collections(database)
             await load_database(mongorestore, store.mongo_url, database.name, folder / DUMP)
-            await record_backup(database, LatestBackup(snapshot.time, repository.location_hash))
+            await record_backup(database, snapshot.time, repository.location_hash)
 
             show("repeating the changes since the dump")
             has_problems = await recover() != 0

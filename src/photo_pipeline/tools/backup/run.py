@@ -11,7 +11,6 @@ from photo_pipeline.settings import Settings
 from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.installation.backups import (
-    LatestBackup,
     data_bytes,
     latest_backup,
     record_backup,
@@ -57,7 +56,7 @@ async def back_up(settings: Settings, *, keep_s: float) -> int:
 
             show("removing old snapshots")
             await repository.forget(keep_s)
-            await record_backup(database, LatestBackup(began_at, repository.location_hash))
+            await record_backup(database, began_at, repository.location_hash)
     print(  # noqa: T201  # the result
         f"snapshot {summary.snapshot_id}: {summary.files:,} files, "
         f"{format_size(summary.total_bytes)}, of which {format_size(summary.added_bytes)} are new"
@@ -91,10 +90,10 @@ async def _open_repository(repository: Repository, database: Database, storage_i
         snapshots = await repository.snapshots()
     except MissingRepositoryError as error:
         latest = await latest_backup(database)
-        if latest and latest.repository == repository.location_hash:
+        if latest and repository.location_hash in latest.repositories:
             raise BackupError(
-                f"{error.message}\n{latest}, and went there. Mount its disk or correct its access "
-                "key. If it is lost, name another in RESTIC_REPOSITORY, or run restic init"
+                f"{error.message}\nIt has had backups. Mount its disk, or correct its access key. "
+                "If it is lost, name another in RESTIC_REPOSITORY, or run restic init"
             ) from None
         show("creating the repository")
         await repository.create()

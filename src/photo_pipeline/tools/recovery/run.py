@@ -34,7 +34,7 @@ from photo_pipeline.tools.recovery.files import (
     replace_vectors,
 )
 from photo_pipeline.tools.recovery.jobs import halt_jobs
-from photo_pipeline.tools.recovery.owners import correct_upload_records
+from photo_pipeline.tools.recovery.owners import repeat_transfers
 from photo_pipeline.tools.recovery.skipping import (
     Period,
     SkippedDeletions,
@@ -136,7 +136,8 @@ async def _repair(
 
     # Note the recovery before any change, so that new events do not reuse the ids of lost events.
     await takedowns.sources.note_recovery()
-    # Apply the records first, so that later steps recreate nothing that was taken down.
+    transfers = 0 if other_dbs else await repeat_transfers(takedowns, documents.usage)
+    # Apply the records now, so that later steps recreate nothing that was taken down.
     owners_erased = await takedowns.repeat_owner_erasures()
     takedowns_repeated = await takedowns.repeat_all()
     photos_removed = await remove_deleted_files(photos, blobs)
@@ -160,7 +161,6 @@ async def _repair(
         recreated = RecreatedDocuments(left=len(unknown_ids))
     else:
         recreated = await documents.create_all()
-        await correct_upload_records(photos, blobs)
     # Recount usage: a dump reads collections one by one, so its counts may be inconsistent.
     await documents.usage.invalidate()
     # Note that the database has all recorded changes. Do this last: the roles then resume work.
@@ -175,6 +175,7 @@ async def _repair(
         print(message, file=sys.stderr)  # noqa: T201
     results = {
         "deletions skipped": skipped,
+        "transfers repeated": transfers,
         "owner erasures reapplied": owners_erased,
         "takedowns reapplied": takedowns_repeated,
         "photos published": len(takedowns.published),

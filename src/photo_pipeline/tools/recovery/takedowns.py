@@ -7,7 +7,7 @@ sends the purges, and ``archive`` removes its copies. Every step is idempotent.
 import sys
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import groupby
 from typing import Final
@@ -122,7 +122,6 @@ class TakedownRecovery:
     async def _disown(self, owner: str) -> None:
         """Remove an erased *owner* from the photos that were transferred before the erasure."""
         photos = self.stores.photos
-        remove_owner = partial(self._without_owner, owner)
         # A photo that the backup has in the trash may have been restored, and then transferred.
         deleted_photos = Selection(statuses=(PhotoStatus.DELETED,), owners=(owner,))
         async for photo_ids in photos.ids(deleted_photos):
@@ -131,15 +130,21 @@ class TakedownRecovery:
                 await self.repeat([each for each in missing if each.kind is TakedownKind.RESTORED])
         async for photo_ids in photos.ids(Selection(statuses=NOT_DELETED, owners=(owner,))):
             for photo_id in photo_ids:
-                result = await update_photo(photos, photo_id, remove_owner)
-                if result.applied:
+                if await self.change_owner(photo_id, owner, None):
                     await change_recorded_owner(photo_id, None, self.blobs)
 
-    async def _without_owner(self, owner: str, photo: Photo) -> list[Change]:
-        if photo.owner != owner or photo.status is PhotoStatus.DELETED:
+    async def change_owner(self, photo_id: str, old: str | None, new: str | None) -> bool:
+        """Transfer a photo whatever the quota, unless it has left the *old* owner meanwhile."""
+        decide = partial(self._transfer_changes, old, new)
+        return (await update_photo(self.stores.photos, photo_id, decide)).applied
+
+    async def _transfer_changes(
+        self, old: str | None, new: str | None, photo: Photo
+    ) -> list[Change]:
+        if photo.owner != old or photo.status is PhotoStatus.DELETED:
             return []
         at = utc_now()
-        changes = [photo_edited(photo, {"owner": None}, at=at)]
+        changes = [replace(photo_edited(photo, {"owner": new}, at=at), usage={})]
         if photo.status in TERMINAL:  # its watermark may have the owner's name or logo
             label = await label_to_hold(photo, self.stores.blocklist)
             run = rerun(
@@ -258,9 +263,13 @@ class TakedownRecovery:
 
     async def report_if_public(self, photo_id: str) -> None:
         """Print a photo that was not public before. Its texts may be older than its publication."""
-        if photo_id not in self.published and await self._is_public(photo_id):
-            self.published.add(photo_id)
-            print(f"{photo_id}: published")  # noqa: T201  # now: a second recovery would not find it
+        photo = await find_photo(self.stores.photos, photo_id)
+        if photo_id in self.published or photo is None or not restoring.becomes_public(photo):
+            return
+        self.published.add(photo_id)
+        is_unjudged = photo.moderation is not None and not photo.moderation.released
+        condition = " unless its gate holds it" if is_unjudged else ""
+        print(f"{photo_id}: published{condition}")  # noqa: T201  # a second recovery would miss it
 
     def report_private(self, photo_id: str, reason: str) -> None:
         self.made_private.add(photo_id)

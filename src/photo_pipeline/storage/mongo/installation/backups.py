@@ -1,5 +1,6 @@
 """Record the latest backup, and prepare the database for a restore."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
@@ -17,10 +18,10 @@ _ID: Final = "backup"
 
 @dataclass(frozen=True, slots=True)
 class LatestBackup:
-    """When the latest successful backup began, and the hash of its repository's URL."""
+    """When the latest successful backup began, and the hashes of all repositories so far."""
 
     at: datetime
-    repository: str
+    repositories: Sequence[str]
 
     @property
     def is_overdue(self) -> bool:
@@ -32,12 +33,12 @@ class LatestBackup:
 
 async def latest_backup(database: Database) -> LatestBackup | None:
     found = await find_one(database["installation"], {"_id": _ID})
-    return LatestBackup(found["at"], found["repository"]) if found else None
+    return LatestBackup(found["at"], found["repositories"]) if found else None
 
 
-async def record_backup(database: Database, backup: LatestBackup) -> None:
-    fields = {"at": backup.at, "repository": backup.repository}
-    await upsert(database["installation"], _ID, {"$set": fields})
+async def record_backup(database: Database, at: datetime, repository_hash: str) -> None:
+    update = {"$set": {"at": at}, "$addToSet": {"repositories": repository_hash}}
+    await upsert(database["installation"], _ID, update)
 
 
 async def data_bytes(database: Database) -> int:
