@@ -16,6 +16,7 @@ from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.roles import presets_reload
 from photo_pipeline.roles.presets_file import PresetsFile, read_presets_file
 from photo_pipeline.roles.presets_reload import following_presets_file
+from photo_pipeline.running.health.checks import Health
 from photo_pipeline.settings import Settings, read_settings
 from support.waiting import until
 
@@ -73,6 +74,25 @@ async def test_changed_file_is_used(
     assert text_of(plans) == "old"
     save(path, shop("new"))
     await until(lambda: text_of(plans) == "new")
+
+
+async def test_health_check_fails_until_an_invalid_file_is_repaired(
+    settings: Settings, path: Path
+) -> None:
+    health = Health()
+    health.started()
+    async with following_presets_file(settings, health) as plans:
+        assert await health.report() == {"presets file": "ok"}
+
+        replace(path, "[shop]\nwatermark.opacity = 7")
+        failures = await until(health.failures)
+        assert "the old presets are still in use" in failures["presets file"]
+        assert "shop.watermark.opacity" in failures["presets file"]
+        assert health.is_ready(failures)
+
+        replace(path, shop("new"))
+        await until(lambda: text_of(plans) == "new")
+        assert await health.failures() == {}
 
 
 async def test_changed_logo_is_used(settings: Settings, path: Path) -> None:

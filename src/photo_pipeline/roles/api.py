@@ -41,6 +41,7 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
     redirects = settings.http.picture_delivery == "redirect"
     picture_links = open_picture_links(settings.store.storage_url) if redirects else None
     amqp_url = settings.broker.amqp_url
+    health = resources.health
     names = resources.names
     topology = resources.topology
     connection_name = f"api@{resources.worker}"
@@ -49,7 +50,7 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
     records = MongoPictureRecords(resources.database)
     served_photos = ServedPhotos(records)
     async with AsyncExitStack() as stack:
-        plans = await stack.enter_async_context(following_presets_file(settings))
+        plans = await stack.enter_async_context(following_presets_file(settings, health))
         change_feed = await stack.enter_async_context(running_change_feed(resources.stores.photos))
         hint_router = HintRouter(
             change_feed.offer,
@@ -82,7 +83,7 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
             count_queues=partial(_count_with_receivers, broker_link, subscriber_uses),
             plans=plans,
             refused_formats=refused_formats(settings.http),
-            health=resources.health,
+            health=health,
             metrics=resources.metrics,
             picture_links=picture_links,
         )
@@ -95,6 +96,7 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
                 http.http_host,
                 keyless=keyless_access(settings, resources.defaults),
                 notice=partial(notice, settings, ("api",), resources.defaults),
+                health=health,
             )
         )
         app = make_app(
@@ -104,7 +106,6 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
         api_url = await stack.enter_async_context(
             serve() if http.api_processes == 1 else sharing_port(serve, resources, shared)
         )
-        health = resources.health
         health.serves_api = True
         read_secondary = partial(records.read, [""], secondary=True)  # any id will do as a probe
         health.falls_back("mongodb", "mongodb secondary", read_secondary)

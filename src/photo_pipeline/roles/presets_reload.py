@@ -16,6 +16,7 @@ from photo_pipeline.detectors.text.listed_words import unmatchable_words
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.roles.presets_file import PresetsFile, make_plans, read_presets_file
+from photo_pipeline.running.health.checks import Health
 from photo_pipeline.running.reloading import reloading
 from photo_pipeline.settings import Settings
 
@@ -25,8 +26,13 @@ CHECK_INTERVAL_S: Final = 1.0
 
 
 @asynccontextmanager
-async def following_presets_file(settings: Settings) -> AsyncIterator[Plans]:
-    """Yield the presets and keep them up to date; raise SettingsError if they are invalid now."""
+async def following_presets_file(
+    settings: Settings, health: Health | None = None
+) -> AsyncIterator[Plans]:
+    """Yield the presets and keep them up to date; raise SettingsError if they are invalid now.
+
+    If the file becomes invalid later, the presets stay, and an optional check of *health* fails.
+    """
     path = settings.process.presets_file
     file = read_presets_file(path)
     plans = make_plans(file, settings)
@@ -35,8 +41,10 @@ async def following_presets_file(settings: Settings) -> AsyncIterator[Plans]:
         yield plans
         return
     reloader = _Reloader(settings, plans, seen=file.digest, handled=file.digest)
-    async with reloading(reloader.check, CHECK_INTERVAL_S):
-        yield plans
+    health = health or Health()
+    with health.watching("presets file", reloader.check_loaded, optional=True):
+        async with reloading(reloader.check, CHECK_INTERVAL_S):
+            yield plans
 
 
 def _log_unmatchable_words(plans: Plans) -> None:
@@ -52,6 +60,7 @@ class _Reloader:
     plans: Plans
     seen: str
     handled: str
+    error: str | None = None  # why the last load has failed
 
     async def check(self, signalled: bool) -> None:  # noqa: FBT001  # a callback
         """Load a changed file once two checks have seen the same content, or after SIGHUP.
@@ -71,9 +80,18 @@ class _Reloader:
             self.plans.presets = loaded.presets
         except Exception as error:  # noqa: BLE001  # a package's validators may raise anything
             log.error("presets.invalid", error=str(error))
+            self.error = str(error)
         else:
+            self.error = None
             log.info("presets.loaded", names=",".join(sorted(p.name for p in self.plans.presets)))
             _log_unmatchable_words(self.plans)
+
+    async def check_loaded(self) -> None:
+        if self.error is not None:
+            raise SettingsError(
+                "the old presets are still in use, because their file cannot be loaded: "
+                f"{self.error}"
+            )
 
     def _load(self, file: PresetsFile) -> Plans:
         if file.is_blank:  # as after a failed write

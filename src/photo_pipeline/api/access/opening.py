@@ -4,11 +4,12 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, nullcontext
 
 from photo_pipeline.api.access.api_keys.key_file import following_key_file
-from photo_pipeline.api.access.api_keys.keys import Keyring, parse_keys
+from photo_pipeline.api.access.api_keys.keys import Keyring, parse_key_setting
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.access.keyless import KeylessAccess, serving_without_keys
 from photo_pipeline.api.access.proxies import TrustedProxies, parse_group_scopes
 from photo_pipeline.errors import reading_setting
+from photo_pipeline.running.health.checks import Health
 from photo_pipeline.settings import AccessSettings
 from photo_pipeline.storage.mongo.access.credentials import MongoSessions
 
@@ -21,6 +22,7 @@ async def open_access(
     *,
     keyless: KeylessAccess | None = None,
     notice: Callable[[], str | None] = lambda: None,
+    health: Health | None = None,
 ) -> AsyncIterator[AccessControl]:
     """Yield the access control of an API on *host*; raise SettingsError for invalid settings.
 
@@ -43,12 +45,12 @@ async def open_access(
         legacy_notice=notice,
     )
     if settings.api_keys_file is not None:
-        async with following_key_file(settings.api_keys_file, keyring):
+        async with following_key_file(settings.api_keys_file, keyring, health):
             yield access
         return
     if settings.api_keys:
         with reading_setting("PHOTO_API_KEYS"):
-            keyring.keys = parse_keys(settings.api_keys)
+            keyring.keys = parse_key_setting(settings.api_keys)
     keyless_check = nullcontext() if access.enabled else serving_without_keys(keyless)
     async with keyless_check:
         yield access

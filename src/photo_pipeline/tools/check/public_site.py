@@ -6,7 +6,7 @@ These checks run only if PHOTO_PUBLIC_URL names another machine.
 from collections.abc import Sequence
 
 from photo_pipeline.api.access.api_keys.key_file import read_keys
-from photo_pipeline.api.access.api_keys.keys import ApiKey, parse_keys
+from photo_pipeline.api.access.api_keys.keys import ApiKey, parse_key_setting
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.presets.preset import DEFAULT_PRESET
@@ -53,7 +53,7 @@ def _keys(access: AccessSettings) -> Sequence[ApiKey]:
         with reading_setting("PHOTO_API_KEYS_FILE"):
             return read_keys(access.api_keys_file)
     with reading_setting("PHOTO_API_KEYS"):
-        return parse_keys(access.api_keys) if access.api_keys else ()
+        return parse_key_setting(access.api_keys) if access.api_keys else ()
 
 
 def _chooses_presets(key: ApiKey) -> bool:

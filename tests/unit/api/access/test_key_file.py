@@ -12,6 +12,7 @@ from photo_pipeline.api.access.api_keys.key_file import following_key_file
 from photo_pipeline.api.access.api_keys.keys import Keyring, key_line, make_key
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.errors import SettingsError
+from photo_pipeline.running.health.checks import Health
 from support.waiting import until
 
 
@@ -71,6 +72,26 @@ async def test_a_broken_file_keeps_the_keys_and_is_reported_once(
             (path.parent / "new").replace(path)
             await until(lambda: _is(keyring, ["new"]))
     assert [entry["event"] for entry in logs] == ["keys.invalid", "keys.loaded"]
+
+
+async def test_health_check_fails_until_a_broken_file_is_repaired(
+    path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(key_file, "CHECK_INTERVAL_S", 0.01)
+    keyring = Keyring()
+    health = Health()
+    health.started()
+    async with following_key_file(path, keyring, health):
+        assert await health.report() == {"keys file": "ok"}
+
+        path.write_text("nonsense")
+        failures = await until(health.failures)
+        assert "the old keys are still in use" in failures["keys file"]
+        assert health.is_ready(failures)
+
+        path.write_text(line("new"))
+        await until(lambda: _is(keyring, ["new"]))
+        assert await health.failures() == {}
 
 
 def _logged(logs: list[dict[str, object]], event: str) -> bool:

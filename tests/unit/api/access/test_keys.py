@@ -8,6 +8,7 @@ from photo_pipeline.api.access.api_keys.keys import (
     digest_of,
     key_line,
     make_key,
+    parse_key_setting,
     parse_keys,
 )
 from photo_pipeline.api.access.caller import Scope
@@ -34,6 +35,10 @@ def test_a_made_key_is_found_by_its_line() -> None:
         "{one};{other}",  # in one line, as in an .env file
         "# the website\n\n  {one}   # since May\r\n{other}\n",
         "{ONE}\n{other}",
+        "# agency removed on 30 Dec; contract ended\n{one}\n{other}",
+        "{one} # since May; ask Ada; or Grace\n{other}",
+        "{one} # since May; {other}",
+        "{one} # since May; ask Ada; {other}",
     ],
 )
 def test_key_list_accepts_common_spellings(text: str) -> None:
@@ -42,6 +47,18 @@ def test_key_list_accepts_common_spellings(text: str) -> None:
     upper = upper.format(digest_of(ONE).hex().upper())
     keys = parse_keys(text.format(one=one, other=other, ONE=upper))
     assert keys == parse_keys(f"{one}\n{other}")
+
+
+@pytest.mark.parametrize("parse", [parse_keys, parse_key_setting])
+@pytest.mark.parametrize("mark", ["#", "  # "])
+def test_line_that_begins_with_a_comment_has_no_key(parse, mark: str) -> None:
+    a, b, c = (key_line(name, Scope, make_key()) for name in "abc")
+    assert [key.name for key in parse(f"{mark}{a}; {b}\n{c}")] == ["c"]
+
+
+def test_setting_of_one_line_may_begin_with_a_comment() -> None:
+    line = key_line("website", Scope, ONE)
+    assert parse_key_setting(f"# the website; {line}") == parse_keys(line)
 
 
 def test_a_name_may_have_several_keys_while_one_replaces_the_other() -> None:
@@ -59,6 +76,8 @@ def test_a_name_may_have_several_keys_while_one_replaces_the_other() -> None:
         ("website upload {digest}00", "line 1: must be NAME SCOPE"),
         ("website uplaod {digest}", "line 1: the scope must be .*did you mean upload"),
         ("web/site upload {digest}", "line 1: the name must"),
+        ("# a; b\na read {digest}; # c\nnonsense", "line 3: must be NAME SCOPE"),
+        ("a read {digest}; nonsense # b", "line 1: must be NAME SCOPE"),
         ("a read {digest}\nb upload {digest}", "line 2: this key has"),
     ],
 )

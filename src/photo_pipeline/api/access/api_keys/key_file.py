@@ -14,6 +14,7 @@ from photo_pipeline.api.access.api_keys.key_limits import KeyLimits
 from photo_pipeline.api.access.api_keys.keys import ApiKey, Keyring, key_line, make_key, parse_keys
 from photo_pipeline.api.access.caller import parse_scopes
 from photo_pipeline.errors import SettingsError, reading_setting
+from photo_pipeline.running.health.checks import Health
 from photo_pipeline.running.reloading import reloading
 from photo_pipeline.text.user_input import read_text
 
@@ -23,11 +24,14 @@ CHECK_INTERVAL_S: Final = 2.0  # a removed key stays valid for at most this long
 
 
 @asynccontextmanager
-async def following_key_file(path: Path, keyring: Keyring) -> AsyncIterator[None]:
+async def following_key_file(
+    path: Path, keyring: Keyring, health: Health | None = None
+) -> AsyncIterator[None]:
     """Keep *keyring* up to date with the file at *path* while the block runs.
 
     The file is read again every few seconds, and at once after SIGHUP. Raises SettingsError if the
-    file is invalid at the start. If it becomes invalid later, the keys stay as they are.
+    file is invalid at the start. If it becomes invalid later, the keys stay as they are, and an
+    optional check of *health* fails.
     """
     with reading_setting("PHOTO_API_KEYS_FILE"):
         keyring.keys = await asyncio.to_thread(read_keys, path)
@@ -47,8 +51,17 @@ async def following_key_file(path: Path, keyring: Keyring) -> AsyncIterator[None
             keyring.keys = keys
             log.info("keys.loaded", names=",".join(sorted({key.name for key in keys})))
 
-    async with reloading(reload, CHECK_INTERVAL_S):
-        yield
+    async def check_loaded() -> None:
+        if last_error:
+            raise SettingsError(
+                "the old keys are still in use, because PHOTO_API_KEYS_FILE cannot be loaded: "
+                f"{last_error}"
+            )
+
+    health = health or Health()
+    with health.watching("keys file", check_loaded, optional=True):
+        async with reloading(reload, CHECK_INTERVAL_S):
+            yield
 
 
 def read_keys(path: Path) -> tuple[ApiKey, ...]:

@@ -5,7 +5,7 @@ Only hashes are stored, so a leaked list gives no access.
 
 import re
 import secrets
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from hashlib import sha256
 from hmac import compare_digest
@@ -20,7 +20,6 @@ ID_DIGITS: Final = 8  # a key's id is the start of its SHA-256, which operators 
 
 _NAME: Final = re.compile(r"[\w.@+-]{1,64}")
 _DIGEST: Final = re.compile(r"[0-9a-fA-F]{64}")
-_ENTRY_END: Final = re.compile(r"[;\n]")
 _COMMENT: Final = re.compile(r"(?:^|\s)#.*")
 _SPACED_EQUALS: Final = re.compile(r"\s*=\s*")
 _WRONG_FORMAT: Final = "must be NAME SCOPE[,SCOPE] SHA256, as `photo-pipeline key` prints it"
@@ -64,27 +63,55 @@ def key_line(name: str, scopes: Iterable[Scope], key: str, limits: KeyLimits = U
 
 
 def parse_keys(text: str) -> tuple[ApiKey, ...]:
-    """Parse keys, one per line or separated by semicolons; ``#`` begins a comment.
+    """Parse keys, one per line or separated by semicolons. A line that begins with ``#`` has none.
 
     Several keys may have the same name, so that a key can be rotated without downtime. Raises
-    ValueError with the number of the entry, but never its text, which may contain a key.
+    ValueError with the number of the line, but never its text, which may contain a key.
     """
+    lines = ["" if line.lstrip().startswith("#") else line for line in text.split("\n")]
+    return _parse_lines(lines)
+
+
+def parse_key_setting(text: str) -> tuple[ApiKey, ...]:
+    """Parse ``PHOTO_API_KEYS`` like a file. In a single line, keys may follow a leading comment."""
+    if "\n" in text.strip():
+        return parse_keys(text)
+    return _parse_lines([text.strip()])
+
+
+def _parse_lines(lines: Iterable[str]) -> tuple[ApiKey, ...]:
     keys: dict[bytes, ApiKey] = {}
-    for number, entry in enumerate(_ENTRY_END.split(text), 1):
-        without_comment = _COMMENT.sub("", entry)
-        fields = _SPACED_EQUALS.sub("=", without_comment).split()  # "a = 1" is one field
-        if not fields:
-            continue
+    for number, line in enumerate(lines, 1):
         try:
-            key = _parse_entry(fields)
+            keys_of_line = list(_parse_line(line))
         except ValueError as error:
             raise ValueError(f"line {number}: {error}") from None
-        if key.digest in keys and keys[key.digest] != key:
-            raise ValueError(f"line {number}: this key has another line already")
-        keys[key.digest] = key
+        for key in keys_of_line:
+            if key.digest in keys and keys[key.digest] != key:
+                raise ValueError(f"line {number}: this key has another line already")
+            keys[key.digest] = key
     if not keys:  # a half-written file must not open the API to everybody
         raise ValueError("has no key")
     return tuple(keys.values())
+
+
+def _parse_line(line: str) -> Iterator[ApiKey]:
+    """Yield the keys in *line*. A comment continues after a semicolon, unless a key follows."""
+    is_in_comment = False
+    for entry in line.split(";"):
+        without_comment = _COMMENT.sub("", entry)
+        fields = _SPACED_EQUALS.sub("=", without_comment).split()  # "a = 1" is one field
+        if fields:
+            try:
+                key = _parse_entry(fields)
+            except ValueError:
+                if not is_in_comment:
+                    raise
+            else:
+                is_in_comment = False
+                yield key
+        if without_comment != entry:
+            is_in_comment = True
 
 
 def _parse_entry(fields: list[str]) -> ApiKey:
