@@ -140,7 +140,9 @@ async def submit(
                 )
         results.print(out)
         results.print_summary(out, photos.skipped.counts.total())
-    for notice in filter(None, (photos.skipped.describe(), photos.skipped.describe_without_json())):
+    skipped = photos.skipped
+    notices = (skipped.describe(), skipped.describe_without_json(), skipped.describe_archived())
+    for notice in filter(None, notices):
         print_message(err if as_json else out, notice)
     if stop.reason is not None:
         hint = "" if again else ": repeat the command to resume"

@@ -74,6 +74,8 @@ async def dry_run(
     lines.end()
     if without_json := photos.skipped.describe_without_json():
         _notify(without_json)
+    if archived := photos.skipped.describe_archived():
+        _notify(archived)
     if lines.counts[Action.FAILED]:
         return 1
     only_skipped = lines.counts.total() == lines.counts[Action.SKIPPED]

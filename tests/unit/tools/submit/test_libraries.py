@@ -11,6 +11,7 @@ import pytest
 
 from photo_pipeline.errors import MissingBlobError, SettingsError
 from photo_pipeline.storage import backends
+from photo_pipeline.tools.submit.dry_run import dry_run
 from photo_pipeline.tools.submit.sources.files import PhotoFiles
 from photo_pipeline.tools.submit.sources.source import Source
 from support.exports import RIGHTS, TAKEN, takeout_json, write_files
@@ -177,6 +178,21 @@ def test_photos_without_json_are_reported_if_others_have_one(tmp_path: Path) -> 
     photos = PhotoFiles([tmp_path])
     assert [photo.sidecar.get("caption") for photo in photos] == [None, "first", None]
     assert photos.skipped.describe_without_json() == f"no JSON file found for {LONG}(1).jpg"
+
+
+@pytest.mark.parametrize("named", [["."], ["a.jpg", "b.jpg", "c.jpg"]], ids=["folder", "files"])
+async def test_archived_photos_are_imported_and_counted(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], named: list[str]
+) -> None:
+    for name, is_archived in {"a.jpg": True, "b.jpg": True, "c.jpg": False}.items():
+        details = json.loads(takeout_json(name)) | {"archived": is_archived}
+        write_files(tmp_path, {name: "photo", f"{name}.json": json.dumps(details)})
+
+    await dry_run([tmp_path / name for name in named], url="unused", again=True)
+
+    output = capsys.readouterr()
+    assert "3 new" in output.out
+    assert "2 photos are archived" in output.err
 
 
 def test_flickr_title_may_be_a_number(library: Library) -> None:

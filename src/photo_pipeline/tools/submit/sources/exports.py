@@ -47,6 +47,7 @@ class ExportEntry(NamedTuple):
     fields: Mapping[str, str] = {}
     skipped: str | None = None
     title: str = ""  # Takeout has the original file name here
+    is_archived: bool = False  # Google Photos omits the photo from the timeline
 
 
 def takeout_originals(stem: str) -> Iterator[tuple[str, int]]:
@@ -138,7 +139,8 @@ def read_takeout(data: bytes) -> ExportEntry | None:
     skip_reason = _skip_reason(
         is_deleted=bool(photo.get("trashed")), is_hidden=bool(photo.get("inLockedFolder"))
     )
-    return ExportEntry(fields, skip_reason, _text(photo.get("title")))
+    title = _text(photo.get("title"))
+    return ExportEntry(fields, skip_reason, title, is_archived=bool(photo.get("archived")))
 
 
 def _skip_reason(*, is_deleted: bool, is_hidden: bool) -> str | None:

@@ -101,8 +101,16 @@ class PhotoFiles(Iterable[Source]):
         if self._listed is not None:
             photos = chain(photos, search.named(read_list(self._listed, Path(), "standard input")))
         elif len(self._given) == 1 and _is_folder(self._given[0]):
-            return photos  # one folder has no repeats, so no names need to be kept
-        return without_repeats(photos)
+            # One folder has no repeats, so no names need to be kept.
+            return _counting_archived(photos, self.skipped)
+        return _counting_archived(without_repeats(photos), self.skipped)
+
+
+def _counting_archived(photos: Iterator[Source], skipped: Skipped) -> Iterator[Source]:
+    for photo in photos:
+        if photo.is_archived:
+            skipped.archived_count += 1
+        yield photo
 
 
 class _Subfolder(NamedTuple):
@@ -240,7 +248,7 @@ class _Search:
         try:
             entry = sidecars.read(name, xmp=self.texts)
             export_reason = entry.skipped
-            source = replace(source, sidecar=entry.fields)
+            source = replace(source, sidecar=entry.fields, is_archived=entry.is_archived)
         except UnreadableSidecarError as error:
             source = replace(source, problem=str(error))
 

@@ -72,7 +72,7 @@ class Sidecars:
         fields = dict(export.fields)
         if xmp_files:
             fields.update(read_sidecars(xmp_files))
-        return ExportEntry({field: text for field, text in fields.items() if text}, export.skipped)
+        return export._replace(fields={field: text for field, text in fields.items() if text})
 
     def _export_entry(self, name: str) -> ExportEntry:
         if entry := self._flickr(name) or self._takeout(name):
@@ -229,7 +229,7 @@ class NamedSidecars:
         try:
             if isinstance(location, Path):
                 entry = self._in_folder(location.parent).read(location.name)
-                return replace(source, sidecar=entry.fields)
+                return replace(source, sidecar=entry.fields, is_archived=entry.is_archived)
             if location.startswith("s3://"):
                 return replace(source, sidecar=read_sidecars(self._packets_in_bucket(location)))
         except UnreadableSidecarError as error:

@@ -177,6 +177,7 @@ class Skipped:
         self._watch = watch
         # These photos are imported, but lack the JSON file that others in their folder have.
         self.without_json: list[Path | str] = []
+        self.archived_count = 0  # these photos are imported too
 
     def add(self, kind: str, location: Path | str) -> None:
         self.counts[kind] += 1
@@ -202,6 +203,13 @@ class Skipped:
         names = ", ".join(relative(each, self._base) for each in listed)
         more = f" and {len(others)} more" if others else ""
         return f"no JSON file found for {names}{more}" if listed else ""
+
+    def describe_archived(self) -> str:
+        count = self.archived_count
+        if not count:
+            return ""
+        subject = "1 photo is" if count == 1 else f"{count} photos are"
+        return f"{subject} archived in Google Photos; archived photos are imported like the others"
 
 
 def relative(location: Path | str, base: Path) -> str:
