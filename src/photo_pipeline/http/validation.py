@@ -1,5 +1,6 @@
 """Parse query strings and small JSON bodies with Pydantic models."""
 
+import json
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -28,6 +29,20 @@ _INDEX: Final = re.compile(r"\[[0-9]*\]$")
 _CACHE_BUSTERS: Final = frozenset({"_", "_dc", "_t", "cb", "nocache", "rand", "random", "t", "ts"})
 """Parameters that programs and libraries such as jQuery add, to bypass caches."""
 
+PRIVATE: Final = "private"
+_PRIVATE_NAME: Final = re.compile(r"private(?:\[[0-9]*\])?", re.IGNORECASE)
+"""This must not match ``_private``, which Spring sends as ``on`` even for an unticked checkbox."""
+
+_RESTRICTIONS: Final[Mapping[str, Callable[[str], bool]]] = {
+    "public": user_input.is_true,
+    "dry_run": user_input.is_true,
+    "view": lambda value: user_input.find_word(value, ["visitor"]) is not None,
+}
+"""By parameter, the test for the value that overrides all others if the parameter is repeated.
+
+A back end may append ``public=true`` to a visitor's query, which must not be able to lift it.
+"""
+
 Model = TypeVar("Model", bound=BaseModel)
 T = TypeVar("T")
 
@@ -42,9 +57,10 @@ def parse_query(
     """Parse names and values of a query as *model*, or raise InvalidRequestError.
 
     A tuple field, such as ``Several``, gets all values of a repeated parameter. Other fields get
-    the first value. Unknown parameters are refused if *model* forbids them or if they resemble a
-    known one, because an ignored filter gives wrong results. With *exact*, a repeated value for
-    a non-tuple field is refused, and cache busters count as unknown parameters.
+    the first value, unless another value is one of the _RESTRICTIONS. Unknown parameters are
+    refused if *model* forbids them or if they resemble a known one, because an ignored filter gives
+    wrong results. With *exact*, a repeated value for a non-tuple field is refused, and cache
+    busters count as unknown parameters.
     """
     fields = {field.alias or name: field for name, field in model.model_fields.items()}
     wildcard = next((name for name in fields if name.endswith(ANY_NAME)), None)  # metadata.KEY
@@ -82,7 +98,7 @@ def _resembles_field(name: str, fields: Mapping[str, FieldInfo]) -> bool:
 def _field_values(
     values: Mapping[str, list[str]], fields: Mapping[str, FieldInfo], *, exact: bool
 ) -> dict[str, object]:
-    """Return all *values* of each tuple field, and the first value of every other field."""
+    """Return all *values* of each tuple field, and one value of every other field."""
     data: dict[str, object] = {}
     for name, sent in values.items():
         if get_origin(fields[name].annotation) is tuple:
@@ -90,8 +106,29 @@ def _field_values(
         elif exact and len(sent) > 1:
             raise InvalidQueryError(f"{name}: must have one value")
         else:
-            data[name] = sent[0]
+            data[name] = _prevailing_value(name, sent)
     return data
+
+
+def _prevailing_value(name: str, sent: list[str]) -> str:
+    """Return the value of the parameter *name* that is a restriction, or else the first value."""
+    if is_restriction := _RESTRICTIONS.get(name):
+        for value in sent:
+            if is_restriction(value):
+                return user_input.clean(value)
+    return sent[0]
+
+
+def is_private_name(name: str) -> bool:
+    """Return whether *name* is ``private`` in any letter case, with or without ``[]``."""
+    return _PRIVATE_NAME.fullmatch(name) is not None
+
+
+def private_parameters(request: web.Request) -> Iterator[tuple[str, str]]:
+    """Yield name and value of each ``private`` in the query. Without a value, it is true."""
+    for name, value in request.query.items():
+        if is_private_name(name):
+            yield name, value or "true"
 
 
 def _parse_wildcard_parameter(wildcard: str, raw: str, value: str) -> tuple[str, str] | None:
@@ -117,6 +154,7 @@ def _parse_wildcard_parameter(wildcard: str, raw: str, value: str) -> tuple[str,
 async def read_body(request: web.Request, model: type[Model], *, limit: int = BODY_BYTES) -> Model:
     """Parse the JSON body, of at most *limit* bytes, as *model*; an empty body counts as ``{}``.
 
+    If *model* has the field ``private``, any true value in the body or the query sets it.
     Raises BodyTooLargeError or InvalidRequestError.
     """
     with body_errors():
@@ -129,14 +167,24 @@ async def read_body(request: web.Request, model: type[Model], *, limit: int = BO
     if len(body) > limit:
         raise BodyTooLargeError(f"the request body is larger than {limit} bytes")
     try:
-        text = user_input.decode_text(body).strip()
-        return model.model_validate_json(text or "{}")
+        text = user_input.decode_text(body).strip() or "{}"
+        parsed = model.model_validate_json(text)
+        if PRIVATE in model.model_fields and _has_true_private(request, text):
+            return parsed.model_copy(update={PRIVATE: True})
     except ValidationError as error:
         raise InvalidRequestError(
             f"invalid request body: {describe_errors(error, model)}"
         ) from error
     except ValueError as error:
         raise InvalidRequestError(f"the request body {error}") from None
+    return parsed
+
+
+def _has_true_private(request: web.Request, json_object: str) -> bool:
+    members = json.loads(json_object, object_pairs_hook=list)  # pydantic drops repeated names
+    values = [str(value) for name, value in members if is_private_name(name)]
+    values += [value for _, value in private_parameters(request)]
+    return any(map(user_input.is_true, values))
 
 
 @contextmanager

@@ -1,4 +1,4 @@
-"""Parse user input: text files, lists, sizes, durations, times and words.
+"""Parse user input: text files, lists, booleans, sizes, durations, times and words.
 
 Settings, presets, forms, queries and the command line all read their values here, so that a
 spelling that works in one place works in all. Every function raises ValueError with a message
@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Final
 
 import webcolors
+from pydantic import TypeAdapter, ValidationError
 
 _BOMS: Final = {
     codecs.BOM_UTF8: "utf-8",
@@ -31,6 +32,7 @@ _LINE_COMMENT: Final = re.compile(r"^#\s+.*")  # needs the space, because a name
 _NUMBERED_LINE: Final = re.compile(r"(?P<number>\d+)(?:\s*[:.,;=]\s*|\s+)(?P<name>.+)")
 _BULLET_OR_TRAILING_COMMA: Final = re.compile(r"^[-•*]\s+|(?<=.)[,;]$")
 _BULLETS: Final = ("-", "•")
+_BOOLEAN: Final = TypeAdapter(bool)
 _SEPARATORS: Final = re.compile(r"[\s,;]+")
 _URL_SEPARATORS: Final = re.compile(
     r"""
@@ -239,6 +241,25 @@ def _split(text: str, separators: re.Pattern[str]) -> list[str]:
         text = text[1:-1]
     items = map(clean, separators.split(text))
     return [item for item in items if item and item not in _BULLETS]
+
+
+def parse_boolean(text: str) -> bool:
+    """Parse ``true``, ``t``, ``yes``, ``y``, ``on``, ``1`` or their opposites, in any case.
+
+    This is pydantic's parser, which also reads the booleans of queries and JSON bodies.
+    """
+    try:
+        return _BOOLEAN.validate_python(clean(text))
+    except ValidationError:
+        raise ValueError("must be true or false") from None
+
+
+def is_true(text: str) -> bool:
+    """Return whether *text* is a spelling of true; invalid text is not."""
+    try:
+        return parse_boolean(text)
+    except ValueError:
+        return False
 
 
 def parse_bytes(text: str) -> int:

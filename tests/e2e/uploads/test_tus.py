@@ -357,6 +357,15 @@ async def test_rules_of_the_token_that_finishes_an_upload_apply(site: Site) -> N
     assert (photo["preset"], photo["creator"], photo["caption"]) == ("web", "Ada", "Cats")
 
 
+async def test_fields_in_the_query_are_applied_or_named(site: Site, tus: TusClient) -> None:
+    headers = {"Upload-Length": str(len(CAT))}
+    created = await tus.send("POST", "/tus/?private=true&owner=ada", headers, None)
+    assert created.headers["Ignored-Parameters"] == "owner"
+    finished = await tus.patch(f"{created.headers['Location']}?preset=web", 0, CAT)
+    assert finished.headers["Ignored-Parameters"] == "preset"
+    assert (await site.photo(finished, CAT))["private"]
+
+
 async def test_unset_and_misspelt_keys_are_ignored_and_named(site: Site, tus: TusClient) -> None:
     unset = {"creator": "undefined", "alt_text": "null", "preset": "undefined"}
     misspelt = {"altText": "A cat", "focalPoint": "0,0", "Preset": "web", "größe": "1"}

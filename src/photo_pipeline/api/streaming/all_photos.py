@@ -6,8 +6,6 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
-from pydantic import TypeAdapter, ValidationError
-
 from photo_pipeline.api.access.end_users.owner_scope import shown
 from photo_pipeline.api.streaming.change_feed import OVERLAP, SWEEP_INTERVAL_S, ClientTooSlow, Inbox
 from photo_pipeline.api.streaming.frames import Frame, SnapshotOfAll, change_frame
@@ -18,7 +16,7 @@ from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.domain.views.summary import summary
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.storage.photos import ScopedPhotos, Selection
-from photo_pipeline.text.user_input import clean
+from photo_pipeline.text.user_input import clean, parse_boolean
 from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 MAX_REPLAY: Final = timedelta(hours=1)
@@ -28,7 +26,6 @@ missed an older change: if RabbitMQ loses a change, only the next sweep of Mongo
 
 SNAPSHOT_PHOTOS: Final = 50
 _MAX_BATCH: Final = 50  # changes turned into frames in one step; more would delay other tasks
-_FLAG: Final = TypeAdapter(bool)
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,9 +62,9 @@ def read_flag(text: str | None, name: str) -> bool:
     if text is None:
         return False
     try:
-        return _FLAG.validate_python(clean(text))
-    except ValidationError:
-        raise InvalidRequestError(f"{name} must be true or false") from None
+        return parse_boolean(text)
+    except ValueError as error:
+        raise InvalidRequestError(f"{name} {error}") from None
 
 
 async def stream_all_photos(

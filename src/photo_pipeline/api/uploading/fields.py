@@ -17,7 +17,7 @@ from photo_pipeline.domain.uploads.automatic_fields import AUTOMATIC_FIELDS
 from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH, plain_folder
 from photo_pipeline.errors import FieldTooLargeError, InvalidRequestError
 from photo_pipeline.imaging.metadata.items import join_keywords, one_line
-from photo_pipeline.text.user_input import clean, find_similar, split_list
+from photo_pipeline.text.user_input import clean, find_similar, parse_boolean, split_list
 
 FIELD_BYTES: Final = 16 * 1024  # the size limit of one field; enough for metadata
 MAX_ALT_TEXT_LENGTH: Final = 1000  # characters; renditions have the same limit
@@ -25,11 +25,6 @@ MAX_METADATA_DEPTH: Final = 32  # MongoDB allows 100 levels, including the enclo
 
 MIN_FIELD_SIMILARITY: Final = 0.85
 """``backgroud`` is a misspelt ``background``; ``backgroundColor`` is not."""
-
-_BOOLEANS: Final = {
-    **dict.fromkeys(("true", "1", "yes", "on"), True),
-    **dict.fromkeys(("false", "0", "no", "off", ""), False),
-}
 
 
 def parse_focal_point(value: str) -> tuple[float, float] | None:
@@ -96,11 +91,13 @@ def parse_owner(value: str) -> str:
 
 
 def parse_switch(name: str, value: str) -> bool:
-    """Parse ``true`` or ``false``, also as ``1``, ``yes`` or the ``on`` of a checkbox."""
-    word = clean(value).casefold()
-    if word not in _BOOLEANS:
-        raise InvalidRequestError(f"{name} must be true or false")
-    return _BOOLEANS[word]
+    """Parse a boolean field, such as a checkbox; an empty value is false."""
+    if not clean(value):
+        return False
+    try:
+        return parse_boolean(value)
+    except ValueError as error:
+        raise InvalidRequestError(f"{name} {error}") from None
 
 
 def parse_metadata(value: str) -> dict[str, Any]:

@@ -1,7 +1,7 @@
 """Read the form of an upload: stream its file under limits, and parse the other fields."""
 
 from base64 import b64decode
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Iterable, Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any, ClassVar, Final
 
@@ -15,7 +15,7 @@ from photo_pipeline.api.uploading.multipart import STALL_S, MultipartReader, Par
 from photo_pipeline.api.uploading.sidecar import SIDECAR, SIDECAR_BYTES, load_sidecar, parse_sidecar
 from photo_pipeline.domain.presets.metadata import SENT
 from photo_pipeline.domain.uploads.file_names import folder_of
-from photo_pipeline.http.validation import body_errors
+from photo_pipeline.http.validation import PRIVATE, body_errors, is_private_name, private_parameters
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
 from photo_pipeline.settings import MIB
 from photo_pipeline.storage.blobs import Upload
@@ -31,7 +31,7 @@ _FILE_FIELDS: Final = ("file", "filepond", "files[]")
 STRICT_FIELDS: Final = ("preset", "focal_point", "metadata", "alt_text")
 """These fields reject invalid values, repeated values and misspelled names. New fields must be
 lenient: earlier releases ignored unknown fields, so a client may already use the new name."""
-_LENIENT: Final = ("owner", "folder", "batch", "background", "private", SIDECAR, *SENT)
+_LENIENT: Final = ("owner", "folder", "batch", "background", PRIVATE, SIDECAR, *SENT)
 """Fields whose unusable values are ignored, and named in the response."""
 KEEP_TEXTS: Final = "keep_texts"
 _PATH_FIELDS: Final = ("relativePath", "resumableRelativePath", "flowRelativePath")
@@ -80,6 +80,8 @@ class Form:
     ignored: dict[str, str] = field(default_factory=dict)  # reasons by field name
 
     def knows(self, name: str) -> bool:
+        if is_private_name(name):
+            return True
         return name in (*STRICT_FIELDS, *self.lenient_fields, *_PATH_FIELDS)
 
     def ignore(self, name: str, reason: str) -> None:
@@ -114,6 +116,7 @@ async def read_form(
     check_size((request.content_length or 0) - FORM_OVERHEAD_BYTES, limits.bytes)
     if request.content_type != "multipart/form-data":
         raise errors.InvalidRequestError("send multipart/form-data with a part called 'file'")
+    read_query_fields(request, form)
     _limit_reads(request.transport)
     try:
         with body_errors():
@@ -124,6 +127,20 @@ async def read_form(
         raise errors.StalledUploadError(f"no data received for {STALL_S:g} s") from None
     if not form.filename:
         raise errors.InvalidRequestError("the part 'file' is missing")
+
+
+def read_query_fields(request: web.Request, form: Form) -> None:
+    """Apply a ``private`` in the query to *form*, and name the form's other fields as ignored."""
+    for name, value in private_parameters(request):
+        _set_private(form, name, value)
+    form.ignored.update(misplaced_fields(request, (*STRICT_FIELDS, *form.lenient_fields)))
+
+
+def misplaced_fields(request: web.Request, names: Iterable[str]) -> dict[str, str]:
+    """Return a reason for each of the fields *names* that is in the query, except ``private``."""
+    sent = {name.lower().partition("[")[0] for name, value in request.query.items() if value}
+    misplaced = [name for name in names if name in sent and name != PRIVATE]
+    return dict.fromkeys(misplaced, "has no effect in the query; send it with the other fields")
 
 
 async def read_tus_metadata(header: str) -> Form:
@@ -139,6 +156,8 @@ async def read_tus_metadata(header: str) -> Form:
         form.received.append(name)
         if name in _TUS_NAMES:
             path_by_key[name] = await _read_text(part)
+        elif is_private_name(name) and not value:  # tus writes a flag as a key without a value
+            _set_private(form, name, "true")
         elif form.knows(name):
             await _read_field(part, form)
         elif value and len(form.received) <= MAX_PARTS:
@@ -196,6 +215,8 @@ async def _read_field(part: Part, form: Form) -> None:
         form.folder_of_file = folder_of(value) or form.folder_of_file
     elif value in _UNSET and part.name != "owner":  # any text can be the id of a user
         form.ignore(part.name, f"the text {value!r} counts as not sent")
+    elif is_private_name(part.name):
+        _set_private(form, part.name, value)
     elif part.name in STRICT_FIELDS:
         _set_strict(form, part.name, value)
     else:
@@ -292,6 +313,21 @@ def _set_strict(form: Form, name: str, value: str) -> None:
             form.metadata = fields.parse_metadata(value)
 
 
+def _set_private(form: Form, name: str, value: str) -> None:
+    """Make the photo private if *value* is true; no other value can undo that.
+
+    A ticked checkbox comes with a hidden false, which Rails sends first and ASP.NET last.
+    """
+    if not value.strip():
+        return
+    try:
+        form.private |= fields.parse_switch(PRIVATE, value)
+    except errors.InvalidRequestError as error:
+        form.ignore(name, error.message)
+        return
+    form.used.add(PRIVATE)
+
+
 def _set_lenient(form: Form, name: str, value: str) -> None:
     if not value.strip():
         return
@@ -315,8 +351,6 @@ def _parse_lenient(form: Form, name: str, value: str) -> None:
             form.batch = fields.parse_batch(value)
         case "background":
             form.background = fields.parse_switch(name, value)
-        case "private":
-            form.private = fields.parse_switch(name, value)
         case "keep_texts" if isinstance(form, ReplacementForm):
             form.keep_texts = fields.parse_switch(name, value)
         case "sidecar":

@@ -42,8 +42,9 @@ API_DOCS[upload_photo] = EndpointDoc(
     "been processed or deleted since. A refused upload does not use up its key.\n\n"
     "The parts may come in any order; fields that browsers and upload widgets add are ignored. "
     "An invalid, repeated or misspelt `preset`, `focal_point`, `alt_text` or `metadata` is an "
-    "error. For other fields, the last valid value is used. The response lists invalid values "
-    "and unknown fields in `ignored`. The file must arrive in one request. "
+    "error. Any true `private` makes the photo private, also in the query. For other fields, the "
+    "last valid value is used. The response lists invalid values, unknown fields and fields in the "
+    "query in `ignored`. The file must arrive in one request. "
     "The format is detected from the file's content; its name and declared type do not matter. "
     f"Supported formats: {SUPPORTED}. The operator sets the limits on bytes and pixels.",
     parameters=(

@@ -28,13 +28,14 @@ from photo_pipeline.api.uploading.acceptance import check_limits, counting_refus
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.api.uploading.appending import Appender
 from photo_pipeline.api.uploading.fixed_fields import apply_fixed_fields
-from photo_pipeline.api.uploading.form import Form, check_size, read_tus_metadata
+from photo_pipeline.api.uploading.form import Form, check_size, read_query_fields, read_tus_metadata
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.owners import daily_counter
 from photo_pipeline.domain.photo import new_photo_id
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.path_prefix import PUBLIC_URL, public_path
 from photo_pipeline.http.problems import problem_of
+from photo_pipeline.http.validation import PRIVATE
 from photo_pipeline.storage.mongo.access.resumable_uploads import (
     IDLE_AFTER_S,
     MAX_UNFINISHED,
@@ -44,6 +45,7 @@ from photo_pipeline.storage.mongo.access.resumable_uploads import (
 VERSION: Final = "1.0.0"
 EXTENSIONS: Final = "creation,creation-with-upload,expiration,termination"
 CONTENT_TYPE: Final = "application/offset+octet-stream"
+IGNORED: Final = "Ignored-Parameters"
 MAX_ECHO_LENGTH: Final = 2048  # nginx refuses a response with more than 4 kB of headers
 MAX_IGNORED_LENGTH: Final = 1024  # for the same reason
 # How often HEAD reads the upload again while it waits for a writer; see _wait_for_writer.
@@ -68,6 +70,7 @@ async def create_resumable_upload(request: web.Request) -> web.Response:
         _require_version(request)
         length = _read_length(request)
         form = await read_tus_metadata(request.headers.get("Upload-Metadata", ""))
+        read_query_fields(request, form)
         upload = await _new_upload(request, length, form)
         await services.stores.resumable_uploads.add(upload)
         try:
@@ -85,7 +88,7 @@ async def create_resumable_upload(request: web.Request) -> web.Response:
     headers = _progress_headers(upload)
     headers[hdrs.LOCATION] = request.app[PUBLIC_URL].http(f"/tus/{upload.id}")
     if form.ignored:
-        headers["Ignored-Parameters"] = _ignored_names(form)
+        headers[IGNORED] = _ignored_names(form)
     return web.Response(status=201, headers=headers)
 
 
@@ -224,7 +227,19 @@ async def continue_upload(request: web.Request) -> web.Response:
             await _append(request, appender, offset)
     except (errors.WrongOffsetError, errors.StalledChunkError) as error:
         return await _problem_with_offset(request, error)
-    return web.Response(status=204, headers=_progress_headers(appender.upload))
+    headers = _progress_headers(appender.upload)
+    if late_fields := _late_fields(request):
+        headers[IGNORED] = late_fields
+    return web.Response(status=204, headers=headers)
+
+
+def _late_fields(request: web.Request) -> str:
+    """List the fields in the query of a PATCH. Only the creation of an upload sets its fields."""
+    form = Form()
+    read_query_fields(request, form)
+    if form.private:
+        form.ignore(PRIVATE, "the upload has begun")
+    return _ignored_names(form)
 
 
 async def _problem_with_offset(request: web.Request, error: Exception) -> web.Response:
@@ -340,9 +355,10 @@ _PROGRESS: Final = {
     "Upload-Expires": header("The expiry.", "Tue, 10 Mar 2026 09:30:00 GMT", required=False),
     "Photo-Id": header("The photo, once it is stored durably.", PHOTO_ID, required=False),
 }
+_UNUSED: Final = {IGNORED: header("The fields that were not used.", "altText", required=False)}
 _CREATED: Final = {
     "Location": header("The upload.", f"/tus/{PHOTO_ID}"),
-    "Ignored-Parameters": header("The fields that were not used.", "altText", required=False),
+    **_UNUSED,
     **_PROGRESS,
 }
 _ERRORS: Final = (errors.PreconditionFailedError, errors.UnknownUploadAddressError)
@@ -374,7 +390,7 @@ API_DOCS[continue_upload] = EndpointDoc(
     "sends this byte. A refused file ends the upload. After `409` or `423`, continue at the "
     "`Upload-Offset` of the response.",
     parameters=(*_UPLOAD, _OFFSET),
-    responses={204: Response("Stored.", None, _PROGRESS)},
+    responses={204: Response("Stored.", None, _UNUSED | _PROGRESS)},
     errors=(*_ERRORS, *_REFUSALS),
 )
 API_DOCS[override_method] = EndpointDoc(

@@ -36,10 +36,11 @@ from photo_pipeline.api.endpoints.uploads.description import (
     form_body,
 )
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.api.services.runs import Ignored
+from photo_pipeline.api.services.runs import Ignored, ignored_fields
 from photo_pipeline.api.uploading import fixed_fields
 from photo_pipeline.api.uploading.acceptance import accept
 from photo_pipeline.api.uploading.fields import FIELD_BYTES
+from photo_pipeline.api.uploading.form import misplaced_fields
 from photo_pipeline.api.uploading.idempotency import KEY
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.owners import OwnerId
@@ -102,6 +103,7 @@ class UploadAddressDocument(BaseModel):
     expires_at: datetime = Field(description="When the URL expires.")
     max_bytes: int = Field(description="The largest file that the URL accepts.")
     links: FollowLinks
+    ignored: Ignored = ()
 
 
 class AcceptedFromPage(BaseModel):
@@ -153,6 +155,7 @@ async def create_upload_address(request: web.Request) -> web.Response:
         expires_at=url.expires_at,
         max_bytes=url.max_bytes,
         links=_links(url.photo_id, token, public_url),
+        ignored=ignored_fields(misplaced_fields(request, UploadAddressBody.model_fields)),
     )
     headers = {hdrs.LOCATION: document.url}
     return json_response(document, status=201, headers=headers)
