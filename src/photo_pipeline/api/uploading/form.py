@@ -81,7 +81,7 @@ class Form:
 
     def knows(self, name: str) -> bool:
         if is_private_name(name):
-            return True
+            name = PRIVATE
         return name in (*STRICT_FIELDS, *self.lenient_fields, *_PATH_FIELDS)
 
     def ignore(self, name: str, reason: str) -> None:
