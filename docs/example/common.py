@@ -1,4 +1,4 @@
-"""What all routes use: the client, the templates and the signed-in user."""
+"""What all routes use: the clients, the templates and the signed-in user."""
 
 from os import environ
 from pathlib import Path
@@ -13,6 +13,7 @@ from photo_pipeline.client import Client
 HERE = Path(__file__).parent
 
 photos = Client(environ["PHOTO_URL"], environ["PHOTO_API_KEY"])
+public_photos = Client(environ["PHOTO_URL"], environ["VISITOR_KEY"])  # it reads nothing private
 templates = Jinja2Templates(HERE / "templates")  # escapes every value
 templates.env.globals["service"] = environ["PHOTO_URL"]
 

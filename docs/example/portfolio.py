@@ -3,7 +3,7 @@
 from typing import Annotated
 from uuid import UUID
 
-from common import photos, templates
+from common import public_photos, templates
 from fastapi import APIRouter, Query, Request, Response
 
 router = APIRouter()
@@ -13,6 +13,6 @@ Cursor = Annotated[str | None, Query(min_length=1, max_length=200)]
 
 @router.get("/users/{user_id}")
 async def show_portfolio(request: Request, user_id: UUID, cursor: Cursor = None) -> Response:
-    """List what visitors may see. The key reads every photo, so ``public=True`` is essential."""
-    page = await photos.search(owner=user_id, public=True, cursor=cursor)
+    """List what visitors may see, with a key that can read nothing else."""
+    page = await public_photos.search_as_visitor(owner=user_id, cursor=cursor)
     return templates.TemplateResponse(request, "portfolio.html", {"page": page})

@@ -15,9 +15,9 @@ HERE = Path(__file__).resolve().parent
 COMMAND = (sys.executable, "-m", "photo_pipeline")
 
 
-def new_key(name: str, scopes: str) -> dict[str, str]:
+def new_key(name: str, scopes: str, *options: str) -> dict[str, str]:
     """Return a new ``key``, and its ``line`` for the service."""
-    command = (*COMMAND, "key", name, "--scope", scopes, "--json")
+    command = (*COMMAND, "key", name, "--scope", scopes, *options, "--json")
     return json.loads(subprocess.check_output(command))  # noqa: S603
 
 
@@ -25,6 +25,7 @@ def main(data: Path, port: int, service_port: int) -> None:
     """Serve until ^C. The keys and the secrets are new at each start."""
     key = new_key("site", "upload,read,operate")
     moderator = new_key("moderator", "read,review")
+    visitor = new_key("visitor", "read", "--view", "visitor")
     shared = {
         "PHOTO_URL": f"http://127.0.0.1:{service_port}",
         "PHOTO_WEBHOOK_SECRET": f"whsec_{secrets.token_hex(16)}",
@@ -32,7 +33,7 @@ def main(data: Path, port: int, service_port: int) -> None:
     settings = {
         "PHOTO_HTTP_PORT": str(service_port),
         "PHOTO_PUBLIC_URL": shared["PHOTO_URL"],
-        "PHOTO_API_KEYS": f"{key['line']};{moderator['line']}",
+        "PHOTO_API_KEYS": ";".join(each["line"] for each in (key, moderator, visitor)),
         "PHOTO_SIGNING_SECRETS": secrets.token_hex(32),  # for the pictures of private photos
         "PHOTO_PRESETS_FILE": str(HERE / "presets.toml"),
         "PHOTO_ALLOWED_ORIGINS": f"http://localhost:{port} http://127.0.0.1:{port}",
@@ -51,6 +52,7 @@ def main(data: Path, port: int, service_port: int) -> None:
             if not any(line.startswith(b"ready") for line in service.stdout):
                 sys.exit("the service did not start")
             os.environ.update(shared, PHOTO_API_KEY=key["key"], SITE_DATABASE=str(data / "site.db"))
+            os.environ["VISITOR_KEY"] = visitor["key"]
             print(f"moderators sign in on {shared['PHOTO_URL']} with the key {moderator['key']}")
             print(f"the site is on http://localhost:{port}; stop with Ctrl+C", flush=True)
             uvicorn.run("app:app", app_dir=str(HERE), port=port, log_level="warning")

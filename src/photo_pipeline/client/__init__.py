@@ -25,10 +25,12 @@ from photo_pipeline.domain.messages import OutcomeEvent
 from photo_pipeline.domain.views.detection import Detection
 from photo_pipeline.domain.views.review_item import ReviewItem
 from photo_pipeline.domain.views.summary import PhotoSummary
+from photo_pipeline.domain.views.visitor import VisitorPhoto
 
 __all__ = [  # noqa: RUF022  # grouped: calls, results, errors
     "Client", "sign_url", "verify_webhook",
     "Decided", "Deletion", "Detection", "Job", "OutcomeEvent", "Owner", "Page", "PhotoSummary",
     "ReportedPhoto", "ReviewItem", "StatusDocument", "Token", "Uploaded", "UploadUrl",
+    "VisitorPhoto",
     "BusyError", "InvalidWebhookError", "RefusedError", "UnexpectedAnswerError", "UnreachableError",
 ]  # fmt: skip

@@ -55,6 +55,7 @@ from photo_pipeline.domain.document import RenditionDocument, StatusDocument
 from photo_pipeline.domain.status import TERMINAL
 from photo_pipeline.domain.views.review_item import ReviewItem
 from photo_pipeline.domain.views.summary import PhotoSummary
+from photo_pipeline.domain.views.visitor import VISITOR, VisitorPhoto
 from photo_pipeline.text.user_input import split_list
 
 MIN_BYTES_PER_S: Final = 16 * 1024  # a slower upload counts as stuck
@@ -198,11 +199,24 @@ class Client:
     ) -> Page[PhotoSummary]:
         """Return a page of the photos that match all *terms*; with *count*, also their total.
 
-        For a page that visitors see, pass ``public=True``.
+        For a page that visitors see, use ``search_as_visitor``.
         """
         paging = _without_none(limit=limit, cursor=cursor, count=count or None)
         query = query_of({**terms, **paging})
         return parse(Page[PhotoSummary], await self.call("GET", "photos", query=query))
+
+    async def search_as_visitor(
+        self,
+        *,
+        limit: int | None = None,
+        cursor: str | None = None,
+        count: bool = False,
+        **terms: Unpack[Terms],
+    ) -> Page[VisitorPhoto]:
+        """Like ``search``, but return only public photos, with what anybody may see of them."""
+        paging = _without_none(limit=limit, cursor=cursor, count=count or None)
+        query = query_of({**terms, **paging, "view": VISITOR})
+        return parse(Page[VisitorPhoto], await self.call("GET", "photos", query=query))
 
     async def photos(self, **terms: Unpack[Terms]) -> AsyncIterator[PhotoSummary]:
         """Yield every photo that matches all *terms*. ``restorable=True`` lists the trash."""

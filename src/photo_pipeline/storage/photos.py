@@ -52,6 +52,8 @@ class Selection:
     ai: bool = False  # only photos that are labelled as made with AI
     without_alt_text: bool = False
     public: bool | None = None  # the value of `Photo.public`
+    # Words match only what visitors see, and `summaries` returns their view. Also set `public`.
+    for_visitors: bool = False
     sha256: tuple[str, ...] | None = None  # of the original
     ids: tuple[str, ...] | None = None
     owners: tuple[str, ...] | None = None

@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
+from functools import partial
 from operator import itemgetter
 from statistics import median_low
 from typing import Any
@@ -32,7 +33,8 @@ from photo_pipeline.domain.status import (
     PhotoStatus,
     StageStatus,
 )
-from photo_pipeline.domain.views.summary import Listed, summary
+from photo_pipeline.domain.views.summary import Listed, list_item
+from photo_pipeline.domain.views.visitor import SEARCHED_TEXTS
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.storage.photos import (
     RECENT,
@@ -184,7 +186,8 @@ class FakePhotos:
         self, selection: Selection, limit: int, public_url: PublicUrl
     ) -> list[Listed]:
         photos = await self.page(selection, limit)
-        return [Listed(photo.sort_key, summary(photo, public_url)) for photo in photos]
+        item_of = partial(list_item, public_url=public_url, for_visitors=selection.for_visitors)
+        return [Listed(photo.sort_key, item_of(photo)) for photo in photos]
 
     async def page(self, selection: Selection, limit: int) -> list[Photo]:
         before = selection.before
@@ -524,6 +527,8 @@ def _has_keys(photo: Photo, selection: Selection) -> bool:
     keys = set()
     if selection.words or selection.excluded or selection.keys:
         document = {**photo.model_dump(mode="python"), "preset": photo.preset.document()}
+        if selection.for_visitors:
+            document = {name: document.get(name) for name in SEARCHED_TEXTS}
         keys = {key for some in keys_of(document) for key in some}
     tags = set(photo.found.tags if photo.found else ())
     versions = selection.outdated

@@ -53,6 +53,11 @@ class Caller:
         return Actor(name=self.name, key_id=self.key_id, by_owner=self.end_user is not None)
 
     @property
+    def is_visitor(self) -> bool:
+        """Whether the caller reads only what is public."""
+        return self.limits.view is not None
+
+    @property
     def owner(self) -> str | None:
         return self.end_user.owner if self.end_user else None
 

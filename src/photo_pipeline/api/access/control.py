@@ -24,6 +24,7 @@ from photo_pipeline.api.access.request_log import log_actor
 from photo_pipeline.api.access.rules import PUBLIC, READ, Rule, rule_of
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.views.visitor import VISITOR
 from photo_pipeline.errors import (
     AccessError,
     InvalidSignatureError,
@@ -35,6 +36,7 @@ from photo_pipeline.errors import (
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import ERROR_DETAIL, filtering_json
 from photo_pipeline.storage.mongo.access.credentials import MongoSessions
+from photo_pipeline.text.user_input import find_word
 from photo_pipeline.urls.signed_urls import SIGNATURE
 
 log = structlog.get_logger()
@@ -92,8 +94,19 @@ async def identify(request: web.Request) -> Caller:
     Raises NotAuthenticatedError for an invalid key, and ForeignHostError if ``keyless`` refuses.
     """
     caller = await _identify(request)
+    if _asks_for_visitor_view(request) and caller is not UNKNOWN:
+        caller = replace(caller, limits=replace(caller.limits, view=VISITOR))
     log_actor(request, caller.actor)
     return caller
+
+
+def _asks_for_visitor_view(request: web.Request) -> bool:
+    """Look for the term on every route, so that none can ignore it and return more."""
+    for name, value in request.query.items():
+        without_index, _, _ = name.partition("[")
+        if find_word(without_index, ("view",)) and find_word(value, (VISITOR,)):
+            return True
+    return False
 
 
 async def _identify(request: web.Request) -> Caller:
@@ -161,7 +174,7 @@ async def has_key_to_read(request: web.Request, owner: str | None) -> bool:
     except AccessError:
         return False
     has_read_key = caller is not ANYBODY and bool(caller.scopes & READ.scopes)
-    return has_read_key and caller.owner in (None, owner)
+    return has_read_key and not caller.is_visitor and caller.owner in (None, owner)
 
 
 async def wait_until_refused(request: web.Request) -> bool:
@@ -179,6 +192,7 @@ async def wait_until_refused(request: web.Request) -> bool:
         try:
             caller = await identify(request)
             is_allowed = bool(caller.scopes & accepted_scopes) and caller.owner == owner
+            is_allowed &= not caller.is_visitor  # the key may have got this limit meanwhile
             if not (is_allowed or await upload_url_user(request)):
                 return False
             signed_in_at_proxy = caller.person and not owner
@@ -217,6 +231,8 @@ async def authorize_by(rule: Rule, request: web.Request, handler: Handler) -> we
         caller = _upload_url_caller(caller, url_user)
     elif lacks_scope:
         raise signature_error or _refusal(caller, accepted_scopes)
+    if caller.is_visitor and accepted_scopes and not rule.for_visitors:
+        raise MissingScopeError(f"this endpoint cannot be limited to view={VISITOR}")
     if rule.second_scope and rule.second_scope not in caller.scopes:
         raise _refusal(caller, frozenset({rule.second_scope}))
     return await _call_as(caller, request, handler)

@@ -18,6 +18,7 @@ class Rule:
     by_token: bool = False  # the token of the photo's upload URL is accepted instead of a scope
     by_signature: bool = False  # a signed URL is accepted instead of a scope
     for_owners: bool = False  # an owner's token is accepted if it has one of the scopes
+    for_visitors: bool = False  # the endpoint obeys ``view=visitor``, or reads no stored photo
 
 
 def for_owners(rule: Rule) -> Rule:
@@ -25,12 +26,17 @@ def for_owners(rule: Rule) -> Rule:
     return replace(rule, for_owners=True)
 
 
+def for_visitors(rule: Rule) -> Rule:
+    """Return a copy of *rule* that also accepts the view for visitors."""
+    return replace(rule, for_visitors=True)
+
+
 PUBLIC: Final = Rule()
-UPLOAD: Final = Rule(frozenset({Scope.UPLOAD}))
+UPLOAD: Final = Rule(frozenset({Scope.UPLOAD}), for_visitors=True)
 READ: Final = Rule(frozenset({Scope.READ}))
 EDIT: Final = Rule(frozenset({Scope.EDIT, Scope.OPERATE}))
 REPLACE: Final = Rule(EDIT.scopes, second_scope=Scope.UPLOAD)
-UPLOAD_OR_OPERATE: Final = Rule(frozenset({Scope.UPLOAD, Scope.OPERATE}))
+UPLOAD_OR_OPERATE: Final = Rule(frozenset({Scope.UPLOAD, Scope.OPERATE}), for_visitors=True)
 REVIEW: Final = Rule(frozenset({Scope.REVIEW}))
 OPERATE: Final = Rule(frozenset({Scope.OPERATE}))
 ANY_KEY: Final = Rule(frozenset(Scope))

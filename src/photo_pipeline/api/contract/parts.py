@@ -23,6 +23,8 @@ SESSION: Final = "session"
 OPERATION: Final = "operation"
 PROBES: Final = "probes"
 
+ITEMS_MEAN: Final = "The photos on this page; `VisitorPhoto` only with `view=visitor`."
+
 JSON: Final = "application/json"
 TEXT: Final[Json] = {"type": "string"}
 

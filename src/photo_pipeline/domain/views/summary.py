@@ -16,6 +16,7 @@ from photo_pipeline.domain.removal.trash import as_if_restored
 from photo_pipeline.domain.search.label_rules import shown_facts
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.tolerant_model import TolerantModel
+from photo_pipeline.domain.views.visitor import VisitorPhoto, visitor_photo
 from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 SHOWN_LABELS: Final = 2  # enough for a short description
@@ -87,15 +88,23 @@ class Listed(NamedTuple):
     """An item of a list, and the sort key of its photo."""
 
     sort_key: str
-    item: PhotoSummary
+    item: PhotoSummary | VisitorPhoto
 
 
-def without_reserved(item: PhotoSummary) -> PhotoSummary:
+def without_reserved(item: PhotoSummary | VisitorPhoto) -> PhotoSummary | VisitorPhoto:
     """Return *item* without its reserved renditions: a public photo has no other signed URLs."""
+    if isinstance(item, VisitorPhoto):
+        return item
     renditions = [rendition for rendition in item.renditions if not rendition.reserved]
     if len(renditions) == len(item.renditions):
         return item
     return item.model_copy(update={"renditions": renditions})
+
+
+def list_item(
+    photo: Photo, public_url: PublicUrl, *, for_visitors: bool
+) -> PhotoSummary | VisitorPhoto:
+    return visitor_photo(photo, public_url) if for_visitors else summary(photo, public_url)
 
 
 def summary(photo: Photo, public_url: PublicUrl = UNKNOWN) -> PhotoSummary:

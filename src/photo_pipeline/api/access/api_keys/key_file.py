@@ -79,6 +79,7 @@ def print_new_key(
     *,
     preset: str | None = None,
     max_per_day: int | None = None,
+    view: str | None = None,
     as_json: bool,
 ) -> int:
     """Print a new key and its line for the key file; return the exit status.
@@ -89,7 +90,7 @@ def print_new_key(
     with reading_setting("--scope"):
         allowed = parse_scopes(scopes)
     try:
-        line = key_line(name, allowed, key, KeyLimits(preset, max_per_day))
+        line = key_line(name, allowed, key, KeyLimits(preset, max_per_day, view))
     except ValueError as error:
         raise SettingsError(str(error)) from None
     if as_json:

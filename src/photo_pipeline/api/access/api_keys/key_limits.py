@@ -5,18 +5,21 @@ from dataclasses import dataclass, fields
 from typing import Final, Self
 
 from photo_pipeline.domain.presets.rendition import NAME
+from photo_pipeline.domain.views.visitor import VISITOR
 from photo_pipeline.text.user_input import parse_word
 
 
 @dataclass(frozen=True, slots=True)
 class KeyLimits:
-    """Limits for the uploads of a key; None means no limit.
+    """The limits of a key; None means no limit.
 
-    ``preset`` is the only preset that the key may use. ``max_per_day`` counts photos.
+    ``preset`` is the only preset that the key may use. ``max_per_day`` counts photos. With
+    the ``view`` VISITOR, the key reads only what is public.
     """
 
     preset: str | None = None
     max_per_day: int | None = None
+    view: str | None = None
 
     @classmethod
     def parse(cls, terms: Iterable[str]) -> Self:
@@ -52,9 +55,17 @@ def _parse_count(value: str) -> int:
     return int(value)
 
 
+def _parse_view(value: str) -> str:
+    try:
+        return parse_word(value, (VISITOR,))
+    except ValueError as error:
+        raise ValueError(f"view {error}") from None
+
+
 _PARSERS: Final[Mapping[str, Callable[[str], str | int]]] = {
     "preset": _parse_preset,
     "max_per_day": _parse_count,
+    "view": _parse_view,
 }
 
 UNLIMITED: Final = KeyLimits()

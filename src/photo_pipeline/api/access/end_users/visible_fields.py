@@ -32,6 +32,9 @@ FIELDS: Final[Mapping[str, str]] = {
     "StatusDocument": f"{_PHOTO} waits_for sha256 edit original_size camera details stages "
     "detection facts timeline replacement",
     "PhotoSummary": f"{_PHOTO} stage labels tags score",
+    "VisitorPhoto": "id width height renditions srcset srcset_auto picture_version placeholder "
+    "alt_text title headline caption keywords creator copyright taken_at tags camera score",
+    "VisitorRendition": "name width height format url",
     "StageDocument": "name status attempts queued_at started_at finished_at wait_ms work_ms error",
     "TimelineDocument": _CHANGE,
     "Replacement": "status at error inherited_texts",

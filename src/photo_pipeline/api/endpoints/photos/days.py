@@ -19,7 +19,7 @@ from zoneinfo import ZoneInfo, available_timezones
 from aiohttp import web
 from pydantic import BaseModel, BeforeValidator, Field
 
-from photo_pipeline.api.access.rules import READ, for_owners
+from photo_pipeline.api.access.rules import READ, for_owners, for_visitors
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import PHOTOS, documented_page, optional_flag
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
@@ -27,14 +27,14 @@ from photo_pipeline.api.http.paging import page_response
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.search.ordered_pages import INCOMPLETE, TAKEN, OrderedPageQuery
 from photo_pipeline.api.services.search.photo_query import (
-    PhotoTerms,
     ambiguous_words_field,
     selection_of,
 )
+from photo_pipeline.api.services.search.visitor_search import ViewedTerms, read_search
 from photo_pipeline.domain.photo import created_at, first_id
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.texts.capture_time import local_time
-from photo_pipeline.http.validation import OneOf, Several, read_query
+from photo_pipeline.http.validation import OneOf, Several
 from photo_pipeline.storage.photos import ScopedPhotos, Selection
 from photo_pipeline.text.user_input import clean, find_word
 
@@ -56,7 +56,7 @@ def _parse_zone(text: str) -> str:
     raise ValueError("must be a time zone, such as Europe/Berlin")
 
 
-class DayQuery(PhotoTerms, OrderedPageQuery):
+class DayQuery(ViewedTerms, OrderedPageQuery):
     """The query parameters of the list of days."""
 
     by: Annotated[str, OneOf((UPLOADED, TAKEN))] = Field(
@@ -107,14 +107,14 @@ class DayPage(BaseModel):
 _Step = Callable[[DayQuery], Awaitable[DayPage]]
 
 
-@Endpoint("GET /days", for_owners(READ), PHOTOS)
+@Endpoint("GET /days", for_visitors(for_owners(READ)), PHOTOS)
 async def list_days(request: web.Request) -> web.Response:
     """Count the photos of each day."""
-    query = read_query(request, DayQuery)
+    query = read_search(request, DayQuery)
     services = request.app[SERVICES]
     _check_cursor(query)
     step = _choose_step(query, services)
-    cache_key = ("days", request.query_string)
+    cache_key = ("days", request.query_string, query.view)
     # A photo that was just hidden must not count as public, so that search is never cached.
     read = services.recent.get if query.public is None else services.recent.share
     page = await read(cache_key, lambda: _fill_page(query, step))

@@ -1,5 +1,6 @@
 """List other photos with the same bytes, or that look alike."""
 
+from collections.abc import Sequence
 from datetime import datetime
 from typing import Final
 
@@ -21,11 +22,18 @@ from photo_pipeline.domain.search.terms import HASH_BITS, MAX_DUPLICATE_DISTANCE
 from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
+from photo_pipeline.http.validation import read_query
 from photo_pipeline.storage.estimates import Incomplete
 from photo_pipeline.storage.photos import ScopedPhotos, Selection
 from photo_pipeline.urls.public_url import PublicUrl
 
 MAX_DUPLICATES: Final = 100  # in each of the two lists; nobody looks through more
+
+
+class DuplicatesQuery(BaseModel):
+    """The query parameters of the duplicates."""
+
+    public: bool = Field(default=False, description="`true`: list only public photos.")
 
 
 class Duplicate(BaseModel):
@@ -61,6 +69,7 @@ class Duplicates(BaseModel):
 @Endpoint("GET /photos/{id}/duplicates", for_owners(Rule(READ.scopes | REVIEW.scopes)), PHOTOS)
 async def list_duplicates(request: web.Request) -> web.Response:
     """List duplicates of a photo."""
+    only_public = read_query(request, DuplicatesQuery).public
     photos = request.app[SERVICES].stores.photos
     public_url = request.app[PUBLIC_URL]
     stored = await photos.get(request.match_info["id"])
@@ -68,6 +77,7 @@ async def list_duplicates(request: web.Request) -> web.Response:
         stored = as_if_restored(stored)
     photo = stored.existing()
     exact = await photos.exact_duplicates(photo, MAX_DUPLICATES)
+    exact_count = await _count_exact(photo, photos, exact, only_public=only_public)
     near = None
     similar_photos = []
     # ``photo.found`` has the results of detection, including the perceptual hash.
@@ -77,26 +87,36 @@ async def list_duplicates(request: web.Request) -> web.Response:
         near = [
             NearDuplicate(**_summary(other, public_url), distance=hamming(_hash(other), own_hash))
             for other in similar_photos
+            if other.public or not only_public
         ]
     duplicates = Duplicates(
         id=photo.id,
-        exact=[Duplicate(**_summary(other, public_url)) for other in exact],
-        exact_count=await _count_exact(photo, photos, listed=len(exact)),
+        exact=[
+            Duplicate(**_summary(other, public_url))
+            for other in exact
+            if other.public or not only_public
+        ],
+        exact_count=exact_count,
         near=near,
         incomplete=isinstance(similar_photos, Incomplete),
     )
     return json_response(duplicates, headers={hdrs.CACHE_CONTROL: "no-cache"})
 
 
-async def _count_exact(photo: Photo, photos: ScopedPhotos, *, listed: int) -> int:
-    """Count the other photos with the same bytes, of which the response has *listed* some."""
-    if listed < MAX_DUPLICATES:
+async def _count_exact(
+    photo: Photo, photos: ScopedPhotos, found: Sequence[Photo], *, only_public: bool
+) -> int:
+    """Count the other photos with the same bytes, of which the store has *found* some."""
+    listed = sum(other.public or not only_public for other in found)
+    if len(found) < MAX_DUPLICATES:
         return listed
-    same_file = Selection(statuses=NOT_DELETED, sha256=(photo.sha256,))
+    public = True if only_public else None
+    same_file = Selection(statuses=NOT_DELETED, sha256=(photo.sha256,), public=public)
     count = await photos.counts.selected(same_file)
     if count is None:  # there are too many to count quickly
         return listed
-    return count if photo.trash else count - 1  # without the photo itself
+    is_counted = not photo.trash and (photo.public or not only_public)
+    return count - 1 if is_counted else count  # without the photo itself
 
 
 def _hash(photo: Photo) -> str:
@@ -123,6 +143,7 @@ API_DOCS[list_duplicates] = EndpointDoc(
     "`near` is null until detection has finished. It is empty for nearly blank pictures, because "
     "these all look alike. With the scope `review`, the photo itself may be in the trash.",
     parameters=(ID,),
+    query=DuplicatesQuery,
     responses={200: Response("The duplicates.", Duplicates, NO_CACHE)},
     errors=(errors.PhotoDeletedError,),
 )

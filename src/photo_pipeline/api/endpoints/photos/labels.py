@@ -8,7 +8,7 @@ from typing import Annotated, Final
 from aiohttp import hdrs, web
 from pydantic import BaseModel, Field
 
-from photo_pipeline.api.access.rules import READ, for_owners
+from photo_pipeline.api.access.rules import READ, for_owners, for_visitors
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_CACHE, PHOTOS, optional_flag
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
@@ -16,14 +16,14 @@ from photo_pipeline.api.http.paging import PageQuery
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.languages import label_names
 from photo_pipeline.api.services.search.photo_query import (
-    PhotoTerms,
     ambiguous_words_field,
     selection_of,
 )
+from photo_pipeline.api.services.search.visitor_search import ViewedTerms, read_search
 from photo_pipeline.domain.search.terms import Tag
 from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import matching, read_query
+from photo_pipeline.http.validation import matching
 from photo_pipeline.storage.estimates import any_estimated
 from photo_pipeline.storage.photos import Selection
 
@@ -36,7 +36,7 @@ MAX_RECOUNTED: Final = 12
 _LANGUAGE: Final = "[A-Za-z]{2,3}([-_][A-Za-z0-9]+)*"
 
 
-class LabelQuery(PhotoTerms, PageQuery):
+class LabelQuery(ViewedTerms, PageQuery):
     """The query parameters of the labels."""
 
     prefix: Tag = Field(
@@ -72,10 +72,10 @@ class Labels(BaseModel):
     ambiguous_words: list[str] = ambiguous_words_field()
 
 
-@Endpoint("GET /labels", for_owners(READ), PHOTOS)
+@Endpoint("GET /labels", for_visitors(for_owners(READ)), PHOTOS)
 async def list_labels(request: web.Request) -> web.Response:
     """List labels in use."""
-    query = read_query(request, LabelQuery)
+    query = read_search(request, LabelQuery)
     services = request.app[SERVICES]
     selection = selection_of(query, services) if query.has_terms else None
     language_tag = query.language.lower().replace("_", "-")
@@ -83,7 +83,7 @@ async def list_labels(request: web.Request) -> web.Response:
     # A photo that was just hidden must not count as public, so that search is never cached.
     read = services.recent.get if query.public is None else services.recent.share
     photo_counts = await read(
-        ("labels", request.query_string),
+        ("labels", request.query_string, query.view),
         lambda: _count_by_label(services, query.prefix, language, selection),
     )
     most_frequent_first = sorted(photo_counts, key=lambda name: (-photo_counts[name], name))

@@ -10,25 +10,26 @@ from aiohttp import web
 from pydantic import BaseModel, Field
 from pydantic.json_schema import SkipJsonSchema
 
-from photo_pipeline.api.access.rules import READ, for_owners
+from photo_pipeline.api.access.rules import READ, for_owners, for_visitors
 from photo_pipeline.api.contract.endpoint import Endpoint
-from photo_pipeline.api.contract.parts import PHOTOS, documented_page, optional_flag
+from photo_pipeline.api.contract.parts import ITEMS_MEAN, PHOTOS, documented_page, optional_flag
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.paging import page_response
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.search.best_matches import BestMatches, Description
 from photo_pipeline.api.services.search.ordered_pages import INCOMPLETE, TAKEN, OrderedPageQuery
 from photo_pipeline.api.services.search.photo_query import (
-    PhotoTerms,
     ambiguous_words_field,
     selection_of,
 )
+from photo_pipeline.api.services.search.visitor_search import ViewedTerms, read_search
 from photo_pipeline.domain.search.messages import SearchRequest
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.views.summary import Listed, PhotoSummary, without_reserved
+from photo_pipeline.domain.views.visitor import VisitorPhoto
 from photo_pipeline.errors import InvalidQueryError, SearchUnavailableError
 from photo_pipeline.http.path_prefix import PUBLIC_URL
-from photo_pipeline.http.validation import OneOf, read_query
+from photo_pipeline.http.validation import OneOf
 from photo_pipeline.storage.photos import ScopedPhotos, Selection
 from photo_pipeline.urls.public_url import PublicUrl
 
@@ -39,7 +40,7 @@ MAX_HORIZONS: Final = 5
 """A search that has found nothing yet continues past its deadline, up to this many steps in all."""
 
 
-class ListQuery(PhotoTerms, OrderedPageQuery):
+class ListQuery(ViewedTerms, OrderedPageQuery):
     """The query parameters of the list of photos."""
 
     about: Description = Field(
@@ -67,7 +68,7 @@ class _Total(Enum):
 class PhotoPage(BaseModel):
     """A page of photos."""
 
-    items: list[PhotoSummary] = Field(description="The photos on this page.")
+    items: list[PhotoSummary | VisitorPhoto] = Field(description=ITEMS_MEAN)
     next_cursor: str | None = Field(
         description="Pass it as `cursor` to get the next page. Null on the last page."
     )
@@ -90,10 +91,10 @@ class PhotoPage(BaseModel):
     )
 
 
-@Endpoint("GET /photos", for_owners(READ), PHOTOS)
+@Endpoint("GET /photos", for_visitors(for_owners(READ)), PHOTOS)
 async def list_photos(request: web.Request) -> web.Response:
     """List photos."""
-    query = read_query(request, ListQuery)
+    query = read_search(request, ListQuery)
     if query.about is not None:
         return await _list_best_matches(request, query)
     services = request.app[SERVICES]

@@ -7,26 +7,30 @@ from aiohttp import web
 from pydantic import BaseModel, Field, WithJsonSchema
 
 from photo_pipeline import errors
-from photo_pipeline.api.access.rules import READ, for_owners
+from photo_pipeline.api.access.rules import READ, for_owners, for_visitors
 from photo_pipeline.api.contract.endpoint import Endpoint
-from photo_pipeline.api.contract.parts import ID, PHOTOS, documented_page, optional_flag
+from photo_pipeline.api.contract.parts import ID, ITEMS_MEAN, PHOTOS, documented_page, optional_flag
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.paging import CURSOR, PageQuery, page_response
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.search.best_matches import INCOMPLETE, BestMatches
 from photo_pipeline.api.services.search.photo_query import (
-    PhotoTerms,
     ambiguous_words_field,
     selection_of,
+)
+from photo_pipeline.api.services.search.visitor_search import (
+    ViewedTerms,
+    read_search,
+    require_public,
 )
 from photo_pipeline.domain.search.messages import SearchRequest
 from photo_pipeline.domain.search.vectors import is_searchable
 from photo_pipeline.domain.views.summary import PhotoSummary
+from photo_pipeline.domain.views.visitor import VisitorPhoto
 from photo_pipeline.http.path_prefix import PUBLIC_URL
-from photo_pipeline.http.validation import read_query
 
 
-class SimilarQuery(PhotoTerms, PageQuery):
+class SimilarQuery(ViewedTerms, PageQuery):
     """The query parameters of the list of similar photos."""
 
     cursor: Annotated[str | None, WithJsonSchema({"type": "string"})] = Field(
@@ -37,7 +41,7 @@ class SimilarQuery(PhotoTerms, PageQuery):
 class SimilarPhotos(BaseModel):
     """A page of similar photos; ``next_cursor`` leads to the next one."""
 
-    items: list[PhotoSummary] = Field(description="The photos on this page.")
+    items: list[PhotoSummary | VisitorPhoto] = Field(description=ITEMS_MEAN)
     next_cursor: str | None = Field(
         description="Pass it as `cursor` to get the next page. Null on the last page."
     )
@@ -45,13 +49,16 @@ class SimilarPhotos(BaseModel):
     ambiguous_words: list[str] = ambiguous_words_field()
 
 
-@Endpoint("GET /photos/{id}/similar", for_owners(READ), PHOTOS)
+@Endpoint("GET /photos/{id}/similar", for_visitors(for_owners(READ)), PHOTOS)
 async def list_similar_photos(request: web.Request) -> web.Response:
     """List similar photos."""
-    query = read_query(request, SimilarQuery)
+    query = read_search(request, SimilarQuery)
     services = request.app[SERVICES]
     selection = selection_of(query, services)
-    photo = (await services.stores.photos.get(request.match_info["id"])).existing()
+    stored = await services.stores.photos.get(request.match_info["id"])
+    if query.for_visitors:
+        require_public(stored)
+    photo = stored.existing()
     if photo.held:
         raise errors.HeldError(f"photo {photo.id} is held: see moderation in its status document")
     if not is_searchable(photo):

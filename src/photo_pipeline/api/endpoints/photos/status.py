@@ -2,25 +2,37 @@
 
 import asyncio
 from dataclasses import replace
+from hashlib import sha256
 from typing import Annotated, Final
 
 from aiohttp import hdrs, web
 from aiohttp.helpers import ETAG_ANY, ETag
-from pydantic import BaseModel, BeforeValidator, Field
+from pydantic import BeforeValidator, Field
 
 from photo_pipeline import errors
+from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.end_users.owner_scope import current_end_user
-from photo_pipeline.api.access.rules import FOLLOW, for_owners
+from photo_pipeline.api.access.rules import FOLLOW, for_owners, for_visitors
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
-from photo_pipeline.api.contract.parts import EXAMPLES, ID, NO_CACHE, PHOTOS, header, in_header
+from photo_pipeline.api.contract.parts import (
+    EXAMPLES,
+    ID,
+    JSON,
+    NO_CACHE,
+    PHOTOS,
+    header,
+    in_header,
+)
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services.search.visitor_search import ViewQuery, require_public
 from photo_pipeline.api.streaming.one_photo import next_hint
 from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.photo import Photo, Removal
 from photo_pipeline.domain.removal.trash import as_if_restored
 from photo_pipeline.domain.reports import open_reports
 from photo_pipeline.domain.status import TERMINAL, ReplacementStatus
+from photo_pipeline.domain.views.visitor import VisitorPhoto, visitor_photo
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_query
@@ -34,7 +46,7 @@ MAX_POLL_S: Final = 45.0
 load balancers of AWS give up after 60 s, HAProxy on Debian after 50 s."""
 
 
-class StatusQuery(BaseModel):
+class StatusQuery(ViewQuery):
     """The query parameters of a status document."""
 
     wait: Annotated[float, BeforeValidator(parse_seconds)] = Field(
@@ -47,20 +59,39 @@ class StatusQuery(BaseModel):
     )
 
 
-@Endpoint("GET /status/{id}", for_owners(FOLLOW), PHOTOS)
+@Endpoint("GET /status/{id}", for_visitors(for_owners(FOLLOW)), PHOTOS)
 async def get_status(request: web.Request) -> web.Response:
     """Read the status document."""
-    wait_s = read_query(request, StatusQuery).wait
-    photo = await _wait_for_outcome(request, request.match_info["id"], wait_s)
+    query = read_query(request, StatusQuery)
+    if query.view or caller_of(request).is_visitor:
+        return await _respond_to_visitor(request)
+    photo = await _wait_for_outcome(request, request.match_info["id"], query.wait)
     etag = _etag(photo, request.app[PUBLIC_URL].signer)
     if (user := current_end_user()) and user.owner is None:
         etag += "-uploader"  # the user of an upload URL gets a document with fewer fields
+    if _is_cached(request, etag):
+        return _with_etag(web.Response(status=304), etag)
+    return _with_etag(json_response(status_document(photo, request.app[PUBLIC_URL])), etag)
+
+
+async def _respond_to_visitor(request: web.Request) -> web.Response:
+    """Respond at once, because a wait would show that a photo exists."""
+    photo = await request.app[SERVICES].stores.photos.get(request.match_info["id"])
+    require_public(photo)
+    view = visitor_photo(photo, request.app[PUBLIC_URL])
+    # Not the revision, which also counts reports and other changes that visitors do not see.
+    etag = sha256(view.model_dump_json().encode()).hexdigest()[:32]
+    response = web.Response(status=304) if _is_cached(request, etag) else json_response(view)
+    return _with_etag(response, etag)
+
+
+def _is_cached(request: web.Request, etag: str) -> bool:
     # Ignore the prefix W/, which a compressing proxy adds to an ETag (RFC 9110, 13.1.2).
     cached = {tag.value for tag in request.if_none_match or ()}
-    if cached & {etag, ETAG_ANY}:
-        response = web.Response(status=304)
-    else:
-        response = json_response(status_document(photo, request.app[PUBLIC_URL]))
+    return bool(cached & {etag, ETAG_ANY})
+
+
+def _with_etag(response: web.Response, etag: str) -> web.Response:
     response.etag = ETag(etag)
     response.headers[hdrs.CACHE_CONTROL] = "no-cache"
     return response
@@ -134,7 +165,11 @@ API_DOCS[get_status] = EndpointDoc(
     parameters=(ID, in_header("If-None-Match", "The `ETag` of your copy.", _ETAG)),
     query=StatusQuery,
     responses={
-        200: Response("The status document.", StatusDocument, _CACHE_HEADERS),
+        200: Response(
+            "The status document; `VisitorPhoto` only with `view=visitor`.",
+            {JSON: {"anyOf": [StatusDocument, VisitorPhoto]}},
+            _CACHE_HEADERS,
+        ),
         304: Response("The document has not changed.", headers=_CACHE_HEADERS),
     },
 )

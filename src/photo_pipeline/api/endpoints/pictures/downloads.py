@@ -35,8 +35,10 @@ from photo_pipeline.api.services.search.photo_choice import (
     SELECTION_BYTES,
     ambiguous_words,
     choose_ids,
+    selects_only_public,
 )
 from photo_pipeline.api.services.search.photo_query import ambiguous_words_field
+from photo_pipeline.api.services.search.visitor_search import require_public
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.search.words import MAX_WORD_LENGTH
 from photo_pipeline.domain.stage import ORIGINAL
@@ -95,7 +97,13 @@ async def prepare_download(request: web.Request) -> web.Response:
     token, _ = make_token()
     photos = tuple(zip_file.photo_ids)
     expires_at = utc_now() + LIFETIME
-    download = Download(id=token, photos=photos, picture=body.picture, expires_at=expires_at)
+    download = Download(
+        id=token,
+        photos=photos,
+        picture=body.picture,
+        expires_at=expires_at,
+        only_public=selects_only_public(body.photos, request.app[SERVICES]),
+    )
     await request.app[SERVICES].stores.downloads.add(download)
     url = request.app[PUBLIC_URL].http(f"/downloads/{token}")
     document = DownloadDocument(
@@ -111,7 +119,8 @@ async def fetch_download(request: web.Request) -> web.StreamResponse:
     download = await request.app[SERVICES].stores.downloads.find(request.match_info["id"])
     if download is None:
         raise errors.UnknownDownloadError("there is no such download (any more): begin it again")
-    return await _send(request, _zip(request, download.photos, download.picture))
+    zip_file = _zip(request, download.photos, download.picture, only_public=download.only_public)
+    return await _send(request, zip_file)
 
 
 async def _checked_zip(request: web.Request, body: DownloadBody, ambiguous: Sequence[str]) -> Zip:
@@ -120,18 +129,23 @@ async def _checked_zip(request: web.Request, body: DownloadBody, ambiguous: Sequ
     if not photo_ids:
         notice = f"; {ambiguous[0]!r} was searched for, not excluded" if ambiguous else ""
         raise errors.UnknownPhotoError(f"no photo matches{notice}")
-    zip_file = _zip(request, photo_ids, body.picture)
+    only_public = selects_only_public(body.photos, request.app[SERVICES])
+    zip_file = _zip(request, photo_ids, body.picture, only_public=only_public)
     await zip_file.check()
     return zip_file
 
 
-def _zip(request: web.Request, photo_ids: Sequence[str], picture: str) -> Zip:
+def _zip(request: web.Request, photo_ids: Sequence[str], picture: str, *, only_public: bool) -> Zip:
     services = request.app[SERVICES]
-    find = partial(_find, request, picture)
+    find = partial(_find, request, picture, only_public=only_public)
     return Zip(photos=services.stores.photos, blobs=services.blobs, photo_ids=photo_ids, find=find)
 
 
-async def _find(request: web.Request, picture: str, photo: Photo) -> StoredFile:
+async def _find(
+    request: web.Request, picture: str, photo: Photo, *, only_public: bool
+) -> StoredFile:
+    if only_public:  # the photo may have been hidden since it was selected
+        require_public(photo)
     is_rendition = photo.rendition(picture) is not None
 
     async def check_credentials() -> ByKey:

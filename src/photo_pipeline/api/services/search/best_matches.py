@@ -38,7 +38,8 @@ from photo_pipeline.domain.search.messages import (
 )
 from photo_pipeline.domain.search.vectors import is_searchable
 from photo_pipeline.domain.status import NOT_DELETED
-from photo_pipeline.domain.views.summary import PhotoSummary, summary, without_reserved
+from photo_pipeline.domain.views.summary import PhotoSummary, list_item, without_reserved
+from photo_pipeline.domain.views.visitor import VisitorPhoto
 from photo_pipeline.errors import InvalidQueryError, SearchUnavailableError
 from photo_pipeline.storage.photos import Selection
 from photo_pipeline.text.user_input import clean
@@ -103,7 +104,7 @@ class Found:
 class MatchPage:
     """A page of matches."""
 
-    items: list[PhotoSummary]
+    items: list[PhotoSummary | VisitorPhoto]
     next_cursor: str | None
     incomplete: bool
 
@@ -124,7 +125,8 @@ class BestMatches:
         items = []
         for match in found.matches[:limit]:
             score = max(match.score, 0.0)  # a photo that only its tag has found may be below 0
-            items.append(summary(match.photo, public_url).model_copy(update={"score": score}))
+            item = list_item(match.photo, public_url, for_visitors=self.selection.for_visitors)
+            items.append(item.model_copy(update={"score": score}))
         if self.selection.public:
             items = [without_reserved(item) for item in items]
         if len(found.matches) > limit:

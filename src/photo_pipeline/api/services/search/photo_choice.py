@@ -151,6 +151,13 @@ async def choose_ids(terms: Terms, services: Services) -> list[str]:
     return photo_ids
 
 
+def selects_only_public(terms: Terms, services: Services) -> bool:
+    if _IDS in terms:
+        return False
+    query, _ = _parse_terms(terms, services)
+    return query.public is True
+
+
 def ambiguous_words(terms: Terms, services: Services) -> list[str]:
     """Return the words that *terms* ask for, although their dash may be meant to exclude them."""
     if _IDS in terms:

@@ -287,9 +287,15 @@ class PhotoTerms(BaseModel, extra="forbid"):
     def has_terms(self) -> bool:
         return not self.model_fields_set.isdisjoint(PhotoTerms.model_fields)
 
+    @property
+    def for_visitors(self) -> bool:
+        return False
+
     def statuses(self) -> tuple[PhotoStatus, ...]:
         """Return the statuses to select. Terms about deletions select only deleted photos."""
         given = tuple(map(PhotoStatus, self.status))
+        if self.for_visitors:
+            return tuple(each for each in given or NOT_DELETED if each in NOT_DELETED)
         if not (self.deleted_from or self.deleted_to or self.deleted_by_job or self.restorable):
             return given or NOT_DELETED
         if given and PhotoStatus.DELETED not in given:
@@ -362,6 +368,7 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
         ai=bool(query.source),
         without_alt_text=bool(query.alt_text),
         public=query.public,
+        for_visitors=query.for_visitors,
         sha256=tuple(map(str.lower, query.sha256)) or None,
         ids=tuple(map(str.lower, query.id)) or None,
         error=tuple(clean(code).lower().replace("-", "_") for code in query.error) or None,

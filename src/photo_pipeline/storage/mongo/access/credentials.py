@@ -50,6 +50,7 @@ class Download(BaseModel, frozen=True, populate_by_name=True):
     picture: str
     expires_at: datetime
     owner_hash: str | None = None  # set if an owner's token has prepared the download
+    only_public: bool = False  # its terms had public=true
 
 
 class StoredToken(BaseModel, frozen=True, populate_by_name=True):

@@ -70,6 +70,10 @@ class MongoPhotoIds:
         Until ``reconcile`` has indexed every photo, this reads the texts themselves instead of
         the index, which is slower but neither misses photos nor selects wrong ones.
         """
+        if selection.for_visitors:  # no job depends on it, and the checks below read all texts
+            async for page in self._pages(selection, [], IDS_PER_PAGE):
+                yield [document["_id"] for document in page]
+            return
         sources = _sources(selection)
         if await self._is_indexed(sources):
             fields = [DETECTED_TAGS] if must_check_details(selection) else []

@@ -10,11 +10,12 @@ from typing import Final
 
 from bson import Regex
 
-from photo_pipeline.domain.search.index_keys import picture_key, preset_key
+from photo_pipeline.domain.search.index_keys import SOURCES, picture_key, preset_key
 from photo_pipeline.domain.search.plurals import other_numbers
 from photo_pipeline.domain.search.taken_order import AFTER_PERIOD
 from photo_pipeline.domain.search.words import split_words
 from photo_pipeline.domain.texts.fields import TAKEN_AT
+from photo_pipeline.domain.views.visitor import SEARCHED_TEXTS
 from photo_pipeline.storage.mongo.client import Collection, Document, one_or_any
 from photo_pipeline.storage.mongo.queries.distinct_keys import distinct_keys
 from photo_pipeline.storage.mongo.queries.photo_indexes import (
@@ -37,6 +38,10 @@ MAX_LABELS: Final = 150
 KEYS_PER_READ: Final = 50  # index keys per query, when a prefix is expanded to words
 
 TAGS: Final = "found.tags"
+
+_VISITOR_KEYS: Final = tuple(
+    f"found_by.{SOURCES.index(source)}.keys" for source in (*SEARCHED_TEXTS, "found")
+)
 
 
 async def query_for(selection: Selection, photos: Collection) -> Document:
@@ -70,6 +75,7 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
         conditions.append({KEYS: await _outdated(selection.outdated, photos)})
     if selection.ids is not None:  # in $and, because paging also filters by _id
         conditions.append({"_id": one_or_any(selection.ids)})
+    conditions += _visible_words(selection)
     conditions += _claimed(selection)
     if selection.public is not None:
         conditions.append(public_condition(public=selection.public))
@@ -183,11 +189,26 @@ def _prefix_pattern(prefix: str) -> Regex[str]:
     return Regex(f"^{prefix}")
 
 
+def _visible_words(selection: Selection) -> list[Document]:
+    """Return a visitor's further conditions. No index serves these, so the usual ones stay."""
+    words = selection.words if selection.for_visitors else ()
+    return [_visible_word(word, selection) for word in words]
+
+
+def _visible_word(word: str, selection: Selection) -> Document:
+    """Return the condition for photos that have *word* in a text or tag that visitors see."""
+    keys = [_prefix_pattern(word), *other_numbers(word)]
+    in_texts = [{field: {"$in": keys}} for field in _VISITOR_KEYS]
+    return {"$or": [*in_texts, {TAGS: {"$in": selection.labels.get(word, ())}}]}
+
+
 def _excluded(words: Sequence[str], selection: Selection) -> Document:
     """Return the condition for photos with all *words*.
 
     Each word is matched as a prefix, because its list of completions might miss a key.
     """
+    if selection.for_visitors:
+        return {"$and": [_visible_word(word, selection) for word in words]}
     conditions = []
     for word in words:
         prefixes = map(_prefix_pattern, _as_keys([word]))

@@ -13,7 +13,7 @@ from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.preset import VERSION
 from photo_pipeline.domain.removal.trash import SAVED_FIELDS
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.domain.views.summary import Listed, summary
+from photo_pipeline.domain.views.summary import Listed, list_item
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.long_values import LongValues
 from photo_pipeline.urls.public_url import PublicUrl
@@ -52,8 +52,17 @@ _WITH_SAVED_STAGES: Final[Document] = SUMMARY_FIELDS | {
 }
 
 
-def summary_fields(statuses: Collection[PhotoStatus]) -> Document:
+_FOR_VISITORS: Final[Document] = {
+    **{path: False for path in SUMMARY_FIELDS if path != "camera"},
+    "metadata": False,
+    "stages.detect.facts.labels": False,
+}
+
+
+def summary_fields(statuses: Collection[PhotoStatus], *, for_visitors: bool = False) -> Document:
     """Return the projection for a list. Only a list of deleted photos pays for the longer one."""
+    if for_visitors:
+        return _FOR_VISITORS
     return _WITH_SAVED_STAGES if PhotoStatus.DELETED in statuses else SUMMARY_FIELDS
 
 
@@ -75,21 +84,28 @@ class Summaries:
         raw: Any = self._options.with_options(document_class=RawBSONDocument)
         self.database: Database = database.with_options(codec_options=raw)
         self._validate = validate
-        self._cache: LRUCache[bytes, Listed] = LRUCache(MAX_KEPT)
+        self._cache: LRUCache[tuple[bytes, bool], Listed] = LRUCache(MAX_KEPT)
         self._cached_url_and_expiry: tuple[PublicUrl, int] | None = None
 
-    async def of(self, public_url: PublicUrl, documents: Sequence[Any]) -> list[Listed]:
+    async def of(
+        self, public_url: PublicUrl, documents: Sequence[Any], *, for_visitors: bool = False
+    ) -> list[Listed]:
         """Return the summaries of the readable *documents*."""
         url_and_expiry = public_url, public_url.signer.expiry()
         if self._cached_url_and_expiry != url_and_expiry:
             self._cache.clear()  # the URLs in the cached summaries are outdated
             self._cached_url_and_expiry = url_and_expiry
-        summaries = [await self._listed(each.raw, public_url) for each in documents]
+        summaries = [
+            await self._listed(each.raw, public_url, for_visitors=for_visitors)
+            for each in documents
+        ]
         return [each for each in summaries if each]
 
-    async def _listed(self, encoded: bytes, public_url: PublicUrl) -> Listed | None:
-        digest = sha256(encoded).digest()
-        if cached := self._cache.get(digest):
+    async def _listed(
+        self, encoded: bytes, public_url: PublicUrl, *, for_visitors: bool
+    ) -> Listed | None:
+        cache_key = sha256(encoded).digest(), for_visitors
+        if cached := self._cache.get(cache_key):
             return cached
         document = bson.decode(encoded, self._options)
         if VERSION not in document.get("preset", ()):
@@ -100,7 +116,7 @@ class Summaries:
         if photo is None:
             return None
         can_expire = photo.removal is Removal.RESTORABLE  # which does not change the document
-        listed = Listed(photo.sort_key, summary(photo, public_url))
+        listed = Listed(photo.sort_key, list_item(photo, public_url, for_visitors=for_visitors))
         if not can_expire:
-            self._cache[digest] = listed
+            self._cache[cache_key] = listed
         return listed

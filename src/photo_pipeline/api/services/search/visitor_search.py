@@ -1,0 +1,62 @@
+"""Limit a search to what visitors may know: public photos, and the fields that they see."""
+
+from typing import Annotated, Final, TypeVar
+
+from aiohttp import web
+from pydantic import BaseModel, Field
+
+from photo_pipeline.api.access.control import caller_of
+from photo_pipeline.api.services.search.photo_query import PhotoTerms
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.views.visitor import VISITOR
+from photo_pipeline.errors import InvalidQueryError, UnknownPhotoError
+from photo_pipeline.http.validation import OneOf, read_query
+
+VISITOR_TERMS: Final = frozenset(
+    {
+        *("q", "label", "match", "creator", "alt_text", "taken_from", "taken_to"),
+        *("id", "from_", "to"),  # the id has the time of the upload
+        *("owner", "status", "public"),
+    }
+)
+"""The terms that a visitor may use. Any other would reveal a field, by what it finds."""
+
+
+class ViewQuery(BaseModel):
+    """The query parameter of the endpoints that have a view for visitors."""
+
+    view: Annotated[str, OneOf((VISITOR,))] | None = Field(
+        None,
+        description="`visitor`: a response that a site may pass on whole. It has only public "
+        "photos, and only the fields that a public page needs. Searches match only those fields, "
+        "and `owner`. A key with `view=visitor` always gets this view.",
+    )
+
+
+class ViewedTerms(ViewQuery, PhotoTerms):
+    """The terms of a search that may be for visitors. Jobs and downloads have no view."""
+
+    @property
+    def for_visitors(self) -> bool:
+        return self.view is not None
+
+
+_Search = TypeVar("_Search", bound=ViewedTerms)
+
+
+def read_search(request: web.Request, model: type[_Search]) -> _Search:
+    """Parse the query; in the view for visitors, raise InvalidQueryError for any other term."""
+    query = read_query(request, model)
+    if not (query.for_visitors or caller_of(request).is_visitor):
+        return query
+    terms = query.model_fields_set & PhotoTerms.model_fields.keys()
+    if refused := sorted(terms - VISITOR_TERMS):
+        raise InvalidQueryError(f"{refused[0]}: not with view={VISITOR}")
+    return query.model_copy(update={"view": VISITOR, "public": True})
+
+
+def require_public(photo: Photo) -> None:
+    """Raise the error for an unknown id, unless visitors may know of *photo*."""
+    if photo.status is PhotoStatus.DELETED or not photo.public:
+        raise UnknownPhotoError(f"no photo {photo.id}")

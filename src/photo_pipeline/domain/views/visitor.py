@@ -1,0 +1,88 @@
+"""A public photo as a site may pass it on to anybody: ``view=visitor``.
+
+These models are the list of what visitors may see. Nothing else reaches them, so a new field of a
+photo stays hidden until somebody adds it here.
+"""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from pydantic import Field
+
+from photo_pipeline.domain import document
+from photo_pipeline.domain.facts.detect import DetectFacts
+from photo_pipeline.domain.photo import DETECT, Photo
+from photo_pipeline.domain.search.label_rules import shown_facts
+from photo_pipeline.domain.texts.camera import Camera
+from photo_pipeline.domain.tolerant_model import TolerantModel
+from photo_pipeline.urls.public_url import PublicUrl
+
+VISITOR: Final = "visitor"
+PUBLISHED_TEXTS: Final = (
+    *("alt_text", "title", "headline", "caption"),
+    *("keywords", "creator", "copyright", "taken_at"),
+)
+SEARCHED_TEXTS: Final = ("alt_text", "title", "headline", "caption", "keywords", "creator")
+"""``q`` searches these texts and the tags for a visitor."""
+
+
+def _optional(description: str | None = None) -> Any:
+    """Return a field that a response omits if it has no value."""
+    return Field(None, exclude_if=lambda value: value is None, description=description)
+
+
+class VisitorRendition(TolerantModel, frozen=True, extra="ignore"):
+    """A rendition that needs no key and no signature."""
+
+    name: str
+    width: int
+    height: int
+    format: str
+    url: str
+
+
+class VisitorPhoto(TolerantModel, frozen=True, extra="ignore"):
+    """A public photo, with only what a public page needs. Fields without a value are missing."""
+
+    id: str
+    width: int
+    height: int
+    renditions: list[VisitorRendition]
+    srcset: Mapping[str, str] = Field(default_factory=dict, description=document.SRCSET_MEANS)
+    srcset_auto: str | None = _optional(document.SRCSET_AUTO_MEANS)
+    picture_version: str | None = _optional(document.PICTURE_VERSION_MEANS)
+    placeholder: str | None = _optional()
+    alt_text: str | None = _optional(document.ALT_TEXT_MEANS)
+    title: str | None = _optional()
+    headline: str | None = _optional()
+    caption: str | None = _optional()
+    keywords: list[str] = Field(default_factory=list)
+    creator: str | None = _optional()
+    copyright: str | None = _optional()
+    taken_at: str | None = _optional(document.TAKEN_AT_MEANS)
+    tags: list[str] = Field(
+        default_factory=list, description="The names of the detected tags, the best first."
+    )
+    camera: Camera | None = _optional()
+    score: float | None = _optional("The similarity, in searches with `about` and similar photos.")
+
+
+def visitor_photo(photo: Photo, public_url: PublicUrl) -> VisitorPhoto:
+    """Return the view of *photo*, which must be ``public``."""
+    served = document.rendition_documents(photo, public_url)
+    renditions = [each for each in served if not each.reserved]
+    tags = DetectFacts(shown_facts(photo.facts(DETECT))).tags
+    texts = {name: text for name in PUBLISHED_TEXTS if (text := getattr(photo, name))}
+    fields = {
+        "id": photo.id,
+        "width": photo.width,
+        "height": photo.height,
+        "renditions": [vars(each) for each in renditions],
+        **document.srcsets(photo, renditions, public_url),
+        "picture_version": document.picture_version(photo),
+        "placeholder": document.placeholder(photo),
+        **texts,
+        "tags": [each["name"] for each in tags],
+        "camera": photo.camera,
+    }
+    return VisitorPhoto.model_validate(fields)
