@@ -17,6 +17,7 @@ from photo_pipeline.domain.reports import ReviewCause, causes_of, open_reports
 from photo_pipeline.domain.search.label_rules import shown_facts
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import VERDICT_EVENTS
+from photo_pipeline.domain.texts.camera import Camera
 from photo_pipeline.domain.tolerant_model import TolerantModel
 from photo_pipeline.domain.views.detection import DetectedText, RulePoint
 from photo_pipeline.domain.views.reports import (
@@ -147,6 +148,12 @@ class ReviewItem(TolerantModel, extra="ignore"):
     headline: str | None = Field(default=None, description="A summary in one line.")
     caption: str | None = Field(default=None, description="What the photo shows.")
     keywords: list[str] = Field(default_factory=list, description="The photo's keywords.")
+    creator: str | None = Field(default=None, description="The photographer.")
+    copyright: str | None = Field(default=None, description="The copyright notice.")
+    details: Mapping[str, str] = Field(
+        default_factory=dict, description="Further texts, such as `credit` and `usage_terms`."
+    )
+    camera: Camera | None = Field(None, description="The camera, as the file names it.")
     origin: Origin | None = Field(None, description=document.ORIGIN_MEANS)
     labels: list[str] = Field(
         default_factory=list, description="What detection has found, the most likely first."
@@ -203,6 +210,7 @@ def review_item(
         "owner_name": owner_name,
         "same_uploader": of_uploader and _count_other_photos(moderation, of_uploader),
         "keywords": photo.keywords or (),
+        "details": photo.details or {},
         "labels": [label["name"] for label in detection.labels],
         "tags": [tag["name"] for tag in detection.tags],
         "rules": rules,

@@ -82,6 +82,26 @@ async def test_held_photo_shows_its_rules_and_codes(
     assert seen.complaints == []
 
 
+async def test_phone_shows_every_text_of_the_user(held: PageService, page: Page) -> None:
+    names = ("title", "headline", "caption", "alt_text", "creator", "copyright")
+    texts = {name: f"<b>my {name}</b>" for name in names}
+    details = {"credit": "my credit", "usage_terms": "x" * 90, "city": "my city"}
+    held.extra_fields = {
+        **texts,
+        "keywords": ["my keyword"],
+        "details": details,
+        "camera": {"model": "my camera"},
+    }
+    await page.set_viewport_size({"width": 375, "height": 740})
+    for route in ("review", "review/several"):
+        await page.goto(f"{held.url}/#/{route}")
+        place = ".grid" if route.endswith("several") else ".desk"
+        written = page.locator(f"{place} .written").first
+        for text in (*texts.values(), *details.values(), "my keyword", "my camera"):
+            await expect(written.get_by_text(text, exact=True)).to_be_visible()
+        assert await page.evaluate("document.documentElement.scrollWidth <= innerWidth")
+
+
 async def test_held_photo_shows_its_uploader_and_can_be_zoomed(
     held: PageService, page: Page, seen: Seen
 ) -> None:

@@ -3,9 +3,10 @@
 import { useLoaded } from "../../parts/hooks.js";
 import { ownerLabel } from "../../parts/owner.js";
 import { h } from "../../parts/preact.js";
-import { format, labelName, t } from "../../parts/text.js";
+import { format, labelName, t, textAt } from "../../parts/text.js";
 import { clock, dayAndTime, listed, shortDay } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
+import { fieldText } from "../../service/fields.js";
 import { galleryUrl } from "../../service/lists.js";
 import { held } from "../../service/photos.js";
 import { may } from "../../service/session.js";
@@ -24,7 +25,8 @@ export const SIMILAR = /(?:^|; )similar to known picture: (.*)/s;
 const FLAG_REASONS = /(^|; )(rule|code|text) (met|found|not checked): .*/s;
 const VIEW = /\(view: (\w+)\)$/;
 
-const MAX_METADATA_LINES = 8; // lines of the client's metadata
+const TEXTS = ["title", "headline", "caption", "alt_text", "keywords", "creator", "copyright"];
+
 const MAX_QUOTED_LINES = 3; // for each flag, so that the buttons stay on the screen
 const MAX_REJECTIONS = 3; // of an owner; a link leads to the others
 
@@ -182,26 +184,31 @@ function inWords(/** @type {Api.Moderation} */ { score: rated, reason, band, by,
   return band === "ok" && verdict !== "blocked" ? t("review.why.moves") : null;
 }
 
+const row = (name, text) => text && [h("dt", {}, name), h("dd", {}, text)];
+
 /**
- * The owner, the uploader, and the metadata from the file and from the client.
+ * The texts that an approval publishes with the picture. Users write them in a form, or into the file.
+ * @param {Api.ReviewItem} item
+ */
+export function writtenTexts(item) {
+  const { make, model, lens } = item.camera ?? {};
+  const texts = {
+    ...Object.fromEntries(TEXTS.map((name) => [name, fieldText(item, name)])),
+    ...item.details,
+    camera: [make, model, lens].filter(Boolean).join(" · "),
+  };
+  const rows = Object.entries(texts).map(([name, text]) => row(textAt(`photo.texts.${name}.name`) ?? name, text));
+  return rows.some(Boolean) && h("dl", { class: "written" }, rows);
+}
+
+/**
+ * The owner, the uploader, what detection has found, and the client's metadata.
  * @param {Api.ReviewItem} item
  */
 export function facts(item) {
-  const {
-    created_at: at,
-    owner,
-    uploaded_by: by,
-    same_uploader: others,
-    origin,
-    tags = [],
-    labels = [],
-    keywords = [],
-  } = item;
+  const { created_at: at, owner, uploaded_by: by, same_uploader: others, origin, tags = [], labels = [] } = item;
   const shown = [...new Set([...tags, ...labels].map((name) => labelName(name).split(",")[0]))];
-  const row = (name, ...text) => text.some(Boolean) && [h("dt", {}, name), h("dd", {}, text)];
   const known = (name, text) => row(t(`review.facts.${name}`), text);
-  const written = (name, text) => row(t(`photo.texts.${name}.name`), text);
-  const data = flat(item.metadata ?? {});
   return h(
     "section",
     { class: "known" },
@@ -216,11 +223,8 @@ export function facts(item) {
       known("folder", item.folder),
       known("labels", shown.length > 0 && listed(shown)),
       row(t("photo.readText"), item.text?.map(({ text }) => text).join(" · ")),
-      ["headline", "caption", "alt_text"].map((name) => written(name, item[name])),
-      written("keywords", keywords.length > 0 && keywords.join(", ")),
-      known("origin", origin?.ai && t("photo.ai")),
-      data.slice(0, MAX_METADATA_LINES).map(([name, value]) => row(name, value)),
-      data.length > MAX_METADATA_LINES && row("…", t("review.facts.more", { n: data.length - MAX_METADATA_LINES })),
+      known("origin", [origin?.ai && t("photo.ai"), origin?.ai_system].filter(Boolean).join(" · ")),
+      flat(item.metadata ?? {}).map(([name, value]) => row(name, value)),
     ),
     earlier(item.decisions ?? []),
     owner && others?.rejected > 0 && h(OwnerRejections, { key: item.id, item }),

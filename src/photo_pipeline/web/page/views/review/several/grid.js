@@ -4,6 +4,7 @@ import { useMount } from "../../../parts/hooks.js";
 import { h, useLayoutEffect, useRef, useState } from "../../../parts/preact.js";
 import { t } from "../../../parts/text.js";
 import { classes, icon } from "../../../parts/ui.js";
+import { writtenTexts } from "../facts.js";
 import { isOnScreen, LOOK_MS } from "../onscreen.js";
 import { reportList } from "../reports.js";
 import { isOpen } from "../veil.js";
@@ -33,7 +34,7 @@ export function SeveralGrid({ state, toggleAside, seen }) {
     };
   });
 
-  /** A photo counts as seen once all of it has stood still on the screen for a moment. */
+  /** A photo counts as seen once all of it, with its texts, has stood still on the screen for a moment. */
   function markSeenIn(delay) {
     clearTimeout(timer.current);
     timer.current = setTimeout(markSeen, delay);
@@ -42,7 +43,7 @@ export function SeveralGrid({ state, toggleAside, seen }) {
   function markSeen() {
     if (!isOpen() || document.hidden) return;
     const unseen = state.entries.filter(({ image, seenAt }) => image?.isConnected && seenAt === Infinity);
-    const shown = unseen.filter(({ image }) => isOnScreen(image, EDGES));
+    const shown = unseen.filter(({ image }) => isOnScreen(image, EDGES) && showsTexts(image.closest("li")));
     for (const entry of shown) entry.seenAt = performance.now();
     if (shown.length) seen();
     if (shown.length < unseen.length) markSeenIn(RETRY_MS);
@@ -50,6 +51,11 @@ export function SeveralGrid({ state, toggleAside, seen }) {
 
   const tiles = state.entries.map((entry) => h(OfferedPhoto, { key: entry, entry, toggleAside, loaded: moved }));
   return h("ul", { class: "grid", tabindex: -1 }, tiles);
+}
+
+function showsTexts(tile) {
+  const texts = tile.querySelector(".written");
+  return !texts || isOnScreen(texts);
 }
 
 function OfferedPhoto({ entry, toggleAside, loaded }) {
@@ -79,5 +85,6 @@ function OfferedPhoto({ entry, toggleAside, loaded }) {
       h("span", { class: "mark" }, icon("check"), icon("cross")),
     ),
     reportList(item),
+    writtenTexts(item),
   );
 }

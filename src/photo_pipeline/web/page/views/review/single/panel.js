@@ -5,7 +5,7 @@ import { t } from "../../../parts/text.js";
 import { button, emptyView, icon, keyHint, linkButton } from "../../../parts/ui.js";
 import { approveForm } from "../approve-form.js";
 import { dismissedKind, isApprovable, isDismissible } from "../choices.js";
-import { facts, watermark, why } from "../facts.js";
+import { facts, watermark, why, writtenTexts } from "../facts.js";
 import { sentences } from "../outcome.js";
 import { RejectForm } from "../reject-form.js";
 import { CAUSES, causeFilter } from "../reports.js";
@@ -75,6 +75,7 @@ export function Panel({ state, picture, actions, shortcuts }) {
       ),
       h("p", {}, effectText(item)),
       latest() && button(undoText(), { key: undoText(), kind: "plain", "data-name": "undo", onClick: undoDecision }),
+      writtenTexts(item),
       facts(item),
     ],
   );

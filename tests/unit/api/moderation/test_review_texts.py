@@ -1,0 +1,32 @@
+"""Review shows every text that an end user can write."""
+
+import json
+import re
+from pathlib import Path
+
+import photo_pipeline
+from photo_pipeline.api.access.end_users.permissions import WRITABLE
+from photo_pipeline.domain.texts.fields import EDITABLE, EDITABLE_DETAILS, TAKEN_AT
+from support.fakes.site import FakeSite, fake_site  # noqa: F401
+
+FACTS = Path(photo_pipeline.__file__).parent / "web/page/views/review/facts.js"
+
+FREE_TEXTS = set(EDITABLE) - {TAKEN_AT}  # the API accepts only a time there
+SHOWN_ELSEWHERE = {"filename", "folder", "metadata", "sidecar"}  # a sidecar fills the other texts
+NO_TEXTS = {"background", "private", "edit", "focal_point", "preset", "batch", TAKEN_AT}
+
+
+def test_web_ui_lists_every_writable_text() -> None:
+    (listed,) = re.findall(r"const TEXTS = (\[.*?\]);", FACTS.read_text(), re.DOTALL)
+    shown = {*json.loads(listed), *EDITABLE_DETAILS}  # it shows all of `details`
+    assert shown == FREE_TEXTS
+    assert shown == WRITABLE - SHOWN_ELSEWHERE - NO_TEXTS
+
+
+async def test_review_item_has_every_writable_text(site: FakeSite) -> None:
+    texts = {name: f"my {name}" for name in FREE_TEXTS} | {"keywords": ["my keyword"]}
+    assert await site.send(site.owner, "PATCH", "/photos/{}", json=texts) == 200
+    await site.report(reason="spam")
+    (item,) = (await site.json("GET", "/review"))["items"]
+    shown = item | item["details"]
+    assert {name: shown.get(name) for name in texts} == texts
