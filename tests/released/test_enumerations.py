@@ -26,7 +26,7 @@ These values are new since 0.6.0. The client of 0.5.0 refuses a status document 
 value that it does not know, and a timeline keeps such a value for ever. Use an existing value and
 a new field instead. Add a value only if programs get it just when they have asked for its feature,
 and then list it in ON_REQUEST:"""
-ON_REQUEST: set[str] = set()
+ON_REQUEST: set[str] = {"EventType may be photo.hidden", "EventType may be photo.unhidden"}
 
 READER = """
 import json, sys

@@ -190,6 +190,7 @@ class TimelineEntry(_Facts):
     statement: str | None = Field(None, exclude_if=_is_none)  # of a decision, for the owner
     report: Report | None = Field(None, exclude_if=_is_none)
     closed_reports: int | None = Field(None, exclude_if=_is_none)  # how many a decision has closed
+    published_as: EventType | None = Field(None, exclude_if=_is_none)  # one of HIDING_EVENTS
 
 
 class Preservation(_Facts):

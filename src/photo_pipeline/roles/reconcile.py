@@ -144,6 +144,8 @@ def _job_runner(
     detector_reports = MongoHealthReports(resources.database, "detectors")
     gate_problems = GateProblems(detector_reports.failed_checks, resources.search.ask)
     reprocess = Reprocess(stores.jobs, photos, stores.blocklist, job_outbox, gate_problems)
+    hiding_events = resources.settings.broker.hiding_events
+    switch_private = partial(set_private, photos, job_outbox, hiding_events=hiding_events)
     erase = Erase(
         stores=stores,
         blobs=blobs,
@@ -160,8 +162,8 @@ def _job_runner(
             JobAction.DELETE: delete_photos(photos, job_outbox),
             JobAction.RESTORE: restore_photos(photos, blobs, stores.blocklist, job_outbox),
             JobAction.EMPTY_TRASH: EmptyTrash(stores, blobs),
-            JobAction.HIDE: set_private(photos, job_outbox, private=True),
-            JobAction.UNHIDE: set_private(photos, job_outbox, private=False),
+            JobAction.HIDE: switch_private(private=True),
+            JobAction.UNHIDE: switch_private(private=False),
             JobAction.ERASE: erase,
             JobAction.REJECT_COPIES: RejectCopies(photos, job_outbox),
         },

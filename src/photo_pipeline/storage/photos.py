@@ -316,7 +316,7 @@ class Photos(ScopedPhotos, Protocol):
         """Clear the outbox of this *run*, once its message is published or the files are deleted.
 
         A later change may have refilled the outbox. So do nothing if the photo is no longer at
-        *revision*, or if a moderator has decided after the revision *seen*.
+        *revision*, or if a change after the revision *seen* has an event to publish.
         """
 
     async def background(self, limit: int) -> list[Photo]:

@@ -74,7 +74,8 @@ class Subscriber:
 
     events: frozenset[EventType] = DEFAULT_EVENTS
     """The event types to handle. By default: a photo is done or has failed, or a moderator has
-    decided. ALL_EVENTS adds deletions, restores, reports and withdrawn decisions."""
+    decided. ALL_EVENTS adds deletions, restores, reports and withdrawn decisions, and with
+    PHOTO_HIDING_EVENTS also hiding."""
 
     reads_files: bool = False
     """Whether events wait while the photo storage is unavailable."""

@@ -24,7 +24,7 @@ import structlog
 from photo_pipeline.domain.document import StatusDocument, unsigned
 from photo_pipeline.domain.messages import OutcomeEvent
 from photo_pipeline.domain.photo import OriginalFile, Photo
-from photo_pipeline.domain.status import OUTBOX_EVENTS, EventType, PhotoStatus
+from photo_pipeline.domain.status import HIDING_EVENTS, OUTBOX_EVENTS, EventType, PhotoStatus
 from photo_pipeline.errors import ArchiveCorruptError, BlobUnavailableError, MissingBlobError
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.settings import Settings
@@ -293,5 +293,8 @@ async def _single_chunk(data: bytes) -> Bytes:
 
 
 SUBSCRIBER: Final = Subscriber(
-    open=open_subscriber, events=ALL_EVENTS, reads_files=True, missing_setting=missing_setting
+    open=open_subscriber,
+    events=ALL_EVENTS - HIDING_EVENTS,  # hiding changes no file
+    reads_files=True,
+    missing_setting=missing_setting,
 )

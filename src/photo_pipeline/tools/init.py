@@ -100,6 +100,8 @@ PHOTO_PRESETS_FILE={_quoted(str(folder / "presets.toml"))}
 PHOTO_SIGNING_SECRETS={secrets.token_hex(SECRET_BYTES)}
 # A deleted photo can be restored for this long.
 PHOTO_TRASH_S=7d
+# Webhooks report that a photo was hidden or published again.
+PHOTO_HIDING_EVENTS=true
 # Each of your users may upload or edit this many photos a day.
 PHOTO_OWNER_MAX_PER_DAY=200
 # No archive, which would store each photo twice: docs/operations/backup.md#archive.

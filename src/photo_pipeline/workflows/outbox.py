@@ -55,7 +55,7 @@ class Outbox:
         why_kept = None
         if photo.status is PhotoStatus.DELETED and _deletion_is_pending(photo):
             why_kept = await self._finish_deletion(photo)
-        await _publish_review_events(photo, self.publisher)
+        await _publish_events(photo, self.publisher)
         if is_running(photo):
             if sends_work:
                 await dispatch(photo, self.photos, self.publisher)
@@ -98,7 +98,7 @@ async def start_background(photo: Photo, photos: Photos, publisher: Publisher) -
     If the process dies after marking the photo as started, ``reconcile`` dispatches the photo.
     Raises BrokerUnavailableError or StoreUnavailableError.
     """
-    await _publish_review_events(photo, publisher)  # the start overwrites the outbox
+    await _publish_events(photo, publisher)  # the start overwrites the outbox
     started = await photos.end_background(photo, at=utc_now())
     if started is None:
         return False
@@ -137,11 +137,13 @@ def is_running(photo: Photo) -> bool:
     return photo.status in UNFINISHED and not photo.background
 
 
-async def _publish_review_events(photo: Photo, publisher: Publisher) -> None:
-    """Publish the pending reports, decisions and restores, without clearing the outbox."""
+async def _publish_events(photo: Photo, publisher: Publisher) -> None:
+    """Publish the pending events of the types OUTBOX_EVENTS, without clearing the outbox."""
     if photo.owed_since is None:
         return
-    for event in messages.verdict_events(photo, publisher.public_url, since=photo.owed_since):
+    events = messages.verdict_events(photo, publisher.public_url, since=photo.owed_since)
+    events += messages.hiding_events(photo, publisher.public_url, since=photo.owed_since)
+    for event in sorted(events, key=lambda each: each.revision):
         if photo.status is PhotoStatus.DELETED and event.revision < photo.deletion_revision:
             continue  # the deletion has made it obsolete
         await publisher.outcome(event, trace=photo.trace)

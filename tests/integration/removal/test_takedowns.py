@@ -1,5 +1,6 @@
 """The records of takedowns: who writes them, and what ``recover`` makes of them."""
 
+from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 from unittest.mock import AsyncMock
@@ -8,7 +9,7 @@ import pytest
 
 from photo_pipeline.api.services.erasure import start_owner_erasure, start_photo_erasure
 from photo_pipeline.domain.actor import NOBODY, Actor
-from photo_pipeline.domain.messages import verdict_events
+from photo_pipeline.domain.messages import hiding_events, verdict_events
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Erasure, utc_now
 from photo_pipeline.domain.privacy import Privacy, privacy_of
@@ -147,6 +148,24 @@ async def test_a_recreated_photo_is_private_again(library: Library) -> None:
     await library.restore(backup)
     await recover(library.settings, preset="default")
     assert (await library.get(photo.id)).private
+
+
+async def test_recover_leaves_a_requested_hiding_event_in_the_outbox(library: Library) -> None:
+    broker = library.settings.broker.model_copy(update={"hiding_events": True})
+    library = replace(library, settings=replace(library.settings, broker=broker))
+    photos = library.stores.photos
+    before = await library.get(await library.add())
+    await photos.clear_outbox(before.id, before.run)
+    async with library.lost_changes():
+        await library.set_privacy(before.id, HIDDEN)
+    await photos.clear_outbox(before.id, before.run, seen=before.revision)
+
+    photo = await library.get(before.id)
+    assert photo.owed_since is not None
+    (event,) = hiding_events(photo, UNKNOWN, since=photo.owed_since)
+    assert (event.type, event.photo.public) == ("photo.hidden", False)
+    await photos.clear_outbox(photo.id, photo.run, seen=photo.revision)
+    assert (await library.get(photo.id)).owed_since is None
 
 
 async def test_a_later_record_of_release_0_5_does_not_publish(library: Library) -> None:

@@ -1,6 +1,7 @@
 """One suite over the fake and the real store of status documents."""
 
 import asyncio
+from collections.abc import Callable
 from datetime import timedelta
 from typing import Any
 
@@ -19,7 +20,7 @@ from photo_pipeline.domain.photo import (
     utc_now,
 )
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.privacy import privacy_changes
+from photo_pipeline.domain.privacy import privacy_changes, with_hiding_event
 from photo_pipeline.domain.removal.trash import new_trash, undeleted
 from photo_pipeline.domain.review_changes import photo_judged
 from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
@@ -236,8 +237,17 @@ def _rejection(photo: Photo) -> changes.Change:
     return photo_judged(photo, verdict, at=utc_now())
 
 
-async def test_outbox_stays_pending_for_an_unseen_decision(photos: Photos, photo: Photo) -> None:
-    assert (await photos.apply(photo.id, 1, _rejection(photo))).applied
+def _hiding(photo: Photo) -> changes.Change:
+    at = utc_now()
+    hiding = privacy_changes(photo, only(Claim(at=at), at), at=at)
+    return with_hiding_event(photo, hiding, enabled=True)[0]
+
+
+@pytest.mark.parametrize("make_change", [_rejection, _hiding])
+async def test_outbox_stays_pending_for_an_unseen_event(
+    photos: Photos, photo: Photo, make_change: Callable[[Photo], changes.Change]
+) -> None:
+    assert (await photos.apply(photo.id, 1, make_change(photo))).applied
     assert (await photos.apply(photo.id, 1, _start())).applied
     for seen, pending in ((1, True), (2, False)):
         await photos.clear_outbox(photo.id, run=1, seen=seen)

@@ -362,7 +362,7 @@ class FakePhotos:
         with self._injector.effect("paid"):
             document = self._documents[photo_id]
             later = () if seen is None else document["timeline"][seen:]
-            if any(entry["type"] in OUTBOX_EVENTS for entry in later):
+            if any(entry.get("published_as", entry["type"]) in OUTBOX_EVENTS for entry in later):
                 return
             if document["run"] == run and revision in (None, document["revision"]):
                 document.pop("owed_since", None)

@@ -92,6 +92,8 @@ class FakeSite:
         world = self.world
         jobs = self.services.all_stores.jobs
         outbox = outbox_of(world)
+        hiding_events = self.services.settings.broker.hiding_events
+        switch_private = partial(set_private, world.photos, outbox, hiding_events=hiding_events)
         actions = {
             JobAction.REPROCESS: Reprocess(
                 jobs, world.photos, world.blocklist, outbox, no_gate_problem
@@ -99,8 +101,8 @@ class FakeSite:
             JobAction.DELETE: delete_photos(world.photos, outbox),
             JobAction.RESTORE: restore_photos(world.photos, world.blobs, world.blocklist, outbox),
             JobAction.EMPTY_TRASH: EmptyTrash(self.services.all_stores, world.blobs),
-            JobAction.HIDE: set_private(world.photos, outbox, private=True),
-            JobAction.UNHIDE: set_private(world.photos, outbox, private=False),
+            JobAction.HIDE: switch_private(private=True),
+            JobAction.UNHIDE: switch_private(private=False),
             JobAction.REJECT_COPIES: RejectCopies(world.photos, outbox),
         }
         runner = JobRunner(jobs=jobs, photos=world.photos, actions=actions, process="test")

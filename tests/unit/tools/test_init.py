@@ -47,6 +47,7 @@ async def test_site_has_keys_a_gate_and_a_trash(tmp_path: Path, capsys) -> None:
     assert keys["website"].limits.preset == "default"
     assert read_plans(settings).presets.named("default").gate is Gate.HOLD
     assert settings.http.allowed_origins == ("https://example.org", "http://localhost:3000")
+    assert settings.broker.hiding_events
     found = dict(checks(["api"], settings))
     for subject in ("watermark", "gate", "trash"):
         assert (await found[subject]()).verdict is Severity.OK

@@ -365,7 +365,9 @@ class MongoPhotos:
             unchanged["revision"] = revision
         if seen is not None:
             # Require that no timeline entry after the revision *seen* has an event to publish.
-            later_events = {"$slice": ["$timeline.type", seen, {"$size": "$timeline"}]}
+            later_entries = {"$slice": ["$timeline", seen, {"$size": "$timeline"}]}
+            event_type = {"$ifNull": ["$$this.published_as", "$$this.type"]}
+            later_events = {"$map": {"input": later_entries, "in": event_type}}
             unpublished = {"$setIntersection": [later_events, list(OUTBOX_EVENTS)]}
             unchanged["$expr"] = {"$eq": [unpublished, []]}
         with client.mongo_errors():

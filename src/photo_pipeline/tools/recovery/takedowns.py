@@ -23,7 +23,7 @@ from photo_pipeline.domain.photo import (
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.restrictions import combinations
-from photo_pipeline.domain.privacy import privacy_changes
+from photo_pipeline.domain.privacy import privacy_changes, with_hiding_event
 from photo_pipeline.domain.removal import takedowns
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Likeness
 from photo_pipeline.domain.removal.deletion_claims import deletion_claims, deletion_claims_changes
@@ -70,6 +70,7 @@ class TakedownRecovery:
     had_archive: bool
     plans: Callable[[], Plans]  # called only when needed, because it loads the stages
     max_pixels: int
+    hiding_events: bool = False
     unknown_presets: dict[str, str | None] = field(default_factory=dict)
     published: set[str] = field(default_factory=set)
     made_private: set[str] = field(default_factory=set)
@@ -228,7 +229,8 @@ class TakedownRecovery:
             if not takedowns.lacks_change(current, lost):
                 return []
             label = await label_to_hold(current, self.stores.blocklist)
-            return restoring.lost_replacement(current, lost, label)
+            changes = restoring.lost_replacement(current, lost, label)
+            return with_hiding_event(current, changes, enabled=self.hiding_events)
 
         if (await update_photo(self.stores.photos, photo.id, decide)).applied:
             self.report_private(photo.id, "its new file is lost, and it keeps the earlier one")
@@ -244,7 +246,7 @@ class TakedownRecovery:
         elif record.kind is TakedownKind.DELETED_AGAIN:
             await update_photo(photos, record.subject, partial(_deletion_claims, record))
         elif record.kind is TakedownKind.HIDDEN_AGAIN:
-            await update_even_in_trash(photos, record.subject, partial(_hiding_claims, record))
+            await update_even_in_trash(photos, record.subject, partial(self._hiding_claims, record))
         elif record.kind is TakedownKind.EMPTIED:
             await empty_trash(await photos.get(record.subject), photos, self.blobs)
         elif record.kind is TakedownKind.PRESERVED:
@@ -363,12 +365,20 @@ class TakedownRecovery:
             if planned is None and details.preset_version != photo.preset.version:
                 self.unknown_presets[photo.id] = details.preset
             label = await label_to_hold(photo, stores.blocklist)
-            return restoring.repeated_restriction(photo, record, planned, label)
+            changes = restoring.repeated_restriction(photo, record, planned, label)
+            return with_hiding_event(photo, changes, enabled=self.hiding_events)
 
         result = await update_even_in_trash(stores.photos, record.subject, decide)
         if not result.applied:
             await stores.purges.owe(record.subject, record.at)
             await self.sources.note_takedown(record.subject, record.at)
+
+    async def _hiding_claims(self, record: Takedown, photo: Photo) -> list[Change]:
+        claims = record.details.claims
+        if claims is None or photo.status is PhotoStatus.DELETED:
+            return []
+        changes = privacy_changes(photo, claims, at=record.at)
+        return with_hiding_event(photo, changes, enabled=self.hiding_events)
 
     def _find_preset(self, details: TakedownDetails, own: Preset) -> PlannedPreset | None:
         """Return the recorded preset, which may have kept the restrictions of an earlier one."""
@@ -423,10 +433,3 @@ async def _deletion_claims(record: Takedown, photo: Photo) -> list[Change]:
     if not takedowns.lacks_deletion_claims(photo, record):
         return []
     return deletion_claims_changes(photo, takedowns.claims_after(deletion_claims(photo), record))
-
-
-async def _hiding_claims(record: Takedown, photo: Photo) -> list[Change]:
-    claims = record.details.claims
-    if claims is None or photo.status is PhotoStatus.DELETED:
-        return []
-    return privacy_changes(photo, claims, at=record.at)

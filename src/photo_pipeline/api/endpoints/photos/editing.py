@@ -26,7 +26,7 @@ from photo_pipeline.api.contract.parts import (
 )
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.revisions import require_match
-from photo_pipeline.api.services import SERVICES, picture_edits
+from photo_pipeline.api.services import SERVICES, Services, picture_edits
 from photo_pipeline.api.services.owner_limits import update_within_limits
 from photo_pipeline.api.services.runs import changed_response
 from photo_pipeline.api.uploading import fields
@@ -36,7 +36,12 @@ from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
-from photo_pipeline.domain.privacy import privacy_changes, requested_claims, with_claims
+from photo_pipeline.domain.privacy import (
+    privacy_changes,
+    requested_claims,
+    with_claims,
+    with_hiding_event,
+)
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.texts.fields import EDITABLE_DETAILS, PLAIN
 from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
@@ -192,6 +197,9 @@ async def edit_photo(request: web.Request) -> web.Response:
             at = decision_time(photo)
             claims = requested_claims(photo, private=private, by_owner=is_users_choice, at=at)
             changes = [change.made_by(actor) for change in privacy_changes(photo, claims, at=at)]
+            changes = with_hiding_event(
+                photo, changes, enabled=services.settings.broker.hiding_events
+            )
             photo = with_claims(photo, claims)
         run_start = await picture_edits.picture_change(body, photo, services)
         if run_start is None and "owner" in new_values:
@@ -212,8 +220,7 @@ async def edit_photo(request: web.Request) -> web.Response:
             services.background.spawn(f"remove sizes {photo.id}", removal)
             services.publish(photo)
         else:
-            publishing = services.publisher.status(latest_event(photo), trace=photo.trace)
-            services.background.spawn(f"edit {photo.id}", publishing)
+            _publish_edit(photo, services)
         if "owner" in body.model_fields_set:
             async with unless_unavailable("transfer.not_recorded"):
                 await change_recorded_owner(photo.id, photo.owner, services.blobs)
@@ -221,6 +228,15 @@ async def edit_photo(request: web.Request) -> web.Response:
     if ignored := _ignored_names(sent_body, unwritable, photo):
         response.headers[_IGNORED] = ", ".join(ignored)
     return response
+
+
+def _publish_edit(photo: Photo, services: Services) -> None:
+    """Publish an edit that has started no run."""
+    if services.settings.broker.hiding_events and photo.owed_since:
+        services.publish(photo)
+        return
+    publishing = services.publisher.status(latest_event(photo), trace=photo.trace)
+    services.background.spawn(f"edit {photo.id}", publishing)
 
 
 def _ignored_names(sent: Edits, unwritable: Iterable[str], photo: Photo) -> list[str]:
@@ -274,7 +290,9 @@ API_DOCS[edit_photo] = EndpointDoc(
     "limit refuses a request that only hides the photo. A photo in the trash takes a request with "
     "no other field.\n\n"
     f"{picture_edits.PICTURE_EDITS_MEAN}\n\n"
-    "Status streams send `photo.edited`; without a run, no outcome is published. A request is "
+    "Status streams send `photo.edited`. With `PHOTO_HIDING_EVENTS`, a change of `private` "
+    "publishes `photo.hidden` or `photo.unhidden`. Other edits publish an outcome only if they "
+    "start a run. A request is "
     "applied completely or not at all, and one that changes nothing keeps the revision. With "
     "`If-Match`, the photo is only changed if it still has that revision.",
     parameters=(ID, IF_MATCH),
