@@ -120,6 +120,7 @@ _METHODS = {
     },
     "Find and fetch": {
         "search": "GET /photos",
+        "search_as_visitor": "GET /photos",
         "photos": "GET /photos",
         "similar": "GET /photos/{id}/similar",
         "picture": "GET /photos/{id}/{rendition}",
@@ -165,6 +166,7 @@ _METHODS = {
 _DESCRIBED_ELSEWHERE = {
     "StatusDocument": "status-document.md#statusdocument",
     "PhotoSummary": "status-document.md#photosummary",
+    "VisitorPhoto": "endpoints.md#visitorphoto",
     "Detection": "status-document.md#detection",
     "ReviewItem": "endpoints.md#reviewitem",
     "OutcomeEvent": "events.md#outcome-events",

@@ -43,8 +43,17 @@ from photo_pipeline.tools.embedded.servers import embedded_servers
 
 CASES: Final = ("rendition", "304", "size", "signed", "gated", "list", "pages", "library")
 """``list`` repeats one page, and ``pages`` lists more photos than the API keeps summaries of.
-``pages`` also measures a second API, which gets an owner's token. Both cases also measure an API
-that is asked for ``public=true``. The last two cases add photos to the database."""
+``pages`` also measures a second API, which gets an owner's token. Both cases also measure APIs that
+are asked for ``public=true`` and for ``view=visitor``. The last two cases add photos to the
+database."""
+
+COMPARED: Final = (
+    ("ours", "before"),
+    ("token", "before"),
+    ("public", "ours"),
+    ("visitor", "public"),
+)
+VIEWS: Final = {"public": "&public=true", "visitor": "&view=visitor"}
 
 PHOTOS: Final = 24
 LISTED: Final = 50
@@ -177,7 +186,7 @@ async def compare(case: str, loads: Mapping[str, Load], requests: int, rounds: i
             f"{each['times_bare']:8.2f} x bare ({min(ratios):.2f} to {max(ratios):.2f})",
             flush=True,
         )
-    for name, base in (("ours", "before"), ("token", "before"), ("public", "ours")):
+    for name, base in COMPARED:
         if name in costs and base in costs:  # neighbouring turns suffer alike from other load
             pairs = zip(costs[name][1:], costs[base][1:], strict=True)
             ratio = statistics.median(turn.cpu_ms / other.cpu_ms for turn, other in pairs)
@@ -237,10 +246,10 @@ async def measure(arguments: argparse.Namespace, folder: Path) -> Document:
                 name: Load([api.process.pid], views[case, name], [servers.mongod.pid])
                 for name, api in apis.items()
             }
-            if case in ("list", "pages"):  # another process, as for the token below
-                other = await enter(running("api", space, http))
-                pages = await library.pages(other, len(views[case, "ours"]), terms="&public=true")
-                loads["public"] = Load([other.process.pid], pages, [servers.mongod.pid])
+            for name, terms in VIEWS.items() if case in ("list", "pages") else ():
+                other = await enter(running("api", space, http))  # as for the token below
+                pages = await library.pages(other, len(views[case, "ours"]), terms=terms)
+                loads[name] = Load([other.process.pid], pages, [servers.mongod.pid])
             if case == "pages":  # another process, so that it reuses no summaries of "ours"
                 other = await enter(running("api", space, http))
                 pages = await library.pages(other, PAGED // LISTED, token)
