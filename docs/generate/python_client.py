@@ -166,7 +166,7 @@ _METHODS = {
 _DESCRIBED_ELSEWHERE = {
     "StatusDocument": "status-document.md#statusdocument",
     "PhotoSummary": "status-document.md#photosummary",
-    "VisitorPhoto": "endpoints.md#visitorphoto",
+    "VisitorPhoto": "status-document.md#visitorphoto",
     "Detection": "status-document.md#detection",
     "ReviewItem": "endpoints.md#reviewitem",
     "OutcomeEvent": "events.md#outcome-events",

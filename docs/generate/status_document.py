@@ -11,6 +11,8 @@ from photo_pipeline.api.contract.parts import EXAMPLES
 from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.status import PhotoStatus, StageStatus
 
+FOR_VISITORS = ("VisitorPhoto", "VisitorRendition")
+
 
 def parts() -> tuple[str, ...]:
     """Return the names of the objects inside a status document."""
@@ -20,6 +22,7 @@ def parts() -> tuple[str, ...]:
 def links() -> dict[str, str]:
     """Return the page of each object that this page describes."""
     names = ("StatusDocument", "PhotoPage", "PhotoSummary", "RenditionDocument", *parts())
+    names += FOR_VISITORS
     return dict.fromkeys(names, "status-document.md")
 
 
@@ -76,6 +79,7 @@ def _lists() -> Iterator[str]:
     yield json_block(EXAMPLES["listPhotos 200"])
     yield from object_sections(["PhotoPage"], {})
     yield from _reduced("PhotoSummary", "StatusDocument")
+    yield from object_sections(FOR_VISITORS, {})
     yield from _reduced("RenditionDocument", "CertifiedDocument")
 
 

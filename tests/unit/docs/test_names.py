@@ -35,7 +35,8 @@ def test_named_endpoints_exist() -> None:
 
 
 def test_named_events_exist() -> None:
-    assert set(re.findall(r"`(photo\.\w+)`", ALL)) - {"photo.revision"} <= set(map(str, EventType))
+    fields = {"photo.revision", "photo.public", "photo.moderation"}
+    assert set(re.findall(r"`(photo\.\w+)`", ALL)) - fields <= set(map(str, EventType))
 
 
 def test_named_preset_parameters_exist() -> None:

@@ -26,7 +26,7 @@ SEARCHED_TEXTS: Final = ("alt_text", "title", "headline", "caption", "keywords",
 """``q`` searches these texts and the tags for a visitor."""
 
 
-def _optional(description: str | None = None) -> Any:
+def _optional(description: str) -> Any:
     """Return a field that a response omits if it has no value."""
     return Field(None, exclude_if=lambda value: value is None, description=description)
 
@@ -34,36 +34,36 @@ def _optional(description: str | None = None) -> Any:
 class VisitorRendition(TolerantModel, frozen=True, extra="ignore"):
     """A rendition that needs no key and no signature."""
 
-    name: str
-    width: int
-    height: int
-    format: str
-    url: str
+    name: str = Field(description="The name in the preset, such as `1280`.")
+    width: int = Field(description="The width in pixels.")
+    height: int = Field(description="The height in pixels.")
+    format: str = Field(description="The image format, such as `jpeg`.")
+    url: str = Field(description="The URL of the file.")
 
 
 class VisitorPhoto(TolerantModel, frozen=True, extra="ignore"):
     """A public photo, with only what a public page needs. Fields without a value are missing."""
 
-    id: str
-    width: int
-    height: int
-    renditions: list[VisitorRendition]
+    id: str = Field(description="The photo's id.")
+    width: int = Field(description="The width of the edited picture in pixels.")
+    height: int = Field(description="The height of the edited picture in pixels.")
+    renditions: list[VisitorRendition] = Field(description="The public renditions.")
     srcset: Mapping[str, str] = Field(default_factory=dict, description=document.SRCSET_MEANS)
     srcset_auto: str | None = _optional(document.SRCSET_AUTO_MEANS)
     picture_version: str | None = _optional(document.PICTURE_VERSION_MEANS)
-    placeholder: str | None = _optional()
+    placeholder: str | None = _optional("A tiny picture to show while the photo loads.")
     alt_text: str | None = _optional(document.ALT_TEXT_MEANS)
-    title: str | None = _optional()
-    headline: str | None = _optional()
-    caption: str | None = _optional()
-    keywords: list[str] = Field(default_factory=list)
-    creator: str | None = _optional()
-    copyright: str | None = _optional()
+    title: str | None = _optional("The title.")
+    headline: str | None = _optional("The headline.")
+    caption: str | None = _optional("The caption.")
+    keywords: list[str] = Field(default_factory=list, description="The keywords.")
+    creator: str | None = _optional("The photographer.")
+    copyright: str | None = _optional("The copyright notice.")
     taken_at: str | None = _optional(document.TAKEN_AT_MEANS)
     tags: list[str] = Field(
         default_factory=list, description="The names of the detected tags, the best first."
     )
-    camera: Camera | None = _optional()
+    camera: Camera | None = _optional("The camera and the exposure, as the file names them.")
     score: float | None = _optional("The similarity, in searches with `about` and similar photos.")
 
 
