@@ -166,6 +166,10 @@ class Checks:
         urls = (f"/photos?public={value}&limit=100" for value in ("true", "false"))
         public, others = self.service.get_all((BACK_END, url) for url in urls)
         assert _listed(public) == dict.fromkeys(served, True), f"visitors get {served}"
+        view = self.service.request(BACK_END, "GET", "/photos?view=visitor&limit=100")
+        assert {item["id"] for item in view.json()["items"]} == served
+        for secret in (REASON, STATEMENT, COMPLAINT, "sig="):
+            assert secret.encode() not in view.body, f"visitors read {secret}"
         not_served = {photo.id for photo in library.living} - served
         assert _listed(others) == dict.fromkeys(not_served, False), f"visitors get {served}"
         assert b"sig=" not in public.body, f"a visitor's list has a signed URL: {public.body!r}"
