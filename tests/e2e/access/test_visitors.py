@@ -1,7 +1,8 @@
 """No internal word, signed URL or original reaches a visitor's key, on real servers."""
 
 import json
-from dataclasses import replace
+
+import aiohttp
 
 from photo_pipeline.api.access.api_keys.key_limits import KeyLimits
 from photo_pipeline.api.access.api_keys.keys import key_line
@@ -32,6 +33,7 @@ WORDS = [
 ]
 PROOFS = """
 [proof]
+gate = "hold"
 resize.sizes = [320]
 watermark = { renditions = ["320"], unmarked = "signed" }
 detect.rendition = "320"
@@ -44,10 +46,11 @@ async def test_visitor_learns_nothing_internal(space: Space) -> None:
     space = configured(space, PHOTO_API_KEYS=f"{KEYS};{line}", **settings)
     with (space.storage.parent / "presets.toml").open("a") as presets:
         presets.write(PROOFS)
-    async with Fleet(space) as fleet, http_session() as http:
-        service = await fleet.start_api("api,workers,search")
+    async with Fleet(space) as fleet, http_session() as http, aiohttp.ClientSession() as unchecked:
+        service = await fleet.start_api("api,workers,search,reconcile")
         operator = Caller(http, service.url, OPERATOR)
-        visitor = replace(operator, secret=VISITOR)
+        # The schemas of the responses describe the full view.
+        visitor = Caller(unchecked, service.url, VISITOR)
         photos = Library(operator, {})
         cat = (SAMPLES / "cat-small.jpg").read_bytes()
         for name, word in {"public": "", "other": "", **HIDDEN}.items():
@@ -62,7 +65,7 @@ async def test_visitor_learns_nothing_internal(space: Space) -> None:
         public = photos.ids["public"]
 
         async def is_indexed() -> bool:
-            async with operator.request("GET", "/photos?about=a+cat") as response:
+            async with operator.request("GET", "/photos?about=a+cat&q=harb") as response:
                 return response.ok and len((await response.json())["items"]) == 3
 
         await until(is_indexed)

@@ -103,6 +103,7 @@ CASES = [
     Case(200, "/photos?label=cat&faces=0&color=grey"),
     Case(400, "/photos?color=colourful"),
     Case(200, "/photos/{done}/duplicates"),
+    Case(400, "/photos/{done}/duplicates?public=maybe"),
     Case(404, "/photos/nothing/duplicates"),
     Case(410, "/photos/{deleted}/duplicates"),
     Case(410, "/photos/{deleted}/original"),

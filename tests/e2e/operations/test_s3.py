@@ -214,7 +214,8 @@ async def test_sweeps_deletions_and_new_runs_leave_exactly_what_is_referenced(
             for rendition in document["renditions"]:
                 async with s3_fleet.http.get(f"{api.url}{rendition['url']}") as response:
                     assert hashlib.sha256(await response.read()).hexdigest() == rendition["sha256"]
-        referenced = {d["id"]: 1 + len(d["renditions"]) for d in documents}
+        others = 2  # the original and upload.json
+        referenced = {d["id"]: others + len(d["renditions"]) for d in documents}
 
         async def nothing_else() -> bool:
             return await _stored(blobs, ids) == referenced

@@ -14,7 +14,6 @@ from photo_pipeline import __version__, errors
 from photo_pipeline.api.contract.openapi.document import openapi_document
 from photo_pipeline.api.contract.parts import EXAMPLES
 from photo_pipeline.api.endpoints import all_endpoints
-from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.presets.metadata import SENT
 
 PROBLEM_JSON = "application/problem+json"
@@ -152,11 +151,8 @@ def test_recorded_responses_match_their_models() -> None:
     for endpoint in all_endpoints():
         for status, response in endpoint.responses.items():
             name = f"{endpoint.operation_id} {status}"
-            model = (
-                StatusDocument if name == "getStatus 200" else response.content
-            )  # or a visitor's
-            if isinstance(model, type) and name in EXAMPLES:
-                written = model.model_validate(EXAMPLES[name]).model_dump_json()
+            if isinstance(response.content, type) and name in EXAMPLES:
+                written = response.content.model_validate(EXAMPLES[name]).model_dump_json()
                 assert json.loads(written) == EXAMPLES[name], name
                 used.add(name)
     assert used == set(EXAMPLES)

@@ -232,7 +232,9 @@ async def authorize_by(rule: Rule, request: web.Request, handler: Handler) -> we
     elif lacks_scope:
         raise signature_error or _refusal(caller, accepted_scopes)
     if caller.is_visitor and accepted_scopes and not rule.for_visitors:
-        raise MissingScopeError(f"this endpoint cannot be limited to view={VISITOR}")
+        raise MissingScopeError(
+            f"the key or the request has view={VISITOR}, which this endpoint lacks"
+        )
     if rule.second_scope and rule.second_scope not in caller.scopes:
         raise _refusal(caller, frozenset({rule.second_scope}))
     return await _call_as(caller, request, handler)

@@ -23,7 +23,8 @@ SESSION: Final = "session"
 OPERATION: Final = "operation"
 PROBES: Final = "probes"
 
-ITEMS_MEAN: Final = "The photos on this page; `VisitorPhoto` only with `view=visitor`."
+# The schemas have no union with VisitorPhoto, which every generated client would have to narrow.
+ITEMS_MEAN: Final = "The photos on this page. With `view=visitor`, each is a `VisitorPhoto`."
 
 JSON: Final = "application/json"
 TEXT: Final[Json] = {"type": "string"}

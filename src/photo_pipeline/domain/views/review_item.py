@@ -18,6 +18,7 @@ from photo_pipeline.domain.search.label_rules import shown_facts
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import VERDICT_EVENTS
 from photo_pipeline.domain.texts.camera import Camera
+from photo_pipeline.domain.texts.fields import AI_SYSTEM, AI_SYSTEM_VERSION
 from photo_pipeline.domain.tolerant_model import TolerantModel
 from photo_pipeline.domain.views.detection import DetectedText, RulePoint
 from photo_pipeline.domain.views.reports import (
@@ -210,7 +211,7 @@ def review_item(
         "owner_name": owner_name,
         "same_uploader": of_uploader and _count_other_photos(moderation, of_uploader),
         "keywords": photo.keywords or (),
-        "details": photo.details or {},
+        "details": _details(photo),
         "labels": [label["name"] for label in detection.labels],
         "tags": [tag["name"] for tag in detection.tags],
         "rules": rules,
@@ -247,6 +248,13 @@ def _shows_analysed_picture(photo: Photo, names: Collection[str]) -> bool:
 
 def _longest_sides(renditions: list[Rendition]) -> dict[str, int]:
     return {r.name: max(r.width, r.height) for r in renditions}
+
+
+def _details(photo: Photo) -> dict[str, str]:
+    """Return the photo's details, and the other free texts that its renditions may keep."""
+    texts = photo.layers.resolved
+    names = ("constraints", AI_SYSTEM, AI_SYSTEM_VERSION)
+    return {**(photo.details or {}), **{name: texts[name] for name in names if name in texts}}
 
 
 def _thresholds(detection: DetectFacts) -> ReviewThresholds | None:

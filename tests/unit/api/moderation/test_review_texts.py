@@ -6,8 +6,12 @@ from pathlib import Path
 
 import photo_pipeline
 from photo_pipeline.api.access.end_users.permissions import WRITABLE
-from photo_pipeline.domain.texts.fields import EDITABLE, EDITABLE_DETAILS, TAKEN_AT
+from photo_pipeline.domain.moderation import Gate, Moderation
+from photo_pipeline.domain.texts.fields import EDITABLE, EDITABLE_DETAILS, TAKEN_AT, TextLayers
+from photo_pipeline.domain.views.review_item import review_item
+from photo_pipeline.urls.public_url import UNKNOWN
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
+from support.pipeline import make_photo
 
 FACTS = Path(photo_pipeline.__file__).parent / "web/page/views/review/facts.js"
 
@@ -30,3 +34,9 @@ async def test_review_item_has_every_writable_text(site: FakeSite) -> None:
     (item,) = (await site.json("GET", "/review"))["items"]
     shown = item | item["details"]
     assert {name: shown.get(name) for name in texts} == texts
+
+
+def test_review_item_has_the_texts_that_only_renditions_carry() -> None:
+    texts = {name: f"my {name}" for name in ("constraints", "ai_system", "ai_system_version")}
+    photo = make_photo().model_copy(update={"text_layers": TextLayers(sidecar=texts)})
+    assert review_item(photo, Moderation(gate=Gate.HOLD), UNKNOWN).details == texts

@@ -18,6 +18,7 @@ from photo_pipeline.api.contract.openapi.operation import (
 )
 from photo_pipeline.api.contract.schemas import Json, with_schemas
 from photo_pipeline.domain.messages import OutcomeEvent, StatusEvent
+from photo_pipeline.domain.views.visitor import VisitorPhoto
 from photo_pipeline.http.middleware import REQUEST_ID
 from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
@@ -114,7 +115,7 @@ def openapi_document(
     }
     if with_keys:
         document["components"] = {"securitySchemes": SECURITY_SCHEMES}
-    with_models = with_schemas(document, StatusEvent, generator=ClientSchema)
+    with_models = with_schemas(document, StatusEvent, VisitorPhoto, generator=ClientSchema)
     return json.dumps(with_models, ensure_ascii=False)
 
 

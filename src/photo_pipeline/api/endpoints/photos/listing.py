@@ -68,7 +68,7 @@ class _Total(Enum):
 class PhotoPage(BaseModel):
     """A page of photos."""
 
-    items: list[PhotoSummary | VisitorPhoto] = Field(description=ITEMS_MEAN)
+    items: list[PhotoSummary | SkipJsonSchema[VisitorPhoto]] = Field(description=ITEMS_MEAN)
     next_cursor: str | None = Field(
         description="Pass it as `cursor` to get the next page. Null on the last page."
     )

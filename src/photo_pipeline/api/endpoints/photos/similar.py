@@ -5,6 +5,7 @@ from typing import Annotated
 
 from aiohttp import web
 from pydantic import BaseModel, Field, WithJsonSchema
+from pydantic.json_schema import SkipJsonSchema
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.rules import READ, for_owners, for_visitors
@@ -41,7 +42,7 @@ class SimilarQuery(ViewedTerms, PageQuery):
 class SimilarPhotos(BaseModel):
     """A page of similar photos; ``next_cursor`` leads to the next one."""
 
-    items: list[PhotoSummary | VisitorPhoto] = Field(description=ITEMS_MEAN)
+    items: list[PhotoSummary | SkipJsonSchema[VisitorPhoto]] = Field(description=ITEMS_MEAN)
     next_cursor: str | None = Field(
         description="Pass it as `cursor` to get the next page. Null on the last page."
     )

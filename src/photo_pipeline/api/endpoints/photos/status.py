@@ -17,7 +17,6 @@ from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import (
     EXAMPLES,
     ID,
-    JSON,
     NO_CACHE,
     PHOTOS,
     header,
@@ -32,7 +31,7 @@ from photo_pipeline.domain.photo import Photo, Removal
 from photo_pipeline.domain.removal.trash import as_if_restored
 from photo_pipeline.domain.reports import open_reports
 from photo_pipeline.domain.status import TERMINAL, ReplacementStatus
-from photo_pipeline.domain.views.visitor import VisitorPhoto, visitor_photo
+from photo_pipeline.domain.views.visitor import visitor_photo
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_query
@@ -166,8 +165,8 @@ API_DOCS[get_status] = EndpointDoc(
     query=StatusQuery,
     responses={
         200: Response(
-            "The status document; `VisitorPhoto` only with `view=visitor`.",
-            {JSON: {"anyOf": [StatusDocument, VisitorPhoto]}},
+            "The status document. With `view=visitor`, it is a `VisitorPhoto` instead.",
+            StatusDocument,
             _CACHE_HEADERS,
         ),
         304: Response("The document has not changed.", headers=_CACHE_HEADERS),
