@@ -64,7 +64,7 @@ test-newest: $(VENV)/.dev ## Run the tests of "make test" on the newest supporte
 test-system: system-test-programs large-models byte-code ## Run the other tests: browser, large models, failures, upgrade; T=path
 	$(PYTEST) $(SIDE_BY_SIDE) -m system $(T)
 
-test-long: system-test-programs large-models byte-code ## Run the tests of sheer volume, and upgrades from older releases; T=path
+test-long: system-test-programs large-models byte-code ## Run sheer volume, slow failure tests and upgrades from older releases; T=path
 	$(PYTEST) $(SIDE_BY_SIDE) -m long $(T)
 
 # The folders are named, because every test process imports all that it collects.

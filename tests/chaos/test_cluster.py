@@ -123,6 +123,7 @@ async def cluster_4(data_folder: Path) -> AsyncIterator[EmbeddedCluster]:
         await asyncio.gather(*(node.kill() for node in cluster.rabbitmq))
 
 
+@pytest.mark.long
 async def test_processing_resumes_while_the_leader_is_frozen(
     cluster_4: EmbeddedCluster, tmp_path: Path
 ) -> None:

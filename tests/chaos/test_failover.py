@@ -8,6 +8,7 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from pathlib import Path
 from typing import Any, Final
 
+import pytest
 from motor.motor_asyncio import AsyncIOMotorClient
 
 from photo_pipeline.storage.mongo.client import TIMEOUT_MS
@@ -92,6 +93,7 @@ async def _published(fleet: Fleet, api: RoleProcess, preset: str = "default") ->
     return f"/photos/{photo_id}"
 
 
+@pytest.mark.long
 async def test_no_public_picture_fails_during_a_failover(tmp_path: Path, data_folder: Path) -> None:
     presets = tmp_path / "presets.toml"
     presets.write_text('[default]\n[gated]\ngate = "hold"\n')

@@ -3,6 +3,8 @@
 import signal
 from pathlib import Path
 
+import pytest
+
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.backups import ROLES, Library
 from support.owners import OPERATOR, Caller, http_session
@@ -11,6 +13,7 @@ from support.snapshots import POLL_S, RESTORE, Server
 from support.waiting import until
 
 
+@pytest.mark.long
 async def test_killed_commands_can_be_repeated(servers: EmbeddedServers, tmp_path: Path) -> None:
     repository = tmp_path / "repository"
     old, new = (Server.new(servers, tmp_path / name, repository) for name in ("old", "new"))

@@ -56,6 +56,7 @@ async def test_no_photo_is_lost_when_s3_is_killed(
                 assert len(await response.read()) == rendition["bytes"]
 
 
+@pytest.mark.long
 async def test_photos_wait_while_credentials_are_refused(s3_fleet: Fleet, s3: S3Server) -> None:
     fleet = s3_fleet
     api = await fleet.start_api("api,reconcile")
@@ -74,6 +75,7 @@ async def test_photos_wait_while_credentials_are_refused(s3_fleet: Fleet, s3: S3
     assert {entry["attempt"] for entry in timelines if entry["type"] == "stage.done"} == {1}
 
 
+@pytest.mark.long
 async def test_photos_wait_while_s3_may_only_be_read(s3_fleet: Fleet, s3: S3Server) -> None:
     fleet = s3_fleet
     api = await fleet.start_api("api,reconcile")

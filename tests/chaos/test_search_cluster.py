@@ -94,6 +94,7 @@ async def test_searches_continue_on_a_replica(starter, database):
         await fail_over(index, database, primary, replica)
 
 
+@pytest.mark.long
 async def test_searches_continue_on_two_shards_with_replicas(starter, database):
     front, *primaries = await asyncio.gather(*(start_as_in_the_manual(starter) for _ in range(3)))
     await execute(front.url("photos"), ON_THE_FRONT)

@@ -81,7 +81,11 @@ def _left_behind(folder: Path) -> list[str]:
     [
         pytest.param((), {"broker", "mongo"}, None, id="separate"),
         pytest.param(
-            ("--fused", "--s3", "--reprocess"), {"broker", "mongo", "s3"}, QUICK, id="fused-s3"
+            ("--fused", "--s3", "--reprocess"),
+            {"broker", "mongo", "s3"},
+            QUICK,
+            id="fused-s3",
+            marks=pytest.mark.long,
         ),
     ],
 )
@@ -101,6 +105,7 @@ async def test_60_photos_survive_killed_workers_and_servers(
     assert _left_behind(tmp_path / "soak") == []
 
 
+@pytest.mark.long
 async def test_a_pipeline_with_one_broken_line_fails_the_proof(tmp_path: Path) -> None:
     """Both run concurrently, because the soak waits a while before it reports a stuck photo."""
     # This seed kills the API three times while photos come in.

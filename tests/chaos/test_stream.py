@@ -4,6 +4,8 @@ import asyncio
 import random
 from typing import Any
 
+import pytest
+
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.paths import SAMPLES
@@ -31,6 +33,7 @@ SEED = 20260131
 WITHIN_S = 240  # against hangs: the workers share their cores with 64 clients and other tests
 
 
+@pytest.mark.long
 async def test_60_clients_cut_10_times_each_miss_nothing_and_see_nothing_twice(
     fleet: Fleet, servers: EmbeddedServers
 ) -> None:

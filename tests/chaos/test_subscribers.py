@@ -20,7 +20,14 @@ OUTAGE_S = float(os.environ.get("TEST_SUBSCRIBER_OUTAGE_S", "3"))
 PAUSE_S = 0.4  # between uploads: about as fast as two cores can process them
 
 
-@pytest.mark.parametrize("stopped", ["notify", "archive", "monitor"])
+@pytest.mark.parametrize(
+    "stopped",
+    [
+        "notify",
+        pytest.param("archive", marks=pytest.mark.long),
+        pytest.param("monitor", marks=pytest.mark.long),
+    ],
+)
 async def test_a_subscriber_catches_up_after_an_outage_without_affecting_others(
     fleet: Fleet, space: Space, tmp_path: Path, stopped: str
 ) -> None:

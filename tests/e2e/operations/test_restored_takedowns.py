@@ -267,7 +267,7 @@ async def test_later_uploads_keep_their_owners_and_presets(terminal: Terminal) -
         assert await photos.seen_by_visitors() == before
         owners = {name: (await photos.status(name)).get("owner") for name in photos.ids}
         assert owners == {"early": None, "signed": "ada", "transferred": "bob"}
-        assert (await photos.api.json("/owners/ada"))["usage"]["photos"] == 1
+        assert (await photos.api.json("/owners/ada"))["photos"] == 1
 
         await photos.remove("/owners/ada")
         assert [file for file in space.files() if photos.ids["signed"] in file.parts] == []
