@@ -96,7 +96,7 @@ async def test_phone_shows_every_text_of_the_user(held: PageService, page: Page)
     for route in ("review", "review/several"):
         await page.goto(f"{held.url}/#/{route}")
         place = ".grid" if route.endswith("several") else ".desk"
-        written = page.locator(f"{place} .written").first
+        written = page.locator(f"{place} .user-texts").first
         for text in (*texts.values(), *details.values(), "my keyword", "my camera"):
             await expect(written.get_by_text(text, exact=True)).to_be_visible()
         assert await page.evaluate("document.documentElement.scrollWidth <= innerWidth")

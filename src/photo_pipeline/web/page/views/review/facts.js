@@ -198,7 +198,7 @@ export function writtenTexts(item) {
     camera: [make, model, lens].filter(Boolean).join(" · "),
   };
   const rows = Object.entries(texts).map(([name, text]) => row(textAt(`photo.texts.${name}.name`) ?? name, text));
-  return rows.some(Boolean) && h("dl", { class: "written" }, rows);
+  return rows.some(Boolean) && h("dl", { class: "user-texts" }, rows);
 }
 
 /**

@@ -54,7 +54,7 @@ export function SeveralGrid({ state, toggleAside, seen }) {
 }
 
 function showsTexts(tile) {
-  const texts = tile.querySelector(".written");
+  const texts = tile.querySelector(".user-texts");
   return !texts || isOnScreen(texts);
 }
 
