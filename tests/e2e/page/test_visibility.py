@@ -63,8 +63,8 @@ async def _expect_loaded(image: Locator) -> None:
 
 async def _select_all(page: Page) -> None:
     """Select all that the search finds, including the photos that are not loaded."""
-    await page.locator(".tile").first.focus()
-    await page.keyboard.press("x")
+    await expect(page.locator("a.tile").first).to_be_visible()  # a hidden tile takes no focus
+    await page.locator("a.tile").first.press("x")
     await page.get_by_role("button", name="Select all").click()
 
 
