@@ -47,7 +47,7 @@ CHECKS = (
 
 
 @pytest.mark.timeout(LIMIT_S + 60)
-@pytest.mark.parametrize("ids", ["made up", "of a photo"])
+@pytest.mark.parametrize("ids", [pytest.param("made up", marks=pytest.mark.long), "of a photo"])
 async def test_no_request_causes_an_undocumented_response(
     fleet: Fleet, tmp_path: Path, ids: str
 ) -> None:

@@ -92,6 +92,7 @@ def _trash_s(cluster: Installation) -> str | None:
     return variables.get("PHOTO_TRASH_S")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("release", [VERSION_0_3, VERSION_0_4])
 def test_upgrade_with_prune_keeps_the_data(cluster: Installation, release: str) -> None:
     _install(cluster, release)

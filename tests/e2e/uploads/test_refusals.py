@@ -102,7 +102,8 @@ async def test_every_refusal_is_a_problem_and_leaves_nothing(
     # The API still accepts a photo.
     await fleet.upload(api, PHOTO)
     files, documents = await _kept(space)
-    assert (len(files), documents) == (len(kept[0]) + 1, kept[1] + 1)
+    added = 2  # the original and upload.json
+    assert (len(files), documents) == (len(kept[0]) + added, kept[1] + 1)
 
 
 async def _check_problem(
