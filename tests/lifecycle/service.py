@@ -385,7 +385,7 @@ class Service:
 
     def restore(self) -> None:
         self._load(self._saved_documents)
-        _copy_files(self._saved_files, self.storage)
+        _copy_files(self._saved_files, self.storage, kept="upload.json")
 
     def note_installation(self) -> None:
         """Note the collections in which the roles describe themselves, which ``reset`` keeps."""
@@ -529,10 +529,15 @@ def _read_files(folder: Path, only: str = "") -> Iterator[tuple[str, bytes]]:
                     yield name, path.read_bytes()
 
 
-def _copy_files(source: Path, target: Path) -> None:
-    """Do what ``rsync --archive`` does: replace what differs, and delete nothing."""
+def _copy_files(source: Path, target: Path, *, kept: str = "") -> None:
+    """Do what ``rsync --archive`` does: replace what differs, and delete nothing.
+
+    Existing files with the name *kept* stay, as in the manual's restore.
+    """
     existing = dict(_read_files(target))
     for name, content in _read_files(source):
+        if name in existing and Path(name).name == kept:
+            continue
         if existing.get(name) != content:
             (target / name).parent.mkdir(parents=True, exist_ok=True)
             (target / name).write_bytes(content)

@@ -786,7 +786,6 @@ def test_a_photo_whose_new_file_is_lost_keeps_its_file_and_edit(life):
     life.finish()
 
 
-@pytest.mark.xfail(reason="restored files replace upload.json, which has the new owner")
 def test_a_former_owner_does_not_get_a_photo_back(life):
     life.back_up(delete=True)
     life.transfer(number=0)

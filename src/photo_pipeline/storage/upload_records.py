@@ -14,7 +14,7 @@ from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import MissingBlobError
 from photo_pipeline.storage.blobs import Blobs, photo_prefixes
 
-_NAME: Final = "upload.json"
+UPLOAD_RECORD: Final = "upload.json"
 
 
 class UploadRecord(BaseModel, frozen=True, extra="ignore"):
@@ -28,7 +28,7 @@ class UploadRecord(BaseModel, frozen=True, extra="ignore"):
 
 def upload_record_key(photo_id: str) -> str:
     _, renditions = photo_prefixes(photo_id)
-    return f"{renditions}/{_NAME}"
+    return f"{renditions}/{UPLOAD_RECORD}"
 
 
 async def write_upload_record(photo: Photo, blobs: Blobs) -> None:

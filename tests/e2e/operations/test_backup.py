@@ -131,9 +131,11 @@ async def test_restore_over_a_site_undoes_a_mistake_and_keeps_later_changes(
     photos = photos.at(service.url)
     await photos.upload("mistake", owner="ada")
     await photos.upload("hidden", "erased")
+    await photos.upload("transferred", owner="bob")
     snapshot = (await old.run("backup")).output.split()[1].rstrip(":")
     await photos.upload("late", owner="bob", preset="private")
     await photos.change("hidden", private=True)
+    await photos.change("transferred", owner="eve")
     await photos.remove("/photos/{erased}?erase=true")
     expected = await photos.seen_by_visitors()
     mistake = {"action": "delete", "photos": {"owner": "ada"}}
@@ -152,6 +154,7 @@ async def test_restore_over_a_site_undoes_a_mistake_and_keeps_later_changes(
 
     photos = photos.at((await old_fleet.start_api(ROLES)).url)
     assert await photos.seen_by_visitors() == expected
+    assert (await photos.status("transferred"))["owner"] == "eve"
     assert not list(old.space.storage.glob(f"*/*/{photos.ids['erased']}"))
 
 

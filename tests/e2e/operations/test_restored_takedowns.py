@@ -255,7 +255,9 @@ async def test_later_uploads_keep_their_owners_and_presets(terminal: Terminal) -
         service = await fleet.start_api(ROLES)
         photos = Library(Caller(http, service.url, OPERATOR), {})
         await photos.upload("early")
+        await photos.upload("saved", owner="ada")
         await terminal.run(back_up)
+        await photos.change("saved", owner="eve")
         await photos.upload("signed", preset="private", owner="ada")
         await photos.upload("transferred", owner="ada")
         await photos.change("transferred", owner="bob")
@@ -266,7 +268,7 @@ async def test_later_uploads_keep_their_owners_and_presets(terminal: Terminal) -
         photos = photos.at((await fleet.start_api(ROLES)).url)
         assert await photos.seen_by_visitors() == before
         owners = {name: (await photos.status(name)).get("owner") for name in photos.ids}
-        assert owners == {"early": None, "signed": "ada", "transferred": "bob"}
+        assert owners == {"early": None, "saved": "eve", "signed": "ada", "transferred": "bob"}
         assert (await photos.api.json("/owners/ada"))["photos"] == 1
 
         await photos.remove("/owners/ada")

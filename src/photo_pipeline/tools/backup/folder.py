@@ -11,6 +11,7 @@ from typing import Final, TextIO
 from photo_pipeline.errors import BackupError, SettingsError
 from photo_pipeline.storage.backends import local_folder
 from photo_pipeline.storage.local.durable import TEMPORARY
+from photo_pipeline.storage.upload_records import UPLOAD_RECORD
 from photo_pipeline.tools.backup.programs import format_size
 
 DUMP: Final = "database.archive"
@@ -61,10 +62,13 @@ def require_space(folder: Path, needed_bytes: int, purpose: str) -> None:
 
 
 def move_into(source: Path, target: Path) -> None:
-    """Move the content of the folder *source* into *target*; each file is replaced at once."""
+    """Move the content of the folder *source* into *target*; each file is replaced at once.
+
+    An upload record stays in place, because it may have a transfer that came after the backup.
+    """
     for entry in list(os.scandir(source)):
         destination = target / entry.name
         if entry.is_dir(follow_symlinks=False) and destination.is_dir():
             move_into(Path(entry.path), destination)
-        else:
+        elif entry.name != UPLOAD_RECORD or not destination.exists():
             Path(entry.path).replace(destination)
