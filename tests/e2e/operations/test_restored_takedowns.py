@@ -257,6 +257,7 @@ async def test_later_uploads_keep_their_owners_and_presets(terminal: Terminal) -
         await photos.upload("early")
         await photos.upload("saved", owner="ada")
         await terminal.run(back_up)
+        # aws s3 sync keeps the newer record only because both owners have the same length.
         await photos.change("saved", owner="eve")
         await photos.upload("signed", preset="private", owner="ada")
         await photos.upload("transferred", owner="ada")
