@@ -233,7 +233,7 @@ async def authorize_by(rule: Rule, request: web.Request, handler: Handler) -> we
         raise signature_error or _refusal(caller, accepted_scopes)
     if caller.is_visitor and accepted_scopes and not rule.for_visitors:
         raise MissingScopeError(
-            f"the key or the request has view={VISITOR}, which this endpoint lacks"
+            f"this endpoint is not for visitors, but the key or the query has view={VISITOR}"
         )
     if rule.second_scope and rule.second_scope not in caller.scopes:
         raise _refusal(caller, frozenset({rule.second_scope}))

@@ -42,7 +42,7 @@ class VisitorRendition(TolerantModel, frozen=True, extra="ignore"):
 
 
 class VisitorPhoto(TolerantModel, frozen=True, extra="ignore"):
-    """A public photo, with only what a public page needs. Fields without a value are missing."""
+    """A public photo, with only what a public page needs. A text without a value is missing."""
 
     id: str = Field(description="The photo's id.")
     width: int = Field(description="The width of the edited picture in pixels.")

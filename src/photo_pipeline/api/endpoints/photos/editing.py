@@ -292,9 +292,8 @@ API_DOCS[edit_photo] = EndpointDoc(
     f"{picture_edits.PICTURE_EDITS_MEAN}\n\n"
     "Status streams send `photo.edited`. With `PHOTO_HIDING_EVENTS`, a change of `private` "
     "publishes `photo.hidden` or `photo.unhidden`. Other edits publish an outcome only if they "
-    "start a run. A request is "
-    "applied completely or not at all, and one that changes nothing keeps the revision. With "
-    "`If-Match`, the photo is only changed if it still has that revision.",
+    "start a run. A request is applied completely or not at all, and one that changes nothing "
+    "keeps the revision. With `If-Match`, the photo is only changed if it still has that revision.",
     parameters=(ID, IF_MATCH),
     body=_REPLACING | {"content": _BOTH_TYPES},
     responses={200: Response("The status document with the new values.", StatusDocument, _HEADERS)},

@@ -14,14 +14,7 @@ from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.end_users.owner_scope import current_end_user
 from photo_pipeline.api.access.rules import FOLLOW, for_owners, for_visitors
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
-from photo_pipeline.api.contract.parts import (
-    EXAMPLES,
-    ID,
-    NO_CACHE,
-    PHOTOS,
-    header,
-    in_header,
-)
+from photo_pipeline.api.contract.parts import EXAMPLES, ID, NO_CACHE, PHOTOS, header, in_header
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.search.visitor_search import ViewQuery, require_public

@@ -223,7 +223,7 @@ export function facts(item) {
       known("folder", item.folder),
       known("labels", shown.length > 0 && listed(shown)),
       row(t("photo.readText"), item.text?.map(({ text }) => text).join(" · ")),
-      known("origin", [origin?.ai && t("photo.ai"), origin?.ai_system].filter(Boolean).join(" · ")),
+      known("origin", origin?.ai && t("photo.ai")),
       flat(item.metadata ?? {}).map(([name, value]) => row(name, value)),
     ),
     earlier(item.decisions ?? []),
