@@ -1,4 +1,4 @@
-"""The parameters of presets, from their models. Fields documented as "Internal" are left out."""
+"""The parameters of presets, from their models. Fields marked as ``Internal`` are left out."""
 
 import inspect
 import json
@@ -11,6 +11,7 @@ from pydantic import BaseModel
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.domain.presets.encoding import Encoding
+from photo_pipeline.domain.presets.keys import documented_keys, is_internal
 from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.presets.preset import OWN_KEYS, Preset
 from photo_pipeline.domain.presets.rendition import RenditionParameters
@@ -48,7 +49,7 @@ def blocks() -> Iterator[str]:
         yield f"## {heading}"
         yield prose(inspect.getdoc(model))
         if model is OwnLook:
-            yield prose(f"The table takes {code(*model.model_fields)}.")
+            yield prose(f"The table takes {code(*documented_keys(model))}.")
         elif model is RenditionParameters:
             yield _table(model, inspect.get_annotations(model))
             yield prose(f"It also takes the [encoding](#encoding): {code(*Encoding.model_fields)}.")
@@ -60,8 +61,8 @@ def _table(model: type[BaseModel], names: Iterable[str]) -> str:
     schema = model.model_json_schema()
     rows = []
     for name in sorted(names):
-        text, default = field_doc(model, name)
-        if not text.startswith("Internal"):
+        if not is_internal(model.model_fields[name]):
+            text, default = field_doc(model, name)
             values = _values(schema["properties"][name], schema.get("$defs", {}))
             rows.append((code(name), values, default or _default(model, name), text))
     return table(("Key", "Values", "Default", "Description"), rows)

@@ -12,9 +12,11 @@ from pathlib import Path
 from typing import Any, Final
 
 from photo_pipeline.domain.presets.detect import blurred_name
+from photo_pipeline.domain.presets.keys import FileContent
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Serve, make_presets
 from photo_pipeline.domain.presets.stored import StoredStages, reads_text
+from photo_pipeline.domain.presets.warnings import PresetWarning
 from photo_pipeline.errors import InvalidPresetError, SettingsError
 from photo_pipeline.settings import Settings
 from photo_pipeline.stages import load_all
@@ -62,6 +64,14 @@ def any_preset(settings: Settings, test: Callable[[StoredStages], object]) -> bo
         return any(test(preset.stages) for preset in read_plans(settings).presets)
     except SettingsError:
         return False
+
+
+def preset_warnings(settings: Settings) -> tuple[PresetWarning, ...]:
+    """Return the warnings about the presets, or none if a preset is invalid."""
+    try:
+        return read_plans(settings).presets.warnings
+    except SettingsError:
+        return ()
 
 
 def read_presets_file(path: Path | None) -> PresetsFile:
@@ -145,9 +155,9 @@ def _with_files(table: Any, folder: Path, prefix: str, errors: list[str]) -> Any
         try:
             if _FONT_FILES.fullmatch(location):
                 names = value if isinstance(value, list) else [value]
-                result["fonts"] = [_base64(folder / str(name)) for name in names]
+                result["fonts"] = [_content(key, folder / str(name)) for name in names]
             elif file_key and isinstance(value, str):
-                result[file_key["name"]] = _base64(folder / value)
+                result[file_key["name"]] = _content(key, folder / value)
             else:
                 result[key] = _with_files(value, folder, f"{location}.", errors)
         except OSError as error:
@@ -155,5 +165,6 @@ def _with_files(table: Any, folder: Path, prefix: str, errors: list[str]) -> Any
     return result
 
 
-def _base64(path: Path) -> str:
-    return b64encode(path.read_bytes()).decode()
+def _content(key: str, path: Path) -> FileContent:
+    base64 = b64encode(path.read_bytes()).decode()
+    return FileContent.named_by(key, base64)

@@ -36,7 +36,7 @@ async def following_presets_file(
     path = settings.process.presets_file
     file = read_presets_file(path)
     plans = make_plans(file, settings)
-    _log_unmatchable_words(plans)
+    _log_warnings(plans)
     if path is None:
         yield plans
         return
@@ -47,7 +47,9 @@ async def following_presets_file(
             yield plans
 
 
-def _log_unmatchable_words(plans: Plans) -> None:
+def _log_warnings(plans: Plans) -> None:
+    for key, problem, remedy in plans.presets.warnings:
+        log.warning("presets.warning", key=key, problem=problem, remedy=remedy)
     for preset, reason, entries in unmatchable_words(plans.presets):
         log.warning("presets.unmatchable_words", preset=preset, entries=entries, reason=reason)
 
@@ -84,7 +86,7 @@ class _Reloader:
         else:
             self.error = None
             log.info("presets.loaded", names=",".join(sorted(p.name for p in self.plans.presets)))
-            _log_unmatchable_words(self.plans)
+            _log_warnings(self.plans)
 
     async def check_loaded(self) -> None:
         if self.error is not None:

@@ -1,6 +1,6 @@
 """Copy renditions with a text or a logo on them."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from itertools import product
 from typing import Annotated, Any, Final, Literal, Self
 
@@ -16,10 +16,12 @@ from pydantic import (
 from pydantic_core import InitErrorDetails
 
 from photo_pipeline.domain.presets.encoding import Encoding
+from photo_pipeline.domain.presets.keys import Internal
 from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.presets.placeholders import placeholder_values, placeholders
 from photo_pipeline.domain.presets.rendition import MAX_RENDITIONS, PictureName
 from photo_pipeline.domain.presets.stored import LEGACY_WATERMARK_TEXT
+from photo_pipeline.domain.presets.warnings import PresetWarning
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, Output, Parameters, Stage, Subject
 from photo_pipeline.domain.texts.fields import with_texts
@@ -28,6 +30,7 @@ from photo_pipeline.imaging.watermark.lettering import missing_glyphs, system_de
 from photo_pipeline.imaging.watermark.placement import Position
 from photo_pipeline.imaging.watermark.style import (
     DEFAULT_FALLBACK,
+    IMAGE_FILE,
     Contrast,
     Image64,
     Line,
@@ -40,6 +43,8 @@ from photo_pipeline.imaging.watermark.style import (
     WatermarkStyle,
     check_template,
     marked_name,
+    opacity_warnings,
+    placeholder_warnings,
 )
 
 RENDITIONS: Final = ("2048", "1280")
@@ -56,7 +61,7 @@ class OwnLook(Parameters):
     name: PictureName
     text: Line | None = None
     fallback_text: Line | None = Field(None, exclude_if=lambda text: text is None)
-    image: Image64 | None = None
+    image: Annotated[Image64 | None, IMAGE_FILE] = None
     owner_logo: bool | None = Field(None, exclude_if=lambda used: used is None)
     tone: ToneWanted | None = None
     opacity: Opacity | None = None
@@ -92,14 +97,16 @@ class WatermarkParameters(WatermarkStyle):
     """Restricts the original and the renditions without a watermark. With `signed`, they need a
     signed URL or an API key. With `withheld`, nobody gets them. With `served`, the renditions are
     public, and the original needs the scope `read` if the API has keys."""
-    placeholder_values: Mapping[str, str] = Field({}, exclude_if=lambda values: not values)
-    """Internal: set for each photo. They come from users, so only the sandbox draws them."""
-    owner_logo_data: str | None = Field(None, exclude_if=lambda logo: logo is None)
-    """Internal: set for each photo, and decoded only in the sandbox."""
-    original_metadata: MetadataParameters = Field(
+    placeholder_values: Internal[Mapping[str, str]] = Field(
+        {}, exclude_if=lambda values: not values
+    )
+    """The photo's values. They come from users, so only the sandbox draws them."""
+    owner_logo_data: Internal[str | None] = Field(None, exclude_if=lambda logo: logo is None)
+    """The logo of the photo's owner, which only the sandbox decodes."""
+    original_metadata: Internal[MetadataParameters] = Field(
         MetadataParameters(), exclude_if=lambda metadata: metadata == MetadataParameters()
     )
-    """Internal: the photo's texts, for a copy of the original."""
+    """The photo's texts, for a copy of the original."""
 
     @model_validator(mode="before")
     @classmethod
@@ -156,6 +163,34 @@ class WatermarkParameters(WatermarkStyle):
         if conflicts:
             raise ValueError(f"set either text or image, not both, for {', '.join(conflicts)}")
         return self
+
+    def preset_warnings(self) -> Iterator[PresetWarning]:
+        """Yield the warnings about unknown placeholders, and about opacities that are raised."""
+        tables: dict[str, WatermarkParameters | OwnLook] = {"": self}  # by the prefix of their keys
+        for index, rendition in enumerate(self.renditions):
+            if isinstance(rendition, OwnLook):
+                tables[f"renditions.{index}."] = rendition
+        for (prefix, table), field in product(tables.items(), _TEXT_FIELDS):
+            if text := getattr(table, field):
+                yield from placeholder_warnings(f"{prefix}{field}", text)
+        for key, opacity in _opacities_without_contrast(self).items():
+            yield from opacity_warnings(key, opacity)
+
+
+def _opacities_without_contrast(parameters: WatermarkParameters) -> dict[str, float]:
+    """Return the opacities of the renditions for which the preset sets no contrast, by key."""
+    if "contrast" in parameters.model_fields_set:
+        return {}
+    opacities = {}
+    for index, rendition in enumerate(parameters.renditions):
+        look = rendition if isinstance(rendition, OwnLook) else OwnLook(name=rendition)
+        if look.contrast is not None:
+            continue
+        if look.opacity is None:
+            opacities["opacity"] = parameters.opacity
+        else:
+            opacities[f"renditions.{index}.opacity"] = look.opacity
+    return opacities
 
 
 def watermark(inputs: Mapping[str, bytes], parameters: WatermarkParameters) -> Output:

@@ -47,6 +47,8 @@ def _parse_logo(text: Any) -> bytes:
         raise ValueError(f"has {len(logo)} bytes; at most {MAX_LOGO_BYTES} are allowed")
     try:
         file_format = probe(BytesIO(logo), MAX_LOGO_PIXELS).format
+    except errors.TooManyPixelsError as error:
+        raise ValueError(f"is too large; scale it down. {error.message}") from None
     except errors.BadInputError as error:
         raise ValueError(f"must be a PNG file: {error.message}") from None
     if file_format != "png":

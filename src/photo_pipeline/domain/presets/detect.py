@@ -9,6 +9,7 @@ from pydantic import BeforeValidator, Field, ValidationInfo, field_validator, mo
 from photo_pipeline.domain.pictures.edit import EditParameter
 from photo_pipeline.domain.pictures.personal_watermark import DrawnLogo
 from photo_pipeline.domain.presets.encoding import Encoding
+from photo_pipeline.domain.presets.keys import Internal
 from photo_pipeline.domain.presets.rendition import MAX_RENDITIONS, PictureName
 from photo_pipeline.domain.presets.validation import IN_PRESETS_FILE
 from photo_pipeline.domain.search.terms import MAX_TAG_LENGTH, as_tag
@@ -172,16 +173,16 @@ class DetectParameters(Parameters):
     review_words: Annotated[Sequence[str], BeforeValidator(_parse_review_words), _OMIT_EMPTY] = ()
     """Up to 500 words or phrases for which a gate holds a photo. They match whole words, whatever
     their case and accents."""
-    phrase_vectors: PhraseVectors = Field("no text model", exclude=True)
-    """Internal: the vectors of the phrases, which the worker adds for the sandbox."""
-    edit: EditParameter = None
-    """Internal: the photo's edit."""
-    drawn_logo: Annotated[DrawnLogo | None, _OMIT_EMPTY] = None
-    """Internal: the owner's logo in the photo's watermark."""
-    watermark_texts: Annotated[tuple[str, ...], _OMIT_EMPTY] = ()
-    """Internal: the users' texts in the photo's watermark."""
-    wide_gamut: Annotated[bool, _OMIT_EMPTY] = False
-    """Internal: whether renditions keep the wide gamut of the original."""
+    phrase_vectors: Internal[PhraseVectors] = Field("no text model", exclude=True)
+    """The vectors of the phrases, which the worker adds for the sandbox."""
+    edit: Internal[EditParameter] = None
+    """The photo's edit."""
+    drawn_logo: Internal[Annotated[DrawnLogo | None, _OMIT_EMPTY]] = None
+    """The owner's logo in the photo's watermark."""
+    watermark_texts: Internal[Annotated[tuple[str, ...], _OMIT_EMPTY]] = ()
+    """The users' texts in the photo's watermark."""
+    wide_gamut: Internal[Annotated[bool, _OMIT_EMPTY]] = False
+    """Whether renditions keep the wide gamut of the original."""
 
     @model_validator(mode="before")
     @classmethod

@@ -6,6 +6,7 @@ from typing import Annotated, Final, Literal
 
 from pydantic import Field, field_validator
 
+from photo_pipeline.domain.presets.keys import Internal
 from photo_pipeline.domain.provenance import ReservedRight
 from photo_pipeline.domain.stage import Parameters
 
@@ -142,12 +143,18 @@ class MetadataParameters(Parameters):
         None, exclude_if=lambda value: value is None
     )
     """Overrides the alt text in the file. The alt text of an upload takes precedence."""
-    texts: Mapping[str, str] = Field(default_factory=dict, exclude_if=lambda value: not value)
-    """Internal: the upload's fields, which override the embedded metadata."""
-    sidecar: Mapping[str, str] = Field(default_factory=dict, exclude_if=lambda value: not value)
-    """Internal: the fields of the upload's sidecar, which ``texts`` override."""
-    inherited: Mapping[str, str] = Field(default_factory=dict, exclude_if=lambda value: not value)
-    """Internal: the texts of replaced files, which the embedded metadata override."""
+    texts: Internal[Mapping[str, str]] = Field(
+        default_factory=dict, exclude_if=lambda value: not value
+    )
+    """The upload's fields, which override the embedded metadata."""
+    sidecar: Internal[Mapping[str, str]] = Field(
+        default_factory=dict, exclude_if=lambda value: not value
+    )
+    """The fields of the upload's sidecar, which ``texts`` override."""
+    inherited: Internal[Mapping[str, str]] = Field(
+        default_factory=dict, exclude_if=lambda value: not value
+    )
+    """The texts of replaced files, which the embedded metadata override."""
 
     @field_validator("keep")
     @classmethod

@@ -11,8 +11,12 @@ MAX_VALUE_LENGTH: Final = 200
 """Longer values are cut, so that the watermark does not cover the photo."""
 COPYRIGHT_SIGN: Final = re.compile(r"(?i)(?:^|copyright )\(c\)|(?:copyright )?©")
 
+PLACEHOLDERS: Final = ("{creator}", "{owner}", "{copyright}", "{year}", "{metadata.KEY}")
+"""The placeholders as messages list them."""
+
 _METADATA: Final = "metadata."
 _PLACEHOLDER: Final = re.compile(r"\{(?P<name>year|creator|copyright|owner|metadata\.[^{}]+)\}")
+_WORD_IN_BRACES: Final = re.compile(r"\{ *\w[^{}]*\}")
 _INVISIBLE: Final = frozenset({"Cc", "Cf", "Cs"})  # control, format, surrogate
 _JOINERS: Final = "\u200c\u200d"  # kept, because they change the shape of adjacent letters
 _VARIATION_SELECTOR: Final = re.compile("[\ufe00-\ufe0f\U000e0100-\U000e01ef]")
@@ -21,6 +25,12 @@ _VARIATION_SELECTOR: Final = re.compile("[\ufe00-\ufe0f\U000e0100-\U000e01ef]")
 def placeholders(text: str) -> list[str]:
     """Return the names of the placeholders in *text*; other braces are ordinary characters."""
     return _PLACEHOLDER.findall(text)
+
+
+def unknown_placeholders(text: str) -> list[str]:
+    """Return the parts of *text* that only look like placeholders, with their braces."""
+    candidates = dict.fromkeys(_WORD_IN_BRACES.findall(text))  # without duplicates
+    return [candidate for candidate in candidates if not _PLACEHOLDER.fullmatch(candidate)]
 
 
 def fill(text: str, values: Mapping[str, str]) -> str:

@@ -23,6 +23,7 @@ from photo_pipeline.domain.presets.long_values import excess
 from photo_pipeline.domain.presets.rendition import NAME, NAME_RULE
 from photo_pipeline.domain.presets.spelling import respell, respell_keys
 from photo_pipeline.domain.presets.stored import renditions_to_blur
+from photo_pipeline.domain.presets.warnings import PresetWarning, stage_warnings
 from photo_pipeline.domain.stage import ORIGINAL, Parameters, Stage
 from photo_pipeline.errors import InvalidPresetError, UnknownPresetError
 from photo_pipeline.text.user_input import find_similar, find_word
@@ -150,10 +151,13 @@ class Preset(BaseModel, frozen=True):
 
 
 class Presets:
-    """All valid presets, by name."""
+    """All valid presets, by name, and the warnings about them."""
 
-    def __init__(self, presets: Mapping[str, Preset]) -> None:
+    def __init__(
+        self, presets: Mapping[str, Preset], warnings: Sequence[PresetWarning] = ()
+    ) -> None:
         self._presets = dict(presets)
+        self.warnings = tuple(warnings)
 
     def __iter__(self) -> Iterator[Preset]:
         return iter(self._presets.values())
@@ -174,6 +178,7 @@ def make_presets(tables: Mapping[str, Any], stages: Mapping[str, Stage[Any]]) ->
     InvalidPresetError with the errors of all presets.
     """
     errors: list[str] = []
+    warnings: list[PresetWarning] = []
     presets: dict[str, Preset] = {}
     keys = (*OWN_KEYS, *stages)
     for name, raw in {DEFAULT_PRESET: {}, **tables}.items():
@@ -188,16 +193,20 @@ def make_presets(tables: Mapping[str, Any], stages: Mapping[str, Stage[Any]]) ->
             for key, value in table.items()
             if key not in keys
         ]
-        preset = _make_preset(name, table, stages, errors)
+        preset = _make_preset(name, table, stages, errors, warnings)
         if preset is not None:
             presets[name] = preset
     if errors:
         raise InvalidPresetError("; ".join(errors))
-    return Presets(presets)
+    return Presets(presets, warnings)
 
 
 def _make_preset(
-    name: str, table: Mapping[str, Any], stages: Mapping[str, Stage[Any]], errors: list[str]
+    name: str,
+    table: Mapping[str, Any],
+    stages: Mapping[str, Stage[Any]],
+    errors: list[str],
+    warnings: list[PresetWarning],
 ) -> Preset | None:
     error_count_before = len(errors)
     description = table.get(DESCRIPTION, "")
@@ -211,6 +220,7 @@ def _make_preset(
     chain = _chain_stages(name, table, stages, errors)
     if chain is None:
         return None
+    warnings.extend(chain.warnings)
     if not chain.parameters:
         errors.append(f"{name}: must not leave out every stage")
     elif reason := excess(chain.parameters):
@@ -256,6 +266,7 @@ class _Chain:
     pictures: list[str] = field(default_factory=lambda: [ORIGINAL])
     lineage: visibility.Lineage = field(default_factory=visibility.Lineage)
     moderated: bool = False  # whether a stage runs the detector that a gate needs
+    warnings: list[PresetWarning] = field(default_factory=list)
 
     def add(self, name: str, stage: Stage[Any], parameters: Parameters) -> None:
         """Append a stage, with its renditions and its restrictions of earlier pictures."""
@@ -292,8 +303,9 @@ def _chain_stages(
         if raw is False:
             continue
         available = tuple(chain.pictures)
+        stage_table = respell({} if raw is True else raw, stage.parameters)
         try:
-            parameters = _parameters(stage, raw, available)
+            parameters = _parameters(stage, stage_table, available)
         except ValidationError as error:
             errors += validation.validation_messages(error, stage.parameters, location)
             all_parameters_valid = False
@@ -306,6 +318,7 @@ def _chain_stages(
             continue
         errors += _picture_errors(stage, parameters, available, location)
         chain.add(stage_name, stage, parameters)
+        chain.warnings += stage_warnings(stage_table, parameters, location)
     return chain if all_parameters_valid else None
 
 
@@ -335,9 +348,8 @@ def _parse_enum(
     return words(found)
 
 
-def _parameters(stage: Stage[Any], raw: Any, earlier: tuple[str, ...]) -> Parameters:
+def _parameters(stage: Stage[Any], table: Any, earlier: tuple[str, ...]) -> Parameters:
     """Validate a table, with defaults that suit the *earlier* pictures."""
-    table = respell({} if raw is True else raw, stage.parameters)
     if isinstance(table, Mapping):
         table = {**stage.defaults(earlier), **table}
     parameters: Parameters = stage.parameters.model_validate(

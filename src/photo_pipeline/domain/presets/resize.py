@@ -9,6 +9,7 @@ from pydantic import Field, PositiveInt, ValidationInfo, field_validator, model_
 from photo_pipeline.domain.pictures.edit import EditParameter, Fraction
 from photo_pipeline.domain.pictures.framing import Framing
 from photo_pipeline.domain.presets.encoding import MAX_QUALITY
+from photo_pipeline.domain.presets.keys import Internal
 from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.presets.rendition import MAX_RENDITIONS, RenditionParameters, Side
 from photo_pipeline.domain.presets.validation import IN_PRESETS_FILE
@@ -46,27 +47,29 @@ class ResizeParameters(Parameters):
     focal_point: tuple[Fraction, Fraction] | None = None
     """The point that crops keep, as fractions of width and height. The focal point of an upload
     overrides it."""
-    faces: Annotated[tuple[Box, ...], Field(max_length=MAX_FACES)] = ()
-    """Internal: the faces that crops show if there is no focal point."""
-    first_frame: bool = Field(default=False, exclude_if=lambda first: not first)
-    """Internal: set if a rendition in the presets file says `animation = "first"`."""
-    edit: EditParameter = None
-    """Internal: the photo's edit."""
-    watermark_box: Box | None = Field(None, exclude_if=lambda box: box is None)
-    """Internal: the watermark that an on-demand crop should not cut."""
-    size_of: Literal["any", "graphic"] | None = Field(None, exclude_if=lambda kind: kind is None)
-    """Internal: set for an on-demand size, which needs no facts. A scaled graphic looks like a
+    faces: Internal[Annotated[tuple[Box, ...], Field(max_length=MAX_FACES)]] = ()
+    """The faces that crops show if there is no focal point."""
+    first_frame: Internal[bool] = Field(default=False, exclude_if=lambda first: not first)
+    """Set if a rendition in the presets file says `animation = "first"`."""
+    edit: Internal[EditParameter] = None
+    """The photo's edit."""
+    watermark_box: Internal[Box | None] = Field(None, exclude_if=lambda box: box is None)
+    """The watermark that an on-demand crop should not cut."""
+    size_of: Internal[Literal["any", "graphic"] | None] = Field(
+        None, exclude_if=lambda kind: kind is None
+    )
+    """Set for an on-demand size, which needs no facts. A scaled graphic looks like a
     photograph, so the worker says if the source is one."""
-    framing: Framing | None = Field(None, exclude_if=lambda framing: framing is None)
-    """Internal: the recorded facts that an on-demand crop follows."""
-    ratio: tuple[PositiveInt, PositiveInt] | None = Field(
+    framing: Internal[Framing | None] = Field(None, exclude_if=lambda framing: framing is None)
+    """The recorded facts that an on-demand crop follows."""
+    ratio: Internal[tuple[PositiveInt, PositiveInt] | None] = Field(
         None, exclude_if=lambda ratio: ratio is None
     )
-    """Internal: the exact aspect ratio of a public crop."""
-    framing_only: bool = Field(default=False, exclude_if=lambda only: not only)
-    """Internal: make no rendition, and only find the facts that `framing` lacks."""
-    texts_from: str | None = Field(None, exclude_if=lambda name: name is None)
-    """Internal: the input whose metadata an on-demand size keeps, if not that of the original."""
+    """The exact aspect ratio of a public crop."""
+    framing_only: Internal[bool] = Field(default=False, exclude_if=lambda only: not only)
+    """Make no rendition, and only find the facts that `framing` lacks."""
+    texts_from: Internal[str | None] = Field(None, exclude_if=lambda name: name is None)
+    """The input whose metadata an on-demand size keeps, if not that of the original."""
 
     @model_validator(mode="before")
     @classmethod

@@ -6,7 +6,7 @@ Case, hyphens and American spellings make no difference: ``Bottom Right``, ``cen
 from collections.abc import Collection, Iterator, Mapping
 from typing import Annotated, Any, Literal, get_args, get_origin
 
-from photo_pipeline.domain.presets.validation import fields_of
+from photo_pipeline.domain.presets.keys import fields_of
 from photo_pipeline.text.user_input import find_word, split_list
 
 

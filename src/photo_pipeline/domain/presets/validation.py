@@ -1,12 +1,13 @@
 """Turn validation errors into messages about the presets file."""
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Final, get_args
+from collections.abc import Iterator, Sequence
+from typing import Any, Final
 
 from pydantic import BaseModel, ValidationError
 from pydantic_core import ErrorDetails
 
+from photo_pipeline.domain.presets.keys import FileContent, documented_keys, fields_of
 from photo_pipeline.text.user_input import find_similar
 from photo_pipeline.text.validation import validation_message
 
@@ -14,6 +15,8 @@ IN_PRESETS_FILE: Final = {"in_presets_file": True}
 """The validation context for parameters from the presets file; stored parameters have none."""
 
 _TOML_TYPES: Final = {"model_type": "must be a table", "tuple_type": "must be a list"}
+_SYNONYMS: Final = {"logo": "image_file", "logo_file": "image_file"}
+"""Likely guesses, for which the most similar spelling is the wrong key."""
 
 
 def validation_messages(
@@ -32,9 +35,11 @@ def validation_messages(
         if problem["type"] == "model_type" and not problem["loc"]:
             message += ", or false to leave the stage out"
         if problem["type"] == "extra_forbidden":
-            key = str(problem["loc"][-1])
-            location.append(key)
-            message = unknown_key(key, known_keys)
+            location.append(str(problem["loc"][-1]))
+        if location and isinstance(problem["input"], FileContent):
+            location = _with_last_key(location, problem["input"].key)
+        if problem["type"] == "extra_forbidden":
+            message = unknown_key(location[-1], known_keys)
         elif problem["type"] == "literal_error":
             similar = _similar_word(problem)
             if similar:
@@ -44,9 +49,19 @@ def validation_messages(
 
 
 def unknown_key(key: str, known: Sequence[str]) -> str:
-    similar = find_similar(key, known)
+    similar = _SYNONYMS.get(key.lower())
+    if similar not in known:
+        similar = find_similar(key, known)
     hint = f"; did you mean {similar}?" if similar else ""
     return f"unknown key (allowed: {', '.join(known)}){hint}"
+
+
+def _with_last_key(location: list[str], key: str) -> list[str]:
+    """Return *location* with *key* in place of its last key, which a list index may follow."""
+    *parents, last = location
+    if last.isdecimal():
+        return [*parents[:-1], key, last]
+    return [*parents, key]
 
 
 def _similar_word(error: ErrorDetails) -> str | None:
@@ -55,24 +70,17 @@ def _similar_word(error: ErrorDetails) -> str | None:
 
 
 def _location(model: type[BaseModel], loc: tuple[int | str, ...]) -> tuple[list[str], list[str]]:
-    """Return the keys and list indexes in *loc*, and the keys that are allowed there.
+    """Return the keys and list indexes in *loc*, and the documented keys there.
 
     For a union, pydantic adds the name of the variant that it tried, which is not in the file.
     """
     location = []
-    fields = fields_of(model)
+    annotation: Any = model
     for part in loc:
+        fields = fields_of(annotation)
         if isinstance(part, int):
             location.append(str(part))
         elif part in fields:
             location.append(part)
-            fields = fields_of(fields[part])
-    return location, sorted(fields)
-
-
-def fields_of(annotation: Any) -> Mapping[str, Any]:
-    """Return the keys of all tables that *annotation* allows, with their annotations."""
-    if isinstance(annotation, type) and issubclass(annotation, BaseModel):
-        fields = annotation.model_fields.items()
-        return {name: field.annotation for name, field in fields if not field.exclude}
-    return {key: value for part in get_args(annotation) for key, value in fields_of(part).items()}
+            annotation = fields[part]
+    return location, documented_keys(annotation)

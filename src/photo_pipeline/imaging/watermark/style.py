@@ -1,20 +1,29 @@
 """The parameters of a watermark."""
 
 import unicodedata
-from collections.abc import Mapping, Sequence
+from base64 import b64decode
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Annotated, Any, Final, Literal, NamedTuple
 
 from pydantic import AfterValidator, BeforeValidator, Discriminator, Field, Tag, ValidationInfo
 
 from photo_pipeline.domain.presets.encoding import Encoding
+from photo_pipeline.domain.presets.keys import FileKey
 from photo_pipeline.domain.presets.metadata import MetadataParameters
-from photo_pipeline.domain.presets.placeholders import fill, placeholders
+from photo_pipeline.domain.presets.placeholders import (
+    PLACEHOLDERS,
+    fill,
+    placeholders,
+    unknown_placeholders,
+)
 from photo_pipeline.domain.presets.stored import WATERMARK_TEXT
+from photo_pipeline.domain.presets.warnings import PresetWarning
 from photo_pipeline.domain.stage import Parameters
 from photo_pipeline.imaging.watermark import lettering
 from photo_pipeline.imaging.watermark.font_files import read_font
 from photo_pipeline.imaging.watermark.placement import Position
 from photo_pipeline.moved_names import forward_moved_names
+from photo_pipeline.text.user_input import find_similar
 
 forward_moved_names(__name__)
 
@@ -23,8 +32,12 @@ MAX_TEXT: Final = 200
 LEGIBLE_CONTRAST: Final = 3.0
 """The contrast that WCAG 2.2 requires for large text (1.4.3) and graphics (1.4.11)."""
 MAX_CONTRAST: Final = 21.0  # white on black
+MIN_USUAL_OPACITY: Final = 0.5
+"""A lower opacity asks for a faint watermark, which the default contrast prevents."""
 MAX_FONTS: Final = 16  # the fonts are sent to the sandbox with every photo
 DEFAULT_FALLBACK: Final = "© {year}"  # Every photo has a year, so this can always be drawn.
+IMAGE_FILE: Final = FileKey("image_file")
+FONT_FILES: Final = FileKey("font_files")
 
 
 def check_drawable(text: str, fonts: Sequence[str] = ()) -> None:
@@ -61,6 +74,9 @@ def _valid_font(font: str) -> str:
         lettering.sized_font(read_font(font), lettering.REFERENCE_PX)
     except OSError as error:
         raise ValueError(f"invalid font: {error}") from None
+    except ValueError:
+        _check_base64(font, FONT_FILES)
+        raise
     return font
 
 
@@ -68,8 +84,51 @@ def _valid_logo(image: str) -> str:
     # Imported late, because decoding needs NumPy, which processes without a logo do not load.
     from photo_pipeline.imaging.watermark.logo import read_logo  # noqa: PLC0415
 
-    read_logo(image)
+    try:
+        read_logo(image)
+    except ValueError:
+        _check_base64(image, IMAGE_FILE)
+        raise
     return image
+
+
+def _check_base64(text: str, file_key: FileKey) -> None:
+    """Raise ValueError unless *text* is base64. Other text is most likely a path."""
+    try:
+        b64decode(text, validate=True)
+    except ValueError:
+        raise ValueError(
+            f"must be the content of a file in base64; to give a path, use {file_key.name}"
+        ) from None
+
+
+def placeholder_warnings(key: str, text: str) -> Iterator[PresetWarning]:
+    """Yield a warning if *text*, the value of *key*, has unknown placeholders."""
+    unknown = unknown_placeholders(text)
+    if not unknown:
+        return
+    remedy = f"use one of {', '.join(PLACEHOLDERS)}"
+    for placeholder in unknown:
+        if similar := find_similar(placeholder, PLACEHOLDERS):
+            remedy += f"; for {placeholder}, did you mean {similar}?"
+            break
+    problem = f"unknown placeholders are drawn literally: {', '.join(unknown)}"
+    yield PresetWarning(key, problem, remedy)
+
+
+def opacity_warnings(key: str, opacity: float) -> Iterator[PresetWarning]:
+    """Yield a warning if *opacity*, the value of *key*, is too low for the default contrast."""
+    if opacity >= MIN_USUAL_OPACITY:
+        return
+    problem = (
+        f"{opacity:g} is raised on most photos, until the watermark reaches the default contrast "
+        f"of {LEGIBLE_CONTRAST:g}"
+    )
+    remedy = (
+        f"add contrast = 1 to keep the watermark faint, or contrast = {LEGIBLE_CONTRAST:g} to "
+        "keep it legible"
+    )
+    yield PresetWarning(key, problem, remedy)
 
 
 class Tile(Parameters):
@@ -127,7 +186,9 @@ class WatermarkStyle(Parameters):
     """
 
     # ``fonts`` is the first field, because the validators of the texts need it.
-    fonts: tuple[Font64, ...] = Field((), max_length=MAX_FONTS, exclude_if=lambda fonts: not fonts)
+    fonts: Annotated[tuple[Font64, ...], FONT_FILES] = Field(
+        (), max_length=MAX_FONTS, exclude_if=lambda fonts: not fonts
+    )
     """TrueType or OpenType fonts in base64, up to 10 MiB each, which are tried before the built-in
     fonts. In a presets file, `font_files` takes their paths instead, relative to the file."""
     text: Text = WATERMARK_TEXT
@@ -135,7 +196,7 @@ class WatermarkStyle(Parameters):
     `{year}` and `{metadata.KEY}`."""
     fallback_text: Text = Field(DEFAULT_FALLBACK, exclude_if=lambda text: text == DEFAULT_FALLBACK)
     """Replaces a text whose placeholders have no value that can be drawn."""
-    image: Image64 | None = None
+    image: Annotated[Image64 | None, IMAGE_FILE] = None
     """A PNG logo in base64, which replaces the text. In a presets file, `image_file` takes its path
     instead, relative to the file."""
     owner_logo: bool = Field(default=False, exclude_if=lambda used: not used)

@@ -24,6 +24,7 @@ from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.detect import blurred_name
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.stored import has_rules, renditions_to_blur
+from photo_pipeline.domain.presets.warnings import PresetWarning
 from photo_pipeline.domain.search.label_rules import parse_allowed_labels
 from photo_pipeline.errors import (
     DetectionUnavailableError,
@@ -69,6 +70,10 @@ async def check_presets(settings: Settings) -> Finding:
 
 def _has_gated_rules(preset: Preset) -> bool:
     return preset.gate is not Gate.OFF and has_rules(preset.stages)
+
+
+async def as_finding(preset_warning: PresetWarning) -> Finding:
+    return warning(preset_warning.problem, preset_warning.remedy)
 
 
 async def check_review_words(settings: Settings) -> Finding:

@@ -16,7 +16,7 @@ from photo_pipeline.errors import SetupError
 from photo_pipeline.extensions import search_role_name, stage_names
 from photo_pipeline.http.addresses import leads_to_other_machine
 from photo_pipeline.migrations.legacy_defaults import insecure_defaults
-from photo_pipeline.roles.presets_file import any_preset, any_preset_reads_text
+from photo_pipeline.roles.presets_file import any_preset, any_preset_reads_text, preset_warnings
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.settings import Settings, setting_sources
 from photo_pipeline.subscribers import load
@@ -82,6 +82,8 @@ def _api_checks(settings: Settings) -> Iterator[tuple[str, Check]]:
     if settings.http.picture_delivery == "redirect":
         yield "pictures", partial(check_redirects, settings.store)
     yield "presets", partial(processing.check_presets, settings)
+    for preset_warning in preset_warnings(settings):
+        yield f"presets: {preset_warning.key}", partial(processing.as_finding, preset_warning)
     if any_preset(settings, review_words):
         yield "review_words", partial(processing.check_review_words, settings)
     if settings.http.refused_formats:

@@ -21,5 +21,5 @@ def test_largest_logo_is_accepted_and_can_be_drawn():
 
 
 def test_larger_logo_is_refused():
-    with pytest.raises(ValidationError, match="pixels"):
+    with pytest.raises(ValidationError, match=r"is too large; scale it down\. .* 2049 x 2048"):
         OwnerBody(logo=logo(2049, 2048))
