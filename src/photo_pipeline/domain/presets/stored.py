@@ -18,6 +18,8 @@ WATERMARK_TEXT: Final = "Photo Pipeline"
 LEGACY_WATERMARK_TEXT: Final = "© Photo Pipeline"  # the default up to 0.3.0
 _RULE_CHECKS: Final = ("rules", "min_rule", "rule_detail")
 _TEXT_CHECKS: Final = ("review_text", "review_words")
+_TAG_PARAMETERS: Final = ("extra_tags", "min_tag", "min_label", "min_face")
+"""These decide which tags a photo gets. A rule also matches if its phrase names such a tag."""
 
 
 def keeps_hdr(stages: StoredStages) -> bool:
@@ -120,5 +122,7 @@ def stores_text(stages: StoredStages) -> bool:
 
 def moderation_parameters(stages: StoredStages) -> list[Any]:
     """Return the values of the parameters of ``detect`` that affect the verdict."""
-    names = ("detectors", "review", "block", "review_codes", *_RULE_CHECKS, *_TEXT_CHECKS)
+    names = ["detectors", "review", "block", "review_codes", *_RULE_CHECKS, *_TEXT_CHECKS]
+    if has_rules(stages):
+        names += _TAG_PARAMETERS
     return [stages.get("detect", {}).get(name) for name in names]
