@@ -28,7 +28,7 @@ MAX_DEPTH: Final = 16
 MAX_BOXES: Final = 10_000  # far above the 100 boxes that some cameras and editors write
 MAX_STORE_BYTES: Final = 16 << 20  # Several generations of edits with thumbnails take about 2 MB.
 VALUES: Final = frozenset({b"cbor", b"json"})  # the box types that `Content.value` decodes
-MAX_VALUE_BYTES: Final = 1 << 20  # Decoding this much takes half a second at worst.
+MAX_VALUE_BYTES: Final = 1 << 20  # Decoding this much takes about a second at worst.
 
 
 class Content(NamedTuple):
