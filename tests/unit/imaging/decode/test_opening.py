@@ -412,6 +412,17 @@ def test_a_flat_corner_does_not_count_as_truncated(box: int | None) -> None:
         assert codes(open_noted(save(image, "JPEG", progressive=progressive), box)) == []
 
 
+@pytest.mark.parametrize("progressive", [False, True])
+@pytest.mark.parametrize("fill", [b"\xff", b"\xff" * 5])
+def test_fill_bytes_before_the_end_marker_are_no_damage(progressive: bool, fill: bytes) -> None:
+    image = CAT.copy()
+    image.paste("black", (0, 150, *image.size))  # a flat corner starts the check for truncation
+    data = save(image, "JPEG", progressive=progressive)
+    assert open_noted(data[:-2] + fill + data[-2:]) == open_noted(data)
+    with pytest.raises(UnreadableImageError, match="truncated"):
+        open_noted(data[: len(data) // 20] + fill + data[-2:])
+
+
 @pytest.mark.parametrize("box", [None, 60])
 @pytest.mark.parametrize("restarts", [0, 1])
 @pytest.mark.parametrize("subsampling", ["4:4:4", "4:2:0"])

@@ -61,7 +61,8 @@ def is_whole(data: bytes, scale: int = 1) -> bool:
     """
     first_scan_at = head(data).end or 0  # a thumbnail before the scan has its own end marker
     end = data.rfind(EOI, first_scan_at)
-    body = data.rstrip(b"\xff") if end < 0 else data[:end]
+    body = data if end < 0 else data[:end]
+    body = body.rstrip(b"\xff")  # a fill byte would turn a filler's first byte into a marker
     results = set()
     for filler in FILLERS:
         image = JpegImageFile(io.BytesIO(body + filler + EOI))
