@@ -132,6 +132,9 @@ def _jpeg_segments(data: bytes) -> Iterator[tuple[int, int, int]]:
     """Yield the marker, start and end of each segment before the first scan."""
     at = 2  # after the start marker
     while data[at] == 0xFF and data[at + 1] != SOS:  # noqa: PLR2004  # 0xFF begins a marker
+        if data.startswith(b"\xff\xff", at):  # any number of fill bytes may precede a marker
+            at += 1
+            continue
         length = int.from_bytes(data[at + 2 : at + 4], "big")
         end = at + 2 + max(2, length)  # the marker has 2 bytes, and so has the length field
         yield data[at + 1], at, end

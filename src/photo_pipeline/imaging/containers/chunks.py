@@ -23,6 +23,7 @@ RAW_PROFILES: Final = {
     "Raw profile type 8bim": BlockKind.PHOTOSHOP,
 }
 """Keywords of texts that contain a block in hexadecimal, as ImageMagick and ExifTool write them."""
+IPTC_DATASET: Final = b"\x1c"  # the first byte of each dataset
 
 CHUNK_HEAD: Final = 8
 """A chunk begins with two fields of 4 bytes: length and type in PNG, type and length in WebP."""
@@ -35,7 +36,6 @@ PNG_PICTURE: Final = frozenset(
     {b"IHDR", b"PLTE", b"tRNS", b"IDAT", b"acTL", b"fcTL", b"fdAT", b"IEND"}
 )
 PNG_KINDS: Final[dict[bytes, BlockKind]] = {
-    b"eXIf": BlockKind.EXIF,
     b"iCCP": BlockKind.ICC,
     b"tIME": BlockKind.TIME,
     b"caBX": BlockKind.CREDENTIALS,
@@ -74,6 +74,8 @@ def png_blocks(data: bytes) -> Iterator[Block]:
             raise BrokenContainerError("a chunk is truncated")
         if kind in {b"tEXt", b"zTXt", b"iTXt"}:
             yield _png_text(kind, payload)
+        elif kind == b"eXIf":  # some programs keep the prefix that EXIF has in a JPEG
+            yield Block(BlockKind.EXIF, payload.removeprefix(b"Exif\0\0"))
         elif kind in PNG_KINDS:
             yield Block(PNG_KINDS[kind], payload)
         elif kind not in PNG_PICTURE:
@@ -113,6 +115,8 @@ def _raw_profile(kind: BlockKind, text: bytes) -> Block:
         data = bytes.fromhex(digits)
     except ValueError:
         return Block(BlockKind.UNKNOWN, text, name="damage")
+    if kind is BlockKind.PHOTOSHOP and data.startswith(IPTC_DATASET):  # without image resources
+        return Block(BlockKind.IPTC, data)
     return Block(kind, data.removeprefix(b"Exif\0\0"))
 
 

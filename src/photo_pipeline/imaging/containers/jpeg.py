@@ -21,6 +21,8 @@ PICTURE: Final = frozenset(
 LAST_BYTES: Final = 256
 """How many bytes at the file's end to search for the end marker: some cameras append zeros."""
 JFIF_BYTES: Final = 14  # size of a JFIF segment without a thumbnail
+PHOTOSHOP: Final = b"Photoshop 3.0\0"
+RESOURCE: Final = b"8BIM"  # the first bytes of each of Photoshop's image resources
 
 SIGNATURES: Final[tuple[tuple[int, bytes, BlockKind], ...]] = (
     (APP1, b"Exif\0\0", BlockKind.EXIF),
@@ -29,7 +31,7 @@ SIGNATURES: Final[tuple[tuple[int, bytes, BlockKind], ...]] = (
     (APP0, b"JFXX\0", BlockKind.THUMBNAIL),
     (_APP2, b"ICC_PROFILE\0", BlockKind.ICC),
     (_APP2, b"MPF\0", BlockKind.PICTURES),
-    (_APP13, b"Photoshop 3.0\0", BlockKind.PHOTOSHOP),
+    (_APP13, PHOTOSHOP, BlockKind.PHOTOSHOP),
     (_APP14, b"Adobe", BlockKind.TECHNICAL),
 )
 JUMBF_PART: Final = struct.Struct(">2sHI")
@@ -59,10 +61,7 @@ def jpeg_blocks(data: bytes, *, every_byte: bool) -> Iterator[Block]:
     xmp_parts: list[bytes] = []
     jumbf_parts: list[_BoxPart] = []
     segment_spans, _, read_up_to = segments(data) if every_byte else head(data)
-    for marker, payload_start, payload_end in segment_spans:
-        if marker in PICTURE:
-            continue
-        payload = data[payload_start:payload_end]
+    for marker, payload in _payloads(data, segment_spans):
         if marker == APP1 and payload.startswith(EXTENDED_XMP):
             xmp_parts.append(payload[len(EXTENDED_XMP) :])
         elif marker == APP11 and payload.startswith(JUMBF) and len(payload) > JUMBF_PART.size:
@@ -81,6 +80,27 @@ def jpeg_blocks(data: bytes, *, every_byte: bool) -> Iterator[Block]:
         read_up_to = len(data)  # the file ends like a JPEG, so assume that it has no trailing data
     if read_up_to < len(data):
         yield Block(BlockKind.TRAILING, data[read_up_to:] if every_byte else b"")
+
+
+def _payloads(data: bytes, spans: Sequence[tuple[int, int, int]]) -> list[tuple[int, bytes]]:
+    """Return the marker and payload of each segment that is not a part of the picture.
+
+    Photoshop continues long image resources in the next segments, which are joined to the first.
+    """
+    segment_parts: list[tuple[int, list[bytes]]] = []
+    follows_photoshop = False
+    for marker, start, end in spans:
+        if marker in PICTURE:
+            continue
+        payload = data[start:end]
+        is_photoshop = marker == _APP13 and payload.startswith(PHOTOSHOP)
+        if is_photoshop and follows_photoshop and not payload.startswith(PHOTOSHOP + RESOURCE):
+            _, parts = segment_parts[-1]
+            parts.append(payload.removeprefix(PHOTOSHOP))
+        else:
+            segment_parts.append((marker, [payload]))
+        follows_photoshop = is_photoshop
+    return [(marker, b"".join(parts)) for marker, parts in segment_parts]
 
 
 def _box(parts: Sequence[bytes]) -> Block:

@@ -49,7 +49,7 @@ def segments(data: bytes) -> Segments:
     """
     global _latest  # noqa: PLW0603  # not lru_cache, which would have to hash all the bytes
     if _latest.data is not data:
-        _latest = _Cached(data, _read(data, every_byte=True))
+        _latest = _Cached(data, _read(data, every_byte=True, strict=True))
     return _latest.segments
 
 
@@ -62,7 +62,7 @@ def segments_of_changed(
     *original*, and *changed* are the changed rows' indices. Returns None if another row differs.
     """
     global _latest  # noqa: PLW0603
-    header_segments, _, scan_start = head(data)
+    header_segments, _, scan_start = _read(data, every_byte=False, strict=True)
     bytes_above = memoryview(original)[rows[0] : rows[changed.start]]
     # Include the restart or end marker, so that no marker is split between two parts.
     below_at = rows[changed.stop] - MARKER_BYTES if changed.stop < len(rows) else -MARKER_BYTES
@@ -94,8 +94,11 @@ def segments_of_changed(
 
 
 def head(data: bytes) -> Segments:
-    """Return the structure up to the first scan; ``end`` is where its entropy-coded bytes start."""
-    return _read(data, every_byte=False)
+    """Return the structure up to the first scan; ``end`` is where its entropy-coded bytes start.
+
+    Skips stray bytes between segments, as libjpeg does: some programs write wrong lengths.
+    """
+    return _read(data, every_byte=False, strict=False)
 
 
 def count_scans(data: Data, limit: int) -> int:
@@ -122,23 +125,28 @@ def count_scans(data: Data, limit: int) -> int:
     return limit + 1  # too many segments count as too many scans
 
 
-def _read(data: bytes, *, every_byte: bool) -> Segments:
+def _read(data: bytes, *, every_byte: bool, strict: bool) -> Segments:
     found: list[tuple[int, int, int]] = []
     restarts: list[int] = []
     try:
-        end = _walk(data, found, restarts if every_byte else None)
+        end = _walk(data, found, restarts if every_byte else None, strict=strict)
     except DAMAGE:
         end = None
     return Segments(found, restarts, end)
 
 
-def _walk(data: bytes, found: list[tuple[int, int, int]], restarts: list[int] | None) -> int:
+def _walk(
+    data: bytes, found: list[tuple[int, int, int]], restarts: list[int] | None, *, strict: bool
+) -> int:
     """Collect the segments in *found*, and return the offset after the last one.
 
-    Stops at the first scan if *restarts* is None.
+    Stops at the first scan if *restarts* is None. With *strict*, bytes between segments are damage,
+    because they could hide data from the privacy check.
     """
     at = len(SOI)
     while True:
+        if not strict and (next_marker := _MARKER.search(data, at)):
+            at = next_marker.start()
         if data[at] != PREFIX:
             raise BrokenContainerError("a marker is missing")
         while data[at] == PREFIX:  # any number of fill bytes may precede a marker

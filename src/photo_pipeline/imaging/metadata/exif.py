@@ -49,6 +49,9 @@ FIELDS: Final[dict[int, tuple[str, int]]] = {
 WINDOWS_TEXTS: Final = {0x9C9B: "title", 0x9C9C: "caption", 0x9C9E: "keywords", 0x9C9D: "creator"}
 """The tags of Windows Explorer, in UTF-16. Its lists are separated by semicolons."""
 READ_ONLY: Final = {0x9004: "digitized_at", 0x9012: "digitized_offset", 0x9291: "subsecond"}
+SENSITIVITIES: Final = frozenset({0x8831, 0x8832, 0x8833})
+"""StandardOutputSensitivity, RecommendedExposureIndex and ISOSpeed. They have 32 bits, whereas the
+usual tag for the ISO speed ends at 65535."""
 IN_IFD0: Final = frozenset({0x010E, 0x010F, 0x0110, 0x013B, 0x8298})
 
 IMAGE_RESOURCES: Final = 0x8649
@@ -75,7 +78,7 @@ GROUPS: Final[dict[int, Group]] = {
         (Group.COMMENT, (0x9C9B, 0x9C9C, 0x9C9E, 0x9C9F)),
         (Group.CAPTURE_TIME, (0x0132, 0x9003, 0x9004, *range(0x9010, 0x9013))),
         (Group.CAPTURE_TIME, range(0x9290, 0x9293)),
-        (Group.CAMERA, (0x010F, 0x0110, 0x0131, 0x829A, 0x829D, 0x8822, 0x8827)),
+        (Group.CAMERA, (0x010F, 0x0110, 0x0131, 0x829A, 0x829D, 0x8822, 0x8827, *SENSITIVITIES)),
         (Group.CAMERA, (*range(0x9201, 0x9210), *range(0xA401, 0xA40D))),
         (Group.CAMERA, (*range(0xA432, 0xA435), 0xA439, 0xA43A, 0xA43B, 0xA43C)),
     )
@@ -168,6 +171,8 @@ def _tags(directory: ImageFileDirectory_v2) -> Iterator[Item]:
             yield Item(GROUPS[tag], value=as_field(field, text), read_as=field)
         elif tag in READ_ONLY:
             yield Item(GROUPS[tag], value=_text(ASCII, directory[tag]), read_as=READ_ONLY[tag])
+        elif tag in SENSITIVITIES:
+            yield Item(GROUPS[tag], value=_text(LONG, directory[tag]), read_as="iso")
         elif tag == EXIF_VERSION:
             if len(directory[tag]) != len(VERSION):  # report it unless it is a plain version
                 yield Item(Group.TECHNICAL)

@@ -3,8 +3,10 @@
 Pillow's ``getxmp`` needs the package defusedxml, and returns nothing from a damaged packet.
 """
 
+import codecs
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from fractions import Fraction
 from itertools import chain
 from typing import Any, Final, NamedTuple
 from xml.parsers import expat
@@ -20,6 +22,8 @@ MAX_XMP_BYTES: Final = 4 << 20
 MAX_DEPTH: Final = 64
 MAX_VALUES: Final = 10_000
 MAX_AI_SYSTEM_LENGTH: Final = 100  # A longer text may be a prompt instead of a name.
+MAX_DENOMINATOR: Final = 1_000_000  # Some programs write 1/60 s as 0.016666666666666666.
+PADDING: Final = b"\0 \t\r\n"
 
 RDF: Final = "http://www.w3.org/1999/02/22-rdf-syntax-ns#"
 XML: Final = "http://www.w3.org/XML/1998/namespace"
@@ -32,6 +36,7 @@ IPTC_CORE: Final = "http://iptc.org/std/Iptc4xmpCore/1.0/xmlns/"
 IPTC_EXTENSION: Final = "http://iptc.org/std/Iptc4xmpExt/2008-02-29/"
 XMP: Final = "http://ns.adobe.com/xap/1.0/"
 EXIF: Final = "http://ns.adobe.com/exif/1.0/"
+EXIF_EXTENSION: Final = "http://cipa.jp/exif/1.0/"
 TIFF: Final = "http://ns.adobe.com/tiff/1.0/"
 CHINESE_LABELS: Final = frozenset(
     (f"http://www.tc260.org.cn/ns/AIGC/1.0{end}", "AIGC") for end in ("/", "")
@@ -79,8 +84,15 @@ READ_AS: Final[dict[tuple[str, ...], str]] = {
     (XMP, "CreateDate"): "digitized_at",
     (TIFF, "Make"): "make",
     (TIFF, "Model"): "model",
-    ("http://cipa.jp/exif/1.0/", "LensModel"): "lens_model",
+    (EXIF_EXTENSION, "LensModel"): "lens_model",
     (f"{EXIF}aux/", "Lens"): "lens_model",
+    (EXIF, "ExposureTime"): "exposure_time",
+    (EXIF, "FNumber"): "f_number",
+    (EXIF, "FocalLength"): "focal_length",
+    (EXIF_EXTENSION, "PhotographicSensitivity"): "iso",
+    (EXIF, "ISOSpeedRatings"): "iso",
+    (EXIF_EXTENSION, "RecommendedExposureIndex"): "iso",
+    (EXIF, "RecommendedExposureIndex"): "iso",  # where Adobe's programs write it
     (IPTC_CORE, "Location"): "location",
     (PHOTOSHOP, "City"): "city",
     (PHOTOSHOP, "State"): "state",
@@ -117,6 +129,18 @@ def _system(value: str) -> str:
     return value if len(value) <= MAX_AI_SYSTEM_LENGTH else ""
 
 
+def _integer(value: str) -> str:
+    return str(int(value)) if re.fullmatch(r"[0-9]{1,9}", value) else ""
+
+
+def _rational(value: str) -> str:
+    """Return a positive number as the fraction that a rendition's EXIF would have, else ""."""
+    if not re.fullmatch(r"[0-9]{1,10}(\.[0-9]{1,20}|/[1-9][0-9]{0,9})?", value):
+        return ""
+    number = Fraction(value).limit_denominator(MAX_DENOMINATOR)
+    return f"{number.numerator}/{number.denominator}" if number else ""
+
+
 READERS: Final[Mapping[str, Callable[[str], str]]] = {
     **dict.fromkeys(("web_statement", "licence", "licensor_url"), _url),
     **dict.fromkeys(("ai_system", "ai_system_version"), _system),
@@ -124,6 +148,8 @@ READERS: Final[Mapping[str, Callable[[str], str]]] = {
     "digital_source_type": read_source_type,
     **dict.fromkeys(PROPERTIES, read_number),
     "projection": read_projection,
+    **dict.fromkeys(("exposure_time", "f_number", "focal_length"), _rational),
+    "iso": _integer,
 }
 """Fields that are not free text. Their readers return "" for a value that does not belong there."""
 
@@ -240,7 +266,7 @@ def read_packet(data: bytes) -> Packet:
     parser.ProcessingInstructionHandler = collector.instruction
     parser.StartDoctypeDeclHandler = collector.refuse
     parser.EntityDeclHandler = collector.refuse
-    packet_bytes = data.strip(b"\0 \t\r\n")[:MAX_XMP_BYTES]
+    packet_bytes = _without_padding(data)[:MAX_XMP_BYTES]
     try:
         parser.Parse(_as_utf8(packet_bytes), True)  # noqa: FBT003  # C function
     except (expat.ExpatError, _Refused, LookupError, ValueError):
@@ -308,6 +334,8 @@ def _read_only_items(packet: Packet) -> Iterator[Item]:
     for name, field in READ_AS.items():
         if values := values_by_path.get(name):
             text = one_line("; ".join(values) if field == "people" else values[0])
+            if field in READERS:
+                text = READERS[field](text)
             yield Item(Group.TECHNICAL, value=text, read_as=field)
     if levels := _keyword_levels(values_by_path):
         yield Item(Group.TECHNICAL, value="; ".join(levels), read_as=KEYWORD_PATHS)
@@ -322,6 +350,15 @@ def _keyword_levels(values_by_path: Mapping[tuple[str, ...], Sequence[str]]) -> 
             if root not in INTERNAL_TREES:
                 levels += [root, *descendants]
     return levels
+
+
+def _without_padding(data: bytes) -> bytes:
+    """Strip the zeros and spaces around a packet, but no half of a UTF-16 character."""
+    if data.startswith((b"\0<\0", codecs.BOM_UTF16_BE)):
+        return data.rstrip(PADDING)
+    if data.startswith((b"<\0", codecs.BOM_UTF16_LE)):
+        return data.rstrip(PADDING) + b"\0"  # the second byte of the last ">"
+    return data.strip(PADDING)
 
 
 def _as_utf8(data: bytes) -> bytes:
