@@ -7,6 +7,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from datetime import timedelta
 
 import pytest
+from PIL import Image
 from playwright.async_api import Browser, Page, Route, expect
 
 from photo_pipeline.domain.changes import photo_edited
@@ -16,6 +17,7 @@ from photo_pipeline.domain.status import StageStatus
 from photo_pipeline.domain.texts.camera import Camera
 from support.browser import pinch, swipe, violations, watch
 from support.gallery import Gallery, gallery
+from support.pictures import save
 from support.waiting import until
 
 DESKTOP = {"viewport": {"width": 1280, "height": 800}, "reduced_motion": "reduce"}
@@ -96,7 +98,7 @@ async def test_picture_zooms_by_click_wheel_and_keys(open_photo: Open) -> None:
         await _expect_zoom(page, 1)
 
 
-async def test_zoom_shows_the_original_unless_the_photo_is_edited(open_photo: Open) -> None:
+async def test_zoom_shows_the_original_unless_it_is_edited_or_sideways(open_photo: Open) -> None:
     async def add_edit(route: Route) -> None:
         document = await (await route.fetch()).json()
         await route.fulfill(json=document | {"edit": {"rotate": 180}})
@@ -106,6 +108,14 @@ async def test_zoom_shows_the_original_unless_the_photo_is_edited(open_photo: Op
         image = page.locator(".enlarged img")
         await page.get_by_role("button", name="Zoom in").click()
         await expect(image).to_have_attribute("src", re.compile("/original"))
+
+        # An original that the browser does not turn upright gives way to the largest rendition.
+        sideways = save(Image.new("RGB", (20, 30)), "JPEG")
+        await page.route("**/original?*", lambda route: route.fulfill(body=sideways))
+        await page.reload()
+        await expect(page.locator(".results")).to_be_visible()
+        await page.get_by_role("button", name="Zoom in").click()
+        await expect(image).to_have_attribute("src", re.compile("^http.*/160"))
 
         await page.route("**/status/*", add_edit)
         await page.reload()

@@ -189,17 +189,25 @@ export function zoomButton(zoom) {
   return button(null, props, zoom.on ? "zoom-out" : "zoom-in");
 }
 
-/** Return *url*, or the URL of a *sharper* picture once that has loaded. After an error, the earlier picture stays. */
-export function useSharpest(url, sharper) {
+/**
+ * Return *url*, or one of the *sharper* URLs once its picture has loaded. After an error, the earlier picture stays.
+ * @param {string[]} sharper The next URL is tried if a picture does not fit. The last is taken in any case.
+ * @param {(image: HTMLImageElement) => boolean} fits
+ */
+export function useSharpest(url, sharper, fits = () => true) {
   const [loaded, setLoaded] = useState(null);
   useLayoutEffect(() => {
-    if (!sharper) return undefined;
+    if (!sharper.length) return undefined;
+    const untried = [...sharper];
     const image = new Image();
-    image.onload = () => setLoaded({ url, image }); // the element keeps the picture in the browser's memory
-    image.src = sharper;
+    image.onload = () => {
+      if (untried.length && !fits(image)) image.src = untried.shift();
+      else setLoaded({ url, image }); // the element keeps the picture in the browser's memory
+    };
+    image.src = untried.shift();
     return () => {
       image.onload = null;
     };
-  }, [url, sharper]);
+  }, [url, sharper.join(" ")]);
   return loaded && loaded.url === url ? loaded.image.src : url;
 }

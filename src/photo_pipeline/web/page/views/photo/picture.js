@@ -6,9 +6,10 @@ import { labelName, t } from "../../parts/text.js";
 import { classes, icon, listed, outline } from "../../parts/ui.js";
 import { useSharpest, zoomButton, zoomFrame } from "../../parts/zoom.js";
 import { apiUrl } from "../../service/api.js";
-import { detectedNames, held, isRejected, isUncropped, photos, rendition } from "../../service/photos.js";
+import { detectedNames, held, isRejected, photos, rendition } from "../../service/photos.js";
 import { isLockedOut, pictureUrl } from "../../service/visibility.js";
 import { reviewedUrl } from "../review/viewer.js";
+import { hasProportionsOf, sharperUrls } from "./sharper.js";
 import { NEWER, OLDER } from "./state.js";
 import { useSwipes } from "./swipe.js";
 
@@ -53,25 +54,20 @@ function sourceOf(state) {
 }
 
 /**
- * The URL of a picture with more pixels than the *shown* rendition, for the zoom. A chosen rendition stays.
+ * The URLs of pictures with more pixels than the *shown* rendition, for the zoom. A chosen rendition stays.
  * @param {import("./state.js").PhotoState} state
  */
-function sharperUrl({ document: photo, zoom, chosen }, shown) {
-  if (!zoom.on || !photo || !shown || chosen || held(photo)) return null;
-  const largest = rendition(photo, Infinity);
+function zoomUrls({ document: photo, zoom, chosen }, shown) {
+  if (!zoom.on || !photo || !shown || chosen || held(photo)) return [];
   const wantedWidth = zoom.frame.current?.clientWidth * zoom.scale * devicePixelRatio;
-  // Every browser shows a JPEG, and turns it upright. The original has neither an edit nor a crop.
-  const isOriginalAlike =
-    photo.links.original && photo.content_type === "image/jpeg" && !photo.edit && isUncropped(shown, photo);
-  const needsOriginal = largest.width < Math.min(wantedWidth, photo.width);
-  if (isOriginalAlike && needsOriginal) return apiUrl(`${photo.links.original}?v=${photo.sha256}`);
-  return pictureUrl(photo, largest);
+  return sharperUrls(photo, shown, wantedWidth);
 }
 
 function Picture({ state, style }) {
   const { photo, faces, zoom } = state;
   const { url, shown } = sourceOf(state);
-  const image = useImage(useSharpest(url, sharperUrl(state, shown)), photo);
+  const sharpest = useSharpest(url, zoomUrls(state, shown), (loaded) => hasProportionsOf(photo, loaded));
+  const image = useImage(sharpest, photo);
   const nothing = (iconName, reason = iconName) =>
     h("div", { class: "nothing", style }, icon(iconName), h("p", {}, t(`photo.noPicture.${reason}`)));
   if (!url && held(photo)) return nothing("hidden", isRejected(photo) ? "rejected" : "hidden");

@@ -91,7 +91,7 @@ const unveilButton = (onClick) =>
 function ReviewedPicture({ item, shown, isOpen }) {
   const { zoom } = shown;
   const [first] = useState(() => preload(item).src);
-  const src = useSharpest(first, zoom.on && pictureOf(item, ZOOMED_PIXELS));
+  const src = useSharpest(first, zoom.on ? [pictureOf(item, ZOOMED_PIXELS)] : []);
   const image = useRef(null);
 
   useLayoutEffect(() => {
