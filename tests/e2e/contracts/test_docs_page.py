@@ -24,6 +24,8 @@ PIXEL = bytes.fromhex(
     "0000000a49444154789c636000000002000148afa4710000000049454e44ae426082"
 )
 """A grey PNG of one pixel."""
+RENDER_TIMEOUT_MS = 180_000
+"""Swagger UI renders all operations at once, which takes long beside other tests."""
 
 
 @pytest.fixture
@@ -60,7 +62,8 @@ async def _open(page: Page, url: str) -> None:
     assert response is not None
     assert "script-src 'self';" in response.headers["content-security-policy"]
     upload = page.locator(".opblock-post", has_text="/upload/")
-    await expect(upload.locator(".opblock-summary-method")).to_have_text("POST")
+    method = upload.locator(".opblock-summary-method")
+    await expect(method).to_have_text("POST", timeout=RENDER_TIMEOUT_MS)
     await expect(upload.locator(".opblock-summary-path")).to_have_text("/upload/")
 
 
