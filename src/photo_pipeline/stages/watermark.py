@@ -25,8 +25,8 @@ from photo_pipeline.domain.presets.warnings import PresetWarning
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, Output, Parameters, Stage, Subject
 from photo_pipeline.domain.texts.fields import with_texts
-from photo_pipeline.imaging.watermark.font_files import font_stack
-from photo_pipeline.imaging.watermark.lettering import missing_glyphs, system_dependencies
+from photo_pipeline.imaging.watermark.font_files import font_stack, read_font
+from photo_pipeline.imaging.watermark.lettering import is_long, missing_glyphs, system_dependencies
 from photo_pipeline.imaging.watermark.placement import Position
 from photo_pipeline.imaging.watermark.style import (
     DEFAULT_FALLBACK,
@@ -303,8 +303,15 @@ def _ingredients(parameters: WatermarkParameters) -> dict[str, str]:
     """
     # Bump "original" if only copies of originals change: changed renditions are new inputs anyway.
     ingredients = {"original": "2"} if ORIGINAL in _reads(parameters) else {}
-    if parameters.owner_logo_data:  # Redo results from before detection checked owners' logos.
-        ingredients["owner_logo"] = "1"
+    if parameters.owner_logo_data:  # Only the sandbox may decode it, and see if it is coloured.
+        ingredients["owner_logo"] = "2"
+    if _has_coloured_logo(parameters):
+        ingredients["outline"] = "1"  # Older results have a wide halo.
+    templates = _templates(parameters)
+    if any(is_long(text, parameters.fonts) for text in templates if not placeholders(text)):
+        ingredients["wrapping"] = "1"  # Older results have one line.
+    if templates and any(read_font(font).regular_axes for font in parameters.fonts):
+        ingredients["weight"] = "1"  # Older results have a variable font's default weight.
     inserted_text = " ".join(parameters.placeholder_values.values())
     has_copyright_sign = "©" in inserted_text or "(c)" in inserted_text.lower()
     if has_copyright_sign or missing_glyphs(inserted_text):
@@ -312,10 +319,20 @@ def _ingredients(parameters: WatermarkParameters) -> dict[str, str]:
         ingredients["values"] = "1"
     if "\N{ZERO WIDTH JOINER}" in inserted_text and missing_glyphs(inserted_text):
         ingredients["emoji"] = "1"  # Older results may show a part of an emoji sequence.
-    all_text = " ".join([*_templates(parameters), inserted_text])
+    all_text = " ".join([*templates, inserted_text])
     if dependencies := system_dependencies(all_text):
         ingredients["lettering"] = " ".join(dependencies)
     return ingredients
+
+
+def _has_coloured_logo(parameters: WatermarkParameters) -> bool:
+    logos = [style.image for style in looks(parameters).values() if style.image is not None]
+    if not logos:
+        return False
+    # Imported late, because decoding needs NumPy, which processes without a logo do not load.
+    from photo_pipeline.imaging.watermark.logo import read_logo
+
+    return any(read_logo(logo).coloured for logo in logos)
 
 
 def _defaults(earlier: tuple[str, ...]) -> dict[str, Any]:

@@ -7,6 +7,7 @@ import re
 import subprocess
 import sys
 import unicodedata
+from base64 import b64encode
 from importlib.resources import files
 from pathlib import Path
 
@@ -261,3 +262,10 @@ def test_lines_end_between_words_or_syllables() -> None:
     assert wrap("Ada King Lovelace", 5) == "Ada King\nLovelace"
     assert wrap("山田太郎写真", 3) == "山田太\n郎写真"
     assert wrap("प्रिया" * 2, 0.1, [noto.font_base64("Devanagari")]).split() == ["प्रि", "या"] * 2
+
+
+def test_variable_font_is_drawn_at_its_regular_weight() -> None:
+    font = b64encode((noto.FONTS / "VariableBar.ttf").read_bytes()).decode()
+    assert letters("I", 100, [font]).size == pytest.approx((12, 70), abs=1)
+    assert STAGE.ingredients(WatermarkParameters(text="I", fonts=[font])) != {}
+    assert STAGE.ingredients(WatermarkParameters(text="I", fonts=[noto.font_base64("Thai")])) == {}

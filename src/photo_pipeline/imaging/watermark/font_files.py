@@ -29,6 +29,7 @@ NOTO_FAMILIES: Final = (
 MAX_FONT_BYTES: Final = 10 << 20
 """A preset carries its fonts in base64, and each must fit into a MongoDB document."""
 CACHED_PRESET_FONTS: Final = 16
+REGULAR_WEIGHT: Final = 400
 
 _UNICODE_MAPS: Final = ((3, 10), (0, 4), (3, 1), (0, 3))
 """Platform and encoding ids of character maps: full Unicode first, then the basic plane only."""
@@ -46,15 +47,23 @@ _GROUP: Final = struct.Struct(">II")  # the first and last code point
 _GROUP_BYTES: Final = 12  # including the first glyph, which is not read
 _SEGMENTS_HEADER: Final = struct.Struct(">6xH")  # the size of each array in bytes
 _SEGMENTS_HEADER_BYTES: Final = 14  # including search hints, which are not read
+_FVAR_HEADER: Final = struct.Struct(">4xH2xHH")  # the offset, number and size of the axes
+_AXIS: Final = struct.Struct(">4siii")  # tag, minimum, default and maximum
+_FIXED_ONE: Final = 1 << 16  # the values of an axis are fixed-point numbers
 
 
 class Font:
-    """A TrueType or OpenType font, or the first font of a collection."""
+    """A TrueType or OpenType font, or the first font of a collection.
+
+    ``regular_axes`` gives a variable font its regular weight. It is empty if the font has that
+    weight by default, or is not variable.
+    """
 
     def __init__(self, data: bytes) -> None:
         self.data = data
         try:
             self.ranges = tuple(_ranges(data))
+            self.regular_axes = _regular_axes(data)
         except (struct.error, LookupError):
             raise ValueError("not a TrueType or OpenType font with Unicode characters") from None
 
@@ -99,6 +108,26 @@ def system_fonts() -> tuple[Font, ...]:
             path = NOTO_FOLDER / f"Noto{family}-Regular.ttf"
             fonts.append(Font(path.read_bytes()))
     return tuple(fonts)
+
+
+def _regular_axes(data: bytes) -> tuple[float, ...]:
+    """Return the default of each axis, but the weight nearest to 400; nothing if these are equal.
+
+    Pillow reports only the names of axes, which a font may translate. The tags are in ``fvar``.
+    """
+    fvar_at = _table_offsets(data).get(b"fvar")
+    if fvar_at is None:
+        return ()
+    offset, axis_count, axis_bytes = _FVAR_HEADER.unpack_from(data, fvar_at)
+    defaults = []
+    regular = []
+    for index in range(axis_count):
+        tag, *limits = _AXIS.unpack_from(data, fvar_at + offset + index * axis_bytes)
+        lowest, default, highest = (value / _FIXED_ONE for value in limits)
+        nearest_weight = min(max(REGULAR_WEIGHT, lowest), highest)
+        defaults.append(default)
+        regular.append(nearest_weight if tag == b"wght" else default)
+    return () if regular == defaults else tuple(regular)
 
 
 def _ranges(data: bytes) -> Iterator[tuple[int, int]]:

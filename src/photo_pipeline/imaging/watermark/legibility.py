@@ -31,11 +31,11 @@ MIN_HALO_ALPHA: Final = 128  # lowest alpha of the halo's pixels
 PAGE_COLOUR: Final = "white"  # shown through transparent pixels, as on most pages
 
 _SCALE: Final = 1 << 16  # luminances are integers, so that sums are the same on every CPU
-_WEIGHTS: Final = (0.2126, 0.7152, 0.0722)  # ITU-R BT.709
+WEIGHTS: Final = (0.2126, 0.7152, 0.0722)  # ITU-R BT.709
 
 Ints = NDArray[np.int64]
 
-_TABLES: Final[Ints] = np.rint(np.outer(_WEIGHTS, LINEAR) * _SCALE).astype(np.int64)
+_TABLES: Final[Ints] = np.rint(np.outer(WEIGHTS, LINEAR) * _SCALE).astype(np.int64)
 
 
 @dataclass(frozen=True, slots=True, eq=False)

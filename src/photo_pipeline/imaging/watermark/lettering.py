@@ -29,7 +29,9 @@ JOINERS: Final = "\u200c\u200d\u200e\u200f"
 
 REFERENCE_PX: Final = 100  # font size to measure text at, because fonts scale linearly
 LINE_HEIGHT: Final = 1.35  # in em, with room for the stacked marks of Thai and Devanagari
+MAX_SHORT_EM: Final = 12  # about 22 Latin letters
 
+CACHED_TEXTS: Final = 8
 CACHED_FONTS: Final = 16
 """Enough for a few fonts, at the reference size and at the sizes of the cached watermarks."""
 
@@ -103,11 +105,22 @@ def fitting_size(
     text: str, box: tuple[float, float], halo: float, fonts: Sequence[str] = ()
 ) -> float:
     """Return the font size in pixels at which *text*, with a *halo* (em) around it, fills *box*."""
-    width, height = letters(text, REFERENCE_PX, fonts).size
+    width, height = _reference_size(text, tuple(fonts))
     width_em = width / REFERENCE_PX + 2 * halo
     height_em = height / REFERENCE_PX + 2 * halo
     box_width, box_height = box
     return min(box_width / width_em, box_height / height_em)
+
+
+@lru_cache(maxsize=CACHED_TEXTS)
+def _reference_size(text: str, fonts: tuple[str, ...]) -> tuple[int, int]:
+    return letters(text, REFERENCE_PX, fonts).size
+
+
+@lru_cache(maxsize=CACHED_TEXTS)
+def is_long(line: str, fonts: tuple[str, ...] = ()) -> bool:
+    """Return whether *line* may need wrapping on a small picture."""
+    return advance(line, fonts) > MAX_SHORT_EM
 
 
 def advance(line: str, fonts: Sequence[str] = ()) -> float:
@@ -223,4 +236,7 @@ def _composed(text: str) -> str:
 @lru_cache(maxsize=CACHED_FONTS)
 def sized_font(font: Font, size: float, engine: Layout = Layout.BASIC) -> FreeTypeFont:
     """Open *font* at a size in pixels; raise OSError if FreeType cannot read it."""
-    return ImageFont.truetype(io.BytesIO(font.data), size, layout_engine=engine)
+    sized = ImageFont.truetype(io.BytesIO(font.data), size, layout_engine=engine)
+    if font.regular_axes:
+        sized.set_variation_by_axes(list(font.regular_axes))
+    return sized

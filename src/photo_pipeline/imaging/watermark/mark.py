@@ -10,9 +10,11 @@ from PIL import Image, ImageFilter
 
 from photo_pipeline.imaging.modes import MIN_VISIBLE_ALPHA, is_transparent
 from photo_pipeline.imaging.scale import shrink
-from photo_pipeline.imaging.watermark import legibility
+from photo_pipeline.imaging.watermark import coloured_logo, legibility
+from photo_pipeline.imaging.watermark.coloured_logo import OUTLINE_TONES, OutlineTone
 from photo_pipeline.imaging.watermark.lettering import fitting_size, letters
 from photo_pipeline.imaging.watermark.placement import Point
+from photo_pipeline.imaging.watermark.style import LEGIBLE_CONTRAST
 from photo_pipeline.moved_names import forward_moved_names
 
 forward_moved_names(__name__)
@@ -25,7 +27,8 @@ SMALLEST_FONT_PX: Final = 8.0
 """Smaller glyphs fall apart, so smaller text is drawn at this size and shrunk."""
 HALO_WIDTH_SHARE: Final = 0.14
 """Width of the halo (a soft outline), as a share of the font size or of a logo's shorter side. It
-separates the watermark from a busy background, but is too thin to look like a box."""
+separates the watermark from a busy background, but is too thin to look like a box. A coloured logo
+has this much padding, but a thinner outline."""
 HALO_GAIN: Final = 4.0  # makes the blurred edge dense next to the watermark
 OPACITY_STEP: Final = 0.1  # smaller steps are invisible
 MAX_GREY_SPREAD: Final = 16
@@ -137,34 +140,48 @@ def lay(
     """Choose tone, halo and opacity of *shape*, so that it is legible on *picture* (RGB or RGBA).
 
     Without *tone*, a colourless shape is light on a dark background, and dark on a light one. If it
-    does not reach *contrast*, it gets a halo of the opposite tone (a coloured logo gets the tone
-    that helps more). If that is not enough, the opacity is raised in steps. On a transparent
-    background it always gets a halo. A *contrast* of 1 turns off the halo and the raised opacity.
+    does not reach *contrast*, it gets a halo of the opposite tone. If that is not enough, the
+    opacity is raised in steps. On a transparent background it always gets a halo. A *contrast* of 1
+    turns off the halo and the raised opacity.
+
+    With the default *contrast*, a coloured logo may stand out by its hue instead. It gets a thin
+    outline only around the parts that would vanish even if it were opaque.
     """
     crops = _samples(picture, shape, places)
     chosen_tone = _choose_tone(shape, crops, tone)
+    all_halos = tuple(halo for halo in OUTLINE_TONES if halo != chosen_tone)
+    # The web page behind a transparent picture may be dark or light.
+    is_see_through = contrast > 1 and any(map(is_transparent, crops))
+    halos = all_halos if is_see_through else ()
+    hue_counts = chosen_tone == "own" and contrast == LEGIBLE_CONTRAST
 
-    def draw(halo: Tone | None, opacity: float) -> _Trial:
-        layer = _layer(shape, chosen_tone, halo, opacity)
+    def draw(halos: tuple[OutlineTone, ...], opacity: float) -> _Trial:
+        layer = _layer(shape, chosen_tone, halos, opacity, soft_outline=hue_counts)
         ratios = np.concatenate([_measured(crop, layer, shape) for crop in crops])
         return _Trial(layer, legibility.effective_contrast(ratios))
 
-    layer, measured_contrast = draw(None, opacity)
-    # The web page behind a transparent picture may be dark or light.
-    is_see_through = contrast > 1 and any(map(is_transparent, crops))
-    if measured_contrast < contrast or is_see_through:
-        halos = [halo for halo in COLOURS if halo != chosen_tone]  # both for a coloured logo
-        halo = halos[0]
-        if len(halos) > 1:  # take the halo that gives more contrast
-            halo = max(halos, key=lambda candidate: draw(candidate, opacity=1).contrast)
-        layer, measured_contrast = draw(halo, opacity)
+    if hue_counts:
+        visibility = coloured_logo.Visibility(_parts(shape).edge, crops)
+        halos = halos or visibility.needed_outlines()
+        while opacity < 1 and not visibility.is_clear(opacity):
+            opacity = _raised(opacity)
+        layer, measured_contrast = draw(halos, opacity)
+    else:
+        layer, measured_contrast = draw(halos, opacity)
+        if measured_contrast < contrast and not halos:
+            halos = all_halos
+            layer, measured_contrast = draw(halos, opacity)
         while measured_contrast < contrast and opacity < 1:
-            opacity = min(1.0, round(opacity + OPACITY_STEP, 3))
-            layer, measured_contrast = draw(halo, opacity)
+            opacity = _raised(opacity)
+            layer, measured_contrast = draw(halos, opacity)
     rounded_down = int(100 * measured_contrast) / 100
     return Mark(
         layer=layer, places=places, tone=chosen_tone, opacity=opacity, contrast=rounded_down
     )
+
+
+def _raised(opacity: float) -> float:
+    return min(1.0, round(opacity + OPACITY_STEP, 3))
 
 
 def _choose_tone(shape: Shape, crops: list[Image.Image], wanted: Tone | None) -> Tone:
@@ -223,25 +240,47 @@ def _shape(drawn: Image.Image, halo: float, box: Point, angle: float, *, coloure
     if angle:
         padded = padded.rotate(angle, Image.Resampling.BICUBIC, expand=True)
     core = padded.getchannel("A")
+    if coloured:
+        strokes = coloured_logo.without_panels(core)
+        outline = coloured_logo.outline_mask(strokes)
+        zones = coloured_logo.edge_zones(strokes, outline)
+        return Shape(unrotated_size, core, outline, padded.convert("RGB"), zones)
     blurred = core.filter(ImageFilter.GaussianBlur(margin / 2))
     halo_mask = blurred.point(lambda value: min(255, value * HALO_GAIN))
-    colours = padded.convert("RGB") if coloured else None
     zones = legibility.zones(core, halo_mask, margin)
-    return Shape(unrotated_size, core, halo_mask, colours, zones)
+    return Shape(unrotated_size, core, halo_mask, None, zones)
 
 
 @lru_cache(maxsize=CACHED_MARKS)
-def _layer(shape: Shape, tone: Tone, halo: Tone | None, opacity: float) -> Image.Image:
+def _parts(shape: Shape) -> coloured_logo.Parts:
     if shape.colours is None:
-        layer = Image.new("RGB", shape.size, COLOURS[tone])
+        raise ValueError("only a coloured logo has parts")
+    strokes = coloured_logo.without_panels(shape.core)
+    return coloured_logo.find_parts(strokes, shape.colours, shape.halo)
+
+
+@lru_cache(maxsize=CACHED_MARKS)
+def _layer(
+    shape: Shape, tone: Tone, halos: tuple[OutlineTone, ...], opacity: float, *, soft_outline: bool
+) -> Image.Image:
+    """Return the watermark (RGBA). Only a coloured logo can have both tones in *halos*."""
+    if shape.colours is None:
+        layer = _filled(shape.core, tone)
     else:
         layer = shape.colours.copy()
-    layer.putalpha(shape.core)
-    if halo is not None:
-        haloed = Image.new("RGB", shape.size, COLOURS[halo])
-        haloed.putalpha(shape.halo)
-        layer = Image.alpha_composite(haloed, layer)
+        layer.putalpha(shape.core)
+    if halos and shape.colours is None:
+        layer = Image.alpha_composite(_filled(shape.halo, halos[0]), layer)
+    elif halos:
+        outline = coloured_logo.outline_layer(_parts(shape), halos, soft=soft_outline)
+        layer = Image.alpha_composite(outline, layer)
     layer.putalpha(layer.getchannel("A").point([round(value * opacity) for value in range(256)]))
+    return layer
+
+
+def _filled(mask: Image.Image, tone: Tone) -> Image.Image:
+    layer = Image.new("RGB", mask.size, COLOURS[tone])
+    layer.putalpha(mask)
     return layer
 
 

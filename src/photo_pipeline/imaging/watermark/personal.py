@@ -4,6 +4,7 @@ Names and logos come from users, so this code runs in the sandbox. A bad value c
 """
 
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from functools import lru_cache
 from math import ceil
 from typing import Final, NamedTuple
@@ -13,11 +14,18 @@ from PIL import ImageStat
 
 from photo_pipeline.domain.presets.placeholders import COPYRIGHT_SIGN, fill, placeholders, shorten
 from photo_pipeline.imaging.decode.out_of_memory import raise_if_out_of_memory
-from photo_pipeline.imaging.watermark.arrangement import LEGIBLE_PX, arrange, free_space, full_width
+from photo_pipeline.imaging.watermark.arrangement import (
+    LEGIBLE_PX,
+    arrange,
+    free_space,
+    full_width,
+    is_legible,
+)
 from photo_pipeline.imaging.watermark.lettering import (
     REFERENCE_PX,
     advance,
     fitting_size,
+    is_long,
     letters,
     simplified,
 )
@@ -37,6 +45,8 @@ MAX_LINE_EM: Final = 24
 MIN_LINE_EM: Final = 2
 """Shorter texts are not enlarged to the watermark's width: an "I" would be as high as the photo."""
 MIN_FONT_PX: Final = 14  # Arabic, Chinese and Devanagari need more pixels than Latin
+MIN_WRAPPED_WIDTH_PX: Final = 100  # on a narrower picture, even a short text may not fit
+MIN_SHORTENED_TEXT: Final = 8  # in characters
 MIN_LOGO_COVERAGE: Final = 0.01
 """A logo that covers less of its box, such as a few stray pixels, is not seen."""
 
@@ -73,7 +83,7 @@ def choose(
         return Choice(style, None, reasons)
     for template in (style.text, style.fallback_text):
         if not placeholders(template):
-            return Choice(style.model_copy(update={"text": template}), template, reasons)
+            return _fixed_text(style.model_copy(update={"text": template}), size, reasons)
         try:
             text = _filled(template, values, style.fonts)
             user_texts = tuple(values[name] for name in placeholders(template) if name != "year")
@@ -82,6 +92,34 @@ def choose(
             reasons.append(str(error))
     text = fill(DEFAULT_FALLBACK, {"year": "", **values}).strip()
     return Choice(style.model_copy(update={"text": text}), text, reasons)
+
+
+def _fixed_text(style: WatermarkStyle, size: Point, reasons: list[str]) -> Choice:
+    """Keep a text without placeholders in one line, unless it would be tiny or omitted there.
+
+    Such a text is wrapped. If the picture is too small even for that, its end is cut off.
+    """
+    text = style.text
+    one_line = Choice(style, text, reasons)
+    free_width_px, _ = free_space(size, style)
+    if not is_long(text, style.fonts) or free_width_px < MIN_WRAPPED_WIDTH_PX:
+        return one_line
+    is_omitted = not is_legible(size, style)
+    is_tiny = advance(text, style.fonts) > MAX_LINE_EM and _font_px(style, size) < LEGIBLE_PX
+    if is_omitted or is_tiny:
+        with suppress(ValueError):
+            return Choice(_with_text(style, size, text), text, reasons)
+    while is_omitted and len(text) > MIN_SHORTENED_TEXT:
+        text = shorten(text, 3 * len(text) // 4)
+        with suppress(ValueError):
+            return Choice(_with_text(style, size, text), text, [*reasons, "the text is too long"])
+    return one_line
+
+
+def _font_px(style: WatermarkStyle, size: Point) -> float:
+    """Return the font size of the text on a picture of *size*."""
+    shape, _ = arrange(size, style)
+    return fitting_size(style.text, shape.straight, HALO_WIDTH_SHARE, style.fonts)
 
 
 def _with_logo(style: WatermarkStyle, size: Point, logo: str) -> WatermarkStyle:
@@ -132,12 +170,7 @@ def _with_text(style: WatermarkStyle, size: Point, text: str) -> WatermarkStyle:
     narrowed_px = wanted_px * min(1, width_em / MIN_LINE_EM)  # narrower only for a very short text
     width_px = max(narrowed_px, ceil(MIN_FONT_PX * width_em))  # wider if the font would be tiny
     style = style.model_copy(update={"text": text, "scale": width_px / full_width_px})
-    shape, _ = arrange(size, style)
-    _, height = shape.straight  # before rotation
-    if (
-        height < LEGIBLE_PX
-        or fitting_size(text, shape.straight, HALO_WIDTH_SHARE, style.fonts) < LEGIBLE_PX
-    ):
+    if not is_legible(size, style) or _font_px(style, size) < LEGIBLE_PX:
         raise ValueError("the text is not legible at this size")
     return style
 

@@ -28,7 +28,7 @@ from photo_pipeline.text.user_input import find_similar
 forward_moved_names(__name__)
 
 MAX_TEXT: Final = 200
-"""A line of this length is 4 px high at a width of 2048 px, so longer text would be illegible."""
+"""Wrapped, a text of this length covers half of a picture of 320 px."""
 LEGIBLE_CONTRAST: Final = 3.0
 """The contrast that WCAG 2.2 requires for large text (1.4.3) and graphics (1.4.11)."""
 MAX_CONTRAST: Final = 21.0  # white on black
@@ -120,10 +120,7 @@ def opacity_warnings(key: str, opacity: float) -> Iterator[PresetWarning]:
     """Yield a warning if *opacity*, the value of *key*, is too low for the default contrast."""
     if opacity >= MIN_USUAL_OPACITY:
         return
-    problem = (
-        f"{opacity:g} is raised on most photos, until the watermark reaches the default contrast "
-        f"of {LEGIBLE_CONTRAST:g}"
-    )
+    problem = f"{opacity:g} is raised on most photos, because the default contrast asks for more"
     remedy = (
         f"add contrast = 1 to keep the watermark faint, or contrast = {LEGIBLE_CONTRAST:g} to "
         "keep it legible"
@@ -192,8 +189,8 @@ class WatermarkStyle(Parameters):
     """TrueType or OpenType fonts in base64, up to 10 MiB each, which are tried before the built-in
     fonts. In a presets file, `font_files` takes their paths instead, relative to the file."""
     text: Text = WATERMARK_TEXT
-    """One line of text. It can contain the placeholders `{creator}`, `{owner}`, `{copyright}`,
-    `{year}` and `{metadata.KEY}`."""
+    """A text without line breaks; a long one is wrapped. It can contain the placeholders
+    `{creator}`, `{owner}`, `{copyright}`, `{year}` and `{metadata.KEY}`."""
     fallback_text: Text = Field(DEFAULT_FALLBACK, exclude_if=lambda text: text == DEFAULT_FALLBACK)
     """Replaces a text whose placeholders have no value that can be drawn."""
     image: Annotated[Image64 | None, IMAGE_FILE] = None
@@ -208,7 +205,8 @@ class WatermarkStyle(Parameters):
     """The opacity, unless `contrast` raises it."""
     contrast: Contrast = LEGIBLE_CONTRAST
     """The contrast ratio to reach (WCAG 2.2). Below it, the watermark gets an outline and then more
-    opacity. 1 turns this adjustment off."""
+    opacity. 1 turns this adjustment off. With the default, a coloured logo may stand out by its hue
+    instead."""
     position: Position = "bottom-right"
     """Where the watermark goes."""
     scale: Scale = 0.25

@@ -1,0 +1,220 @@
+"""Outline those parts of a coloured logo that would vanish, and measure how well they show.
+
+WCAG's contrast ignores hue, so it takes yellow on green for invisible. This module measures
+distances in CIELAB instead. The eye resolves hue only coarsely, so hue counts for broad shapes,
+while thin strokes need a difference in lightness.
+
+Dark parts get a light outline, and light parts a dark one. So an outline never has the tone of the
+lettering that it surrounds.
+"""
+
+from collections.abc import Collection, Sequence
+from typing import Final, Literal, NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+from PIL import Image, ImageChops, ImageFilter
+
+from photo_pipeline.imaging.cielab import LINEAR, to_lab
+from photo_pipeline.imaging.modes import on_background
+from photo_pipeline.imaging.watermark.legibility import (
+    LEGIBLE_SHARE,
+    MAX_CLEAR_ALPHA,
+    MIDDLE,
+    MIN_CORE_ALPHA,
+    PAGE_COLOUR,
+    WEIGHTS,
+    Ints,
+    Zones,
+    zones,
+)
+
+OutlineTone = Literal["light", "dark"]
+OUTLINE_TONES: Final[tuple[OutlineTone, ...]] = ("light", "dark")
+
+OUTLINE_WIDTH_SHARE: Final = 0.004  # of the logo's longer side, but at least one pixel
+OUTLINE_GAIN: Final = 4  # makes the blurred edge dense, also beside a thin stroke
+MIN_OUTLINE_ALPHA: Final = 20  # reached beside every visible pixel of the logo
+MIN_STROKE_ALPHA: Final = 96  # in a small logo, thin strokes are never opaque
+MEDIUM_LEVELS: Final = range(30, 68)
+"""These luminances, of 255, have a contrast of at least 3 to both black and white."""
+
+REACH_SHARE: Final = 0.012
+"""The radius of a pixel's neighbourhood, as a share of the logo's longer side."""
+MIN_REACH_PX: Final = 3
+THIN_COVERAGE: Final = 0.25  # of the neighbourhood; hue does not count for a stroke with less
+BROAD_COVERAGE: Final = 0.55  # at the straight edge of a broad shape
+MAX_HUE_WEIGHT: Final = 0.6  # lightness shows an edge better than hue does
+MIN_BORDER_COVERAGE: Final = 0.1
+"""If the other tone covers this much of a pixel's neighbourhood, the logo has its own border."""
+
+VISIBLE_DISTANCE: Final = 24
+"""In CIELAB. A part that is closer to its background, although it is opaque, needs an outline."""
+CLEAR_DISTANCE: Final = 60
+"""In CIELAB. Below it, a translucent logo looks pale or takes on the colour of its background."""
+MAX_VANISHED_SHARE: Final = 0.1  # of the logo's edge, for the dark and for the light parts
+MAX_EDGE_SAMPLES: Final = 1024  # about
+
+_TO_LINEAR: Final = [round(255 * light) for light in LINEAR] * 3  # a table for each channel
+
+
+class Edge(NamedTuple):
+    """A sample of the pixels at the edge of a logo. Each array has a row for each pixel."""
+
+    indices: Ints
+    colours: NDArray[np.uint8]
+    alpha: NDArray[np.float64]
+    hue_weight: NDArray[np.float64]
+    is_dark: NDArray[np.bool_]
+    has_border: NDArray[np.bool_]
+
+
+class Parts(NamedTuple):
+    """The masks (L) of a logo's whole outline and of the pixels nearest to its dark parts."""
+
+    outline: Image.Image
+    near_dark: Image.Image
+    edge: Edge
+
+
+def outline_width(size: tuple[int, int]) -> int:
+    """Return the width in pixels of the outline for a logo of *size*."""
+    return max(1, round(OUTLINE_WIDTH_SHARE * max(size)))
+
+
+def without_panels(alpha: Image.Image) -> Image.Image:
+    """Return a logo's mask without its translucent areas, such as a panel behind the lettering.
+
+    These areas are meant to be faint, and get no outline. Thin strokes stay, even faint ones.
+    """
+    three_pixels = ImageFilter.BoxBlur(1)
+    opaque_or_clear = alpha.point(
+        lambda value: 0 if MAX_CLEAR_ALPHA < value < MIN_CORE_ALPHA else 255
+    )
+    insides = opaque_or_clear.filter(three_pixels).point(lambda value: 0 if value else 255)
+    if insides.getbbox() is None:
+        return alpha
+    panels = insides.filter(three_pixels).point(lambda value: 255 if value else 0)
+    return ImageChops.subtract(alpha, panels)
+
+
+def outline_mask(alpha: Image.Image) -> Image.Image:
+    """Return the mask (L) of a thin outline around the logo with the mask *alpha*."""
+    blurred = alpha.filter(ImageFilter.BoxBlur(outline_width(alpha.size)))
+    widened = blurred.point(lambda value: value * OUTLINE_GAIN)
+    # Fade it out beneath the strokes, or it would show through the thin ones.
+    uncovered = alpha.point(lambda value: 2 * (255 - value))
+    return ImageChops.darker(widened, uncovered)
+
+
+def opaque(outline: Image.Image) -> Image.Image:
+    """Return *outline* (L) without its soft edge, so that it hides the picture beside the logo."""
+    return outline.point(lambda value: 255 if value >= MIN_OUTLINE_ALPHA else 0)
+
+
+def edge_zones(alpha: Image.Image, outline: Image.Image) -> Zones:
+    """Prepare to measure the contrast between a logo's edge and the place of its outline."""
+    return zones(alpha, opaque(outline), reach=2 * outline_width(alpha.size))
+
+
+def find_parts(alpha: Image.Image, colours: Image.Image, outline: Image.Image) -> Parts:
+    """Divide a logo into dark and light parts, and sample its edge."""
+    dark = _dark_alpha(alpha, colours)
+    light = ImageChops.subtract(alpha, dark)
+    adjacent = ImageFilter.BoxBlur(outline_width(alpha.size))
+    dark_excess = ImageChops.subtract(dark.filter(adjacent), light.filter(adjacent))
+    near_dark = dark_excess.point(lambda excess: 255 if excess else 0)
+
+    is_near_outline = np.asarray(outline.filter(adjacent)) > 0
+    is_stroke = np.asarray(alpha) >= MIN_STROKE_ALPHA
+    indices = np.flatnonzero(is_near_outline & is_stroke)
+    step = 2 * (indices.size // (2 * MAX_EDGE_SAMPLES)) + 1  # an even step could miss a pattern
+    return Parts(outline, near_dark, _edge(indices[::step], alpha, colours, dark, light))
+
+
+def _dark_alpha(alpha: Image.Image, colours: Image.Image) -> Image.Image:
+    """Return *alpha* without the light parts.
+
+    All medium colours count as dark, or all as light. Otherwise a gradient would get half an
+    outline.
+    """
+    levels = colours.point(_TO_LINEAR).convert("L", (*WEIGHTS, 0))
+    counts = levels.histogram(alpha)
+    excess_light = sum(counts[level] * (level - 255 * MIDDLE) for level in MEDIUM_LEVELS)
+    divider = MEDIUM_LEVELS.start if excess_light > 0 else MEDIUM_LEVELS.stop
+    is_dark = levels.point(lambda level: 255 if level < divider else 0)
+    return ImageChops.darker(alpha, is_dark)
+
+
+def _edge(
+    indices: Ints, alpha: Image.Image, colours: Image.Image, dark: Image.Image, light: Image.Image
+) -> Edge:
+    neighbourhood = ImageFilter.BoxBlur(max(MIN_REACH_PX, REACH_SHARE * max(alpha.size)))
+    dark_coverage = _shares(dark.filter(neighbourhood), indices)
+    light_coverage = _shares(light.filter(neighbourhood), indices)
+    coverage = dark_coverage + light_coverage
+    # A smoothed pixel at the edge counts as much as the stroke beside it.
+    offsets = np.array([[0], [-1], [1], [-alpha.width], [alpha.width]])
+    return Edge(
+        indices=indices,
+        colours=_colours(colours, indices),
+        alpha=_shares(alpha, indices + offsets).max(axis=0),
+        hue_weight=np.interp(coverage, (THIN_COVERAGE, BROAD_COVERAGE), (0, MAX_HUE_WEIGHT)),
+        is_dark=_shares(dark, indices) > 0,
+        has_border=np.minimum(dark_coverage, light_coverage) >= MIN_BORDER_COVERAGE,
+    )
+
+
+def outline_layer(parts: Parts, tones: Collection[OutlineTone], *, soft: bool) -> Image.Image:
+    """Return those outlines (RGBA) of a logo that have one of the *tones*."""
+    mask = parts.outline if soft else opaque(parts.outline)
+    if "light" not in tones:
+        mask = ImageChops.subtract(mask, parts.near_dark)
+    if "dark" not in tones:
+        mask = ImageChops.darker(mask, parts.near_dark)
+    level = parts.near_dark  # white beside dark parts, and black elsewhere
+    return Image.merge("RGBA", (level, level, level, mask))
+
+
+class Visibility:
+    """How well the *edge* of a logo shows on *crops*, the parts of a picture under its copies."""
+
+    def __init__(self, edge: Edge, crops: Sequence[Image.Image]) -> None:
+        pages = (on_background(crop, PAGE_COLOUR) for crop in crops)
+        self._edge = edge
+        self._behind = np.stack([_colours(page, edge.indices) for page in pages])
+        self._behind_lab = to_lab(self._behind.reshape(-1, 3))
+
+    def needed_outlines(self) -> tuple[OutlineTone, ...]:
+        """Return the tones of the outlines without which even an opaque logo would vanish."""
+        edge = self._edge
+        vanished = (self._distances(opacity=1) < VISIBLE_DISTANCE) & ~edge.has_border
+        allowed = MAX_VANISHED_SHARE * vanished.size
+        counts = {
+            "light": (vanished & edge.is_dark).sum(),
+            "dark": (vanished & ~edge.is_dark).sum(),
+        }
+        return tuple(tone for tone in OUTLINE_TONES if counts[tone] > allowed)
+
+    def is_clear(self, opacity: float) -> bool:
+        """Return whether most of the edge stands out from the picture at *opacity*."""
+        clear = self._distances(opacity) >= CLEAR_DISTANCE
+        return bool(clear.sum() > LEGIBLE_SHARE * clear.size)
+
+    def _distances(self, opacity: float) -> NDArray[np.float64]:
+        """Return how much the logo changes each pixel of its edge, with a row for each crop."""
+        share = opacity * self._edge.alpha[:, np.newaxis]
+        drawn = np.rint(share * self._edge.colours + (1 - share) * self._behind).astype(np.uint8)
+        change = to_lab(drawn.reshape(-1, 3)) - self._behind_lab
+        lightness, a, b = np.moveaxis(change.reshape(drawn.shape), -1, 0)
+        hue = self._edge.hue_weight * np.hypot(a, b)
+        return np.asarray(np.hypot(lightness, hue))
+
+
+def _shares(mask: Image.Image, indices: Ints) -> NDArray[np.float64]:
+    """Return the values of *mask* (L) at *indices*, from 0 to 1."""
+    return np.asarray(mask).take(indices, mode="clip") / 255
+
+
+def _colours(picture: Image.Image, indices: Ints) -> NDArray[np.uint8]:
+    return np.asarray(picture).reshape(-1, 3).take(indices, 0)
