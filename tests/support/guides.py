@@ -1,6 +1,6 @@
 """Follow a page of the manual block by block, as its reader would.
 
-- A ``sh`` block runs in bash, in a folder that has ``samples`` and ``.venv`` like a clone. Later
+- A ``sh`` block runs in bash, in a folder with ``samples``, ``docs`` and ``.venv``. Later
   blocks see its variables. A block that ends with ``&`` starts the reader's site.
 - ``make run`` restarts the API with the shell's settings. Other targets have their own tests.
 - A ``json`` or ``text`` block is the output of the preceding commands; ``…`` stands for any text.
@@ -25,7 +25,7 @@ from typing import Any, Final
 import aiohttp
 
 from photo_pipeline.settings import with_settings_file
-from support.manual import page, section
+from support.manual import DOCS, page, section
 from support.models import USUAL_NSFW_MODEL
 from support.paths import SAMPLES
 from support.servers.commands import forking_functions
@@ -70,6 +70,7 @@ class Reader:
         self._has_presets_file = False
         self._groups: list[int] = []
         (folder / "samples").symlink_to(SAMPLES)
+        (folder / "docs").symlink_to(DOCS)
         (folder / ".venv").symlink_to(sys.prefix)
 
     async def follow(self, text: str) -> str:
