@@ -48,6 +48,7 @@ from photo_pipeline.imaging.watermark.style import (
 )
 
 RENDITIONS: Final = ("2048", "1280")
+MAX_SHORT_WORD: Final = 12  # in characters; it fits into a line of any usual rendition
 _TEXT_FIELDS: Final = ("text", "fallback_text")
 
 
@@ -320,6 +321,8 @@ def _ingredients(parameters: WatermarkParameters) -> dict[str, str]:
     if "\N{ZERO WIDTH JOINER}" in inserted_text and missing_glyphs(inserted_text):
         ingredients["emoji"] = "1"  # Older results may show a part of an emoji sequence.
     all_text = " ".join([*templates, inserted_text])
+    if inserted_text and max(map(len, all_text.split())) > MAX_SHORT_WORD:
+        ingredients["words"] = "1"  # Older results may have a line break inside such a word.
     if dependencies := system_dependencies(all_text):
         ingredients["lettering"] = " ".join(dependencies)
     return ingredients

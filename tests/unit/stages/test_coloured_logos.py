@@ -76,6 +76,14 @@ def test_only_the_dark_lettering_gets_a_light_outline(background: tuple[int, ...
     assert changes.getextrema()[1] > 200
 
 
+def test_tiny_lettering_gets_a_whole_outline() -> None:
+    changes = outline(with_lettering(), BLACK, scale=0.15)
+    lettering = changes.crop(changes.getbbox())
+    columns = (lettering.crop((x, 0, x + 2, lettering.height)) for x in range(lettering.width - 1))
+    assert lettering.width > 40
+    assert all(column.getextrema()[1] > 150 for column in columns)
+
+
 def test_outline_of_a_light_part_spares_dark_lettering() -> None:
     assert outline(with_lettering(), YELLOW).getbbox()[3] < 310
 

@@ -50,6 +50,16 @@ def test_text_that_cannot_fit_is_cut_off_with_a_note(size: tuple[int, int]) -> N
     assert [note["code"] for note in facts["notes"]] == ["watermark_fallback"]
 
 
+def test_url_is_not_broken_on_a_narrow_picture() -> None:
+    lines = choose(WatermarkStyle(text=NOTICE), (144, 320), {}, None).style.text.split("\n")
+    assert any("www.example.com" in line for line in lines)
+
+
+def test_wrapped_text_leaves_half_of_a_small_picture_free() -> None:
+    *_, height = run((160, 90), text=NOTICE).facts["marks"]["x"]["box"]
+    assert height <= 0.5
+
+
 def test_tiny_picture_is_not_covered_by_a_wrapped_text() -> None:
     assert run((64, 64), text=NOTICE).facts["marks"] == {}
 

@@ -15,7 +15,7 @@ IN_PRESETS_FILE: Final = {"in_presets_file": True}
 """The validation context for parameters from the presets file; stored parameters have none."""
 
 _TOML_TYPES: Final = {"model_type": "must be a table", "tuple_type": "must be a list"}
-_SYNONYMS: Final = {"logo": "image_file", "logo_file": "image_file"}
+_SYNONYMS: Final = {"logo": "image_file", "logo_file": "image_file", "font": "font_files"}
 """Likely guesses, for which the most similar spelling is the wrong key."""
 
 

@@ -36,6 +36,7 @@ OUTLINE_WIDTH_SHARE: Final = 0.004  # of the logo's longer side, but at least on
 OUTLINE_GAIN: Final = 4  # makes the blurred edge dense, also beside a thin stroke
 MIN_OUTLINE_ALPHA: Final = 20  # reached beside every visible pixel of the logo
 MIN_STROKE_ALPHA: Final = 96  # in a small logo, thin strokes are never opaque
+MIN_PANEL_SHARE: Final = 0.05  # of the logo's box; tiny lettering blurs into smaller areas
 MEDIUM_LEVELS: Final = range(30, 68)
 """These luminances, of 255, have a contrast of at least 3 to both black and white."""
 
@@ -92,7 +93,7 @@ def without_panels(alpha: Image.Image) -> Image.Image:
         lambda value: 0 if MAX_CLEAR_ALPHA < value < MIN_CORE_ALPHA else 255
     )
     insides = opaque_or_clear.filter(three_pixels).point(lambda value: 0 if value else 255)
-    if insides.getbbox() is None:
+    if insides.histogram()[255] < MIN_PANEL_SHARE * alpha.width * alpha.height:
         return alpha
     panels = insides.filter(three_pixels).point(lambda value: 255 if value else 0)
     return ImageChops.subtract(alpha, panels)

@@ -46,6 +46,9 @@ MIN_LINE_EM: Final = 2
 """Shorter texts are not enlarged to the watermark's width: an "I" would be as high as the photo."""
 MIN_FONT_PX: Final = 14  # Arabic, Chinese and Devanagari need more pixels than Latin
 MIN_WRAPPED_WIDTH_PX: Final = 100  # on a narrower picture, even a short text may not fit
+MAX_WRAPPED_HEIGHT_SHARE: Final = 0.5  # of the picture, for a text without placeholders
+MAX_WORD_EXCESS: Final = 1.25
+"""A word of up to this many lines stays whole in a smaller font: a broken URL would be wrong."""
 MIN_SHORTENED_TEXT: Final = 8  # in characters
 MIN_LOGO_COVERAGE: Final = 0.01
 """A logo that covers less of its box, such as a few stray pixels, is not seen."""
@@ -108,12 +111,24 @@ def _fixed_text(style: WatermarkStyle, size: Point, reasons: list[str]) -> Choic
     is_tiny = advance(text, style.fonts) > MAX_LINE_EM and _font_px(style, size) < LEGIBLE_PX
     if is_omitted or is_tiny:
         with suppress(ValueError):
-            return Choice(_with_text(style, size, text), text, reasons)
+            return Choice(_with_few_lines(style, size, text), text, reasons)
     while is_omitted and len(text) > MIN_SHORTENED_TEXT:
         text = shorten(text, 3 * len(text) // 4)
         with suppress(ValueError):
-            return Choice(_with_text(style, size, text), text, [*reasons, "the text is too long"])
+            shortened = _with_few_lines(style, size, text)
+            return Choice(shortened, text, [*reasons, "the text is too long"])
     return one_line
+
+
+def _with_few_lines(style: WatermarkStyle, size: Point, text: str) -> WatermarkStyle:
+    """Return the style of ``_with_text``; raise ValueError if its lines would hide the picture."""
+    style = _with_text(style, size, text)
+    shape, _ = arrange(size, style)
+    _, text_height = shape.straight
+    _, picture_height = size
+    if "\n" in style.text and text_height > MAX_WRAPPED_HEIGHT_SHARE * picture_height:
+        raise ValueError("the text covers too much of the picture")
+    return style
 
 
 def _font_px(style: WatermarkStyle, size: Point) -> float:
@@ -186,13 +201,14 @@ def _wrapped(text: str, line_em: float, fonts: tuple[str, ...]) -> tuple[str, fl
 def wrap(text: str, width: float, fonts: Sequence[str] = ()) -> str:
     """Return *text* with lines of about *width* em at most.
 
-    Lines end where Unicode allows it (UAX #14). A word that is longer than a line is broken between
-    grapheme clusters.
+    Lines end where Unicode allows it (UAX #14). A word that is much longer than a line is broken
+    between grapheme clusters.
     """
     lines = [""]
     line_em = 0.0
     for word in LineBreaker(text, ""):
-        pieces = [word] if advance(word, fonts) <= width else CharacterBreaker(word, "")
+        stays_whole = advance(word, fonts) <= MAX_WORD_EXCESS * width
+        pieces = [word] if stays_whole else CharacterBreaker(word, "")
         for piece in pieces:
             piece_em = advance(piece, fonts)
             if line_em + piece_em > width:

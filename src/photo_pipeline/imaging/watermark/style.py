@@ -28,7 +28,7 @@ from photo_pipeline.text.user_input import find_similar
 forward_moved_names(__name__)
 
 MAX_TEXT: Final = 200
-"""Wrapped, a text of this length covers half of a picture of 320 px."""
+"""Wrapped, a text of this length fills half of a picture of 320 px."""
 LEGIBLE_CONTRAST: Final = 3.0
 """The contrast that WCAG 2.2 requires for large text (1.4.3) and graphics (1.4.11)."""
 MAX_CONTRAST: Final = 21.0  # white on black
