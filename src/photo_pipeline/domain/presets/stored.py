@@ -16,6 +16,8 @@ StoredStages = Mapping[str, Mapping[str, Any]]
 
 WATERMARK_TEXT: Final = "Photo Pipeline"
 LEGACY_WATERMARK_TEXT: Final = "© Photo Pipeline"  # the default up to 0.3.0
+LEGIBLE_CONTRAST: Final = 3.0
+"""A watermark's default contrast, which WCAG 2.2 requires for large text and graphics."""
 _RULE_CHECKS: Final = ("rules", "min_rule", "rule_detail")
 _TEXT_CHECKS: Final = ("review_text", "review_words")
 _TAG_PARAMETERS: Final = ("extra_tags", "min_tag", "min_label", "min_face")

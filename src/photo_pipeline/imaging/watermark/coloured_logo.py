@@ -59,7 +59,7 @@ MAX_EDGE_SAMPLES: Final = 1024  # about
 _TO_LINEAR: Final = [round(255 * light) for light in LINEAR] * 3  # a table for each channel
 
 
-class Edge(NamedTuple):
+class LogoEdge(NamedTuple):
     """A sample of the pixels at the edge of a logo. Each array has a row for each pixel."""
 
     indices: Ints
@@ -70,12 +70,12 @@ class Edge(NamedTuple):
     has_border: NDArray[np.bool_]
 
 
-class Parts(NamedTuple):
+class LogoParts(NamedTuple):
     """The masks (L) of a logo's whole outline and of the pixels nearest to its dark parts."""
 
     outline: Image.Image
     near_dark: Image.Image
-    edge: Edge
+    edge: LogoEdge
 
 
 def outline_width(size: tuple[int, int]) -> int:
@@ -118,7 +118,7 @@ def edge_zones(alpha: Image.Image, outline: Image.Image) -> Zones:
     return zones(alpha, opaque(outline), reach=2 * outline_width(alpha.size))
 
 
-def find_parts(alpha: Image.Image, colours: Image.Image, outline: Image.Image) -> Parts:
+def find_parts(alpha: Image.Image, colours: Image.Image, outline: Image.Image) -> LogoParts:
     """Divide a logo into dark and light parts, and sample its edge."""
     dark = _dark_alpha(alpha, colours)
     light = ImageChops.subtract(alpha, dark)
@@ -130,7 +130,7 @@ def find_parts(alpha: Image.Image, colours: Image.Image, outline: Image.Image) -
     is_stroke = np.asarray(alpha) >= MIN_STROKE_ALPHA
     indices = np.flatnonzero(is_near_outline & is_stroke)
     step = 2 * (indices.size // (2 * MAX_EDGE_SAMPLES)) + 1  # an even step could miss a pattern
-    return Parts(outline, near_dark, _edge(indices[::step], alpha, colours, dark, light))
+    return LogoParts(outline, near_dark, _edge(indices[::step], alpha, colours, dark, light))
 
 
 def _dark_alpha(alpha: Image.Image, colours: Image.Image) -> Image.Image:
@@ -149,14 +149,14 @@ def _dark_alpha(alpha: Image.Image, colours: Image.Image) -> Image.Image:
 
 def _edge(
     indices: Ints, alpha: Image.Image, colours: Image.Image, dark: Image.Image, light: Image.Image
-) -> Edge:
+) -> LogoEdge:
     neighbourhood = ImageFilter.BoxBlur(max(MIN_REACH_PX, REACH_SHARE * max(alpha.size)))
     dark_coverage = _shares(dark.filter(neighbourhood), indices)
     light_coverage = _shares(light.filter(neighbourhood), indices)
     coverage = dark_coverage + light_coverage
     # A smoothed pixel at the edge counts as much as the stroke beside it.
     offsets = np.array([[0], [-1], [1], [-alpha.width], [alpha.width]])
-    return Edge(
+    return LogoEdge(
         indices=indices,
         colours=_colours(colours, indices),
         alpha=_shares(alpha, indices + offsets).max(axis=0),
@@ -166,7 +166,7 @@ def _edge(
     )
 
 
-def outline_layer(parts: Parts, tones: Collection[OutlineTone], *, soft: bool) -> Image.Image:
+def outline_layer(parts: LogoParts, tones: Collection[OutlineTone], *, soft: bool) -> Image.Image:
     """Return those outlines (RGBA) of a logo that have one of the *tones*."""
     mask = parts.outline if soft else opaque(parts.outline)
     if "light" not in tones:
@@ -177,10 +177,10 @@ def outline_layer(parts: Parts, tones: Collection[OutlineTone], *, soft: bool) -
     return Image.merge("RGBA", (level, level, level, mask))
 
 
-class Visibility:
+class LogoVisibility:
     """How well the *edge* of a logo shows on *crops*, the parts of a picture under its copies."""
 
-    def __init__(self, edge: Edge, crops: Sequence[Image.Image]) -> None:
+    def __init__(self, edge: LogoEdge, crops: Sequence[Image.Image]) -> None:
         pages = (on_background(crop, PAGE_COLOUR) for crop in crops)
         self._edge = edge
         self._behind = np.stack([_colours(page, edge.indices) for page in pages])

@@ -8,13 +8,13 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image, ImageFilter
 
+from photo_pipeline.domain.presets.stored import LEGIBLE_CONTRAST
 from photo_pipeline.imaging.modes import MIN_VISIBLE_ALPHA, is_transparent
 from photo_pipeline.imaging.scale import shrink
 from photo_pipeline.imaging.watermark import coloured_logo, legibility
 from photo_pipeline.imaging.watermark.coloured_logo import OUTLINE_TONES, OutlineTone
 from photo_pipeline.imaging.watermark.lettering import fitting_size, letters
 from photo_pipeline.imaging.watermark.placement import Point
-from photo_pipeline.imaging.watermark.style import LEGIBLE_CONTRAST
 from photo_pipeline.moved_names import forward_moved_names
 
 forward_moved_names(__name__)
@@ -161,7 +161,7 @@ def lay(
         return _Trial(layer, legibility.effective_contrast(ratios))
 
     if hue_counts:
-        visibility = coloured_logo.Visibility(_parts(shape).edge, crops)
+        visibility = coloured_logo.LogoVisibility(_parts(shape).edge, crops)
         halos = halos or visibility.needed_outlines()
         while opacity < 1 and not visibility.is_clear(opacity):
             opacity = _raised(opacity)
@@ -252,7 +252,7 @@ def _shape(drawn: Image.Image, halo: float, box: Point, angle: float, *, coloure
 
 
 @lru_cache(maxsize=CACHED_MARKS)
-def _parts(shape: Shape) -> coloured_logo.Parts:
+def _parts(shape: Shape) -> coloured_logo.LogoParts:
     if shape.colours is None:
         raise ValueError("only a coloured logo has parts")
     strokes = coloured_logo.without_panels(shape.core)

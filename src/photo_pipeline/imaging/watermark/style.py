@@ -16,7 +16,7 @@ from photo_pipeline.domain.presets.placeholders import (
     placeholders,
     unknown_placeholders,
 )
-from photo_pipeline.domain.presets.stored import WATERMARK_TEXT
+from photo_pipeline.domain.presets.stored import LEGIBLE_CONTRAST, WATERMARK_TEXT
 from photo_pipeline.domain.presets.warnings import PresetWarning
 from photo_pipeline.domain.stage import Parameters
 from photo_pipeline.imaging.watermark import lettering
@@ -29,8 +29,6 @@ forward_moved_names(__name__)
 
 MAX_TEXT: Final = 200
 """Wrapped, a text of this length fills half of a picture of 320 px."""
-LEGIBLE_CONTRAST: Final = 3.0
-"""The contrast that WCAG 2.2 requires for large text (1.4.3) and graphics (1.4.11)."""
 MAX_CONTRAST: Final = 21.0  # white on black
 MIN_USUAL_OPACITY: Final = 0.5
 """A lower opacity asks for a faint watermark, which the default contrast prevents."""
