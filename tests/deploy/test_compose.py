@@ -418,6 +418,22 @@ def test_only_a_new_installation_gets_the_trash(
     assert api["environment"]["PHOTO_TRASH_S"] == expected
 
 
+@pytest.mark.parametrize(
+    ("chosen", "existing", "expected"),
+    [("", False, "10"), ("PHOTO_OWNER_MAX_QUEUED=0\n", False, "0"), ("", True, "")],
+)
+def test_owners_take_turns_only_in_a_new_installation(
+    tmp_path: Path, chosen: str, existing: bool, expected: str
+) -> None:
+    (tmp_path / ".env").write_text(chosen)
+    printed = _make_env(tmp_path, volume=existing).stdout
+    (tmp_path / ".env").write_text(chosen + printed)
+    copy_deployment(tmp_path)
+    services = read_compose(tmp_path / "compose.yml")["services"]
+    for role in ("api", "reconcile"):
+        assert services[role]["environment"]["PHOTO_OWNER_MAX_QUEUED"] == expected
+
+
 def test_compose_check_override_is_valid() -> None:
     merged = read_compose(ROOT / "compose.yml", ROOT / "tests/containers/amqp.yml")
     ports = {(p["target"], p.get("host_ip")) for p in merged["services"]["rabbitmq"]["ports"]}

@@ -183,6 +183,19 @@ def test_existing_data_folder_gets_no_trash(clone: Path) -> None:
     assert _trash_of(clone, "run", "PHOTO_TRASH_S=60") == "60"
 
 
+@pytest.mark.parametrize("first_target", ["run", "demo"])
+def test_owners_take_turns_in_a_new_data_folder(clone: Path, first_target: str) -> None:
+    name = "PHOTO_OWNER_MAX_QUEUED"
+    _setting_of(clone, name, first_target)
+    assert _setting_of(clone, name, "run") == "10"
+    assert _setting_of(clone, name, "run", f"{name}=0") == "0"
+
+
+def test_existing_data_folder_keeps_the_order_of_uploads(clone: Path) -> None:
+    (clone / "data/mongod").mkdir(parents=True)
+    assert _setting_of(clone, "PHOTO_OWNER_MAX_QUEUED", "run") == "0"
+
+
 def test_clean_keeps_the_photos(clone: Path) -> None:
     (clone / ".venv").mkdir()
     (clone / "data/photos").mkdir(parents=True)
@@ -208,6 +221,7 @@ def test_run_keeps_a_signing_secret_unless_one_is_given(clone: Path) -> None:
         ("PHOTO_TRASH_S", "# A month.\n  export PHOTO_TRASH_S = 30d", "utf-8"),
         ("PHOTO_SIGNING_SECRETS", "PHOTO_SIGNING_SECRETS='mine'\n", "utf-16"),
         ("PHOTO_SIGNING_SECRETS", "PHOTO_SIGNING_SECRETS_FILE=mine\n", "utf-8"),
+        ("PHOTO_OWNER_MAX_QUEUED", "PHOTO_OWNER_MAX_QUEUED=5\n", "utf-8"),
         ("PHOTO_LOG_LEVEL", "PHOTO_LOG_LEVEL=info\n", "utf-8"),
     ],
 )

@@ -52,6 +52,7 @@ def test_every_role_gets_the_settings_of_the_site(checkout: Path, small: bool) -
         settings = read_settings(service["environment"])
         assert settings.http.public_url.text == "https://photos.example.org", name
         assert settings.store.trash_s == 7 * 86400
+        assert settings.http.owner_max_queued == 10
         assert settings.access.signing_secrets
         assert not settings.access.open_to_everybody
         assert not settings.archive.archive_url

@@ -30,6 +30,7 @@ from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.running.health.checks import Health
 from photo_pipeline.settings import Settings, read_settings
 from photo_pipeline.storage.mongo.access.resumable_uploads import MongoResumableUploads
+from photo_pipeline.storage.mongo.deferred_uploads import MongoDeferredUploads
 from photo_pipeline.storage.mongo.events.deliveries import MongoRetries
 from photo_pipeline.storage.mongo.events.purges import MongoPurges, PurgeBacklog
 from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
@@ -136,6 +137,7 @@ def api_over(
                 purges=_stub(MongoPurges, backlog=PurgeBacklog(), owed_by=0),
                 retries=_stub(MongoRetries, counts={}),
                 search_progress=_stub(MongoSearchProgress, lacks_changes_before=False),
+                deferred_uploads=_stub(MongoDeferredUploads, must_defer=False),
                 health_reports=_stub(MongoHealthReports, failed_checks=[]),
             ),
             served=ServedPhotos(records or FakePictureRecords(world.photos)),

@@ -9,10 +9,11 @@ spec:
       terminationGracePeriodSeconds: 50
       containers:
         - name: photo-pipeline
-          # The later entry takes precedence, so your own PHOTO_TRASH_S overrides photo-trash.
+          # The last entry takes precedence, so your own settings override photo-trash and photo-turns.
           envFrom:
-            # Only a new installation creates it: docs/operations/kubernetes.md#trash.
+            # Only a new installation creates these two: docs/operations/kubernetes.md#trash and #turns.
             - configMapRef: {name: photo-trash, optional: true}
+            - configMapRef: {name: photo-turns, optional: true}
             - configMapRef: {name: photo-pipeline}
           ports:
             - {name: http, containerPort: 8000}

@@ -6,6 +6,14 @@ resources:
   - api.yaml
   - stages.yaml
 
+configMapGenerator:
+  - name: photo-pipeline
+    behavior: merge
+    literals:
+      # KEDA sees only the queues, not the uploads that wait for their turn. With 500 photos in the queues, one owner
+      # can call up about 50 replicas of detect.
+      - PHOTO_OWNER_MAX_QUEUED=500
+
 patches:
   # The autoscaler sets the number of replicas; a number in the manifest would reset it at every apply.
   - path: no-replicas.yaml

@@ -314,6 +314,9 @@ class Photo(OriginalFile):
     status: PhotoStatus = PhotoStatus.QUEUED
     # A background upload waits until the queues are idle. It has no position and no message yet.
     background: bool = Field(default=False, exclude_if=lambda waits: not waits)
+    deferred: bool = Field(default=False, exclude_if=lambda deferred: not deferred)
+    """The API made this a background upload, because its owner had many unfinished photos. The
+    field has no meaning without ``background``, and may outlast it."""
     revision: int = 1
     run: int = 1
     user_changes: int = Field(0, exclude_if=lambda count: not count)  # made with the owner's token

@@ -31,6 +31,7 @@ from photo_pipeline.storage.mongo.access.upload_counts import MongoUploadCounts
 from photo_pipeline.storage.mongo.batches import MongoBatches
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.client import READINESS_S, Database, open_database
+from photo_pipeline.storage.mongo.deferred_uploads import MongoDeferredUploads
 from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.events.deliveries import MongoDeliveryLog, MongoRetries
 from photo_pipeline.storage.mongo.events.purges import MongoPurges
@@ -128,6 +129,7 @@ def mongo_stores(database: Database) -> Stores:
         retries=MongoRetries(database),
         search_progress=MongoSearchProgress(database),
         health_reports=MongoHealthReports(database),
+        deferred_uploads=MongoDeferredUploads(database),
     )
 
 

@@ -153,6 +153,10 @@ class HttpSettings(Section):
     owner_max_per_day: int | None = Field(None, ge=0)
     """The `max_per_day` of owners who have none of their own: how many uploads, replacements and
     edits of pictures each may start in a day. Without it, there is no limit."""
+    owner_max_queued: int = Field(0, ge=0, le=10_000)
+    """How many uploads of one owner are in the pipeline at a time while the workers are busy, such
+    as 10. The others wait, so that [owners take turns](owners.md#taking-turns). With 0, uploads are
+    processed in the order of their arrival. Give `api` and `reconcile` the same value."""
     min_upload_bytes_per_s: Bytes = Field(1000, ge=0)
     """The minimum average speed of an upload.
 

@@ -13,6 +13,7 @@ from photo_pipeline.storage.mongo.access.idempotency import MongoIdempotencyKeys
 from photo_pipeline.storage.mongo.access.resumable_uploads import MongoResumableUploads
 from photo_pipeline.storage.mongo.access.upload_counts import MongoUploadCounts
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
+from photo_pipeline.storage.mongo.deferred_uploads import MongoDeferredUploads
 from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.events.deliveries import MongoRetries
 from photo_pipeline.storage.mongo.events.purges import MongoPurges
@@ -50,6 +51,7 @@ class ScopedStores:
     retries: MongoRetries
     search_progress: MongoSearchProgress
     health_reports: MongoHealthReports
+    deferred_uploads: MongoDeferredUploads
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -104,6 +104,8 @@ PHOTO_TRASH_S=7d
 PHOTO_HIDING_EVENTS=true
 # Each of your users may upload or edit this many photos a day.
 PHOTO_OWNER_MAX_PER_DAY=200
+# Your users take turns, so that a large upload does not delay the others.
+PHOTO_OWNER_MAX_QUEUED=10
 # No archive, which would store each photo twice: docs/operations/backup.md#archive.
 PHOTO_ARCHIVE_URL=
 """

@@ -93,7 +93,7 @@ async def dispatch(photo: Photo, photos: Photos, publisher: Publisher) -> None:
 
 
 async def start_background(photo: Photo, photos: Photos, publisher: Publisher) -> bool:
-    """Start a background upload; return whether it was still waiting.
+    """Start a background upload; return whether it was still waiting, and unchanged.
 
     If the process dies after marking the photo as started, ``reconcile`` dispatches the photo.
     Raises BrokerUnavailableError or StoreUnavailableError.

@@ -248,7 +248,9 @@ def test_commands_have_what_archive_has_and_the_api_keys(folder: str) -> None:
     assert job.manifest["spec"]["replicas"] == 0
     assert job.main["image"] == api.main["image"]
     trash = {"configMapRef": {"name": "photo-trash", "optional": True}}
-    assert [trash, *job.main["envFrom"]] == api.main["envFrom"]
+    turns = {"configMapRef": {"name": "photo-turns", "optional": True}}
+    assert [trash, turns, *job.main["envFrom"]] == api.main["envFrom"]
+    assert [turns, *job.main["envFrom"]] == roles(folder)["reconcile"].main["envFrom"]
     assert all(variable in job.main["env"] for variable in archive.main["env"])
     api_keys = {"api-keys": _volumes(api)["api-keys"]}
     assert _volumes(job) == _volumes(roles(folder)["search"]) | _volumes(archive) | api_keys

@@ -82,14 +82,18 @@ def _data(cluster: Installation) -> dict[str, str]:
 
 
 def _trash_s(cluster: Installation) -> str | None:
-    """Return the PHOTO_TRASH_S that a pod of the API would get."""
+    return _setting(cluster, "api", "PHOTO_TRASH_S")
+
+
+def _setting(cluster: Installation, role: str, name: str) -> str | None:
+    """Return the setting *name* that a pod of *role* would get."""
     maps = {each["metadata"]["name"]: each["data"] for each in cluster.get("configmaps")}
-    (api,) = cluster.get("deployment api")
-    (container,) = api["spec"]["template"]["spec"]["containers"]
+    (deployment,) = cluster.get(f"deployment {role}")
+    (container,) = deployment["spec"]["template"]["spec"]["containers"]
     variables = {}
     for source in container["envFrom"]:
         variables |= maps.get(source["configMapRef"]["name"], {})
-    return variables.get("PHOTO_TRASH_S")
+    return variables.get(name)
 
 
 @pytest.mark.long
@@ -130,6 +134,7 @@ def test_upgrade_since_0_5_needs_no_protection(cluster: Installation, release: P
     _upgrade(cluster)
     assert _data(cluster) == before
     assert _trash_s(cluster) == "604800"
+    assert _setting(cluster, "api", "PHOTO_OWNER_MAX_QUEUED") is None
 
 
 def test_prune_by_the_operators_own_label_keeps_the_data(cluster: Installation) -> None:
@@ -163,6 +168,8 @@ def test_new_installation_has_a_trash_and_survives_prune(cluster: Installation) 
     cluster.run(cluster.commands("Upgrade and rollback", 1))
     assert set(_data(cluster)) == DATA
     assert _trash_s(cluster) == "604800"
+    for role in ("api", "reconcile"):
+        assert _setting(cluster, role, "PHOTO_OWNER_MAX_QUEUED") == "10"
 
     settings = {"name": "photo-pipeline", "behavior": "merge", "literals": ["PHOTO_TRASH_S=0"]}
     _write_overlay(cluster, configMapGenerator=[settings])

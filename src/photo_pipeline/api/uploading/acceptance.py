@@ -6,7 +6,7 @@
 4. Reserve the photo's share of its owner's quota, and give the file its final name.
 5. Insert the status document, with the first message in its outbox. This accepts the photo.
 6. Store the photo's owner and preset beside its files, for ``recover``.
-7. Respond, publish the message, clear the outbox. A low-priority upload is published later.
+7. Respond, publish the message, clear the outbox. A background upload is published later.
 
 All uploads to one upload URL have the same photo id, so only the first insert succeeds.
 
@@ -156,7 +156,13 @@ def _announce(request: web.Request, received: Photo | AlreadyAccepted) -> Photo:
         return received.photo
     photo = received
     request.app[METRICS].uploads.labels("accepted").inc()
-    log.info("photo.accepted", photo_id=photo.id, bytes=photo.bytes, format=photo.format)
+    log.info(
+        "photo.accepted",
+        photo_id=photo.id,
+        bytes=photo.bytes,
+        format=photo.format,
+        trace_id=photo.trace.trace_id,
+    )
     request.app[SERVICES].publish(photo)
     return photo
 
@@ -273,6 +279,7 @@ async def _new_photo(
     probed = file.probed
     trace_headers = {name: ",".join(request.headers.getall(name, ())) for name in TRACE_HEADERS}
     is_users_choice = current_end_user() is not None and not form.private_is_fixed
+    deferred = await _must_defer(services, form)
     return new_photo(
         id=photo_id,
         filename=form.filename,
@@ -290,7 +297,8 @@ async def _new_photo(
         folder=form.folder or form.folder_of_file,
         owner=form.owner,
         batch=form.batch,
-        background=form.background,
+        background=form.background or deferred,
+        deferred=deferred,
         private=form.private,
         private_by_owner=form.private and is_users_choice,
         uploaded_by=sender.shown_name,
@@ -300,6 +308,14 @@ async def _new_photo(
         pipeline=services.plans.stages_of(file.preset),
         trace=trace_of(trace_headers),
     )
+
+
+async def _must_defer(services: Services, form: Form) -> bool:
+    """Return whether the upload must wait for earlier photos of its owner or batch."""
+    if form.background:  # the client wants an even lower priority
+        return False
+    limit = services.settings.http.owner_max_queued
+    return await services.stores.deferred_uploads.must_defer(form.owner, form.batch, limit)
 
 
 async def _store(

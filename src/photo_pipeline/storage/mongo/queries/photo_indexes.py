@@ -21,6 +21,10 @@ WAS_REJECTED: Final[Document] = {"was_rejected": True}
 REPORTED: Final[Document] = {"report_count": {"$gt": 0}}
 WITHOUT_ALT_TEXT: Final[Document] = {"alt_text": None}  # also matches a missing field
 
+DEFERRED: Final[Document] = {"deferred": True, "background": True}
+DEFERRED_KEYS: Final = (*DEFERRED, "owner", "_id")
+"""With the fields of the filter among the keys, ``distinct`` jumps from one owner to the next."""
+
 DELETION_JOB: Final = "deletion_job.id"
 DELETING_JOBS: Final = "deleted_by.all.job.id"
 HIDING_JOBS: Final = "hidden_by.all.job.id"
@@ -70,6 +74,7 @@ _LATEST_DECISION: Final = ("moderation.verdict", ("moderation.at", DESCENDING), 
 INDEXES: Final[Sequence[IndexModel]] = (
     IndexModel("owed_since", partialFilterExpression=_with("owed_since")),
     IndexModel(["background", "_id"], partialFilterExpression={"background": True}),
+    IndexModel(DEFERRED_KEYS, partialFilterExpression=DEFERRED),
     IndexModel("updated_at"),
     IndexModel(["sha256", ("_id", DESCENDING)]),
     *_newest_first("status"),

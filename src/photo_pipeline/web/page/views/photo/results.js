@@ -55,12 +55,13 @@ function row(state, { name, status }) {
   const photo = state.document;
   const made = photo.renditions.filter(({ stage }) => stage === name);
   const result = status === "done" && findings(photo, name, made).filter(Boolean).join(" · ");
+  const waitsForTurn = photo.waits_for && name === photo.stages[0].name;
   return h(
     "li",
     { key: name },
     icon(ICONS[status] ?? "wait"),
     h("b", {}, stageName(name)),
-    h("span", {}, result || t(`photo.results.states.${status}`)),
+    h("span", {}, result || t(waitsForTurn ? "photo.results.waitsForTurn" : `photo.results.states.${status}`)),
     name !== "resize" && made.length > 0 && !held(photo) && !isLockedOut(photo) && showButton(state, name, made),
   );
 }
