@@ -74,6 +74,8 @@ class Checks:
         Other callers take turns, because their requests would take most of the time. Return the
         status document.
         """
+        if photo.deferred and not photo.deleted:
+            return self._deferred(photo)
         if photo.running and "detect" in self.service.paused and not photo.deleted:
             return self._unfinished(photo)
         document = self._observe(photo)
@@ -130,6 +132,16 @@ class Checks:
         for response in renditions:
             if response.status == 200:
                 assert has_profile(response.body) == is_wide, f"{photo} has the wrong gamut"
+
+    def _deferred(self, photo: Photo) -> dict[str, Any]:
+        """Check that only its owner sees what the photo waits for, and that it has no picture."""
+        for owner in self.owners:
+            response = self.service.request(owner, "GET", f"/status/{photo.id}")
+            assert response.status == (200 if owner == photo.owner else 404), f"{owner}: {photo}"
+        document = self.service.call(photo.owner, "GET", f"/status/{photo.id}")
+        assert (document["status"], document.get("waits_for")) == ("queued", "other photos"), photo
+        assert not self._served([photo]), f"a visitor gets {photo} before its turn"
+        return self._unfinished(photo)
 
     def _unfinished(self, photo: Photo) -> dict[str, Any]:
         document = self.service.call(BACK_END, "GET", f"/status/{photo.id}")

@@ -47,6 +47,7 @@ from lifecycle.outside import Response
 from lifecycle.pictures import File
 from lifecycle.presets import PRESETS, STRICTEST
 from lifecycle.service import ATTEMPTS, Service
+from lifecycle.turn_actions import TurnActions
 from photo_pipeline.tools.recovery.skipping import Period
 from support.tus import BYTES, VERSION, metadata
 
@@ -77,7 +78,7 @@ def file_name(word: str) -> str:
     return f"size-chart-{word}.png"  # resembles the folders of on-demand sizes
 
 
-class PhotoLife(BackupActions, JobActions, RuleBasedStateMachine):
+class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
     """A library with two owners, from its first upload on."""
 
     def __init__(self, service: Service) -> None:

@@ -32,6 +32,7 @@ ORIGINAL, CLEAN, WATERMARKED, SIZE = "original", "size-l", "size-l-watermarked",
 CROP = f"w{SIDE}-16x9.png"  # no picture is wider, so this is the largest crop of that ratio
 MAX_PHOTOS, MAX_BYTES = 3, 100_000  # the quota of each owner; only a padded file exceeds the bytes
 MAX_LISTED_REPORTS = 20
+MAX_QUEUED = 1  # unfinished photos of an owner, while owners take turns
 # ``random`` ignores the sign of a seed, so these seeds are far from those of the other files.
 SPAM = File(-24_001)  # the moderator has imported its hash into the blocklist
 LOOKALIKE = File(-100_010)  # only its mirror image is on the blocklist
@@ -131,6 +132,7 @@ class Photo:
     owner_may_restore: bool = False
     erased: bool = False  # while it is preserved, the erasure waits
     running: bool = False  # its run waits for detection; the other fields describe its outcome
+    deferred: bool = False  # its run waits for its owner's turn; it is ``running`` too
     run_replaces: bool = field(default=False, compare=False)  # its latest run has a new file
     takedowns: int = 0
     presets: frozenset[Preset] = frozenset()  # those that it has had since its latest takedown
@@ -352,6 +354,11 @@ class Photo:
         if self.rules.detected is None and self.verdict in RELEASED:
             self.allow(verdict={self.verdict, None})  # without a gate, a run may drop the verdict
         self._check_blocklist()
+
+    def end_deferral(self) -> None:
+        """Let the photo have its turn. From now on, only detection can delay it."""
+        self.deferred = False
+        self.running = self.rules.detected is not None
 
     def _check_blocklist(self) -> None:
         """Hold a file that is on the blocklist, unless a moderator has decided."""
@@ -735,6 +742,7 @@ class Library:
     photos: list[Photo] = field(default_factory=list)
     uploads: list[Upload] = field(default_factory=list)
     files: int = 0
+    takes_turns: bool = False
     erased_owners: set[str] = field(default_factory=set)
     erased_since_backup: set[str] = field(default_factory=set)  # also the owners who returned
     backup: dict[str, Photo] | None = None
@@ -809,6 +817,9 @@ class Library:
             photo.hide(by_owner=hidden_by == photo.owner)
         photo.run()
         photo.verdict = photo.rules.detected
+        unfinished = [each for each in self.owned_by(photo.owner) if each.running]
+        if self.takes_turns and len(unfinished) >= MAX_QUEUED:
+            photo.deferred = photo.running = True
         self.photos.append(photo)
         return photo
 

@@ -36,7 +36,7 @@ import uvloop
 from aiohttp import web
 from PIL import Image
 
-from lifecycle.model import BACK_END, MODERATOR, OPERATOR, VISITOR
+from lifecycle.model import BACK_END, MAX_QUEUED, MODERATOR, OPERATOR, VISITOR
 from lifecycle.outside import Cache, Receiver, Response
 from lifecycle.shortcuts import frozen_objects, taking_shortcuts
 from photo_pipeline.api.endpoints.pictures import sizing
@@ -68,6 +68,7 @@ TRASH_S = 86_400
 CONSTANTS = {
     "api.endpoints.pictures.sizing:_REPEAT_AFTER_S": (0.2,) * 300,
     "jobs.background_uploads:INTERVAL_S": 3600.0,
+    "jobs.deferred_uploads:ANNOUNCE_INTERVAL_S": 2.9,  # below MAX_SKIPPED_S
     "jobs.erasure:ARCHIVE_STEP_S": 0.01,
     "jobs.runner:INTERVAL_S": 0.01,
     "workflows.purging:BULK_INTERVAL_S": 0.05,
@@ -97,6 +98,7 @@ class Service:
         self._space, self._run = space, loop.run_until_complete
         self.paused: set[str] = set()
         self.has_trash = True
+        self._defers = False
         self._roles = {role: AsyncExitStack() for role in OTHER_ROLES}
         self._detecting = asyncio.Event()
         self._detecting.set()
@@ -149,9 +151,10 @@ class Service:
     # Roles
 
     async def _start(self, *roles: str) -> None:
-        settings = self._settings
-
         async def start(role: str) -> None:
+            max_queued = MAX_QUEUED if self._defers or role == "reconcile" else 0
+            http = self._settings.http.model_copy(update={"owner_max_queued": max_queued})
+            settings = replace(self._settings, http=http)
             if url := await self._roles[role].enter_async_context(_roles([role], settings)):
                 self._url = url
 
@@ -197,6 +200,21 @@ class Service:
             self.has_trash = on
             self._run(self._stop("api"))
             self._run(self._start("api"))
+
+    def set_turns(self, *, on: bool) -> None:
+        """Let the API defer uploads, or not. ``reconcile`` must be running to turn that on."""
+
+        def is_announced() -> None:
+            recently = datetime.now(UTC) - timedelta(seconds=5)
+            announcement = {"_id": "deferred uploads", "at": {"$gt": recently}}
+            assert self._database.installation.find_one(announcement)
+
+        if on != self._defers:
+            self._defers = on
+            self._run(self._stop("api"))
+            self._run(self._start("api"))
+        if on:
+            self.eventually(is_announced)
 
     # Requests
 
@@ -404,6 +422,7 @@ class Service:
         for role in sorted(self.paused):
             self.resume(role)
         self.set_trash(on=True)
+        self.set_turns(on=False)
         # Otherwise ``reconcile`` could write takedown records for photos that it has just read.
         self.pause("reconcile")
         names = set(self._database.list_collection_names()) - self._of_installation

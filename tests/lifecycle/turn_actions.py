@@ -1,0 +1,116 @@
+"""What can happen to a photo while it waits for its owner's turn.
+
+The promise: a deferred photo is an ordinary photo that has no picture yet. It counts against the
+quota, obeys every request, and finishes once ``reconcile`` runs, unless it is deleted by then.
+"""
+
+from collections.abc import Sequence
+
+from hypothesis import strategies as st
+from hypothesis.stateful import rule
+
+from lifecycle.drawing import at_most_every, owners, presets
+from lifecycle.model import BACK_END, MAX_PHOTOS, MAX_QUEUED, OPERATOR, Photo
+
+requests = st.sampled_from(("hide", "delete", "delete", "undelete", "transfer", "erase"))
+
+
+class TurnActions:
+    """A part of ``PhotoLife``."""
+
+    @rule(
+        owner=owners,
+        preset=presets,
+        resumable=st.booleans(),
+        requests=st.lists(requests, min_size=1, max_size=4),
+    )
+    @at_most_every(15)
+    def upload_out_of_turn(
+        self, owner: int, preset: str, resumable: bool, requests: Sequence[str]
+    ) -> None:
+        """Upload a photo behind an unfinished one, and send *requests* while it is deferred."""
+        photo = self.defer(owner, preset, resumable=resumable)
+        if photo is None:
+            return
+        for request in requests:
+            if request == "erase":
+                self.erase_deferred(photo)
+                return
+            self.send_while_deferred(photo, request)
+            self.check.public_list()
+        self.give_turn(photo)
+
+    def defer(self, owner: int, preset: str, *, resumable: bool = False) -> Photo | None:
+        """Return a new deferred photo, or None if unfinished uploads use up the owner's quota."""
+        self.end_runs()
+        if not self.make_room(self.owners[owner], MAX_QUEUED + 1):
+            return None
+        self.service.set_turns(on=True)
+        self.library.takes_turns = True
+        self.service.pause("reconcile")
+        self.service.pause("detect")
+        for _ in range(MAX_QUEUED):
+            self.upload(owner, with_token=True, preset="screened")
+        if resumable:
+            self.begin_upload(owner=owner, with_token=True, preset=preset, size=0)
+            self.continue_upload(number=-1, finishes=True)
+        else:
+            self.upload(owner, with_token=True, preset=preset)
+        # The other actions expect that only ``detect`` delays a photo.
+        self.service.set_turns(on=False)
+        self.library.takes_turns = False
+        photo = self.library.photos[-1]
+        assert photo.deferred
+        return photo
+
+    def make_room(self, owner: str, photos: int) -> bool:
+        while self.library.used_by(owner) + photos > MAX_PHOTOS:
+            owned = self.library.owned_by(owner)
+            if not owned:
+                return False
+            self.send_deletion(owned[0], BACK_END)
+        return True
+
+    def send_while_deferred(self, photo: Photo, request: str) -> None:
+        match request:
+            case "hide":
+                self.send_hiding(photo, "owner")
+            case "delete":
+                self.send_deletion(photo, "owner")
+            case "undelete":
+                self.send_undeletion(photo, "owner")
+            case "transfer":
+                self.transfer_deferred(photo)
+
+    def transfer_deferred(self, photo: Photo) -> None:
+        owner = self.name_caller("stranger", photo)
+        outcome = 200 if self.library.has_room(owner) else 403
+        if photo.rules.credited:  # its watermark needs another run, so it must have finished
+            outcome = 409
+        if self.send(OPERATOR, "PATCH", "/photos/{}", photo, outcome, owner=owner):
+            photo.transfer(owner)
+        self.check.photo(photo)
+        self.check.accounts()
+
+    def erase_deferred(self, photo: Photo) -> None:
+        self.expect_deletions([photo])
+        deleted = self.service.call(OPERATOR, "DELETE", f"/photos/{photo.id}?erase=true")
+        photo.erase()
+        photo.end_deferral()
+        self.resume("archive", "reconcile")
+        self.follow_erasure(deleted["job"], [photo])
+
+    def give_turn(self, photo: Photo) -> None:
+        """Resume ``reconcile``. A photo in the trash gets its turn when it is restored."""
+        if photo.trashed:
+            self.resume("reconcile")
+            self.check.photo(photo)
+            photo.end_deferral()
+            self.send_undeletion(photo, BACK_END)
+            if photo.trashed:  # its owner has no room
+                self.end_time_in_trash(photo)
+        else:
+            photo.end_deferral()
+            self.resume("reconcile")
+        self.resume("detect")
+        self.check.photo(photo, thoroughly=True)
