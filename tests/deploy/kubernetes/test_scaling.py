@@ -1,6 +1,7 @@
 """Autoscalers and disruption budgets: targets exist, numbers fit, queues match the code."""
 
 import re
+from pathlib import Path
 from typing import Final
 
 import pytest
@@ -15,6 +16,7 @@ from support.deployment.manifests import (
     SINGLE_NODE,
     claims,
     commands,
+    environment,
     in_bytes,
     in_cores,
     mount_of,
@@ -56,6 +58,20 @@ def test_every_stage_scales_with_its_queue() -> None:
         assert trigger["metadata"]["protocol"] == "amqp"
         assert trigger["metadata"]["mode"] == "QueueLength"
         assert int(trigger["metadata"]["value"]) > 0
+
+
+def test_one_busy_owner_scales_the_slow_stages(tmp_path: Path) -> None:
+    """KEDA sees only the queues, and an owner's share is all that enters them."""
+    (limit,) = {
+        environment(PRODUCTION, roles(PRODUCTION)[role], tmp_path)["PHOTO_OWNER_MAX_QUEUED"]
+        for role in ("api", "reconcile")
+    }
+    replicas = {}
+    for thing in of_kind(PRODUCTION, "ScaledObject"):
+        (trigger,) = thing["spec"]["triggers"]
+        replicas[thing["metadata"]["name"]] = int(limit) / int(trigger["metadata"]["value"])
+    assert replicas["detect"] == 50  # as the manual says
+    assert replicas["resize"] > 7
 
 
 def test_keda_connects_as_the_roles_do() -> None:
