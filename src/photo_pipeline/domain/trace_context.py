@@ -25,6 +25,10 @@ class Trace:
     traceparent: str
     tracestate: str | None = None
 
+    @property
+    def trace_id(self) -> str:
+        return self.traceparent.split("-")[1]
+
     def headers(self) -> dict[str, str]:
         """Return the headers that propagate the trace over HTTP or AMQP."""
         headers = {"traceparent": self.traceparent}

@@ -6,6 +6,7 @@ from typing import cast
 import pytest
 from aiohttp import FormData, web
 from aiohttp.test_utils import TestServer
+from structlog.testing import capture_logs
 
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.uploading.fields import FIELD_BYTES
@@ -153,6 +154,15 @@ async def test_trace_of_the_request_is_continued(world: World, client: Client) -
         photo = await world.photos.get((await response.json())["id"])
     # Several headers count as one list (RFC 9110, 5.3).
     assert photo.trace == Trace(parent, "rojo=1,congo=2")
+
+
+async def test_accepted_photo_is_logged_with_its_trace_id(client: Client) -> None:
+    headers = {"traceparent": "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"}
+    with capture_logs() as lines:
+        async with client.post("/upload/", data=_form([FILE]), headers=headers) as response:
+            assert response.status == 202
+    (accepted,) = (line for line in lines if line["event"] == "photo.accepted")
+    assert accepted["trace_id"] == "4bf92f3577b34da6a3ce929d0e0e4736"
 
 
 @pytest.mark.parametrize(
