@@ -9,6 +9,7 @@ import asyncio
 import itertools
 import random
 import time
+from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
 from typing import Final
@@ -41,6 +42,7 @@ MAX_PAUSE_S: Final = 5.0
 START_GRACE_S: Final = 15.0
 """A new link repeats a failed set-up for this long before it warns. Such failures are normal: with
 a queue that another connection is still creating, RabbitMQ may respond with an internal error."""
+RENEW_INTERVAL_S: Final = 2.0  # a full queue refuses many messages; one new channel serves all
 _REFUSALS: Final = (ChannelAccessRefused, ChannelPreconditionFailed)  # a retry does not help
 
 AMQP_ERRORS: Final = (AMQPError, ChannelInvalidStateError, ConnectionError, OSError, TimeoutError)
@@ -119,6 +121,8 @@ class Link:
         self._connection: AbstractConnection | None = None
         self._channel: AbstractChannel | None = None
         self._unconfirmed_channel: AbstractChannel | None = None
+        self._renewed_channels: deque[AbstractChannel] = deque()  # the newest replaces _channel
+        self._next_renewal_at = 0.0
         self._up = asyncio.Event()
         # rebuild() sets these two: it ends the current connection, with or without a warning.
         self._broken = asyncio.Event()
@@ -142,6 +146,8 @@ class Link:
             except TimeoutError:
                 reason = f" at {self._failure}" if self._failure else ""
                 raise BrokerUnavailableError(f"not connected to RabbitMQ{reason}") from None
+        if self._renewed_channels and not self._renewed_channels[-1].is_closed:
+            return self._renewed_channels[-1]
         assert self._channel is not None  # noqa: S101  # set before _up
         return self._channel
 
@@ -169,6 +175,23 @@ class Link:
 
     async def check(self) -> None:
         await self.channel(timeout_s=0)
+
+    async def renew_channel(self) -> None:
+        """Continue on a new channel of the same connection, at most once in RENEW_INTERVAL_S."""
+        now = time.monotonic()
+        if self._connection is None or now < self._next_renewal_at:
+            return
+        self._next_renewal_at = now + RENEW_INTERVAL_S
+        channels = self._renewed_channels
+        try:
+            with amqp_errors():
+                async with asyncio.timeout(NODE_CONNECT_TIMEOUT_S):
+                    channels.append(await self._open_channel(self._connection))
+                    # The previous channel stays open, because its messages may await confirms.
+                    if len(channels) > 2:  # noqa: PLR2004  # the new and the previous channel
+                        await channels.popleft().close()
+        except BrokerUnavailableError:
+            self.rebuild()
 
     def rebuild(self, *, quietly: bool = False) -> None:
         """Reconnect. *quietly* suppresses the warning about the lost connection."""
@@ -252,6 +275,7 @@ class Link:
             self._up.clear()
             self._channel = None
             self._unconfirmed_channel = None
+            self._renewed_channels = deque()
             self._connection = None
             with suppress(*AMQP_ERRORS):
                 async with asyncio.timeout(CLOSE_TIMEOUT_S):
@@ -260,10 +284,13 @@ class Link:
         log_at_level("broker.connection_lost", connection=self._name, reason=reason)
         return True
 
-    async def _set_up(self, connection: AbstractConnection) -> AbstractChannel:
-        channel = await connection.channel(
+    async def _open_channel(self, connection: AbstractConnection) -> AbstractChannel:
+        return await connection.channel(
             publisher_confirms=self._confirms, on_return_raises=self._confirms
         )
+
+    async def _set_up(self, connection: AbstractConnection) -> AbstractChannel:
+        channel = await self._open_channel(connection)
         await declare(channel, self._topology)
         # RabbitMQ cancels a consumer when its queue is deleted or loses its quorum. Without a new
         # connection the consumer would never receive anything again.

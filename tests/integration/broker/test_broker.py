@@ -8,6 +8,7 @@ from contextlib import AsyncExitStack
 import aio_pika
 import pytest
 from aio_pika.abc import AbstractIncomingMessage
+from structlog.testing import capture_logs
 
 from photo_pipeline.broker.connection import connect, open_link
 from photo_pipeline.broker.deliveries import Delivery, Settlement
@@ -180,11 +181,13 @@ async def test_unroutable_publish_raises(broker: Broker) -> None:
         await broker.publisher.work(message, trace=Trace(TRACE))
 
 
-async def test_publish_to_a_full_queue_raises(
+async def test_full_queue_is_no_lost_connection(
     broker: Broker, servers: EmbeddedServers, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """RabbitMQ sends a negative confirm when a queue is full or has no quorum."""
     monkeypatch.setattr("photo_pipeline.broker.publisher.MAX_RETRY_S", 0.5)
+    monkeypatch.setattr("photo_pipeline.broker.publisher.FIRST_PAUSE_S", 0.02)
+    monkeypatch.setattr("photo_pipeline.broker.connection.RENEW_INTERVAL_S", 0)
     prefix = broker.names.prefix
     pattern = f"^{prefix}first$".replace(".", r"\.")
     await servers.rabbitmq.rabbitmqctl(
@@ -199,11 +202,14 @@ async def test_publish_to_a_full_queue_raises(
             confirmed += 1
 
     try:
-        with pytest.raises(BrokerUnavailableError):
+        with capture_logs() as lines, pytest.raises(BrokerUnavailableError, match="may be full"):
             await fill()
+        await broker.publisher.check()
     finally:
         await servers.rabbitmq.rabbitmqctl("clear_policy", f"{prefix}full")
+    assert {line["event"] for line in lines} == {"broker.message_refused"}
     assert len(await broker.bodies("first")) == confirmed
+    await fill()  # the same connection works again
 
 
 async def test_consume_settles_each_delivery_once(broker: Broker) -> None:

@@ -8,6 +8,7 @@ from typing import Any, cast
 import pytest
 from aio_pika.exceptions import ChannelInvalidStateError, DeliveryError, PublishError
 from pamqp.commands import Basic
+from structlog.testing import capture_logs
 
 from photo_pipeline.broker import publisher as publishing
 from photo_pipeline.broker.connection import Link
@@ -42,6 +43,7 @@ class Broker:
     at: list[float] = field(default_factory=list)
     published: list[bytes] = field(default_factory=list)
     rebuilt: int = 0
+    renewed: int = 0
 
     async def unblocked_channel(self, timeout_s: float) -> "Broker":
         self.at.append(asyncio.get_running_loop().time())
@@ -59,7 +61,10 @@ class Broker:
                 await asyncio.Event().wait()
         self.published.append(message.body)
 
-    def rebuild(self) -> None:
+    async def renew_channel(self) -> None:
+        self.renewed += 1
+
+    def rebuild(self, *, quietly: bool = False) -> None:
         self.rebuilt += 1
 
 
@@ -109,6 +114,21 @@ async def test_second_timeout_in_a_row_leaves_the_node() -> None:
     with pytest.raises(BrokerUnavailableError):
         await _publish(frozen)
     assert (slow.rebuilt, frozen.rebuilt) == (0, 1)
+
+
+async def test_refusals_are_logged_once_and_keep_the_connection() -> None:
+    broker = Broker(deque([NACK, NACK]))
+    with capture_logs() as lines:
+        await _publish(broker)
+    assert [line["event"] for line in lines] == ["broker.message_refused"]
+    assert (broker.renewed, broker.rebuilt) == (2, 0)
+
+
+async def test_lasting_refusals_leave_the_node(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(publishing, "MAX_REFUSAL_S", 0)
+    broker = Broker(deque([NACK, NACK]))
+    await _publish(broker)
+    assert broker.rebuilt == 1
 
 
 async def test_an_unroutable_message_is_tried_once_more_on_a_new_connection() -> None:
