@@ -86,6 +86,10 @@ class StoreUnavailableError(RetryableError):
         self.in_doubt = in_doubt
 
 
+class IndexRefusedError(StoreUnavailableError, own_code=False):
+    """MongoDB is available, but refuses to create an index."""
+
+
 class OverloadedError(RetryableError):
     """There are too many concurrent uploads, streams, searches or new crops.
 

@@ -60,6 +60,17 @@ class Metrics:
         self.stage_paused = gauge(
             "photo_stage_paused", "1 while the stage is paused by an operator, else 0.", ["stage"]
         )
+        self.queue_wait = gauge(
+            "photo_queue_wait_seconds",
+            "How long the oldest photo in a stage's queue has waited, or 0, as seen by the "
+            "reconcile role.",
+            ["stage"],
+        )
+        self.background_photos = gauge(
+            "photo_background_photos",
+            "Uploads that wait for their turn and are in no queue yet, as seen by the reconcile "
+            "role.",
+        )
         self.sizes_waiting = gauge("photo_sizes_waiting", "On-demand sizes in this worker's queue.")
         self.broker_connected = gauge(
             "photo_broker_connected", "1 if this process is connected to RabbitMQ, else 0."

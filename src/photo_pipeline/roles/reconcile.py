@@ -13,7 +13,7 @@ from photo_pipeline.broker.queue_counts import count_messages, count_stranded
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.runs.job import JobAction
 from photo_pipeline.errors import BrokerUnavailableError
-from photo_pipeline.jobs import background_uploads
+from photo_pipeline.jobs import background_uploads, deferred_uploads
 from photo_pipeline.jobs import runner as jobs
 from photo_pipeline.jobs.actions import Reprocess
 from photo_pipeline.jobs.claims import delete_photos, restore_photos, set_private
@@ -30,6 +30,7 @@ from photo_pipeline.reconcile import (
     retained_files,
     stranded_events,
     takedowns,
+    waiting_photos,
 )
 from photo_pipeline.reconcile.dead_letters import (
     CLOSE_INTERVAL_S,
@@ -40,6 +41,7 @@ from photo_pipeline.reconcile.dead_letters import (
 from photo_pipeline.reconcile.deleted_texts import ERASE_INTERVAL_S, DeletedTexts
 from photo_pipeline.reconcile.missing_subscribers import MissingSubscribers
 from photo_pipeline.reconcile.overdue_backup import OverdueBackup
+from photo_pipeline.reconcile.refused_indexes import IndexCreation
 from photo_pipeline.roles.consumers import consuming_queue
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.running.lifecycle import run_in_background
@@ -48,6 +50,7 @@ from photo_pipeline.storage.mongo.access.resumable_uploads import EXPIRY_INTERVA
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
 from photo_pipeline.storage.mongo.installation.state import (
+    MongoStagePauses,
     MongoSubscriberUses,
     MongoTopologyPrefixes,
 )
@@ -80,7 +83,7 @@ async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
             remove=dead_queues.remove_dead_messages,
         ),
     )
-    create_indexes = [resources.stores.ensure_indexes]
+    indexes = IndexCreation(resources.stores.ensure_indexes)
     stop = asyncio.Event()
     # If the tasks fail, the task group ends the block and with it the process. Otherwise the
     # process would look alive but repair nothing.
@@ -95,9 +98,11 @@ async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
             _paused_until_recovery(task, resources)
             for task in _periodic_tasks(resources, link, dead_queues)
         ]
-        group.create_task(run_periodic_tasks(tasks, stop, create_indexes=create_indexes))
+        group.create_task(run_periodic_tasks(tasks, stop, create_indexes=[indexes.create]))
         try:
-            yield
+            # The check is optional, so that a refused index does not stop a rolling upgrade.
+            with resources.health.watching("indexes", indexes.check, optional=True):
+                yield
         finally:
             stop.set()
 
@@ -218,6 +223,14 @@ def _periodic_tasks(
     runner = _job_runner(resources, Throttle(stage_queues, count_queues), dead_queues)
     upload_throttle = Throttle(stage_queues, count_queues)
     start_waiting = partial(background_uploads.start_waiting, upload_throttle, photos, publisher)
+    turns = deferred_uploads.OwnerTurns(
+        deferred=stores.deferred_uploads,
+        photos=photos,
+        publisher=publisher,
+        limit=settings.http.owner_max_queued,
+        queues=lost_search.queues,
+        count_queues=count_queues,
+    )
     flush_outbox = partial(
         outbox.flush_outbox, photos, blobs, publisher, metrics, dead_letters=dead_letters
     )
@@ -257,9 +270,18 @@ def _periodic_tasks(
         blobs=blobs,
         bookmark=bookmark(takedowns.BOOKMARK),
     )
+    measure_waiting = partial(
+        waiting_photos.measure_waiting,
+        resources.topology.stages,
+        photos,
+        MongoStagePauses(resources.database),
+        metrics,
+    )
     return (
         PeriodicTask("outbox", outbox.INTERVAL_S, flush_outbox),
         PeriodicTask("background uploads", background_uploads.INTERVAL_S, start_waiting),
+        PeriodicTask("deferred uploads", deferred_uploads.INTERVAL_S, turns.run),
+        PeriodicTask("announcement of turns", deferred_uploads.ANNOUNCE_INTERVAL_S, turns.announce),
         PeriodicTask("jobs", jobs.INTERVAL_S, runner.run),
         PeriodicTask("lists of jobs", jobs.DROP_LISTS_INTERVAL_S, drop_lists),
         PeriodicTask("lost messages", lost_messages.INTERVAL_S, republish_lost),
@@ -274,4 +296,5 @@ def _periodic_tasks(
         PeriodicTask("left events", stranded_events.INTERVAL_S, warn_of_stranded_events),
         PeriodicTask("takedowns", takedowns.INTERVAL_S, record_takedowns),
         PeriodicTask("owed purges", PURGE_METRICS_INTERVAL_S, measure_purges),
+        PeriodicTask("waiting photos", waiting_photos.INTERVAL_S, measure_waiting),
     )

@@ -68,9 +68,12 @@ async def _repeat(task: PeriodicTask, stop: asyncio.Event) -> None:
 
 async def _create_indexes(create: CreateIndexes) -> None:
     # This runs in the background, because indexing a large collection takes a long time.
+    logged_error = ""
     while True:
         try:
             return await create()
         except RetryableError as error:
-            log.warning("reconcile.not_indexed", error=error.message)
+            if error.message != logged_error:
+                log.warning("reconcile.not_indexed", error=error.message)
+            logged_error = error.message
         await asyncio.sleep(INDEX_RETRY_S)

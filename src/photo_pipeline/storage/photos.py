@@ -39,6 +39,14 @@ class Applied:
     applied: bool
 
 
+@dataclass(frozen=True, slots=True)
+class BackgroundBacklog:
+    """How many background uploads are waiting, and when the first in line was accepted."""
+
+    photos: int = 0
+    oldest: datetime | None = None
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Selection:
     """Filters for listing photos. None matches every photo, and a tuple any of its values."""
@@ -309,6 +317,9 @@ class Photos(ScopedPhotos, Protocol):
         The length of a long queue comes from RabbitMQ, because MongoDB would have to count it.
         """
 
+    async def background_backlog(self) -> BackgroundBacklog:
+        """Count the background uploads that are waiting, up to EXACT_UP_TO."""
+
     def pending_outbox(self, before: datetime) -> AsyncIterator[Photo]:
         """Yield the photos whose outbox has been pending since before *before*."""
 
@@ -327,7 +338,8 @@ class Photos(ScopedPhotos, Protocol):
     async def end_background(self, photo: Photo, at: datetime) -> Photo | None:
         """Start a waiting background upload, by putting its first message in the outbox.
 
-        Return the photo, or None if it does not wait any more.
+        Return the photo, or None if it does not wait any more. Also return None if it has changed
+        since *photo* was read, because the start would overwrite that change's pending event.
         """
 
     async def waiting_for_review(

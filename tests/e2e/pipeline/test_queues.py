@@ -6,6 +6,7 @@ from typing import Any
 
 import aio_pika
 
+from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.paths import SAMPLES
 from support.servers.processes import DEBUG, Fleet, RoleProcess, Space
@@ -133,3 +134,32 @@ async def test_a_paused_stage_lets_photos_wait_and_is_healthy(fleet: Fleet) -> N
 
     await pause(False)
     assert (await fleet.outcome(api, photo_id))["status"] == "done"
+
+
+async def test_refused_index_is_a_failed_check_until_there_is_room(
+    fleet: Fleet, database: Database
+) -> None:
+    async def index_check() -> str:
+        async with fleet.http.get(f"{api.url}/readyz") as response:
+            assert response.status == 200, "a rolling upgrade must continue"
+            result: str = (await response.json())["checks"]["indexes"]
+            return result
+
+    async def failed_checks() -> list[dict[str, Any]]:
+        found = await _queues(fleet, api)
+        return [each for each in found["failed_checks"] if each["check"] == "indexes"]
+
+    async def is_indexed() -> bool:
+        return await index_check() == "ok"
+
+    own_indexes = [await database["photos"].create_index(f"own_{n}") for n in range(9)]
+    api = await fleet.start_api("api,reconcile")
+    (failure,) = await until(failed_checks, interval_s=0.2)
+    assert "collection photos: a collection can have at most 64" in failure["reason"]
+    assert await index_check() == failure["reason"]
+    async with fleet.http.get(f"{api.url}/metrics") as response:
+        assert 'photo_queue_wait_seconds{stage="detect"} 0.0' in await response.text()
+
+    for name in own_indexes:
+        await database["photos"].drop_index(name)
+    await until(is_indexed, interval_s=0.2)

@@ -180,6 +180,7 @@ QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
     "begun": ("begun", lambda _: ("resize",)),
     "waiting": ("waiting", lambda _: ("resize", PENDING, EVER)),
     "in the background": ("background", lambda _: (PAGE,)),
+    "count in the background": ("background_backlog", lambda _: ()),
     "not in the background": ("end_background", lambda photo: (photo, NOW)),
     "insert": ("insert", lambda _: (make_photo(),)),
     "apply": ("apply", lambda photo: (photo.id, 1, changes.photo_deleted(photo, at=NOW))),

@@ -27,7 +27,13 @@ from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
 from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
 from photo_pipeline.storage.mongo.client import Database, check, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.storage.photos import Photos, Selection, mark_deleted, update_even_in_trash
+from photo_pipeline.storage.photos import (
+    BackgroundBacklog,
+    Photos,
+    Selection,
+    mark_deleted,
+    update_even_in_trash,
+)
 from support.pipeline import make_photo
 
 ERROR = StageError(code="c", message="m", retryable=True)
@@ -311,6 +317,7 @@ async def test_a_background_photo_waits_until_it_is_started(photos: Photos) -> N
     await photos.apply(deleted.id, deleted.run, changes.photo_deleted(deleted, at=utc_now()))
     assert [photo.id for photo in await photos.background(5)] == [older.id, newer.id]
     assert [photo.id for photo in await photos.background(1)] == [older.id]
+    assert await photos.background_backlog() == BackgroundBacklog(2, older.created_at)
     later = utc_now() + timedelta(minutes=1)
     assert older.id not in {photo.id async for photo in photos.pending_outbox(later)}
 

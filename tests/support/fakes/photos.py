@@ -39,6 +39,7 @@ from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.storage.photos import (
     RECENT,
     Applied,
+    BackgroundBacklog,
     DecisionSelection,
     Ended,
     Selection,
@@ -313,6 +314,12 @@ class FakePhotos:
         here = (stage, StageStatus.PENDING)
         return min((each.since for each in at if (each.stage, each.status) == here), default=None)
 
+    async def background_backlog(self) -> BackgroundBacklog:
+        waiting = await self.background(limit=len(self._documents))
+        if not waiting:
+            return BackgroundBacklog()
+        return BackgroundBacklog(len(waiting), waiting[0].created_at)
+
     async def pending_outbox(self, before: datetime) -> AsyncIterator[Photo]:
         for photo_id, document in list(self._documents.items()):
             if "owed_since" in document and document["owed_since"] < before:
@@ -325,7 +332,7 @@ class FakePhotos:
     async def end_background(self, photo: Photo, at: datetime) -> Photo | None:
         with self._injector.effect("end background"):
             document = self._documents[photo.id]
-            if not document.get("background"):
+            if not document.get("background") or document["revision"] != photo.revision:
                 return None
             del document["background"]
             stage = photo.pipeline[0]

@@ -22,7 +22,7 @@ from pymongo.errors import (
     WriteError,
 )
 
-from photo_pipeline.errors import SettingsError, StoreUnavailableError
+from photo_pipeline.errors import IndexRefusedError, SettingsError, StoreUnavailableError
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.settings.url_in_file import UrlInFile
 from photo_pipeline.storage.mongo.installation.first_defaults import began_strict
@@ -42,6 +42,7 @@ READINESS_S: Final = 1.5
 """The timeout of a readiness check's ping. It ends before the check, which then reports why."""
 
 INDEXING_TIMEOUT_S: Final = 3600.0
+MAX_INDEXES: Final = 64  # MongoDB's limit for one collection
 
 READ_URL_INTERVAL_S: Final = 5.0  # a new password in the URL's file is used within this time
 
@@ -192,14 +193,24 @@ async def create_indexes(collection: Collection, indexes: Sequence[IndexModel]) 
     On a large collection TIMEOUT_MS would be too short: the server would discard the unfinished
     index each time. ``pymongo.timeout(None)`` would not help: it falls back to TIMEOUT_MS.
 
-    Raises StoreUnavailableError.
+    Raises StoreUnavailableError, or its subclass IndexRefusedError.
     """
     database: Database = collection.database  # type: ignore[assignment]  # Motor's types lack it
     await check(database)  # without a server, fail now instead of after the long timeout
     with mongo_errors(), pymongo.timeout(INDEXING_TIMEOUT_S):
         # Record whether this installation is new, before the indexes create its collections.
         await began_strict(database)
-        await collection.create_indexes(list(indexes))
+        try:
+            await collection.create_indexes(list(indexes))
+        except OperationFailure as error:  # a lost connection or primary raises another class
+            raise IndexRefusedError(_index_refusal(collection, error)) from error
+
+
+def _index_refusal(collection: Collection, error: OperationFailure) -> str:
+    refusal = f"MongoDB refuses an index of the collection {collection.name}"
+    if "too many indexes" in str(error):  # MongoDB has no error code for this cause alone
+        return f"{refusal}: a collection can have at most {MAX_INDEXES}; drop indexes of your own"
+    return f"{refusal}: {_one_line(error)}"
 
 
 async def expire(collection: Collection, field: str, lifetime: timedelta) -> None:

@@ -29,7 +29,7 @@ from photo_pipeline.domain.status import (
 from photo_pipeline.domain.views.summary import Listed
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.moved_names import renamed
-from photo_pipeline.storage.estimates import Incomplete
+from photo_pipeline.storage.estimates import EXACT_UP_TO, Incomplete
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.client import Collection, Database, Document
 from photo_pipeline.storage.mongo.long_values import LongValues
@@ -49,6 +49,7 @@ from photo_pipeline.storage.mongo.queries.photo_counts import MongoPhotoCounts
 from photo_pipeline.storage.mongo.queries.photo_ids import MongoPhotoIds
 from photo_pipeline.storage.mongo.queries.photo_indexes import INDEXES
 from photo_pipeline.storage.mongo.queries.photo_selection import owned_by, page_bounds, query_for
+from photo_pipeline.storage.mongo.queries.sharding import for_counting
 from photo_pipeline.storage.mongo.queries.summaries import Summaries, summary_fields
 from photo_pipeline.storage.mongo.queries.taken_order import page_by_taken
 from photo_pipeline.storage.mongo.queries.upload_order import UploadOrder, sort_key_of
@@ -58,6 +59,7 @@ from photo_pipeline.storage.mongo.vectors import MongoVectors
 from photo_pipeline.storage.photos import (
     RECENT,
     Applied,
+    BackgroundBacklog,
     DecisionSelection,
     Horizon,
     Selection,
@@ -354,6 +356,16 @@ class MongoPhotos:
         first = await client.find_one(self._collection, pending, fields, sort=oldest)
         return first["position"]["since"] if first else None
 
+    async def background_backlog(self) -> BackgroundBacklog:
+        waiting = {"background": True}
+        first = await client.find_one(self._collection, waiting, ["created_at"], sort=_OLDEST)
+        if first is None:
+            return BackgroundBacklog()
+        photos = for_counting(self._collection)
+        with client.mongo_errors():
+            count = await photos.count_documents(waiting, limit=EXACT_UP_TO)
+        return BackgroundBacklog(count, first["created_at"])
+
     def pending_outbox(self, before: datetime) -> AsyncIterator[Photo]:
         return self._sorted({"owed_since": {"$lt": before}}, "owed_since")
 
@@ -386,7 +398,7 @@ class MongoPhotos:
         }
         with client.mongo_errors():
             document: Document | None = await self._collection.find_one_and_update(
-                {"_id": photo.id, "background": True},
+                {"_id": photo.id, "background": True, "revision": photo.revision},
                 {"$set": started, "$unset": {"background": ""}},
                 return_document=ReturnDocument.AFTER,
             )

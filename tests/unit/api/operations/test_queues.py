@@ -1,8 +1,24 @@
-"""Pause a stage by its name."""
+"""Count the uploads that wait for their turn, and pause a stage by its name."""
+
+from datetime import timedelta
 
 import pytest
 
+from photo_pipeline.domain.photo import utc_now
 from support.api import Client
+from support.pipeline import World, make_photo
+
+
+async def test_background_uploads_are_counted(client: Client, world: World) -> None:
+    await world.photos.insert(make_photo())
+    async with client.get("/queues") as response:
+        assert (await response.json())["background"] == {"photos": 0, "oldest_s": None}
+    for hours in (2, 1):
+        created_at = utc_now() - timedelta(hours=hours)
+        await world.photos.insert(make_photo(background=True, created_at=created_at))
+    async with client.get("/queues") as response:
+        background = (await response.json())["background"]
+    assert background == {"photos": 2, "oldest_s": pytest.approx(7200, abs=60)}
 
 
 @pytest.mark.parametrize("name", ["second", "Second"])

@@ -68,11 +68,22 @@ class OwedPurges(BaseModel):
     error: str | None = Field(description="Why a cache did not accept the latest request.")
 
 
+class BackgroundUploads(BaseModel):
+    """The uploads that wait for their turn, and are in no queue yet."""
+
+    photos: int = Field(
+        description="Uploads with `background=true`, and those that wait for earlier uploads of "
+        "their owner."
+    )
+    oldest_s: float | None = Field(description="How many seconds the oldest has waited.")
+
+
 class Queues(BaseModel):
     """All queues; stages in the order of the pipeline."""
 
     stages: list[StageQueue] = Field(description="One item for each stage.")
     subscribers: list[SubscriberQueue] = Field(description="One item for each subscriber.")
+    background: BackgroundUploads
     purges: OwedPurges
     failed_checks: list[FailedCheck] = Field(
         description="The checks of `/readyz` that fail in any process, up to 30 seconds ago."
@@ -89,12 +100,16 @@ async def get_queues(request: web.Request) -> web.Response:
     services = request.app[SERVICES]
     queue_counts = await services.count_queues(_queue_names(services))
     stages = await _stage_queues(services, queue_counts)
+    background = await services.all_stores.photos.background_backlog()
     purges = await services.stores.purges.backlog()
     subscribers = await _subscriber_queues(services, queue_counts, purges)
     failed_checks = await services.stores.health_reports.failed_checks()
     queues = Queues(
         stages=stages,
         subscribers=subscribers,
+        background=BackgroundUploads(
+            photos=background.photos, oldest_s=_seconds_since(background.oldest)
+        ),
         purges=OwedPurges(
             owed=purges.owed, oldest_s=_seconds_since(purges.oldest), error=purges.error
         ),
@@ -216,10 +231,11 @@ def _seconds_since(time: datetime | None) -> float | None:
 
 API_DOCS[get_queues] = EndpointDoc(
     "Return the queue of each stage, in the order of the pipeline, and of each subscriber, "
-    "the pending purges, the failed health checks of all processes, and missing roles. "
-    "`ready`, `dead` and `consumers` come from RabbitMQ, the other counts from "
-    f"MongoDB. Counts of retrying events and of purges stop at {EXACT_UP_TO:,}. `rate` is based on "
-    "the changes that this API process saw in the last minute.",
+    "the uploads that wait for their turn, the pending purges, the failed health checks of all "
+    "processes, and missing roles. `ready`, `dead` and `consumers` come from RabbitMQ, the other "
+    "counts from MongoDB. Counts of retrying events, background uploads and purges stop at "
+    f"{EXACT_UP_TO:,}. `rate` is based on the changes that this API process saw in the last "
+    "minute.",
     responses={200: Response("The queues.", Queues, NO_STORE)},
     errors=(errors.BrokerUnavailableError,),
 )

@@ -1,0 +1,33 @@
+"""Measure how long photos wait for each stage, and how many wait for their turn."""
+
+import asyncio
+from collections.abc import Collection
+from typing import Final
+
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.metrics import Metrics
+from photo_pipeline.storage.mongo.installation.state import MongoStagePauses
+from photo_pipeline.storage.photos import Photos
+
+INTERVAL_S: Final = 10.0
+
+
+async def measure_waiting(
+    stages: Collection[str],
+    photos: Photos,
+    pauses: MongoStagePauses,
+    metrics: Metrics,
+    _: asyncio.Event,
+) -> int:
+    """Set the gauges of waiting photos. May raise StoreUnavailableError."""
+    paused_stages = await pauses.paused()
+    for stage in stages:
+        queued_at = await photos.oldest_waiting(stage)
+        now = utc_now()
+        wait = now - (queued_at or now)
+        metrics.queue_wait.labels(stage).set(max(wait.total_seconds(), 0))  # clocks may differ
+        # Workers set this gauge too, but a paused stage may have none. Its alert would then fire.
+        metrics.stage_paused.labels(stage).set(stage in paused_stages)
+    backlog = await photos.background_backlog()
+    metrics.background_photos.set(backlog.photos)
+    return 0  # a periodic task returns how many photos it has repaired
