@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { headline, rolesToStart } from "#page/views/operations/headline.js";
+import { headline, rolesToStart, waiting as waitingText } from "#page/views/operations/headline.js";
+import { busyWorkers } from "#page/views/operations/stages.js";
 
 const IDLE = { ready: 0, running: 0, retrying: 0, consumers: 0 };
 
@@ -20,6 +21,7 @@ for (const [checks, waiting, expected] of [
   [[], ["archive"], "No subscriber is running for Archive."],
   [["archive consumer", "subscribers"], ["archive"], "The check “archive consumer” is failing."],
   [["uploads", "storage", "resize consumer"], ["resize"], "The storage is unavailable."],
+  [["indexes"], [], "MongoDB refuses an index."],
   [["search index"], [], "The search index is incomplete."],
   [["search index", "postgresql"], [], "Search cannot use PostgreSQL."],
   [["models"], ["detect"], "A detection model is missing."],
@@ -49,3 +51,34 @@ test("missing roles are named beside a missing worker", () => {
   assert.equal(headline(response, { photos: [], events: [] }), expected);
   assert.deepEqual(rolesToStart(response), ["resize", "reconcile"]);
 });
+
+test("a stage that is retrying is named, and its photos count as waiting", () => {
+  const response = queues([], []);
+  response.stages.push({ ...IDLE, stage: "caption", consumers: 1, retrying: 12 });
+  const retries = "12 photos are waiting for a retry at Caption.";
+  assert.equal(headline(response, { photos: [], events: [] }), `${retries} Everything else is running.`);
+  assert.equal(waitingText(response), "12 photos are waiting.");
+  response.stages[0].paused = true;
+  assert.equal(headline(response, { photos: [], events: [] }), `Resize is paused. ${retries}`);
+});
+
+test("background uploads count as waiting", () => {
+  const response = { ...queues([], []), background: { photos: 11, oldest_s: 30 } };
+  assert.equal(headline(response, { photos: [], events: [] }), "Everything is running.");
+  response.stages[0].ready = 2;
+  assert.match(
+    waitingText(response),
+    /^13 photos are waiting, the oldest for 30.*\. Of these, 11 are not in a queue yet/,
+  );
+});
+
+for (const [stage, expected] of [
+  [{ consumers: 2, ready: 162, rate: 3 }, 2],
+  [{ consumers: 2, ready: 162, rate: 0 }, 0],
+  [{ consumers: 2, ready: 0, rate: 3 }, 0],
+  [{ consumers: 1, ready: 162, rate: 3, running: 4 }, 4],
+]) {
+  test(`${expected} workers are busy at ${JSON.stringify(stage)}`, () => {
+    assert.equal(busyWorkers({ ...IDLE, ...stage }), expected);
+  });
+}

@@ -4,9 +4,14 @@ import { test } from "node:test";
 import { List } from "#page/service/lists.js";
 import { merge } from "#page/service/photos.js";
 import { readPresets } from "#page/service/presets.js";
-import { presetEffects, whyNotPublic } from "#page/service/visibility.js";
+import { isPublicOnceReady, presetEffects, whyNotPublic } from "#page/service/visibility.js";
 import { linkWarnings } from "#page/sharing/pictures.js";
 
+const PRESETS = [
+  { name: "site", serve: "public", stages: {} },
+  { name: "proofs", serve: "public", stages: {}, reserved: ["320"] },
+  { name: "clients", serve: "signed", stages: {} },
+];
 const PUBLIC = { status: "done", preset: "site", private: false, public: true, renditions: [{ reserved: false }] };
 const SIGNED = { ...PUBLIC, preset: "clients", public: false };
 const PRIVATE = { ...PUBLIC, private: true, public: false };
@@ -35,16 +40,27 @@ for (const [behaviour, name, photos, hasMore, expected] of [
   ["changes nothing with the same presets", "", [PUBLIC, SIGNED, RESERVED], true, []],
 ])
   test(`reprocessing ${behaviour}`, async (context) => {
-    const presets = [
-      { name: "site", serve: "public", stages: {} },
-      { name: "proofs", serve: "public", stages: {}, reserved: ["320"] },
-      { name: "clients", serve: "signed", stages: {} },
-    ];
-    context.mock.method(globalThis, "fetch", async () => Response.json({ presets }));
+    context.mock.method(globalThis, "fetch", async () => Response.json({ presets: PRESETS }));
     await readPresets();
     const effects = presetEffects(name, photos, hasMore);
     const found = Object.keys(effects).filter((effect) => effects[effect]);
     assert.deepEqual(found, expected);
+  });
+
+for (const [kind, fields, expected] of [
+  ["queued", {}, true],
+  ["waiting for detection", { moderation: { verdict: "pending" } }, true],
+  ["waiting for a moderator", { moderation: { verdict: "review" } }, false],
+  ["failed before detection", { status: "failed", moderation: { verdict: "pending" } }, false],
+  ["private", { private: true }, false],
+  ["signed", { preset: "clients" }, false],
+  ["reserved", { preset: "proofs" }, false],
+  ["of an unknown preset", { preset: "removed" }, false],
+])
+  test(`a photo that is ${kind} ${expected ? "will" : "may not"} be public once it is ready`, async (context) => {
+    context.mock.method(globalThis, "fetch", async () => Response.json({ presets: PRESETS }));
+    await readPresets();
+    assert.equal(isPublicOnceReady({ ...QUEUED, preset: "site", ...fields }), expected);
   });
 
 test("warnings distinguish signed links from those that visitors cannot open", () => {

@@ -159,6 +159,21 @@ async def test_first_screen_shows_the_results_and_no_field(
         assert await violations(page) == []
 
 
+async def test_labels_of_the_timeline_stay_apart(open_photo: Open) -> None:
+    async with gallery(1) as service:
+        page = await open_photo(service, 0)
+        await page.locator(".time summary").click()
+        for width in (320, 800, 1360, 1920):
+            await page.set_viewport_size({"width": width, "height": 800})
+            axis, start, end = await page.locator(".axis, .axis span").evaluate_all(
+                "nodes => nodes.map(node => node.getBoundingClientRect().toJSON())"
+            )
+            is_left_out = end["top"] >= axis["bottom"]
+            is_apart = end["left"] - start["right"] >= 8
+            assert is_left_out or is_apart, width
+            assert start["right"] <= axis["right"] + 1, width
+
+
 async def test_swipe_changes_the_photo_and_other_gestures_do_not(open_photo: Open) -> None:
     async with gallery(30) as service:
         page = await open_photo(service, 10, **PHONE)

@@ -103,6 +103,16 @@ async def test_photo_is_hidden_and_published_in_its_view(
     assert seen.complaints == []
 
 
+async def test_queued_photo_has_no_padlock(fleet: Fleet, page: Page) -> None:
+    api = await fleet.start_api()
+    photo_id = await fleet.upload(api, CAT)
+    await page.goto(f"{api.url}/#/photos/{photo_id}")
+    section = page.locator(".visibility")
+    await expect(section.get_by_role("heading")).to_have_text("Not public yet")
+    await expect(section).to_contain_text("It will be public once it is ready")
+    await expect(page.locator("[href='#i-lock']:visible")).to_have_count(0)
+
+
 async def test_selection_is_published_and_the_filter_follows(
     fleet: Fleet, signing_api: RoleProcess, page: Page, seen: Seen
 ) -> None:

@@ -30,6 +30,18 @@ export const pictureUrl = (photo, rendition) =>
 const presetNamed = (name) => presets().find((preset) => preset.name === name);
 
 /**
+ * Whether a photo is not public only because it is not ready. Detection may still hold a photo with a gate.
+ * @param {Partial<Photo> | Api.PhotoSummary | Api.StatusDocument} photo
+ */
+export function isPublicOnceReady(photo) {
+  const reason = whyNotPublic(photo);
+  const awaitsDetection = reason === "held" && inProgress(photo) && photo.moderation.verdict === "pending";
+  if (reason !== "waiting" && !awaitsDetection) return false;
+  const preset = presetNamed(photo.preset);
+  return preset?.serve === "public" && !preset.reserved?.length; // it may reserve every rendition
+}
+
+/**
  * Whether reprocessing `hides` or `publishes` any of the *photos*.
  * @param {string} name The new preset; "" keeps that of each photo, whose definition may have changed.
  * @param {boolean} hasMore Whether further photos are not loaded, so that they may have any preset.

@@ -8,7 +8,7 @@ import { count, icon } from "../../parts/ui.js";
 import { apiUrl } from "../../service/api.js";
 import { detectedNames, held, inProgress, isRejected, rendition } from "../../service/photos.js";
 import { cannotRead, mayEdit } from "../../service/session.js";
-import { pictureUrl, whyNotPublic } from "../../service/visibility.js";
+import { isPublicOnceReady, pictureUrl, whyNotPublic } from "../../service/visibility.js";
 
 /** @param {Photo} photo */
 const isMoving = (photo) => photo.sending !== undefined || inProgress(photo);
@@ -64,7 +64,8 @@ function badge(photo, state) {
   const reason = whyNotPublic(photo);
   if (!reason || (reason === "held" && state === "held")) return null;
   const title = t("visibility.because", { reason: t(`visibility.reasons.${reason}`) });
-  return h("span", { key: "badge", class: "badge", title }, icon("lock"), word(t(`visibility.badges.${reason}`)));
+  const symbol = isPublicOnceReady(photo) ? "wait" : "lock";
+  return h("span", { key: "badge", class: "badge", title }, icon(symbol), word(t(`visibility.badges.${reason}`)));
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { stageName } from "../../parts/messages.js";
 import { t } from "../../parts/text.js";
-import { listed } from "../../parts/ui.js";
+import { duration, listed } from "../../parts/ui.js";
 
 const LATE_S = 60;
 
@@ -19,6 +19,7 @@ const CHECKS = [
   { check: "rabbitmq", text: "broker" },
   { check: "status feed", text: "broker", cause: "rabbitmq" },
   { check: "postgresql", text: "postgresql" },
+  { check: "indexes", text: "indexes" },
   { check: "models", text: "models" },
   { check: "fallback model", text: "fallbackModel" },
   { check: "text model", text: "textModel" },
@@ -60,6 +61,11 @@ const withoutProcess = (rows, queues) => rows.filter((row) => isStopped(row) && 
 
 const missingRoles = (queues) => queues.missing_roles ?? []; // an older API may respond during an upgrade
 
+const background = (queues) => queues.background ?? { photos: 0, oldest_s: null }; // likewise
+
+const countWaiting = (queues) =>
+  sum(queues.stages, ({ ready, retrying }) => ready + retrying) + background(queues).photos;
+
 /** The roles that an operator should start. */
 export const rolesToStart = (queues) => [
   ...withoutProcess([...queues.stages, ...queues.subscribers], queues).map(roleOf),
@@ -86,6 +92,13 @@ function delay(queues) {
   return stages.some(isLate) ? t("operations.backlog") : null;
 }
 
+/** The sentence about photos that wait for another attempt, or null. */
+function retries(stages) {
+  const retrying = stages.filter((stage) => stage.retrying > 0);
+  const n = sum(retrying, (stage) => stage.retrying);
+  return n > 0 ? t("operations.photosRetrying", { ...names(retrying), n }) : null;
+}
+
 /** The headline for a response of /queues, and the causes of failed *photos* and *events*. */
 export function headline(queues, { photos, events }) {
   const { stages, subscribers } = queues;
@@ -97,16 +110,29 @@ export function headline(queues, { photos, events }) {
     missing.length > 0 && t("operations.noSubscriber", names(missing)),
     ...missingRoles(queues).map((role) => t("operations.noRole", { role })),
   ].filter(Boolean);
-  if (delayed) return urgent.join(" ");
+  if (delayed) return [...urgent, retries(stages)].filter(Boolean).join(" ");
   const failedPhotos = sum(photos, ({ count }) => count);
   const failed = failedPhotos || sum(events, ({ count }) => count);
   const retrying = sum(subscribers, (subscriber) => subscriber.retrying);
   const problems = [
     failed > 0 && t(failedPhotos ? "operations.photosFailed" : "operations.eventsFailed", { n: failed }),
+    retries(stages),
     retrying > 0 && t("operations.eventsRetrying", { n: retrying }),
   ].filter(Boolean);
   if (urgent.length) return [...urgent, ...problems].join(" ");
-  const moves = sum(stages, ({ ready, running, retrying }) => ready + running + retrying) > 0;
+  const moves = countWaiting(queues) + sum(stages, ({ running }) => running) > 0;
   if (!problems.length) return t(moves ? "operations.moving" : "operations.well");
   return [...problems, t(moves ? "operations.restMoves" : "operations.restIsWell")].join(" ");
+}
+
+/** The sentences below the headline: how many photos wait in a queue, for a retry, or for their turn. */
+export function waiting(queues) {
+  if (arePurgesLate(queues.purges)) return null;
+  const n = countWaiting(queues);
+  if (!n) return t("operations.noneWaits");
+  const unqueued = background(queues);
+  const oldest = Math.max(...[...queues.stages, unqueued].map((each) => each.oldest_s ?? 0));
+  const since = oldest ? t("operations.oldestWaits", { time: duration(oldest * 1000) }) : "";
+  const total = t("operations.waits", { n, oldest: since });
+  return unqueued.photos ? `${total} ${t("operations.notQueued", { n: unqueued.photos })}` : total;
 }

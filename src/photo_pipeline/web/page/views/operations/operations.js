@@ -10,7 +10,7 @@ import { duration } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { now } from "../../service/clock.js";
 import { Failures, isEvent, readCauses } from "./failures.js";
-import { arePurgesLate, headline, reasons, rolesToStart } from "./headline.js";
+import { arePurgesLate, headline, reasons, rolesToStart, waiting } from "./headline.js";
 import { hoursSection, readHours } from "./hours.js";
 import { jobsSection, readJobs } from "./jobs.js";
 import { remember, stageTable, subscriberTable } from "./stages.js";
@@ -92,17 +92,6 @@ function usePolledStatus() {
     return () => clearInterval(timer);
   }, [result]);
   return { ...result, read };
-}
-
-const sum = (some, value) => some.reduce((total, one) => total + value(one), 0);
-
-function waiting({ stages, purges }) {
-  if (arePurgesLate(purges)) return null;
-  const n = sum(stages, ({ ready }) => ready);
-  const oldest = Math.max(0, ...stages.map((stage) => stage.oldest_s ?? 0));
-  if (!n) return t("operations.noneWaits");
-  const since = oldest ? t("operations.oldestWaits", { time: duration(oldest * 1000) }) : "";
-  return t("operations.waits", { n, oldest: since });
 }
 
 /** What to do when a role has no process. */

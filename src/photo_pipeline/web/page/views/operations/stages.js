@@ -65,20 +65,25 @@ function pauseSwitch({ stage, paused }, read) {
   });
 }
 
+/** Short attempts do not record their start. But if a stage finishes photos and has more, its workers are busy. */
+export function busyWorkers({ running, consumers, ready, rate }) {
+  const worksOffBacklog = ready > 0 && rate > 0;
+  return worksOffBacklog ? Math.max(running, consumers) : running;
+}
+
 /** @param {Api.StageQueue} stage */
 function stageRow(stage, read) {
   const [late, stopped] = [isLate(stage), isStopped(stage)];
   // A worker may have several photos in progress at once, so the number of workers is no limit.
   const workers = Math.max(stage.consumers, stage.running);
+  const running = busyWorkers(stage);
   const gauge = h(
     "span",
     { class: "gauge", "aria-hidden": "true" },
-    Array.from({ length: Math.min(8, workers) }, (_, n) => h("i", { class: n < stage.running ? "on" : null })),
+    Array.from({ length: Math.min(8, workers) }, (_, n) => h("i", { class: n < running ? "on" : null })),
   );
   const past = history.map(({ stages }) => (stages.find((one) => one.stage === stage.stage)?.rate ?? 0) * 60);
-  const working = workers
-    ? [gauge, t("operations.ofWorkers", { running: stage.running, n: workers })]
-    : t("operations.withoutWorker");
+  const working = workers ? [gauge, t("operations.ofWorkers", { running, n: workers })] : t("operations.withoutWorker");
   return h(
     "tr",
     { key: stage.stage },

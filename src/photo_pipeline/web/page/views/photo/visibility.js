@@ -4,21 +4,33 @@ import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { button, icon } from "../../parts/ui.js";
 import { maySetPrivate, setPrivate } from "../../parts/visibility.js";
-import { isLockedOut, whyNotPublic } from "../../service/visibility.js";
+import { isLockedOut, isPublicOnceReady, whyNotPublic } from "../../service/visibility.js";
+
+/** The `symbol`, the `title` and the `explanation` of a photo's visibility. */
+function describe(photo) {
+  const reason = whyNotPublic(photo);
+  if (!reason) return { symbol: "review", title: t("visibility.public"), explanation: null };
+  if (isPublicOnceReady(photo)) {
+    const explanation = t(reason === "held" ? "visibility.onceReleased" : "visibility.onceReady");
+    return { symbol: "wait", title: t("visibility.badges.waiting"), explanation };
+  }
+  return {
+    symbol: "lock",
+    title: t(reason === "private" ? "visibility.private" : "visibility.notPublic"),
+    explanation: t("visibility.because", { reason: t(`visibility.reasons.${reason}`) }),
+  };
+}
 
 /** @param {Api.StatusDocument} photo */
 export function visibility(photo) {
-  const reason = whyNotPublic(photo);
-  const title = reason
-    ? t(reason === "private" ? "visibility.private" : "visibility.notPublic")
-    : t("visibility.public");
+  const { symbol, title, explanation } = describe(photo);
   const onClick = ({ detail }) => detail < 2 && setPrivate([photo], !photo.private); // a double click switches once
   return h(
     "section",
     { class: "visibility" },
-    h("h2", {}, icon(reason ? "lock" : "review"), title),
+    h("h2", {}, icon(symbol), title),
     maySetPrivate() && button(t(photo.private ? "visibility.publish" : "visibility.hide"), { kind: "plain", onClick }),
-    reason && h("p", {}, t("visibility.because", { reason: t(`visibility.reasons.${reason}`) })),
+    explanation && h("p", {}, explanation),
     isLockedOut(photo) && h("p", { class: "soft" }, t("visibility.lockedOut")),
   );
 }
