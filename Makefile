@@ -20,7 +20,7 @@ WITH_NODE := env PATH="$(abspath $(BIN)):$(CURDIR)/node_modules/.bin:$$PATH"
 help: ## List the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 16
 
-demo: installed $(DATA)/trash-seconds ## Install everything, start the pipeline and process the samples
+demo: installed $(DATA)/trash-seconds $(DATA)/owner-max-queued ## Install everything, start the pipeline and process the samples
 	@$(BIN)/photo-pipeline demo $(SAMPLES) --data $(DATA)
 
 # The environment overrides PHOTO_SETTINGS_FILE, so "run" has defaults only for the settings that this file lacks.
@@ -32,8 +32,9 @@ kept_secret = $(if $(PHOTO_SIGNING_SECRETS_FILE),,$(file <$(DATA)/signing-secret
 
 run: export PHOTO_UNDERSTANDING ?= $(call run_default,PHOTO_UNDERSTANDING,search)
 run: export PHOTO_TRASH_S ?= $(call run_default,PHOTO_TRASH_S,$(shell cat $(DATA)/trash-seconds 2>/dev/null))
+run: export PHOTO_OWNER_MAX_QUEUED ?= $(call run_default,PHOTO_OWNER_MAX_QUEUED,$(shell cat $(DATA)/owner-max-queued 2>/dev/null))
 run: export PHOTO_SIGNING_SECRETS ?= $(call run_default,PHOTO_SIGNING_SECRETS,$(kept_secret))
-run: installed $(DATA)/trash-seconds $(DATA)/signing-secret ## Serve on http://localhost:8000, at first with the samples
+run: installed $(DATA)/trash-seconds $(DATA)/owner-max-queued $(DATA)/signing-secret ## Serve on http://localhost:8000, at first with the samples
 	@if [ -d $(DATA)/photos/originals ] || [ -n "$$PHOTO_SETTINGS_FILE" ]; then \
 		echo "starting RabbitMQ, MongoDB and the pipeline with the photos in $(DATA)"; \
 		PHOTO_LOG_LEVEL=$${PHOTO_LOG_LEVEL:-$(call run_default,PHOTO_LOG_LEVEL,warning)} \
@@ -193,6 +194,10 @@ $(DATA)/trash-seconds:
 	@mkdir -p -m 700 $(DATA)
 	@if [ -d $(DATA)/mongod ] || [ -d $(DATA)/photos ]; then echo 0; else echo 604800; fi >$@
 
+# In a new data folder, owners take turns. An existing one keeps the order of arrival.
+$(DATA)/owner-max-queued: | $(DATA)/trash-seconds
+	@if [ -d $(DATA)/mongod ] || [ -d $(DATA)/photos ]; then echo 0; else echo 10; fi >$@
+
 # Without a key, the web UI can show the pictures of private photos only at signed URLs.
 $(DATA)/signing-secret: | $(DATA)/trash-seconds
 	@umask 077; od -An -N32 -tx1 /dev/urandom | tr -d ' \n' >$@
@@ -202,7 +207,8 @@ servers: $(VENV)/.python ## Install RabbitMQ if it is missing (Debian, Ubuntu)
 
 system-test-programs: servers $(NODE_TOOLS)
 	@sh .ci/install-packages awscli caddy chromium-headless-shell curl faketime git iproute2 jq \
-		libfribidi-bin libimage-exiftool-perl nftables nginx openssl pgbouncer restic rsync varnish
+		libfribidi-bin libimage-exiftool-perl nftables nginx openssl pgbouncer prometheus restic \
+		rsync varnish
 
 clean: ## Delete the virtual environments, caches and build results, but keep the photos
 	rm -rf $(VENV) $(VENV)-$(NEWEST_PYTHON) htmlcov .coverage*

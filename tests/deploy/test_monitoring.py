@@ -2,7 +2,9 @@
 
 import json
 import re
+import subprocess
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any, Final
 
 import pytest
@@ -166,6 +168,24 @@ def test_every_alert_has_a_remedy() -> None:
         assert re.fullmatch(r"\d+m", rule["for"])
         assert set(rule["annotations"]) == {"summary", "description", "action"}
         assert rule["expr"].count("(") == rule["expr"].count(")")
+
+
+@pytest.mark.slow  # only "make test-system" installs promtool
+def test_alerts_pass_the_tests_of_promtool(tmp_path: Path) -> None:
+    rules = named(PRODUCTION, "PrometheusRule", "photo-pipeline")["spec"]
+    (tmp_path / "rules.json").write_text(json.dumps(rules))
+    cases = tmp_path / "alert_cases.yaml"
+    cases.write_text(Path(__file__).with_name(cases.name).read_text())
+    call = ["promtool", "test", "rules", cases]
+    result = subprocess.run(call, check=False, capture_output=True, text=True)
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
+def test_dashboard_shows_the_waiting_photos_of_every_stage() -> None:
+    targets = [target for panel in _dashboard()["panels"] for target in panel["targets"]]
+    shown = {each.metric: each for target in targets for each in selectors(target["expr"])}
+    assert not shown["photo_queue_wait_seconds"].matchers
+    assert "photo_background_photos" in shown
 
 
 def test_dashboard_is_complete() -> None:

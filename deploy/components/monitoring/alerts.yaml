@@ -84,6 +84,16 @@ spec:
             summary: "The queue {{ $labels.queue }} needs {{ $value | humanizeDuration }} to become empty"
             description: At the rate of the last ten minutes. New uploads wait as long.
             action: See whether the stage's replicas are at maxReplicaCount, and whether there are nodes for more; see docs/operations/capacity.md.
+        - alert: PhotoWaitsLong
+          expr: |
+            max by (stage) (photo_queue_wait_seconds) > 600
+              unless on (stage) photo_stage_paused == 1
+          for: 1m
+          labels: {severity: warning}
+          annotations:
+            summary: "A photo has waited {{ $value | humanizeDuration }} for {{ $labels.stage }}"
+            description: The stage has no worker, hangs or is too slow. Imports and reprocessing jobs wait too.
+            action: GET /queues has the consumers and the rate of the stage. Start its role, read its log, or add replicas.
         - alert: PhotoQueueStands
           expr: |
             max by (queue) (min_over_time(rabbitmq_detailed_queue_messages_ready{queue=~"resize|watermark|detect"}[15m])) > 0
