@@ -102,6 +102,7 @@ class TurnActions:
 
     def give_turn(self, photo: Photo) -> None:
         """Resume ``reconcile``. A photo in the trash gets its turn when it is restored."""
+        self.resume("detect")  # the owner's earlier photos finish
         if photo.trashed:
             self.resume("reconcile")
             self.check.photo(photo)
@@ -112,5 +113,4 @@ class TurnActions:
         else:
             photo.end_deferral()
             self.resume("reconcile")
-        self.resume("detect")
         self.check.photo(photo, thoroughly=True)

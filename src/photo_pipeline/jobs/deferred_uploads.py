@@ -29,15 +29,15 @@ PAUSE_PER_PHOTO_S: Final = 0.002
 the load independent of the number of owners. The workers have more to do in a longer pause too."""
 
 MAX_STARTS: Final = 100  # per owner and round
-LIMIT_WHEN_OFF: Final = 500  # for the uploads that were deferred before the setting became 0
+SHARE_WHEN_OFF: Final = 500  # for the uploads that were deferred before the setting became 0
 
 
 @dataclass(slots=True, kw_only=True)
 class OwnerTurns:
     """Starts deferred uploads, up to *limit* active photos of each owner.
 
-    Each ``reconcile`` process grants its own share, and a photo starts only once. So the task needs
-    no lease, and a restart loses nothing.
+    Each ``reconcile`` process may grant a share of its own, but a photo starts only once. So the
+    task needs no lease, and a restart loses nothing.
     """
 
     deferred: MongoDeferredUploads
@@ -69,25 +69,37 @@ class OwnerTurns:
 
     async def start_round(self, owners: Collection[str | None], stop: asyncio.Event) -> int:
         """Fill the share of each of *owners*, and return how many photos have started."""
-        await self._update_active()
-        active_counts = Counter(self._active.values())
-        limit = self.limit or LIMIT_WHEN_OFF
-        started = 0
-        for owner in owners:
-            free = min(limit - active_counts[owner], MAX_STARTS)
-            if free > 0 and not stop.is_set():
-                started += await self._start_oldest(owner, free)
-        return started
-
-    async def _update_active(self) -> None:
         counts = await self.count_queues(self.queues.values())
         consumed_stages = {stage for stage, queue in self.queues.items() if counts[queue].consumers}
         positions = await self.deferred.positions(list(self._active))
-        self._active = {
-            photo_id: self._active[photo_id]
-            for photo_id, position in positions.items()
-            if _uses_share(position, consumed_stages)
-        }
+        still_active = _using_share(positions, consumed_stages)
+        self._active = {photo_id: self._active[photo_id] for photo_id in still_active}
+        active_counts = Counter(self._active.values())
+        started = 0
+        for owner in owners:
+            if stop.is_set():
+                break
+            active = active_counts[owner] or await self._adopt(owner, consumed_stages)
+            free = min(self._share - active, MAX_STARTS)
+            if free > 0:
+                started += await self._start_oldest(owner, free)
+        return started
+
+    @property
+    def _share(self) -> int:
+        return self.limit or SHARE_WHEN_OFF
+
+    async def _adopt(self, owner: str | None, consumed_stages: Collection[str]) -> int:
+        """Count photos of *owner* as active that this task has not started; return how many.
+
+        The API has queued the first photos of a burst. Without them, the share would be doubled.
+        """
+        if owner is None:  # no index has only the photos without an owner
+            return 0
+        positions = await self.deferred.positions_of_oldest(owner, self._share)
+        ids = _using_share(positions, consumed_stages)
+        self._active |= dict.fromkeys(ids, owner)
+        return len(ids)
 
     async def _start_oldest(self, owner: str | None, count: int) -> int:
         ids = await self.deferred.oldest(owner, count, excluding=self._unreadable)
@@ -99,11 +111,14 @@ class OwnerTurns:
         return sum(await asyncio.gather(*starts))
 
 
-def _uses_share(position: Position, consumed_stages: Collection[str]) -> bool:
-    """Return whether a photo at *position* counts against its owner's limit.
+def _using_share(positions: Mapping[str, Position], consumed_stages: Collection[str]) -> list[str]:
+    """Return the ids of the photos that count against their owner's share.
 
     A later stage that is paused, missing or failing must not keep photos from being resized.
     """
-    if position.stage == RESIZE:
-        return True
-    return position.stage in consumed_stages and position.status is not StageStatus.RETRYING
+    ids = []
+    for photo_id, position in positions.items():
+        is_moving = position.stage in consumed_stages and position.status != StageStatus.RETRYING
+        if is_moving or position.stage == RESIZE:
+            ids.append(photo_id)
+    return ids

@@ -53,19 +53,14 @@ async def waiting(fleet: Fleet, api: RoleProcess, ids: list[str]) -> list[str]:
 
 async def test_photo_overtakes_the_burst_of_another_owner(fleet: Fleet, database: Database) -> None:
     api, _ = await start_site(fleet, database)
-    queued = [await fleet.upload(api, PHOTO, owner="ada") for _ in range(2 * LIMIT)]
+    queued = [await fleet.upload(api, PHOTO, owner="ada") for _ in range(LIMIT)]
     deferred = [
         await fleet.upload(api, PHOTO, owner="ada"),
         await upload_with_tus(fleet, api, "ada"),
         await upload_to_url(fleet, api, "ada"),
     ]
-
-    async def share_has_started() -> bool:
-        return await waiting(fleet, api, queued + deferred) == deferred
-
-    await until(share_has_started)
     other = await fleet.upload(api, PHOTO, owner="bob")
-    assert await waiting(fleet, api, [*deferred, other]) == deferred
+    assert await waiting(fleet, api, [*queued, *deferred, other]) == deferred
 
     await fleet.start("workers")
     documents = await fleet.outcomes(api, [*queued, *deferred, other])

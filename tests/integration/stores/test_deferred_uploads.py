@@ -146,14 +146,31 @@ async def test_photo_frees_its_share_when_it_ends_or_a_later_stage_holds_it(
     assert await site.round(turns) == ([ids[LIMIT]] if frees_share else [])
 
 
+async def test_photos_that_the_api_has_queued_use_the_share(site: Site) -> None:
+    queued = await site.add(LIMIT, owner="ada")
+    ids = await site.defer(LIMIT)
+    turns = site.turns()
+    assert await site.round(turns) == []
+    await site.set(queued[0].id, {"status": "done", "position": None})
+    assert await site.round(turns) == ids[:1]
+
+
+async def test_photos_at_a_stopped_stage_leave_the_share_free_after_a_restart(site: Site) -> None:
+    for photo in await site.add(LIMIT, owner="ada"):
+        await site.set(photo.id, {"position.stage": "detect"})
+    site.stopped_stages = {"detect"}
+    ids = await site.defer(LIMIT)
+    assert await site.round(site.turns()) == ids
+
+
 async def test_slow_uploader_gets_no_new_share(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(deferred_uploads, "MIN_PAUSE_S", 0)
     turns = site.turns()
     for _ in range(LIMIT):
-        await site.defer(1)
+        await site.defer(1, owner=None)
         assert await turns.run(asyncio.Event()) == 1
     site.publisher.queues.clear()
-    await site.defer(1)
+    await site.defer(1, owner=None)
     assert await site.round(turns) == []
 
 

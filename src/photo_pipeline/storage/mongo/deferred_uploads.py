@@ -14,6 +14,7 @@ from photo_pipeline.storage.mongo.queries.photo_indexes import DEFERRED, DEFERRE
 ANNOUNCEMENT_LIFETIME: Final = timedelta(minutes=1)
 
 _ANNOUNCEMENT: Final = "deferred uploads"
+_PROGRESS: Final = ["status", "position"]
 _MAX_IDS: Final = 1000  # per query, because decoding a response blocks the event loop
 
 # Only one index has this order, so MongoDB cannot prefer an index that scans other owners' photos.
@@ -73,7 +74,20 @@ class MongoDeferredUploads:
         for start in range(0, len(photo_ids), _MAX_IDS):
             # Filter only by id: another condition could make MongoDB scan all queued photos.
             matching = {"_id": {"$in": list(photo_ids[start : start + _MAX_IDS])}}
-            for document in await client.find_all(self._photos, matching, ["status", "position"]):
-                if document["status"] in UNFINISHED and document.get("position"):
-                    positions[document["_id"]] = Position.model_validate(document["position"])
+            positions |= _positions(await client.find_all(self._photos, matching, _PROGRESS))
         return positions
+
+    async def positions_of_oldest(self, owner: str, limit: int) -> dict[str, Position]:
+        """Return the positions of the started ones among an owner's oldest unfinished photos."""
+        unfinished = {"owner": owner, "status": {"$in": list(UNFINISHED)}}
+        by_id = [("_id", ASCENDING)]
+        found = await client.find_all(self._photos, unfinished, _PROGRESS, sort=by_id, limit=limit)
+        return _positions(found)
+
+
+def _positions(documents: Sequence[client.Document]) -> dict[str, Position]:
+    return {
+        document["_id"]: Position.model_validate(document["position"])
+        for document in documents
+        if document["status"] in UNFINISHED and document.get("position")
+    }
