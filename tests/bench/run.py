@@ -36,6 +36,7 @@ PARTS: Final = {
     "messages": ("system.py messages", _FEW),
     "formats": ("formats.py", "--photos 1 --widths 640"),
     "s3": ("system.py s3", _FEW),
+    "owners": ("owners.py", "--photos 50 --owners 20"),
     "start": ("starting.py", "--rounds 1"),
 }
 """The command of each part, and its arguments for ``--quick``."""

@@ -217,6 +217,33 @@ def _start(results: Results) -> str:
     return _with_note(_table(("Role", "Ready after, s", "Idle memory, MB"), rows), results["start"])
 
 
+def _owners(results: Results) -> str:
+    if "owners" not in results:
+        return "No complete run has been published yet."
+    part = results["owners"]
+    burst, large_burst = part["burst"], part["large_burst"]
+    few, many = part["costs"]
+    few_ms, many_ms = (cost["reconcile_ms"] + cost["database_ms"] for cost in (few, many))
+    owners = f"{many['owners']} busy owners against {few['owners']}"
+    overtaking = "Photos of a burst of {:,} that finish while another owner's photo waits"
+    rows = (
+        (
+            overtaking.format(burst["photos"]),
+            f"{burst['overtaking']}; without turns {burst['overtaking_without_turns']}",
+        ),
+        (overtaking.format(large_burst["photos"]), str(large_burst["overtaking"])),
+        (
+            f"Time for a burst of {burst['photos']:,}, against no turns",
+            f"{burst['times_as_long']:.2f}",
+        ),
+        (
+            f"CPU of `reconcile` and MongoDB per photo, {owners}",
+            f"{many_ms / few_ms:.2f} ({many_ms:.0f} and {few_ms:.0f} ms)",
+        ),
+    )
+    return _with_note(_table(("With `PHOTO_OWNER_MAX_QUEUED=10`", "Result"), rows), part)
+
+
 def _headlines(results: Results) -> str:
     ways = results["models"]["ways"]
 
@@ -279,6 +306,7 @@ BLOCKS: Final[Mapping[str, Callable[[Results], str]]] = {
     "models": _models,
     "s3": _s3,
     "stages": _stages,
+    "owners": _owners,
     "start": _start,
     "headlines": _headlines,
     "quality": lambda _: quality_headlines(DETECTION.read_text(encoding="utf-8")),

@@ -70,7 +70,7 @@ class MongoDeferredUploads:
 
     async def positions(self, photo_ids: Sequence[str]) -> dict[str, Position]:
         """Return the positions of those photos that have started and not yet finished."""
-        positions = {}
+        positions: dict[str, Position] = {}
         for start in range(0, len(photo_ids), _MAX_IDS):
             # Filter only by id: another condition could make MongoDB scan all queued photos.
             matching = {"_id": {"$in": list(photo_ids[start : start + _MAX_IDS])}}
