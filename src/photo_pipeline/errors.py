@@ -90,6 +90,18 @@ class IndexRefusedError(StoreUnavailableError, own_code=False):
     """MongoDB is available, but refuses to create an index."""
 
 
+class ServiceUnavailableError(RetryableError):
+    """A service that a stage calls is unavailable, or limits its rate.
+
+    Remedy: Check that service; Operations shows the stage's reason. New photos wait, by default
+    for a day, and published photos stay online.
+    """
+
+    def __init__(self, *args: object, wait_s: float = 5) -> None:
+        super().__init__(*args)
+        self.wait_s = wait_s
+
+
 class OverloadedError(RetryableError):
     """There are too many concurrent uploads, streams, searches or new crops.
 

@@ -28,7 +28,7 @@ from photo_pipeline.domain.messages import OutcomeEvent
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.stage import ORIGINAL, Note, Output, Parameters, Picture, Stage, Subject
 from photo_pipeline.domain.status import EventType, PhotoStatus
-from photo_pipeline.errors import PermanentError, RetryableError
+from photo_pipeline.errors import PermanentError, RetryableError, ServiceUnavailableError
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.imaging.encode import encode
 from photo_pipeline.imaging.scale import fit, shrink
@@ -39,5 +39,5 @@ __all__ = [  # noqa: RUF022  # grouped: stages, pictures, subscribers, errors
     "Encoding", "encode", "fit", "open_upright", "shrink",
     "ALL_EVENTS", "EventType", "Handle", "OutcomeEvent", "PhotoStatus", "StatusDocument",
     "Subscriber", "Tools",
-    "PermanentError", "RetryableError",
+    "PermanentError", "RetryableError", "ServiceUnavailableError",
 ]  # fmt: skip
