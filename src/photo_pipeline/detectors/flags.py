@@ -1,4 +1,4 @@
-"""Flag a photo for moderators because of a preset's rules, a code, or its text."""
+"""Flag a photo for moderators because of a preset's rules, a code, its text, or another stage."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -29,7 +29,7 @@ def add_flags(
     *views* are other pictures that the file can show, as on an HDR screen. They are searched too.
     If the preset reads text, *to_read* is the picture for OCR, and *found* also gets its text.
     """
-    flags = []
+    flags = [Flag(kind="rule", name=name) for name in parameters.stage_flags]
     by_name = {detector.name: detector for detector in detectors}
     if parameters.rules:
         _search_views(views, found, by_name[RULES], key="name")

@@ -27,7 +27,7 @@ from photo_pipeline.domain.presets.visibility import FOR_NOBODY, Access, Restric
 from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.search.terms import SearchTerms
-from photo_pipeline.domain.stage import ALT_TEXT, ANIMATED, ORIGINAL, Box, Subject
+from photo_pipeline.domain.stage import ALT_TEXT, ANIMATED, ORIGINAL, STAGE_FLAGS, Box, Subject
 from photo_pipeline.domain.status import (
     EventType,
     PhotoStatus,
@@ -640,4 +640,13 @@ class Photo(OriginalFile):
             inherited=layers.inherited,
             wide_gamut=keeps_wide_gamut(self.preset.stages),
             watermark_texts=tuple(self.watermarking.user_texts),
+            stage_flags=self._stage_flags,
         )
+
+    @property
+    def _stage_flags(self) -> dict[str, tuple[str, ...]]:
+        return {
+            name: tuple(slot.facts.get(STAGE_FLAGS, ()))
+            for name, slot in self.stages.items()
+            if slot.recipe is not None
+        }

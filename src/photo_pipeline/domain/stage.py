@@ -19,6 +19,8 @@ ORIGINAL: Final = "original"
 
 # Keys of facts that the pipeline itself uses.
 TIMINGS: Final = "timings_ms"
+STAGE_FLAGS: Final = "photo_pipeline:flags"
+"""Stores ``Output.flags``. The key is not ``flags``, which a stage may use for something else."""
 PLACEHOLDER: Final = "placeholder"
 """A tiny picture, shown while the photo loads."""
 ANIMATED: Final = "animated"
@@ -94,6 +96,8 @@ class Subject:
     """The texts that users have put into the latest watermark."""
     wide_gamut: bool = False
     """Whether the preset's renditions keep Display P3."""
+    stage_flags: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """The ``Output.flags`` of each stage that has results, by stage name."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -139,17 +143,31 @@ class Output:
 
     ``vector`` is the photo's embedding for search, as little-endian float16. Vectors are stored
     apart from ``facts``, which clients can read.
+
+    ``flags`` name what a moderator should see, such as ``("violence",)``. A gate holds the photo
+    for them if the preset lists the stage in ``detect.review_stages``. End users never see them.
+    The worker keeps 20 flags of 64 characters, and replaces unusual characters with ``_``.
     """
 
     pictures: tuple[Picture, ...] = ()
     facts: Mapping[str, Any] = field(default_factory=dict)
     timings_ms: Mapping[str, float] = field(default_factory=dict, compare=False)
     vector: bytes | None = field(default=None, repr=False)
+    flags: tuple[str, ...] = ()
+
+    def __post_init__(self) -> None:
+        if isinstance(self.flags, str):
+            raise TypeError('flags must be a tuple of names, such as ("violence",)')
 
     @property
     def recorded(self) -> Mapping[str, Any]:
-        """The facts to store, with the timings if there are any."""
-        return {**self.facts, TIMINGS: self.timings_ms} if self.timings_ms else self.facts
+        """The facts to store, with the timings and the flags if there are any."""
+        facts = dict(self.facts)
+        if self.timings_ms:
+            facts[TIMINGS] = self.timings_ms
+        if self.flags:
+            facts[STAGE_FLAGS] = list(self.flags)
+        return facts
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -226,9 +244,10 @@ class Stage(Generic[P]):
     """Return the optional parts that are not available, such as detectors, with the reason."""
 
     judge: Callable[[P], str | None] = lambda _: None
-    """Name the part (a key of ``missing``) whose facts decide whether a photo may be shown.
+    """Name the detector (a key of ``missing``) that a gate needs; only for ``detect``.
 
-    None if this stage does not moderate (``domain/moderation.py``)."""
+    Only ``detect`` judges, so this holds no photo in any other stage. To hold a photo, return
+    ``Output.flags``, and list the stage in the preset's ``detect.review_stages``."""
 
     withholds: Callable[[P, tuple[str, ...]], tuple[str, ...]] = lambda _, __: ()
     """Select the pictures that must not be served. The second argument lists the candidates: the

@@ -101,8 +101,18 @@ def _for_photo(parameters: DetectParameters, subject: Subject) -> DetectParamete
         "drawn_logo": subject.drawn_logo,
         "watermark_texts": watermark_texts,
         "wide_gamut": subject.wide_gamut,
+        "stage_flags": _stage_flags(parameters, subject),
     }
     return parameters.model_copy(update=update)
+
+
+def _stage_flags(parameters: DetectParameters, subject: Subject) -> tuple[str, ...]:
+    """Return the flags of the stages that the preset lists. A stage without results holds too."""
+    names = []
+    for stage in parameters.review_stages:
+        flags = subject.stage_flags.get(stage, ("did not run",))
+        names += [f"{stage}/{flag}" for flag in flags]
+    return tuple(names)
 
 
 def _writes(parameters: DetectParameters) -> tuple[str, ...]:

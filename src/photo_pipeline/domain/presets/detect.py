@@ -173,6 +173,10 @@ class DetectParameters(Parameters):
     review_words: Annotated[Sequence[str], BeforeValidator(_parse_review_words), _OMIT_EMPTY] = ()
     """Up to 500 words or phrases for which a gate holds a photo. They match whole words, whatever
     their case and accents."""
+    review_stages: Annotated[tuple[str, ...], _OMIT_EMPTY] = ()
+    """Your own stages, for whose flags a gate holds a photo. They must run before `detect`."""
+    stage_flags: Internal[Annotated[tuple[str, ...], _OMIT_EMPTY]] = ()
+    """The flags of the `review_stages` for the photo, as `stage/flag`."""
     phrase_vectors: Internal[PhraseVectors] = Field("no text model", exclude=True)
     """The vectors of the phrases, which the worker adds for the sandbox."""
     edit: Internal[EditParameter] = None
@@ -192,7 +196,7 @@ class DetectParameters(Parameters):
             return {"min_rule": DEFAULT_MIN_RULE, **given}
         return given
 
-    @field_validator("detectors", "blur_faces")
+    @field_validator("detectors", "blur_faces", "review_stages")
     @classmethod
     def _unique(cls, names: tuple[str, ...]) -> tuple[str, ...]:
         if len(set(names)) < len(names):

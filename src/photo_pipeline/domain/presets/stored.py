@@ -106,6 +106,10 @@ def review_words(stages: StoredStages) -> Sequence[str]:
     return tuple(stages.get("detect", {}).get("review_words") or ())
 
 
+def review_stages(stages: StoredStages) -> Sequence[str]:
+    return tuple(stages.get("detect", {}).get("review_stages") or ())
+
+
 def has_rules(stages: StoredStages) -> bool:
     return bool(stages.get("detect", {}).get("rules"))
 

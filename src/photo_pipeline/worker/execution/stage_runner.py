@@ -12,7 +12,7 @@ from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Rendition, utc_no
 from photo_pipeline.domain.pictures.content_credentials import Credentials
 from photo_pipeline.domain.pictures.detection_inputs import needs_original
 from photo_pipeline.domain.pictures.formats import FORMATS
-from photo_pipeline.domain.presets.stored import checks_text
+from photo_pipeline.domain.presets.stored import checks_text, review_stages
 from photo_pipeline.domain.stage import ORIGINAL, Output, Picture, Stage
 from photo_pipeline.domain.texts.fields import EMBEDDED
 from photo_pipeline.errors import CheckNotRepeatedError, UnexpectedError
@@ -92,7 +92,8 @@ class StageRunner:
 
         A stage that needs the creator or the date starts a new request, because an earlier stage
         reads these from the file. Detection starts a new request if an earlier stage may draw the
-        owner's logo or a user's text that it checks, because it must know what was drawn.
+        owner's logo or a user's text that it checks, because it must know what was drawn. It also
+        starts a new request if it needs the flags of earlier stages.
         """
         groups: list[dict[str, Any]] = []
         checks_watermark = photo.owner is not None or checks_text(photo.preset.stages)
@@ -102,7 +103,8 @@ class StageRunner:
             preset = stage.typed(photo.preset.stages.get(name, {}))  # as it was at the upload
             needs_attribution = stage.needs_attribution(preset)
             needs_drawn_watermark = name == DETECT and may_draw and checks_watermark
-            if not groups or needs_attribution or needs_drawn_watermark:
+            needs_flags = name == DETECT and bool(review_stages(photo.preset.stages))
+            if not groups or needs_attribution or needs_drawn_watermark or needs_flags:
                 groups.append({})
             may_draw |= needs_attribution  # a stage needs attribution to draw a watermark
             groups[-1][name] = preset

@@ -1,6 +1,7 @@
 """Encode and decode what a child process returns."""
 
-from collections.abc import Mapping
+import re
+from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from pydantic import TypeAdapter
@@ -12,6 +13,11 @@ from photo_pipeline.worker.sandbox.protocol import SandboxPacket
 
 _PICTURE: Final = TypeAdapter(Picture)
 
+MAX_FLAGS: Final = 20
+MAX_FLAG_LENGTH: Final = 64  # characters
+_UNUSUAL_CHARACTER: Final = re.compile(r"[^\w /-]")
+"""This includes the colon and the semicolon, which have a meaning in stored flags and reasons."""
+
 
 def encode_output(output: Output) -> SandboxPacket:
     described = [
@@ -21,6 +27,7 @@ def encode_output(output: Output) -> SandboxPacket:
     header = {
         "pictures": described,
         "facts": output.facts,
+        "flags": _plain_flags(output.flags),
         "timings_ms": output.timings_ms,
         "vector": output.vector.hex() if output.vector else None,
     }
@@ -39,7 +46,22 @@ def decode_output(packet: SandboxPacket) -> Output:
         facts=header["facts"],
         timings_ms=header["timings_ms"],
         vector=bytes.fromhex(vector) if vector else None,
+        flags=_plain_flags(header["flags"]),  # again, because the child process is not trusted
     )
+
+
+def _plain_flags(flags: Iterable[object]) -> tuple[str, ...]:
+    """Return *flags* as a few short names.
+
+    A model may return any text. Refusing it would fail the photo, which no moderator then sees.
+    """
+    names = []
+    for flag in flags:
+        shortened = str(flag).strip()[:MAX_FLAG_LENGTH]
+        name = _UNUSUAL_CHARACTER.sub("_", shortened)
+        names.append(name or "unnamed")
+    unique_names = tuple(dict.fromkeys(names))
+    return unique_names[:MAX_FLAGS]
 
 
 def encode_receipts(
