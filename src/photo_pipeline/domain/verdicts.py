@@ -32,6 +32,7 @@ from photo_pipeline.domain.moderation import (
 )
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Report
 from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.presets.stored import review_stages
 from photo_pipeline.domain.reports import Reports, open_reports
 from photo_pipeline.domain.status import StageStatus
 
@@ -74,11 +75,11 @@ def _with_open_hold(photo: Photo, moderation: Moderation | None, at: datetime) -
 
 
 def _stays_passed(photo: Photo, preset: Preset) -> bool:
-    """Return whether the photo has passed, and *preset* changes neither picture nor detection."""
+    """Return whether the photo has passed, and *preset* changes neither picture nor checks."""
     passed = photo.moderation is not None and photo.moderation.verdict is Verdict.PASSED
-    return passed and all(
-        preset.stages.get(stage) == photo.preset.stages.get(stage) for stage in (RESIZE, DETECT)
-    )
+    stages = (RESIZE, *review_stages(preset.stages), DETECT)
+    is_same = all(preset.stages.get(stage) == photo.preset.stages.get(stage) for stage in stages)
+    return passed and is_same
 
 
 def on_detection(

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
 from functools import cached_property
+from itertools import takewhile
 from typing import Any, Final, Self, TypeVar
 
 from pydantic import BaseModel, ModelWrapValidatorHandler, ValidationError, model_validator
@@ -22,8 +23,8 @@ from photo_pipeline.domain.presets.detect import blurred_name
 from photo_pipeline.domain.presets.long_values import excess
 from photo_pipeline.domain.presets.rendition import NAME, NAME_RULE
 from photo_pipeline.domain.presets.spelling import respell, respell_keys
-from photo_pipeline.domain.presets.stored import renditions_to_blur
-from photo_pipeline.domain.presets.warnings import PresetWarning, stage_warnings
+from photo_pipeline.domain.presets.stored import renditions_to_blur, review_stages
+from photo_pipeline.domain.presets.warnings import PresetWarning, gate_warnings, stage_warnings
 from photo_pipeline.domain.stage import ORIGINAL, Parameters, Stage
 from photo_pipeline.errors import InvalidPresetError, UnknownPresetError
 from photo_pipeline.text.user_input import find_similar, find_word
@@ -225,10 +226,12 @@ def _make_preset(
         errors.append(f"{name}: must not leave out every stage")
     elif reason := excess(chain.parameters):
         errors.append(f"{name}: {reason}")
-    if gate != Gate.OFF and not chain.moderated:
+    errors += _review_stage_errors(name, chain.parameters)
+    if gate != Gate.OFF and not chain.judges:
         errors.append(f"{name}.{GATE}: needs the detector {UNSAFE!r}, which no stage runs")
     if gate is None or serve is None or len(errors) > error_count_before:
         return None
+    warnings.extend(gate_warnings(name, gate, chain.parameters, chain.judges))
     return Preset(
         name=name,
         description=description,
@@ -265,7 +268,7 @@ class _Chain:
     parameters: dict[str, Any] = field(default_factory=dict)
     pictures: list[str] = field(default_factory=lambda: [ORIGINAL])
     lineage: visibility.Lineage = field(default_factory=visibility.Lineage)
-    moderated: bool = False  # whether a stage runs the detector that a gate needs
+    judges: list[str] = field(default_factory=list)  # the stages that name a detector for a gate
     warnings: list[PresetWarning] = field(default_factory=list)
 
     def add(self, name: str, stage: Stage[Any], parameters: Parameters) -> None:
@@ -277,7 +280,8 @@ class _Chain:
         self._restrict(stage.reserves(parameters, earlier), visibility.Restriction.RESERVED)
         self.pictures += renditions
         self.parameters[name] = parameters.model_dump(mode="json")
-        self.moderated |= stage.judge(parameters) is not None
+        if stage.judge(parameters) is not None:
+            self.judges.append(name)
 
     def _restrict(self, pictures: Sequence[str], restriction: visibility.Restriction) -> None:
         # A restriction of all earlier pictures is also recorded for their stages, so that it
@@ -335,6 +339,18 @@ def _picture_errors(
     for rendition in stage.writes(parameters):
         if rendition in available:
             yield f"{location}: makes rendition {rendition!r}, which an earlier stage makes already"
+
+
+def _review_stage_errors(name: str, stages: Mapping[str, Any]) -> Iterator[str]:
+    """Yield an error for each entry of ``detect.review_stages`` whose flags cannot reach detect."""
+    earlier = takewhile(lambda stage: stage != "detect", stages)
+    possible = [stage for stage in earlier if stage not in PIPELINE]
+    for stage in review_stages(stages):
+        if stage not in possible:
+            yield (
+                f"{name}.detect.review_stages: {stage!r} is not one of your own stages that this "
+                f"preset runs before detect (available: {', '.join(possible) or 'none'})"
+            )
 
 
 def _parse_enum(

@@ -13,6 +13,7 @@ from photo_pipeline.domain.presets.stored import (
     moderation_parameters,
     rendition_names,
     renditions_to_blur,
+    review_stage_parameters,
     unmarked_access,
 )
 from photo_pipeline.domain.presets.visibility import UNWATERMARKED
@@ -39,15 +40,14 @@ def with_restrictions(new: Preset, own: Preset) -> Preset:
     if not needs_own_stages and not adds_restriction(own, new):
         return new
     base = _with_own_stages(new, own) if needs_own_stages else new
+    moderating = own if new.gate is Gate.OFF else new
+    if moderating.gate is not Gate.OFF and _DETECT in moderating.stages:
+        base = _with_checks(base, moderating)
     fields = base.model_dump() | {
         "gate": max(own.gate, new.gate, key=_GATES.index),
         "serve": Serve.SIGNED if Serve.SIGNED in (own.serve, new.serve) else Serve.PUBLIC,
         "on_demand": own.on_demand and new.on_demand,
     }
-    moderating = own if new.gate is Gate.OFF else new
-    if moderating.gate is not Gate.OFF and _DETECT in moderating.stages:
-        fields["stages"] = {**base.stages, _DETECT: _detection(base, moderating)}
-        fields["left_out"] = [name for name in base.left_out if name != _DETECT]
     return Preset.model_validate(fields)
 
 
@@ -66,7 +66,8 @@ def preset_before_detection(own: Preset, new: Preset) -> Preset:
     The photo keeps that gate, because it would have been judged if the request had come later.
     """
     detection = {name: values for name, values in own.stages.items() if name == _DETECT}
-    gate_alone = Preset(name=own.name, stages=detection, gate=own.gate)
+    checks = {**review_stage_parameters(own.stages), **detection}
+    gate_alone = Preset(name=own.name, stages=checks, gate=own.gate)
     return with_restrictions(new, gate_alone)
 
 
@@ -145,6 +146,27 @@ def _with_own_stages(new: Preset, own: Preset) -> Preset:
         stages[_WATERMARK] = _mixed(look, stages[_WATERMARK], _WATERMARKED_PICTURES)
     changes = {"name": new.name, "description": new.description, "stages": stages}
     return Preset.model_validate(own.model_dump() | changes)
+
+
+def _with_checks(base: Preset, moderating: Preset) -> Preset:
+    """Return *base* with the detection and the review stages of *moderating*."""
+    checks = review_stage_parameters(moderating.stages)
+    stages: dict[str, Any] = {}
+    # The order matters, because it becomes the photo's pipeline.
+    for name, parameters in {**base.stages, _DETECT: _detection(base, moderating)}.items():
+        if name == _DETECT:
+            stages.update(checks)
+        stages[name] = parameters
+
+    # *base* does not say what these stages read, so nobody gets the pictures that they may make.
+    foreign = [name for name in checks if checks[name] != base.stages.get(name)]
+    changes = {
+        "stages": stages,
+        "left_out": [name for name in base.left_out if name not in stages],
+        "withheld_stages": list(dict.fromkeys([*base.withheld_stages, *foreign])),
+        "reserved_stages": [name for name in base.reserved_stages if name not in foreign],
+    }
+    return Preset.model_validate(base.model_dump() | changes)
 
 
 def _detection(base: Preset, moderating: Preset) -> dict[str, Any]:

@@ -110,6 +110,12 @@ def review_stages(stages: StoredStages) -> Sequence[str]:
     return tuple(stages.get("detect", {}).get("review_stages") or ())
 
 
+def review_stage_parameters(stages: StoredStages) -> StoredStages:
+    """Return the parameters of the stages whose flags hold a photo, in pipeline order."""
+    listed = review_stages(stages)
+    return {name: parameters for name, parameters in stages.items() if name in listed}
+
+
 def has_rules(stages: StoredStages) -> bool:
     return bool(stages.get("detect", {}).get("rules"))
 
@@ -125,8 +131,9 @@ def stores_text(stages: StoredStages) -> bool:
 
 
 def moderation_parameters(stages: StoredStages) -> list[Any]:
-    """Return the values of the parameters of ``detect`` that affect the verdict."""
+    """Return the parameters that affect the verdict: some of ``detect``, and its review stages."""
     names = ["detectors", "review", "block", "review_codes", *_RULE_CHECKS, *_TEXT_CHECKS]
     if has_rules(stages):
         names += _TAG_PARAMETERS
-    return [stages.get("detect", {}).get(name) for name in names]
+    values = [stages.get("detect", {}).get(name) for name in names]
+    return [*values, review_stage_parameters(stages)]

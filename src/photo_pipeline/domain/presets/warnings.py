@@ -1,9 +1,11 @@
 """Warnings about presets that are valid, but probably do not do what their author expects."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple, Protocol, runtime_checkable
 
+from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.presets.keys import internal_keys
+from photo_pipeline.domain.presets.stored import StoredStages, review_stages
 from photo_pipeline.domain.stage import Parameters
 
 
@@ -33,3 +35,35 @@ def stage_warnings(table: Any, parameters: Parameters, location: str) -> Iterato
     if isinstance(parameters, HasWarnings):
         for warning in parameters.preset_warnings():
             yield warning._replace(key=f"{location}.{warning.key}")
+
+
+def gate_warnings(
+    name: str, gate: Gate, stages: StoredStages, judges: Sequence[str]
+) -> Iterator[PresetWarning]:
+    """Yield the warnings about checks of the preset *name* that hold no photo.
+
+    *judges* are the stages that set ``Stage.judge``.
+    """
+    listed = review_stages(stages)
+    if gate is Gate.OFF:
+        if listed:
+            yield PresetWarning(
+                key=f"{name}.detect.review_stages",
+                problem="the preset has no gate, so the flags of these stages hold no photo",
+                remedy='set gate = "hold"',
+            )
+        return
+    for stage in judges:
+        if "detect" not in judges:
+            yield PresetWarning(
+                key=f"{name}.{stage}",
+                problem="the gate ignores Stage.judge of this stage, and so passes no photo",
+                remedy="run detect with the detector unsafe, let the stage return Output.flags, "
+                "and list it in detect.review_stages",
+            )
+        elif stage != "detect" and stage not in listed:
+            yield PresetWarning(
+                key=f"{name}.{stage}",
+                problem="the gate ignores Stage.judge of this stage, so the stage holds no photo",
+                remedy="let the stage return Output.flags, and list it in detect.review_stages",
+            )

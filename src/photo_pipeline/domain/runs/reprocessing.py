@@ -21,6 +21,7 @@ from photo_pipeline.domain.presets.stored import (
     LEGACY_WATERMARK_TEXT,
     WATERMARK_TEXT,
     rendition_names,
+    review_stages,
 )
 from photo_pipeline.domain.status import TERMINAL, UNFINISHED, EventType, PhotoStatus, StageStatus
 from photo_pipeline.errors import NotFinishedError, StageNotReusableError, UnknownStageError
@@ -93,7 +94,7 @@ def rerun(
         if slot is None or slot.status is not StageStatus.DONE:
             raise StageNotReusableError(f"stage {name} is not done: start the run there")
         preset = _keeping_legacy_text(preset, photo.preset, name)
-        if preset.stages.get(name) != photo.preset.stages.get(name):
+        if _changes_stage(photo, preset, name):
             raise StageNotReusableError(
                 f"preset {preset.name!r} changes stage {name}: start the run there"
             )
@@ -161,7 +162,17 @@ def rerun_at_once(
 
 def _is_reusable(photo: Photo, preset: Preset, stage: str) -> bool:
     is_done = stage in photo.stages and photo.stages[stage].status is StageStatus.DONE
-    return is_done and preset.stages.get(stage) == photo.preset.stages.get(stage)
+    return is_done and not _changes_stage(photo, preset, stage)
+
+
+def _changes_stage(photo: Photo, preset: Preset, stage: str) -> bool:
+    """Return whether *preset* gives *stage* other parameters, or possibly another picture."""
+    if preset.stages.get(stage) != photo.preset.stages.get(stage):
+        return True
+    # A stage that was no review stage may have seen the original without the photo's edit.
+    was_listed = stage in review_stages(photo.preset.stages)
+    is_listed = stage in review_stages(preset.stages)
+    return photo.edit is not None and is_listed and not was_listed
 
 
 def restricts(new: Preset, own: Preset) -> bool:

@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo
+from photo_pipeline.domain.presets.stored import review_stages
 from photo_pipeline.domain.stage import ORIGINAL, Stage
 from photo_pipeline.errors import MissingBlobError
 from photo_pipeline.worker.execution.signing import signing_recipe
@@ -43,12 +44,15 @@ def edit_of_input(
     """Return the edit that the sandbox must apply to the original before the stage reads it.
 
     ``resize`` and ``detect`` apply the edit themselves. A stage that makes no pictures gets the
-    unedited original.
+    unedited original, unless its flags hold the photo. Otherwise an owner could upload a picture
+    upside down, and rotate it after the check.
     """
     if photo.edit is None or name in (RESIZE, DETECT):
         return None
-    renders_original = ORIGINAL in stage.reads(parameters) and stage.writes(parameters)
-    return photo.edit.model_dump(mode="json") if renders_original else None
+    if ORIGINAL not in stage.reads(parameters):
+        return None
+    needs_edit = stage.writes(parameters) or name in review_stages(photo.preset.stages)
+    return photo.edit.model_dump(mode="json") if needs_edit else None
 
 
 def recipe_hash(
