@@ -12,7 +12,7 @@ from photo_pipeline.api.contract.parts import PHOTO_ID
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.http.problems import PROBLEM_JSON, Problem
 from photo_pipeline.worker.result import AttemptResult
-from photo_pipeline.worker.retry import GiveUp, decide
+from photo_pipeline.worker.retry import MAX_WAITING_ATTEMPTS, GiveUp, decide
 
 Error = type[errors.PhotoPipelineError]
 
@@ -67,7 +67,8 @@ def blocks() -> Iterator[str]:
     yield prose(
         "These codes appear in `error.code` of a failed photo and in dead letters. A retried error "
         "becomes a dead letter after the last of PHOTO_RETRY_DELAYS_S, or of "
-        "PHOTO_WEBHOOK_RETRY_DELAYS_S for webhooks. Errors that are retried without limit do not "
+        "PHOTO_WEBHOOK_RETRY_DELAYS_S for webhooks, unless the table gives a number of attempts; "
+        "then the last delay repeats. Errors that are retried without limit do not "
         "count as attempts. To replay or discard a failure, see docs/operations/monitoring.md."
     )
     in_responses = {name for _, name in documented} - {each.code for each in _ALSO_FAILURES}
@@ -120,4 +121,6 @@ def _retried(cls: Error) -> str:
         return "no"
     if first.result is AttemptResult.POSTPONED:
         return "without limit"
+    if not isinstance(decide(error, attempt=3, crashes=0, delays_s=(1, 2)), GiveUp):
+        return f"up to {MAX_WAITING_ATTEMPTS} attempts"
     return "once" if isinstance(second, GiveUp) else "yes"

@@ -4,9 +4,10 @@ An error's class determines its HTTP status, and whether a retry may succeed. Us
 line of the class's docstring, and the errors reference also shows its paragraph "Remedy".
 """
 
+import math
 import re
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, time, timedelta
 from typing import ClassVar, Self
@@ -93,13 +94,20 @@ class IndexRefusedError(StoreUnavailableError, own_code=False):
 class ServiceUnavailableError(RetryableError):
     """A service that a stage calls is unavailable, or limits its rate.
 
-    Remedy: Check that service; Operations shows the stage's reason. New photos wait, by default
-    for a day, and published photos stay online.
+    ``wait_s`` is how long the service should get no calls. It may be the value of a Retry-After
+    header; anything that is not a number of seconds, such as a date or None, means the default.
+
+    Remedy: Check that service; Operations shows the stage's reason. Photos wait for it, by default
+    for a day. Replay those that have failed.
     """
 
-    def __init__(self, *args: object, wait_s: float = 5) -> None:
-        super().__init__(*args)
-        self.wait_s = wait_s
+    wait_s: float = 5.0
+
+    def __init__(self, message: object = "", wait_s: float | str | None = 5) -> None:
+        super().__init__(message)
+        with suppress(TypeError, ValueError, OverflowError):
+            if wait_s is not None and 0 <= float(wait_s) < math.inf:
+                self.wait_s = float(wait_s)
 
 
 class OverloadedError(RetryableError):
@@ -346,6 +354,14 @@ class RecoveryNeededError(WrongStorageError, own_code=False):
 
 class PermanentError(PhotoPipelineError, own_code=False):
     """The request can never succeed."""
+
+
+class RefusedByStageError(PermanentError):
+    """A stage has refused the photo.
+
+    Remedy: Read the message, which comes from a stage of another package. Replay the photo if you
+    have removed the cause.
+    """
 
 
 class MalformedMessageError(PermanentError):

@@ -21,6 +21,7 @@ for (const [checks, waiting, expected] of [
   [[], ["archive"], "No subscriber is running for Archive."],
   [["archive consumer", "subscribers"], ["archive"], "The check “archive consumer” is failing."],
   [["uploads", "storage", "resize consumer"], ["resize"], "The storage is unavailable."],
+  [["detect service"], [], "Detect is waiting for its service."],
   [["indexes"], [], "MongoDB refuses an index."],
   [["search index"], [], "The search index is incomplete."],
   [["search index", "postgresql"], [], "Search cannot use PostgreSQL."],

@@ -76,7 +76,7 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
             signer=signer,
             phrase_vectors=PhraseVectors(resources.search.ask),
         )
-        for name in stages:
+        for name, stage in stages.items():
             consumer = StageConsumer(
                 name=name,
                 runner=runner,
@@ -94,6 +94,11 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
                 resources, name, queue, DryRuns(consumer), prefetch=work.concurrency, usable=usable
             )
             await stack.enter_async_context(consuming_stage)
+            if not stage.confined:  # a confined stage cannot call a service
+                check_service = partial(pauses.outages.check, name)
+                stack.enter_context(
+                    resources.health.watching(f"{name} service", check_service, optional=True)
+                )
         if RESIZE in stages:
             await stack.enter_async_context(_making_sizes(executor, resources))
             await stack.enter_async_context(_reading_metadata(executor, resources))

@@ -83,12 +83,17 @@ class StageConsumer:
             attempt = self._parse(delivery)
         except errors.MalformedMessageError as error:
             return await self.failures.handle_malformed(self.name, delivery, error)
+        await self.pauses.outages.rest(self.name)
         with structlog.contextvars.bound_contextvars(
             photo_id=attempt.message.photo_id, stage=self.name, attempt=attempt.message.attempt
         ):
             try:
                 result = await self._advance(attempt)
             except Exception as error:  # noqa: BLE001  # failures.handle decides
+                if isinstance(error, errors.ServiceUnavailableError):
+                    max_retry_s = max(self.failures.retry_delays_s)
+                    stage = attempt.current.stage
+                    self.pauses.outages.record(stage, error, max_retry_s=max_retry_s)
                 result = await self.failures.handle(attempt, error)
             if result is AttemptResult.OBSOLETE:
                 result = await self._end_obsolete(attempt)
@@ -163,6 +168,8 @@ class StageConsumer:
                 is_last = stage == stages[-1]
                 with self.metrics.stage_running.labels(stage).track_inprogress():
                     results = await self._next(run, attempt, last=is_last)
+                if not results.reused:
+                    self.pauses.outages.end(stage)
                 attempt.result = AttemptResult.REUSED if results.reused else AttemptResult.DONE
                 if not is_last:  # __call__ counts the last stage
                     self._count(attempt, attempt.result)
@@ -174,6 +181,8 @@ class StageConsumer:
         if attempt.message.attempt != 1 or attempt.redelivered:
             return [self.name]
         runnable_stages = self.runner.stages.keys() - self.pauses.stages
+        # During an outage only the stage's own consumer tries the service, after each rest.
+        runnable_stages -= self.pauses.outages.stages
         if not can_detect:
             runnable_stages.discard(DETECT)
         later_stages = takewhile(lambda stage: stage in runnable_stages, attempt.message.remaining)

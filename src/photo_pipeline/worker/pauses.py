@@ -12,6 +12,7 @@ from photo_pipeline.errors import (
 )
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.storage.mongo.installation.state import MongoStagePauses
+from photo_pipeline.worker.service_outages import ServiceOutages
 
 
 class Pauses:
@@ -23,6 +24,8 @@ class Pauses:
     - While ``awaits_face_model`` is set, photos whose faces must be blurred wait.
     - While ``awaits_ocr_model`` is set, photos whose text must be read wait. The first such photo
       sets the event ``ocr_wanted``, which requests the download of that model.
+
+    ``outages`` has the stages that wait for a service, likewise in this process only.
     """
 
     def __init__(self, store: MongoStagePauses, metrics: Metrics) -> None:
@@ -34,6 +37,7 @@ class Pauses:
         self.awaits_ocr_model = False
         self.ocr_wanted = asyncio.Event()
         self.stages: frozenset[str] = frozenset()
+        self.outages = ServiceOutages()
 
     def request_models(self, preset: StoredStages) -> PhotoPipelineError | None:
         """Ask for the models that *preset* needs; return why its detection must wait, or None."""

@@ -11,9 +11,9 @@ from photo_pipeline.worker.result import AttemptResult
 MAX_CRASHES: Final = 2
 """A photo that has crashed two child processes would crash a third, and delay other photos."""
 
-MAX_ATTEMPTS_WITHOUT_MODEL: Final = 150
-"""A photo that waits for a model repeats the last retry delay, by default for a day. It cannot wait
-for ever, because each attempt adds to its timeline."""
+MAX_WAITING_ATTEMPTS: Final = 150
+"""A photo that waits for a model or a service repeats the last retry delay, by default for a day.
+It cannot wait for ever, because each attempt adds to its timeline."""
 
 _INFRASTRUCTURE_ERRORS: Final = (
     errors.StoreUnavailableError, errors.StorageDownError, errors.StorageFullError,
@@ -65,8 +65,8 @@ def decide(
         return GiveUp(reason)  # stages are deterministic, so a retry would fail too
     if isinstance(error, errors.CheckNotRepeatedError):
         return GiveUp(reason)  # an operator must act first
-    waits_for_model = isinstance(error, errors.FaceModelPendingError)
-    max_attempts = MAX_ATTEMPTS_WITHOUT_MODEL if waits_for_model else len(delays_s) + 1
+    waits_long = isinstance(error, errors.FaceModelPendingError | errors.ServiceUnavailableError)
+    max_attempts = MAX_WAITING_ATTEMPTS if waits_long else len(delays_s) + 1
     if not reason.retryable or attempt >= max_attempts:
         return GiveUp(reason)
     delay_index = min(attempt, len(delays_s)) - 1  # the last delay repeats

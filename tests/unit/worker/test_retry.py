@@ -21,7 +21,7 @@ from photo_pipeline.errors import (
     error_class,
 )
 from photo_pipeline.worker.result import AttemptResult
-from photo_pipeline.worker.retry import MAX_ATTEMPTS_WITHOUT_MODEL, GiveUp, Retry, decide
+from photo_pipeline.worker.retry import MAX_WAITING_ATTEMPTS, GiveUp, Retry, decide
 
 DELAYS_S = (5.0, 30.0)
 
@@ -41,7 +41,7 @@ def test_a_retryable_error_is_retried_until_the_attempts_are_used_up(
 def test_a_photo_that_waits_for_the_face_model_repeats_the_last_delay_up_to_a_limit() -> None:
     retry, last = (
         decide(FaceModelPendingError(), attempt=attempt, crashes=0, delays_s=DELAYS_S)
-        for attempt in (MAX_ATTEMPTS_WITHOUT_MODEL - 1, MAX_ATTEMPTS_WITHOUT_MODEL)
+        for attempt in (MAX_WAITING_ATTEMPTS - 1, MAX_WAITING_ATTEMPTS)
     )
     assert isinstance(retry, Retry)
     assert (retry.delay_s, retry.result) == (DELAYS_S[-1], AttemptResult.RETRYING)

@@ -26,8 +26,12 @@ from photo_pipeline.detectors.inference.problems import LoadReport
 from photo_pipeline.domain.dead_letters.error_origin import origin_of
 from photo_pipeline.domain.stage import ORIGINAL, Stage
 from photo_pipeline.errors import (
+    BadInputError,
     MemoryLimitError,
+    PermanentError,
     PhotoPipelineError,
+    RefusedByStageError,
+    ServiceUnavailableError,
     SettingsError,
     UnexpectedError,
 )
@@ -180,6 +184,10 @@ def _error_packet(raised: Exception) -> SandboxPacket:
         case MemoryError():
             error: PhotoPipelineError = MemoryLimitError()
             raised = error  # without frames: where memory runs out is arbitrary
+        case ServiceUnavailableError():  # a subclass may have its own code
+            error = ServiceUnavailableError(raised.message, raised.wait_s)
+        case PermanentError() if _is_refusal(raised):
+            error = RefusedByStageError(str(raised))
         case PhotoPipelineError():
             error = raised
         case _:
@@ -190,12 +198,20 @@ def _error_packet(raised: Exception) -> SandboxPacket:
             "error": {
                 "code": error.code,
                 "message": error.message,
+                "wait_s": error.wait_s if isinstance(error, ServiceUnavailableError) else None,
                 "traceback": traceback_text,
                 "type": origin.type,
                 "frames": origin.frames,
             }
         }
     )
+
+
+def _is_refusal(error: PermanentError) -> bool:
+    """Return whether *error* is the SDK's PermanentError, or another package's subclass of it."""
+    if isinstance(error, BadInputError | MemoryLimitError):  # these keep their codes
+        return False
+    return type(error) is PermanentError or type(error).__module__ != PermanentError.__module__
 
 
 if __name__ == "__main__":

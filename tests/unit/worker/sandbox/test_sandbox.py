@@ -24,8 +24,10 @@ from photo_pipeline.errors import (
     FidelityViolationError,
     MemoryLimitError,
     PrivacyViolationError,
+    RefusedByStageError,
     RetryableError,
     SandboxUnavailableError,
+    ServiceUnavailableError,
     StageTimeoutError,
     UnexpectedError,
     UnreadableImageError,
@@ -49,6 +51,10 @@ from photo_pipeline.domain.receipt import FidelityReceipt, PrivacyReceipt, Recei
 from photo_pipeline.domain.stage import Output, Parameters, Stage
 from photo_pipeline.errors import FidelityViolationError, PrivacyViolationError
 from photo_pipeline.errors import UnreadableImageError
+from photo_pipeline.sdk import PermanentError, RetryableError, ServiceUnavailableError
+
+class TooDarkError(PermanentError, code="too_dark"): ...
+class QuotaError(ServiceUnavailableError, code="quota"): ...
 
 class Nothing(Parameters):
     """None."""
@@ -85,6 +91,12 @@ def transform(inputs, parameters):
         case ["leak"]: raise PrivacyViolationError("rendition 640: gps: 1")
         case ["distort"]: raise FidelityViolationError("rendition 640: ssim: 0.1 < 0.75")
         case ["stumble"]: raise ZeroDivisionError("1/0")
+        case ["decline"]: raise PermanentError("not this one")
+        case ["decline", "subclass"]: raise TooDarkError("too dark")
+        case ["retry"]: raise RetryableError("later")
+        case ["wait"]: raise ServiceUnavailableError("429", wait_s=7)
+        case ["wait", "subclass"]: raise QuotaError("429", "7")
+        case ["quote"]: raise ValueError(os.environ["VISION_API_KEY"])
         case ["print"]: print("stray output"); return Output(facts={"printed": True})
         case ["inherited"]:
             opened = [f"/proc/self/fd/{n}" for n in os.listdir("/proc/self/fd")]
@@ -157,6 +169,40 @@ async def shared_pool(odd_stages: None) -> AsyncIterator[Sandbox]:
 async def _run(pool: Sandbox, command: str) -> dict[str, object]:
     output = await run_one(pool, {ORIGINAL: command.encode()}, Step("odd", {}))
     return dict(output.facts)
+
+
+@pytest.mark.parametrize(
+    ("command", "error", "message"),
+    [
+        ("decline", RefusedByStageError, "not this one"),
+        ("decline subclass", RefusedByStageError, "too dark"),
+        ("retry", UnexpectedError, "later"),
+        ("wait", UnexpectedError, "429"),  # a confined stage cannot ask for a rest
+    ],
+)
+async def test_sdk_errors_of_a_confined_stage(
+    shared_pool: Sandbox, command: str, error: type[Exception], message: str
+) -> None:
+    with pytest.raises(error) as raised:
+        await _run(shared_pool, command)
+    assert (type(raised.value), str(raised.value)) == (error, message)
+
+
+async def test_unconfined_stage_may_wait_and_keeps_its_secrets(
+    odd_stages: None, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("VISION_API_KEY", "sk-0123456789")
+    step = Step("free", {})
+    async with sandbox(["free"], WorkSettings(concurrency=1)) as pool:
+        for command in (b"wait", b"wait subclass"):
+            with pytest.raises(ServiceUnavailableError) as unavailable:
+                await run_one(pool, {ORIGINAL: command}, step)
+            assert unavailable.value.wait_s == 7
+        with pytest.raises(UnexpectedError) as unexpected:
+            await run_one(pool, {ORIGINAL: b"quote"}, step)
+    (traceback_text,) = unexpected.value.__notes__
+    assert unexpected.value.message == "ValueError: ****"
+    assert traceback_text.endswith("ValueError: ****\n")
 
 
 @pytest.mark.parametrize(

@@ -46,9 +46,16 @@ function failures(queues) {
   for (const failure of queues.failed_checks ?? []) {
     if (failure.check === "subscribers") continue; // the counts of the queues are more recent
     if (CHECKS.some(({ check }) => check === failure.check)) continue;
-    shown.push({ ...failure, sentence: t("operations.checks.other", { check: failure.check }) });
+    shown.push({ ...failure, sentence: otherSentence(failure.check, queues.stages) });
   }
   return shown;
+}
+
+/** The sentence for a check that is not in CHECKS. A stage of another package has a check for its service. */
+function otherSentence(check, stages) {
+  const caller = stages.find(({ stage }) => check === `${stage} service`);
+  if (caller) return t("operations.checks.service", { stage: stageName(caller.stage) });
+  return t("operations.checks.other", { check });
 }
 
 /** Whether a process of *role* runs, but may take no messages because of a fault or the download of a model. */
