@@ -132,8 +132,9 @@ def stores_text(stages: StoredStages) -> bool:
 
 def moderation_parameters(stages: StoredStages) -> list[Any]:
     """Return the parameters that affect the verdict: some of ``detect``, and its review stages."""
-    names = ["detectors", "review", "block", "review_codes", *_RULE_CHECKS, *_TEXT_CHECKS]
+    names = ["detectors", "review", "block", "review_codes", "review_stages"]
+    names += [*_RULE_CHECKS, *_TEXT_CHECKS]
     if has_rules(stages):
         names += _TAG_PARAMETERS
     values = [stages.get("detect", {}).get(name) for name in names]
-    return [*values, review_stage_parameters(stages)]
+    return [*values, *review_stage_parameters(stages).items()]
