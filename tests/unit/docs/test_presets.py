@@ -41,6 +41,7 @@ def test_the_presets_of_the_pages_are_valid() -> None:
     stages = {name: load(name) for name in PIPELINE}
     examples = {name: blocks("toml", text) for name, text in PAGES.items()}
     del examples["docs/reference/extending.md"]  # for a stage that is not installed here
+    del examples["docs/guides/own-check.md"]  # likewise
     del examples["docs/guides/watermarks.md"]  # it needs a logo, so tests/e2e/manual loads it
     for example in (one for each in examples.values() for one in each):
         make_presets(tomllib.loads(example), stages)

@@ -1,0 +1,90 @@
+"""docs/guides/own-check.md, followed as typed, with a tiny classifier and a mock of the service."""
+
+from pathlib import Path
+
+import numpy as np
+from PIL import Image
+
+from photo_pipeline.detectors.inference.conversion import onnx
+from support.custom_packages import PackageReader
+from support.manual import page
+from support.paths import SAMPLES
+from support.servers.processes import Fleet, RoleProcess
+from support.vision_service import KEY, completion, serving_vision
+from support.waiting import until
+
+TABBY_CAT = 281
+
+
+def _redness_model() -> bytes:
+    """Return a model that takes every reddish picture, such as the sample, for a cat."""
+    weights = np.zeros((3, 1000), np.float32)
+    weights[:, TABBY_CAT] = (100, 0, -100)
+    return onnx.model(
+        name="redness",
+        nodes=[
+            onnx.node("ReduceMean", ["pixels"], "means", axes=(2, 3), keepdims=0),
+            onnx.node("MatMul", ["means", "weights"], "logits"),
+        ],
+        tensors=[onnx.tensor("weights", weights)],
+        inputs=[onnx.value("pixels", [1, 3, 224, 224])],
+        outputs=[onnx.value("logits", [1, 1000])],
+    )
+
+
+async def _is_served(fleet: Fleet, api: RoleProcess, photo_id: str) -> bool:
+    async with fleet.http.get(f"{api.url}/photos/{photo_id}/640") as response:
+        return response.status == 200
+
+
+async def _flags_in_review(fleet: Fleet, api: RoleProcess) -> list[str]:
+    async with fleet.http.get(f"{api.url}/review") as response:
+        items = (await response.json())["items"]
+    return sorted(flag["name"] for item in items for flag in item["moderation"]["flags"])
+
+
+async def test_both_checks_publish_only_what_they_pass(tmp_path: Path, fleet: Fleet) -> None:
+    folder = tmp_path / "checkout"
+    folder.mkdir()
+    blue = tmp_path / "blue.jpg"
+    Image.new("RGB", (320, 240), "blue").save(blue)
+    async with serving_vision() as vision:
+        settings = f"VISION_TIMEOUT_S=2 VISION_URL={vision.url}"
+        guide = page("guides/own-check").replace("VISION_URL=http://127.0.0.1:8001/v1", settings)
+        reader = PackageReader(guide, folder, fleet)
+        await reader.follow("Create the package")
+        await reader.follow("A classifier in the sandbox")
+        (folder / "checks/photo_checks/classifier.onnx").write_bytes(_redness_model())
+        await reader.follow("A vision model behind an API")
+        await reader.follow("Try the checks")
+        api = reader.service
+        assert api is not None
+        assert reader.output.split() == ["review", "review"]
+        assert await _flags_in_review(fleet, api) == ["classifier/cat", "vision/cat"]
+
+        vision.body = completion(" No.")
+        for preset in ("classified", "asked"):
+            passed = await fleet.upload(api, blue, preset=preset)
+            await fleet.outcome(api, passed)
+            assert await _is_served(fleet, api, passed)
+
+        vision.body = completion("")
+        unclear = await fleet.upload(api, SAMPLES / "coffee-gps.jpg", preset="asked")
+        await fleet.outcome(api, unclear)
+        assert not await _is_served(fleet, api, unclear)
+        assert "vision/no clear answer" in await _flags_in_review(fleet, api)
+
+        vision.key = "another-key"
+        waiting = await fleet.upload(api, SAMPLES / "astronaut.jpg", preset="asked")
+        await until(lambda: "the vision service returned 401" in api.log.read_text())
+        assert not await _is_served(fleet, api, waiting)
+
+        vision.key = KEY
+        vision.hangs = True
+        await until(lambda: "no response from the vision service" in api.log.read_text())
+        assert not await _is_served(fleet, api, waiting)
+        document = await fleet.status(api, waiting)
+        assert document["status"] != "failed"
+        assert document["moderation"]["verdict"] == "pending"
+        assert await _is_served(fleet, api, passed)
+        assert KEY not in api.log.read_text()

@@ -1,0 +1,85 @@
+"""Create, install and run a custom package as a page of the manual describes."""
+
+import asyncio
+import os
+import re
+import sys
+import venv
+from pathlib import Path
+
+from support.paths import ROOT
+from support.servers.processes import Fleet, RoleProcess
+
+STEP = re.compile(
+    r"(?:(Create|Append to)\s`(\w+/[^`]+)`[^`]*?)?```(?:sh|toml|python)\n(.*?)```", re.DOTALL
+)
+
+
+def _steps(page: str, heading: str) -> list[tuple[str, str, str]]:
+    part = page.partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
+    return STEP.findall(part.partition("\n### ")[0])
+
+
+class PackageReader:
+    """A reader of the manual, with a folder and an installation in its ``.venv``."""
+
+    def __init__(self, page: str, folder: Path, fleet: Fleet) -> None:
+        self._page = page
+        self.folder = folder
+        self._fleet = fleet
+        self.service: RoleProcess | None = None
+        self.output = ""  # of the latest commands
+        (folder / "samples").symlink_to(ROOT / "samples")
+        venv.create(folder / ".venv")
+        (self._site,) = folder.glob(".venv/lib/python*/site-packages")
+        ours = [path for path in sys.path if path.endswith("site-packages")]
+        text = "".join(f"import site; site.addsitedir({path!r})\n" for path in ours)
+        (self._site / "ours.pth").write_text(text)  # like --system-site-packages
+        pip = folder / ".venv/bin/pip"
+        pip.write_text(f'#!/bin/sh\nexec {folder}/.venv/bin/python -m pip "$@"\n')
+        pip.chmod(0o755)
+
+    async def follow(self, heading: str) -> None:
+        for action, path, text in _steps(self._page, heading):
+            if action:
+                with (self.folder / path).open("a" if action == "Append to" else "x") as file:
+                    file.write(text)
+                continue
+            *commands, last = text.splitlines()
+            if last.endswith("make run"):
+                await self._run("\n".join(commands))
+                await self._start(last)
+            else:
+                await self._run(text)
+
+    async def _start(self, command: str) -> None:
+        """Start what ``make run`` starts, on the servers of the tests."""
+        if self.service:
+            assert await self.service.terminate() == 0
+        settings = dict(re.findall(r"([A-Z_]+)=(\S+)", command))
+        settings["PHOTO_PRESETS_FILE"] = str(self.folder / settings["PHOTO_PRESETS_FILE"])
+        editable = [
+            line
+            for file in self._site.glob("*.pth")
+            for line in file.read_text().splitlines()
+            if line.startswith("/")
+        ]
+        paths = (str(ROOT / "src"), str(self._site), *editable)
+        self.service = await self._fleet.start_api(
+            "api,workers,subscribers", environment={**settings, "PYTHONPATH": ":".join(paths)}
+        )
+
+    async def _run(self, script: str) -> None:
+        if self.service:
+            script = script.replace("http://localhost:8000", self.service.url)
+        process = await asyncio.create_subprocess_exec(
+            *("bash", "-euo", "pipefail", "-c", script),
+            cwd=self.folder,
+            # The build backend is there already, and nothing is to come from elsewhere.
+            env=os.environ | {"PIP_NO_BUILD_ISOLATION": "0", "PIP_NO_INDEX": "1"},
+            stdout=asyncio.subprocess.PIPE,
+            stderr=asyncio.subprocess.STDOUT,
+        )
+        out, _ = await asyncio.wait_for(process.communicate(), 90)
+        assert process.returncode == 0, (script, out.decode())
+        self.output = out.decode()
