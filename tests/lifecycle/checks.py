@@ -31,7 +31,7 @@ from lifecycle.model import (
 )
 from lifecycle.outside import Attempt, Response
 from lifecycle.pictures import NOTICE, SIGN, File, has_profile, read_crop, read_quadrants
-from lifecycle.presets import LISTED_WORD, Preset
+from lifecycle.presets import LISTED_WORD, STAGE_FLAG, Preset
 from lifecycle.service import Service
 from support.tus import VERSION
 
@@ -90,6 +90,7 @@ class Checks:
         self._gamut(photo, responses[: len(listed)])
         self._version(photo, document)
         self._text(photo, document)
+        self._stage_flags(photo, document)
         self._twin(photo)
         return document
 
@@ -206,6 +207,14 @@ class Checks:
         if flags_word and photo.drawn == LISTED_WORD and not photo.deleted:
             assert {"kind": "text", "name": "word", "checked": True} in detection["flags"], photo
 
+    def _stage_flags(self, photo: Photo, document: dict[str, Any]) -> None:
+        """Check that detection has the flags of the preset's review stage, and no others."""
+        if photo.deleted:
+            return
+        flags = (document["detection"] or {}).get("flags", ())
+        names = {flag["name"] for flag in flags if "/" in flag["name"]}
+        assert names == photo.stage_flags, f"{photo} has the flags {names}"
+
     def _version(self, photo: Photo, document: dict[str, Any]) -> None:
         """Check that ``picture_version`` changes with the pictures, and only with them."""
         details = document["focal_point"], photo.embedded
@@ -241,6 +250,8 @@ class Checks:
         for (caller, url), response in zip(requests, responses, strict=True):
             fault = _find_fault(photo, caller, url, response)
             assert not fault, f"{caller} requests {url}: {fault}; the model has {photo}"
+            if caller not in (BACK_END, MODERATOR, OPERATOR):
+                assert STAGE_FLAG.encode() not in response.body, f"{caller} sees a flag at {url}"
             if url not in cache.entries:  # whoever has asked, the cache serves it to everybody
                 self.excused.pop(url, None)
                 cache.offer(url, response)

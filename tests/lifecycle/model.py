@@ -23,7 +23,7 @@ from typing import Any, NamedTuple
 
 from lifecycle.history import KEY, OWNER, History, Request, now
 from lifecycle.pictures import SIDE, File
-from lifecycle.presets import PRESETS, Preset
+from lifecycle.presets import PRESETS, STAGE_FLAG, Preset
 
 VISITOR, BACK_END, MODERATOR, OPERATOR = "visitor", "back-end", "moderator", "operator"
 """Every other caller is the id of an owner, who uses a token."""
@@ -277,6 +277,12 @@ class Photo:
         """Whether the text of its sign may be stored and found."""
         is_visible = self.file.has_sign and not self.cropped and not self.deleted
         return is_visible and self.rules.gate is not None and self.rules.gate.reads_text
+
+    @property
+    def stage_flags(self) -> set[str]:
+        """The flags of review stages. They follow the gate through every edit, file and preset."""
+        has_stage = self.rules.gate is not None and self.rules.gate.has_review_stage
+        return {f"inspect/{STAGE_FLAG}"} if has_stage else set()
 
     @property
     def needs_key(self) -> bool:

@@ -8,6 +8,7 @@ class Gate(NamedTuple):
     verdict: str  # what detection gives a harmless photo
     reads_text: bool = False
     flags_word: bool = False  # see ``LISTED_WORD``
+    has_review_stage: bool = False  # a stage of a package gives every photo ``STAGE_FLAG``
 
 
 @dataclass(frozen=True)
@@ -65,13 +66,14 @@ class Preset:
 STRICTEST = "strictest"
 UNCHECKED = "unchecked"  # one of its checks cannot run
 LISTED_WORD = "Y"
+STAGE_FLAG = "stagesflag"
 _PRESETS = (
     Preset("public"),
     Preset("signed", signed=True),
     Preset("proofs", watermarked=True, wide_gamut=True),
     Preset("screened", Gate("passed", reads_text=True)),
     Preset(UNCHECKED, Gate("review")),
-    Preset("moderated", Gate("review")),
+    Preset("moderated", Gate("review", has_review_stage=True)),
     Preset(
         "credited",
         Gate("review", reads_text=True, flags_word=True),

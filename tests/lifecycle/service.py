@@ -12,6 +12,7 @@ import logging
 import os
 import pkgutil
 import shutil
+import sys
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping
 from contextlib import (
@@ -39,6 +40,7 @@ from PIL import Image
 from lifecycle.model import BACK_END, MAX_QUEUED, MODERATOR, OPERATOR, VISITOR
 from lifecycle.outside import Cache, Receiver, Response
 from lifecycle.shortcuts import frozen_objects, taking_shortcuts
+from photo_pipeline import extensions
 from photo_pipeline.api.endpoints.pictures import sizing
 from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.domain.messages import SizeMessage
@@ -49,6 +51,7 @@ from photo_pipeline.tools.verify.run import verify
 from photo_pipeline.worker import on_demand
 from photo_pipeline.worker.consumer import StageConsumer
 from photo_pipeline.worker.on_demand import Sizes
+from support import flagging_stage
 from support.models import USUAL_NSFW_MODEL
 from support.ocr_model import ocr_model_folder
 from support.servers.processes import Space
@@ -61,7 +64,7 @@ RETRY_DELAYS_S = (0.02, 0.03)
 ATTEMPTS = len(RETRY_DELAYS_S) + 1
 FIRST_PAUSE_S, MAX_PAUSE_S = 0.01, 0.2
 MAX_SKIPPED_S = 3.0  # see ``wait_for_next_run``; longer intervals stay as they are
-WORKERS = ("resize", "watermark", "detect")
+WORKERS = ("resize", "inspect", "watermark", "detect")
 OTHER_ROLES = ("api", "notify", "archive", "reconcile")
 TRASH_S = 86_400
 
@@ -491,6 +494,7 @@ def running_service(space: Space) -> Iterator[Service]:
                 found = pkgutil.resolve_name(f"photo_pipeline.{module}")
                 stack.enter_context(patch.object(found, constant, value))
         stack.enter_context(taking_shortcuts(space.storage))
+        stack.enter_context(_with_review_stage(space.storage.with_name("packages")))
         # A role expects to have its process to itself.
         stack.enter_context(patch("photo_pipeline.roles.freeze_existing_objects"))
         stack.enter_context(patch.object(Image, "MAX_IMAGE_PIXELS", Image.MAX_IMAGE_PIXELS))
@@ -511,6 +515,22 @@ def running_service(space: Space) -> Iterator[Service]:
         service.note_installation()
         stack.enter_context(frozen_objects())
         yield service
+
+
+@contextmanager
+def _with_review_stage(folder: Path) -> Iterator[None]:
+    """Install the stage ``inspect`` for this process and its children."""
+    flagging_stage.install(folder)
+    paths = filter(None, (str(folder), os.environ.get("PYTHONPATH")))
+    with (
+        patch.dict(os.environ, PYTHONPATH=os.pathsep.join(paths)),
+        patch.object(sys, "path", [str(folder), *sys.path]),
+    ):
+        extensions._entry_points.cache_clear()
+        try:
+            yield
+        finally:
+            extensions._entry_points.cache_clear()
 
 
 @asynccontextmanager

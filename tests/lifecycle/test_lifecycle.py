@@ -127,6 +127,17 @@ def test_completed_check_ends_only_its_own_hold(life, meanwhile):
     life.finish()
 
 
+def test_flag_of_a_stage_holds_through_an_edit_and_the_trash(life):
+    life.upload(owner=0, with_token=True, preset="moderated")
+    life.edit(number=2, caller="owner", edit="rotated")
+    life.delete(number=2, caller="owner")
+    life.reprocess(number=0, preset="signed", in_trash=True)  # it keeps its gate and its check
+    life.undelete(number=0, caller="owner")
+    photo = life.library.photos[2]
+    assert (photo.preset, photo.verdict, bool(photo.stage_flags)) == ("signed", "review", True)
+    life.finish()
+
+
 def test_a_replaced_original_waits_for_the_archive(life):
     life.service.pause("archive")
     life.upload(owner=0, with_token=True, preset="public")

@@ -14,9 +14,10 @@ from PIL import Image
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.detectors.flags import add_flags
 from photo_pipeline.detectors.registry import Detections
+from photo_pipeline.domain.dead_letters.replay import decide
 from photo_pipeline.domain.document import status_document
 from photo_pipeline.domain.moderation import Verdict
-from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
@@ -26,7 +27,8 @@ from photo_pipeline.errors import PermanentError
 from photo_pipeline.imaging.views import Views
 from photo_pipeline.stages import detect
 from photo_pipeline.worker.sandbox.responses import decode_output, encode_output
-from support.api import Client, api_over
+from support.api import SETTINGS, Client, api_over
+from support.fakes.dead_letters import make_case
 from support.pictures import save
 from support.pipeline import FUSED, World, tiny_stage
 
@@ -103,7 +105,7 @@ class Site:
     async def call(self, method: str, path: str, status: int, **more: Any) -> Any:
         async with self.client.request(method, path.format(id=self.id), **more) as response:
             assert response.status == status, await response.text()
-            body = await response.json()
+            body = await response.json(content_type=None)
         await self.client.app[SERVICES].background.drain(60)
         return body
 
@@ -151,7 +153,8 @@ def _form(data: bytes, **fields: str) -> aiohttp.FormData:
 async def serving(*, fused: bool | str) -> AsyncIterator[Site]:
     world = World(fused=fused, stages=STAGES)
     plans = Plans(make_presets(PRESETS, STAGES), STAGES)
-    async with TestClient(TestServer(api_over(world, plans=plans))) as client:
+    with_trash = replace(SETTINGS, store=SETTINGS.store.model_copy(update={"trash_s": 3600}))
+    async with TestClient(TestServer(api_over(world, plans=plans, settings=with_trash))) as client:
         yield Site(world, client)
 
 
@@ -196,7 +199,32 @@ async def test_failed_check_publishes_nothing_and_cannot_be_skipped(site: Site) 
     assert (site.photo.status, site.photo.public) == (PhotoStatus.FAILED, False)
 
     await site.reprocess(409, from_stage="detect")
-    await site.reprocess(from_stage="vision")  # as a replay does
+    await site.call("PATCH", "/photos/{id}", 200, json={"owner": "bob"})
+    assert not site.photo.public
+
+    (letter,) = site.world.publisher.dead["vision"]
+    case = make_case(stage="vision", body=letter.body, headers=letter.headers)
+    replay = decide(case, site.photo, at=utc_now())
+    await site.world.photos.apply(site.id, site.photo.run, replay.change)
+    site.world._send(site.photo)
+    await site.assert_run_holds()
+
+
+@FUSED
+async def test_restored_photo_gets_the_check_that_its_deletion_interrupted(site: Site) -> None:
+    await site.upload(FLAGGED)
+    await site.call("DELETE", "/photos/{id}", 202)
+    await site.world.run()
+    await site.call("POST", "/photos/{id}/restore", 202)
+    await site.assert_run_holds()
+
+
+@FUSED
+async def test_restored_photo_gets_the_check_that_it_got_in_the_trash(site: Site) -> None:
+    await site.process(HARMLESS)
+    await site.call("DELETE", "/photos/{id}", 202)
+    await site.reprocess(preset="stricter")
+    await site.call("POST", "/photos/{id}/restore", 202)
     await site.assert_run_holds()
 
 
