@@ -29,6 +29,7 @@ KEY = "sk-0123456789abcdef"
 STAGE = '''
 """Send each picture to a service, and quote everything in errors."""
 import os
+from pathlib import Path
 from urllib.error import HTTPError
 from urllib.request import ProxyHandler, build_opener
 
@@ -49,7 +50,8 @@ def ask(inputs, parameters):
     return sdk.Output()
 
 STAGE = sdk.Stage(
-    version=1, parameters=Question, transform=ask, reads=lambda _: ("160",), confined=False
+    version=1, parameters=Question, transform=ask, reads=lambda _: ("160",), confined=False,
+    ingredients=lambda _: {"model": Path(__file__).with_name("model.txt").read_text()},
 )
 '''
 
@@ -101,6 +103,7 @@ def environment(tmp_path: Path, service: Service) -> dict[str, str]:
     (about / "METADATA").write_text("Metadata-Version: 2.4\nName: photo-vision\nVersion: 1.0\n")
     (about / "entry_points.txt").write_text("[photo_pipeline.stages]\nvision = photo_vision\n")
     (tmp_path / "photo_vision.py").write_text(STAGE)
+    (tmp_path / "model.txt").write_text("old")
     (tmp_path / "presets.toml").write_text(PRESETS)
     return {
         "PYTHONPATH": os.pathsep.join([str(tmp_path), str(ROOT / "src")]),
@@ -120,6 +123,7 @@ async def test_photos_wait_during_a_rate_limit_and_then_finish(
     fleet: Fleet,
     service: Service,
     environment: dict[str, str],
+    tmp_path: Path,
     processes: list[str],
     retry_after_s: int,
 ) -> None:
@@ -131,8 +135,8 @@ async def test_photos_wait_during_a_rate_limit_and_then_finish(
 
     service.status = 429
     service.retry_after_s = retry_after_s
-    url = f"{api.url}/photos/{published}/reprocess"
-    async with fleet.http.post(url, json={"from_stage": "vision"}) as response:
+    (tmp_path / "model.txt").write_text("new")  # otherwise the stage would reuse its result
+    async with fleet.http.post(f"{api.url}/photos/{published}/reprocess") as response:
         assert response.status == 202, await response.text()
     waiting = [await fleet.upload(api, PHOTO) for _ in range(PHOTOS)]
     ends_at = time.monotonic() + OUTAGE_S
