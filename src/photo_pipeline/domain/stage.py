@@ -156,7 +156,8 @@ class Output:
     flags: tuple[str, ...] = ()
 
     def __post_init__(self) -> None:
-        if isinstance(self.flags, str):
+        flags: object = self.flags  # a stage may ignore the annotation
+        if isinstance(flags, str):
             raise TypeError('flags must be a tuple of names, such as ("violence",)')
 
     @property
