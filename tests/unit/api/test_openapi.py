@@ -22,6 +22,7 @@ PROBLEM_JSON = "application/problem+json"
 WORKERS_ONLY = {
     errors.DecoderCrashedError.code,
     errors.SandboxUnavailableError.code,
+    errors.ServiceUnavailableError.code,
     errors.StageTimeoutError.code,
     errors.WebhookFailedError.code,
     errors.WebhookGoneError.code,
