@@ -263,7 +263,7 @@ class Fleet:
             async with self.http.get(f"{role.url}/readyz") as response:
                 checks = (await response.json())["checks"]
             others = {"start-up", "mongodb", "storage", "uploads", "subscribers", "backup"}
-            others |= {"models", "fallback model", "keys file", "presets file"}
+            others |= {"models", "fallback model", "keys file", "presets file", "indexes"}
             found = {result == "ok" for name, result in checks.items() if name not in others}
             return found == {connected}
 
