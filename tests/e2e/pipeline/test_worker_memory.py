@@ -39,6 +39,7 @@ def resident_bytes(worker: RoleProcess) -> int:
     return sum(process.memory_info().rss for process in (parent, *parent.children()))
 
 
+@pytest.mark.long
 @pytest.mark.timeout(900)
 async def test_workers_return_their_memory_after_a_huge_photo(fleet: Fleet, tmp_path: Path) -> None:
     api = await fleet.start_api(environment=ENVIRONMENT)

@@ -137,6 +137,7 @@ def test_upgrade_since_0_5_needs_no_protection(cluster: Installation, release: P
     assert _setting(cluster, "api", "PHOTO_OWNER_MAX_QUEUED") is None
 
 
+@pytest.mark.long
 def test_prune_by_the_operators_own_label_keeps_the_data(cluster: Installation) -> None:
     _write_overlay(cluster, labels=[{"pairs": {"team": "photos"}}])
     _install(cluster, VERSION_0_3)
@@ -147,6 +148,7 @@ def test_prune_by_the_operators_own_label_keeps_the_data(cluster: Installation) 
     assert _data(cluster) == before
 
 
+@pytest.mark.long
 def test_copies_can_leave_the_overlay(cluster: Installation) -> None:
     """The upgrade page of 0.4.0 had operators list these copies."""
     _install(cluster, VERSION_0_4)

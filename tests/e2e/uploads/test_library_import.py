@@ -117,6 +117,7 @@ async def test_sidecars_are_read_from_s3(s3: S3Server, monkeypatch: pytest.Monke
         assert photo.sidecar["web_statement"] == "https://example.org/terms"
 
 
+@pytest.mark.long
 def test_dry_run_needs_flat_memory(tmp_path: Path, unused_tcp_port: int) -> None:
     peaks = []
     for count in (LISTED_PHOTOS // 10, LISTED_PHOTOS):
