@@ -144,6 +144,7 @@ async def test_a_hung_child_is_replaced(space: Space, monkeypatch: pytest.Monkey
         await running
 
 
+@pytest.mark.long
 async def test_a_suspended_parent_keeps_its_healthy_child(fleet: Fleet) -> None:
     parent = await fleet.start_api(environment=TWO)
     child = _child(parent)

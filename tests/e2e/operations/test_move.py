@@ -10,6 +10,8 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
+import pytest
+
 from support.manual import blocks, page, section
 from support.paths import ROOT, SAMPLES
 from support.programs import mongodump
@@ -41,6 +43,7 @@ async def _running(folder: Path, options: str) -> AsyncIterator[Any]:
         assert await asyncio.wait_for(process.wait(), 60) == 0
 
 
+@pytest.mark.long
 async def test_all_photos_and_dead_letters_move_to_other_servers(
     fleet: Fleet, space: Space, tmp_path: Path
 ) -> None:

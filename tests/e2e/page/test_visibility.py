@@ -255,6 +255,7 @@ async def test_large_selection_is_hidden_by_a_job(page: Page) -> None:
         await expect(page.locator("#toast")).to_have_text("210 photos are private.")
 
 
+@pytest.mark.long
 async def test_selection_that_is_too_long_to_name_is_not_hidden_in_part(page: Page) -> None:
     async with gallery(10_002) as site:
         await page.goto(site.url)

@@ -157,6 +157,7 @@ async def test_web_ui_ends_an_upload_that_it_gives_up(
     assert (await ending.value).status == 204
 
 
+@pytest.mark.long
 async def test_memory_does_not_grow_with_the_file(roles: Fleet) -> None:
     api = await roles.start_api(environment={"PHOTO_MAX_UPLOAD_BYTES": str(400 * MB)})
     tus, peaks = TusClient(Caller(roles.http, api.url)), []
@@ -174,6 +175,7 @@ async def test_memory_does_not_grow_with_the_file(roles: Fleet) -> None:
     assert peaks[-1] - peaks[1] < 60  # allocators keep some of the buffers of their threads
 
 
+@pytest.mark.long
 async def test_abandoned_uploads_leave_nothing(roles: Fleet, storage: Space) -> None:
     back_end = Caller(roles.http, (await roles.start_api()).url)
     await back_end.json("/owners/ada", "PUT", json={"max_photos": 1000})
