@@ -105,7 +105,7 @@ def fitting_size(
     text: str, box: tuple[float, float], halo: float, fonts: Sequence[str] = ()
 ) -> float:
     """Return the font size in pixels at which *text*, with a *halo* (em) around it, fills *box*."""
-    width, height = _reference_size(text, tuple(fonts))
+    width, height = reference_size(text, tuple(fonts))
     width_em = width / REFERENCE_PX + 2 * halo
     height_em = height / REFERENCE_PX + 2 * halo
     box_width, box_height = box
@@ -113,7 +113,8 @@ def fitting_size(
 
 
 @lru_cache(maxsize=CACHED_TEXTS)
-def _reference_size(text: str, fonts: tuple[str, ...]) -> tuple[int, int]:
+def reference_size(text: str, fonts: tuple[str, ...]) -> tuple[int, int]:
+    """Return the width and height of *text* at the font size ``REFERENCE_PX``."""
     return letters(text, REFERENCE_PX, fonts).size
 
 

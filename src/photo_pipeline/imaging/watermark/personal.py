@@ -26,7 +26,7 @@ from photo_pipeline.imaging.watermark.lettering import (
     advance,
     fitting_size,
     is_long,
-    letters,
+    reference_size,
     simplified,
 )
 from photo_pipeline.imaging.watermark.logo import read_logo
@@ -195,7 +195,8 @@ def _wrapped(text: str, line_em: float, fonts: tuple[str, ...]) -> tuple[str, fl
     """Return *text* in lines of at most *line_em*, and their width with the halo in em."""
     if advance(text, fonts) > line_em:
         text = wrap(text, line_em, fonts)
-    return text, letters(text, REFERENCE_PX, fonts).width / REFERENCE_PX + 2 * HALO_WIDTH_SHARE
+    width_px, _ = reference_size(text, fonts)
+    return text, width_px / REFERENCE_PX + 2 * HALO_WIDTH_SHARE
 
 
 def wrap(text: str, width: float, fonts: Sequence[str] = ()) -> str:
