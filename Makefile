@@ -43,7 +43,8 @@ run: installed $(DATA)/trash-seconds $(DATA)/owner-max-queued $(DATA)/signing-se
 		$(BIN)/photo-pipeline demo $(SAMPLES) --data $(DATA) --keep-serving; \
 	fi
 
-example: $(VENV)/.example servers ## Serve the example application on http://localhost:3000
+example: $(VENV)/.example ## Serve the example application on http://localhost:3000
+	@$(call install_rabbitmq,$(DATA)/example)
 	@$(BIN)/python docs/example/run.py $(DATA)/example
 
 docs: $(VENV)/.dev ## Generate the reference pages, and build the manual into build/site
@@ -51,7 +52,7 @@ docs: $(VENV)/.dev ## Generate the reference pages, and build the manual into bu
 	$(BIN)/zensical build --strict --clean
 	@echo "read it: $(BIN)/python -m http.server --bind 127.0.0.1 --directory build/site 8001"
 
-test: servers ## Run linters, type checks, the quick tests, and the main job on real servers
+test: $(VENV)/.dev ## Run linters, type checks, the quick tests, and the main job on real servers
 	@$(MAKE) --no-print-directory --jobs=2 check small-models byte-code
 	@$(MAKE) --no-print-directory quick-and-smoke
 
@@ -70,7 +71,8 @@ test-long: system-test-programs large-models byte-code ## Run sheer volume, slow
 
 # The folders are named, because every test process imports all that it collects.
 QUICK_AND_SMOKE := tests/smoke tests/integration/stores tests/unit tests/released tests/deploy
-quick-and-smoke: servers $(NODE_TOOLS) small-models byte-code
+quick-and-smoke: $(NODE_TOOLS) small-models byte-code
+	@$(call install_rabbitmq)
 	$(PYTEST) $(SIDE_BY_SIDE) -m "quick or smoke" $(or $(T),$(QUICK_AND_SMOKE))
 
 coverage: system-test-programs large-models byte-code ## Measure branch coverage, also in child processes; T=path
@@ -154,10 +156,11 @@ COMPILE := $(BIN)/uv pip compile -q --universal --generate-hashes --no-header \
 $(VENV)/.python: always
 	@sh .ci/make-venv "$(PYTHON)" $(VENV)
 
-# The Python packages and RabbitMQ install side by side. sudo asks first, where nothing hides it.
-installed: $(VENV)/.python
-	@sh .ci/install-packages --only-ask rabbitmq-server
-	@$(MAKE) --no-print-directory --silent --jobs=2 $(VENV)/.embedded servers
+installed: $(VENV)/.embedded
+	@$(call install_rabbitmq,$(DATA))
+
+# apt, which needs root, is the fallback where conda-forge's RabbitMQ cannot work.
+install_rabbitmq = $(BIN)/python .ci/install-rabbitmq $(1) || sh .ci/install-packages rabbitmq-server
 
 INSTALL_LOCKED := $(BIN)/python .ci/install-locked
 
@@ -202,13 +205,14 @@ $(DATA)/owner-max-queued: | $(DATA)/trash-seconds
 $(DATA)/signing-secret: | $(DATA)/trash-seconds
 	@umask 077; od -An -N32 -tx1 /dev/urandom | tr -d ' \n' >$@
 
-servers: $(VENV)/.python ## Install RabbitMQ if it is missing (Debian, Ubuntu)
-	@sh .ci/install-packages rabbitmq-server
+servers: $(VENV)/.embedded ## Install RabbitMQ if it is missing
+	@$(call install_rabbitmq)
 
-system-test-programs: servers $(NODE_TOOLS)
+# Earlier releases, which these tests run, need the system's RabbitMQ.
+system-test-programs: $(NODE_TOOLS)
 	@sh .ci/install-packages awscli caddy chromium-headless-shell curl faketime git iproute2 jq \
-		libfribidi-bin libimage-exiftool-perl nftables nginx openssl pgbouncer prometheus restic \
-		rsync varnish
+		libfribidi-bin libimage-exiftool-perl nftables nginx openssl pgbouncer prometheus \
+		rabbitmq-server restic rsync varnish
 
 clean: ## Delete the virtual environments, caches and build results, but keep the photos
 	rm -rf $(VENV) $(VENV)-$(NEWEST_PYTHON) htmlcov .coverage*

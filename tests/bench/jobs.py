@@ -34,7 +34,7 @@ from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.blobs import original_key
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.tools.embedded import servers
+from photo_pipeline.tools.embedded import rabbitmq, servers
 
 WAYS: Final = {"fused": ("workers",) * 2, "separate": PIPELINE}
 OWN_FILES: Final = 3000
@@ -105,7 +105,7 @@ async def main() -> None:
     parser.add_argument("--erase", action="store_true", help="erase instead of reprocessing")
     arguments = parser.parse_args()
     if arguments.rabbitmq:
-        servers.find_rabbitmq = lambda: arguments.rabbitmq
+        rabbitmq.PACKAGE_FOLDER = arguments.rabbitmq
     async with AsyncExitStack() as stack:
         folder = Path(stack.enter_context(TemporaryDirectory()))
         photos = [folder / f"{number}.jpg" for number in range(4)]

@@ -75,30 +75,38 @@ def test_environment_of_an_old_python_is_replaced_once(clone: Path) -> None:
     assert (venv / ".python").stat().st_mtime_ns == created_at
 
 
-def _wait_for(step: str) -> str:
-    """Return a shell command that waits until *step* has begun, or else fails."""
-    return f"timeout 60 sh -c 'until grep -qx {step} steps; do sleep 0.05; done' || exit 1"
-
-
 @pytest.fixture
 def fresh_machine(clone: Path) -> Path:
     """Return a clone of a user who needs sudo. Its installers only write their name to ``steps``.
 
-    An earlier installation of RabbitMQ was interrupted, so it is repeated on any machine.
+    An earlier installation of RabbitMQ was interrupted, so apt repeats it on any machine.
     """
     (clone / ".ci/make-venv").write_text("[ -e .venv/.python ] || touch .venv/.python")
-    _write_program(clone / ".venv/bin/python", "echo python >>steps")
+    python = """case $1 in
+        *rabbitmq) echo conda-forge >>steps; [ ! -e offline ] ;;
+        *) echo python >>steps ;;
+    esac"""
+    _write_program(clone / ".venv/bin/python", python)
     _write_program(clone / ".venv/bin/photo-pipeline", "echo demo >>steps")
-    _write_program(clone / "bin/id", "echo 1000")
-    _write_program(clone / "bin/dpkg-query", "grep -qsx configured steps || echo unpacked")
-    _write_program(clone / "bin/apt-get", "echo apt >>steps; echo configured >>steps")
-    sudo = """case "$*" in
-        --prompt*) echo question >>steps ;;
-        *"apt-get install"*) apt-get ;;
-        tee*) cat ;;
+    _write_program(clone / "bin/id", "echo ${USER_ID:-1000}")
+    _write_program(clone / "bin/dpkg", "")
+    _write_program(clone / "bin/dpkg-query", "grep -qsx apt steps || echo unpacked")
+    _write_program(clone / "bin/apt-get", "echo apt >>steps")
+    _write_program(clone / "bin/rabbitmq-server", "")
+    _write_program(clone / "bin/systemctl", 'echo "$@" >>services')
+    sudo = """case $1 in
+        --prompt) echo question >>steps ;;
+        *) USER_ID=0 exec "$@" ;;
     esac"""
     _write_program(clone / "bin/sudo", sudo)
     return clone
+
+
+@pytest.fixture
+def needs_apt(fresh_machine: Path) -> Path:
+    """Return a clone in which conda-forge's RabbitMQ cannot be installed."""
+    (fresh_machine / "offline").touch()
+    return fresh_machine
 
 
 def _steps_of_demo(clone: Path, *, error: str = "") -> list[str]:
@@ -112,44 +120,73 @@ def _steps_of_demo(clone: Path, *, error: str = "") -> list[str]:
     return steps.read_text().split()[earlier:]
 
 
-def test_sudo_asks_before_both_installations_overlap(fresh_machine: Path) -> None:
-    _write_program(fresh_machine / ".venv/bin/python", f"echo python >>steps; {_wait_for('apt')}")
-    _write_program(fresh_machine / "bin/apt-get", f"echo apt >>steps; {_wait_for('python')}")
-    steps = _steps_of_demo(fresh_machine)
-    assert steps[0] == "question"
-    assert steps[-1] == "demo"
+def test_demo_needs_no_root(fresh_machine: Path) -> None:
+    assert _steps_of_demo(fresh_machine) == ["python", "conda-forge", "demo"]
+    assert _steps_of_demo(fresh_machine) == ["conda-forge", "demo"]
 
 
-def test_second_demo_needs_neither_sudo_nor_an_installation(fresh_machine: Path) -> None:
-    _write_program(fresh_machine / "bin/rabbitmq-server", "")
-    _steps_of_demo(fresh_machine)
-    assert _steps_of_demo(fresh_machine) == ["demo"]
+def test_apt_is_the_fallback_and_runs_once(needs_apt: Path) -> None:
+    assert _steps_of_demo(needs_apt) == ["python", "conda-forge", "question", "apt", "demo"]
+    assert _steps_of_demo(needs_apt) == ["conda-forge", "demo"]
 
 
-def test_refused_sudo_gets_a_remedy(fresh_machine: Path) -> None:
-    _write_program(fresh_machine / "bin/sudo", "exit 1")
-    assert _steps_of_demo(fresh_machine, error="as root: apt-get install rabbitmq-server") == []
+def test_refused_sudo_gets_a_remedy(needs_apt: Path) -> None:
+    _write_program(needs_apt / "bin/sudo", "exit 1")
+    steps = _steps_of_demo(needs_apt, error="as root: apt-get install rabbitmq-server")
+    assert steps == ["python", "conda-forge"]
 
 
 @pytest.mark.parametrize(
-    ("program", "error", "repeated", "kept"),
+    ("program", "error", "first_repeated"),
     [
-        ("bin/apt-get", "could not install these packages: rabbitmq-server", "apt", "python"),
-        (".venv/bin/python", ".venv/.embedded", "python", "apt"),
+        ("bin/apt-get", "could not install these packages: rabbitmq-server", "conda-forge"),
+        (".venv/bin/python", ".venv/.embedded", "python"),
     ],
 )
-def test_only_the_failed_installation_is_repeated(
-    fresh_machine: Path, program: str, error: str, repeated: str, kept: str
+def test_installation_resumes_at_the_failed_step(
+    needs_apt: Path, program: str, error: str, first_repeated: str
 ) -> None:
-    _write_program(fresh_machine / "bin/rabbitmq-server", "")
-    working = (fresh_machine / program).read_text()
-    # It fails once the other installation has begun, which make then lets finish.
-    _write_program(fresh_machine / program, f"{_wait_for(kept)}; exit 1")
-    assert "demo" not in _steps_of_demo(fresh_machine, error=error)
-    (fresh_machine / program).write_text(working)
-    steps = _steps_of_demo(fresh_machine)
-    assert repeated in steps
-    assert kept not in steps
+    working = (needs_apt / program).read_text()
+    _write_program(needs_apt / program, "exit 1")
+    assert "demo" not in _steps_of_demo(needs_apt, error=error)
+    (needs_apt / program).write_text(working)
+    steps = _steps_of_demo(needs_apt)
+    assert steps[0] == first_repeated
+    assert steps[-2:] == ["apt", "demo"]
+
+
+def test_apt_waits_for_its_lock(needs_apt: Path) -> None:
+    apt = """echo >>attempts
+    [ "$(wc -l <attempts)" -lt 5 ] || exit 0
+    echo "E: Could not get lock /var/lib/dpkg/lock-frontend" >&2
+    exit 100"""
+    _write_program(needs_apt / "bin/apt-get", apt)
+    _write_program(needs_apt / "bin/sleep", "")
+    result = _make(needs_apt, "demo")
+    assert result.returncode == 0, result.stderr
+    assert result.stdout.count("waiting for another installation") == 1
+
+
+def test_apt_installs_despite_a_dead_source(needs_apt: Path) -> None:
+    apt = 'case "$*" in *update) touch lists; exit 100 ;; *) [ -e lists ] ;; esac'
+    _write_program(needs_apt / "bin/apt-get", apt)
+    assert _steps_of_demo(needs_apt)[-1] == "demo"
+
+
+@pytest.mark.parametrize("ending", ["exit 0", "exit 100", "kill -HUP $PPID", "kill -TERM $PPID"])
+def test_apt_leaves_no_service_and_no_file(needs_apt: Path, ending: str) -> None:
+    apt = f"""for argument; do
+        case $argument in DPkg::Path=*) PATH=${{argument#*=}} ;; esac
+    done
+    realpath "$(command -v invoke-rc.d)" "$(command -v deb-systemd-invoke)" >starters
+    {ending}"""
+    _write_program(needs_apt / "bin/apt-get", apt)
+    temporary = needs_apt / "tmp"
+    temporary.mkdir()
+    _make(needs_apt, "demo", f"TMPDIR={temporary}")
+    assert (needs_apt / "starters").read_text().split() == [os.path.realpath("/bin/true")] * 2
+    assert "disable rabbitmq-server.service" in (needs_apt / "services").read_text()
+    assert list(temporary.iterdir()) == []
 
 
 def _trash_of(clone: Path, target: str, *arguments: str) -> str:

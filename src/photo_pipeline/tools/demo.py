@@ -69,11 +69,11 @@ async def run_demo(
     print("starting RabbitMQ, MongoDB and the pipeline", file=sys.stderr)  # noqa: T201
     with stop_on_signals() as stop:
         async with AsyncExitStack() as stack:
-            # The models arrive while MongoDB is installed and the servers start.
+            # The models arrive while the servers are installed and start.
             download = asyncio.create_task(_download_first(settings))
             stack.push_async_callback(cancel_all, download)
-            if await run_until(stop, find_binaries()) is None:
-                raise _interrupted("installing MongoDB")
+            if await run_until(stop, find_binaries(data)) is None:
+                raise _interrupted("installing the servers")
             embedded = await stack.enter_async_context(_with_embedded_servers(settings, data, stop))
             await run_until(stop, asyncio.wait([download]))
             if not download.done():

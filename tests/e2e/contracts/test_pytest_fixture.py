@@ -123,10 +123,13 @@ def test_application_tests_get_a_service_each(tmp_path: Path) -> None:
 
 def test_missing_rabbitmq_is_named_without_a_traceback(tmp_path: Path) -> None:
     tests = (
+        "import dataclasses, sys\n"
         "from photo_pipeline.tools.embedded import servers\n"
-        "servers.find_rabbitmq = lambda: None\n"
+        "servers.RABBITMQ = dataclasses.replace(servers.RABBITMQ, find_on_system=lambda: None)\n"
+        "sys.modules['rattler'] = None\n"
         "def test_it(photo_pipeline): pass\n"
     )
     output = run_pytest(tmp_path, tests)
-    assert "not installed: rabbitmq-server (apt-get install rabbitmq-server)\n" in output
+    assert "not installed: rabbitmq-server" in output
+    assert "(pip install 'photo-pipeline[embedded]')\n" in output
     assert "launcher.py" not in output

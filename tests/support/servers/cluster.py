@@ -10,11 +10,10 @@ from pathlib import Path
 from typing import Final
 
 from photo_pipeline.tools.embedded import mongod, rabbitmq_node
-from photo_pipeline.tools.embedded.conda_forge import install_program
 from photo_pipeline.tools.embedded.launch import Launch
 from photo_pipeline.tools.embedded.ports import LOOPBACK, free_ports
 from photo_pipeline.tools.embedded.process import Server, start_on_free_ports
-from photo_pipeline.tools.embedded.rabbitmq import RabbitMQ
+from photo_pipeline.tools.embedded.rabbitmq import RabbitMQ, download_rabbitmq
 from photo_pipeline.tools.embedded.servers import Binaries, exclusive, find_binaries
 from support.servers.replica_set import initiate
 
@@ -78,8 +77,7 @@ async def lone_member(folder: Path) -> AsyncIterator[str]:
 
 async def find_rabbitmq_4() -> Path:
     """Return the scripts' folder. RabbitMQ 3 cannot declare a queue while a node is silent."""
-    program = await install_program("rabbitmq-server", "rabbitmq-server=4.2")
-    return program.parent
+    return await download_rabbitmq()
 
 
 def cluster_url(node_urls: Sequence[str]) -> str:

@@ -51,5 +51,8 @@ async def _install(program: str, specs: Sequence[str], folder: Path) -> None:
         # Its progress bars would garble those of the models, which the demo downloads meanwhile.
         await install(packages, folder, show_progress=False)
     except Exception as error:  # rattler's errors have no common base class
-        reason = " ".join(str(error).split())
-        raise EmbeddedServerError(f"cannot install {program} from conda-forge: {reason}") from error
+        reason = " ".join(str(error).split()).rstrip(".")
+        raise EmbeddedServerError(
+            f"cannot install {program} from conda-forge: {reason}. "
+            f"Try again, or install {program} yourself and put it on PATH."
+        ) from error

@@ -15,6 +15,7 @@ from photo_pipeline.errors import EmbeddedServerError
 
 MONGOD_ERROR = re.compile(r'"s":"[EF]"')  # severity error or fatal in mongod's JSON log
 CANNOT_RUN = 127  # exit status of a program that is missing or lacks a library
+TOOL_TIMEOUT_S = 60.0  # an Erlang VM takes one second on an idle machine
 LOG_LINES = 12  # enough for RabbitMQ's boot failure with its reason
 LOG_LINE_CHARACTERS = 400  # mongod writes JSON lines of any length
 SYSTEM_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -124,6 +125,39 @@ async def spawn(launch: Launch) -> asyncio.subprocess.Process:
             )
     except OSError as error:
         raise EmbeddedServerError(f"cannot run {launch.command[0]}: {error}") from error
+
+
+async def run_tool(
+    program: Path, *arguments: str, environment: Mapping[str, str], folder: Path | None = None
+) -> str:
+    """Run a short command of a server, and return its output.
+
+    Raises EmbeddedServerError with that output when it fails or takes over a minute.
+    """
+    try:
+        tool = await asyncio.create_subprocess_exec(
+            program,
+            *arguments,
+            env=environment,
+            cwd=folder,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+        )
+    except OSError as error:
+        raise EmbeddedServerError(f"cannot run {program}: {error}") from error
+    try:
+        async with asyncio.timeout(TOOL_TIMEOUT_S):
+            printed, _ = await tool.communicate()
+    except TimeoutError:
+        printed = b"timed out"
+    finally:
+        with suppress(ProcessLookupError):
+            tool.kill()
+    output = printed.decode(errors="replace").strip()
+    if await tool.wait() != 0:
+        raise EmbeddedServerError(f"{program.name} {' '.join(arguments)}: {output}")
+    return output
 
 
 def die_with_parent(command: Sequence[str]) -> list[str]:

@@ -14,6 +14,7 @@ from photo_pipeline.tools.embedded.ports import LOOPBACK
 PORTS = 3  # AMQP, Erlang distribution, and an epmd port on which nothing listens
 USER = "photo_pipeline"
 FOLDERS = ("home", "log", "conf", "schema")
+LOG = "log/rabbitmq.log"
 AMQP_HEADER = b"AMQP\x00\x00\x09\x01"
 METHOD_FRAME = b"\x01"  # the broker responds to the header with connection.start
 PROBE_TIMEOUT_S = 2.0  # longer than a busy broker needs for one frame
@@ -47,7 +48,7 @@ def plan(scripts: Path, folder: Path, ports: Sequence[int]) -> Launch:
         environment=_environment(scripts, folder, node, ports),
         folder=folder,
         database=folder / "mnesia",
-        log=folder / "log/rabbitmq.log",
+        log=folder / LOG,
         needs="Erlang",
         ports=ports,
         probe=functools.partial(speaks_amqp, LOOPBACK, amqp),
@@ -69,6 +70,8 @@ def _write_configuration(conf: Path, amqp: int, password: str) -> None:
         # Detect a worker that hangs after 30 s; by default that takes three minutes.
         "heartbeat": "10",
         "disk_free_limit.absolute": "50MB",
+        # Acknowledged messages stay in memory until the write-ahead log is full: 512 MB by default.
+        "raft.wal_max_size_bytes": str(64 * 2**20),
         "log.console": "false",
         "log.file.level": "info",
         "log.file.rotation.size": str(10 * 2**20),
@@ -135,7 +138,7 @@ def _environment(scripts: Path, folder: Path, node: str, ports: Sequence[int]) -
         "RABBITMQ_ENABLED_PLUGINS_FILE": str(folder / "conf/enabled_plugins"),
         "RABBITMQ_MNESIA_BASE": str(PLAIN_DATABASE),
         "RABBITMQ_LOG_BASE": str(folder / "log"),
-        "RABBITMQ_LOGS": str(folder / "log/rabbitmq.log"),
+        "RABBITMQ_LOGS": str(folder / LOG),
         "RABBITMQ_PID_FILE": str(folder / "node.pid"),
         "RABBITMQ_GENERATED_CONFIG_DIR": str(folder / "schema"),
         "RABBITMQ_SCHEMA_DIR": str(folder / "schema"),
