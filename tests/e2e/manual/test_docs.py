@@ -334,10 +334,6 @@ async def test_installation(reader: Reader, tmp_path: Path) -> None:
     shutil.copytree(ROOT / "src", tmp_path / "src")
     for name in ("pyproject.toml", "README.md", "LICENSE"):
         shutil.copy(ROOT / name, tmp_path)
-    await reader.run(
-        "git init -q; git add src pyproject.toml README.md LICENSE;"
-        "git -c user.name=Ada -c user.email=ada@example.com commit -qm Clone"
-    )
     del reader.variables["PHOTO_HTTP_PORT"]
     reader.forks = False
     assert "3 photos: 3 done" in await reader.follow(page("start/install"))
