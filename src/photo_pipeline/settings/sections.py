@@ -264,13 +264,13 @@ class WorkSettings(Section):
     startup. Default: the names in the model, or else those of COCO."""
     unsafe_model: str | None = None
     """The NSFW model: a folder, a Hugging Face repository as `owner/name` or `owner/name@revision`,
-    or `open-nsfw`. Default: `Marqo/nsfw-image-detection-384`. See docs/reference/detection.md."""
+    or `open-nsfw`. See docs/reference/detection.md. Default: `Marqo/nsfw-image-detection-384`."""
     unsafe_labels: Phrases = Field(("nsfw",), min_length=1)
     """The classes of that classifier whose probabilities add up to the NSFW score, separated by
     commas, in any letter case. The built-in models ignore it."""
     ocr_model: FilePath | None = None
     """A folder with `det.onnx`, `rec.onnx` and `rec.yml` of PP-OCR, which reads text in pictures.
-    Default: the model is downloaded when a preset needs it. See docs/reference/detection.md."""
+    See docs/reference/detection.md. Default: the model is downloaded when a preset needs it."""
     c2pa_trust_file: FilePath | None = None
     """A PEM file with the certificates to trust in the Content Credentials of uploads."""
 
