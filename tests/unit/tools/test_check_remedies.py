@@ -1,7 +1,10 @@
 """``photo-pipeline check`` finds the remedy for a server's error from the driver's error."""
 
+from contextlib import nullcontext
+from unittest.mock import AsyncMock
+
 import pytest
-from pymongo.errors import OperationFailure
+from pymongo.errors import OperationFailure, WriteError, WTimeoutError
 
 from photo_pipeline.broker.connection import amqp_errors
 from photo_pipeline.settings import BrokerSettings, StoreSettings
@@ -81,3 +84,30 @@ async def test_mongodb_error_has_its_remedy(
 
     assert remedy in finding.remedy
     assert finding.lasting is lasting
+
+
+@pytest.mark.parametrize(
+    ("error", "is_unsupported"),
+    [
+        (OperationFailure("Failed to parse update: field must be of BSON type object"), True),
+        (WriteError("Feature not supported: $$NOW"), True),
+        (WTimeoutError("waiting for replication timed out"), False),
+    ],
+)
+async def test_server_without_pipeline_updates_fails(
+    monkeypatch: pytest.MonkeyPatch, error: Exception, is_unsupported: bool
+) -> None:
+    async def update_one(_: object, update: object) -> None:
+        if isinstance(update, list) and "$$NOW" in str(update):
+            raise error
+
+    database = AsyncMock()
+    database.__getitem__.return_value = AsyncMock(update_one=update_one)
+    database.command.return_value = {"version": "8.0.0"}
+    monkeypatch.setattr(servers, "open_database", lambda _: nullcontext(database))
+
+    finding = await servers.check_mongodb(StoreSettings())
+
+    assert str(error) in finding.text
+    assert ("DocumentDB" in finding.remedy) is is_unsupported
+    assert finding.lasting is is_unsupported

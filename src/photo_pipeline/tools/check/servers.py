@@ -149,6 +149,12 @@ async def check_mongodb(settings: StoreSettings) -> Finding:
     try:
         async with open_database(settings.mongo_url) as database:
             state = await inspect_database(database)
+            if state.pipeline_refusal is not None:
+                return failed(
+                    f"{hosts}: refuses updates with a pipeline and $$NOW: {state.pipeline_refusal}",
+                    "use MongoDB itself; Amazon DocumentDB, for example, does not work",
+                    lasting=True,
+                )
             skew_range = await measure_skew(database)
     except StoreUnavailableError as error:
         reason = error.message.removeprefix("MongoDB: ")
