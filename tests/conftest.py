@@ -25,6 +25,12 @@ TESTS = Path(__file__).parent
 STORES = TESTS / "integration" / "stores"  # "make test" collects no other integration tests
 WITHOUT_SERVERS = {"unit", "released", "deploy"}
 MIDNIGHT_MARGIN = timedelta(minutes=3)  # longer than a test of daily limits takes
+NO_AWS_ACCOUNT = {
+    "AWS_EC2_METADATA_DISABLED": "true",
+    "AWS_CONFIG_FILE": os.devnull,
+    "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
+    "BOTO_CONFIG": os.devnull,
+}
 
 
 def pytest_configure():
@@ -32,6 +38,14 @@ def pytest_configure():
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     keep_freed_memory()
     collect_seldom()
+
+
+@pytest.hookimpl(specname="pytest_configure")
+def pytest_hide_aws_account():
+    """Keep tests, and the processes that they start, from the credentials of this machine."""
+    for name in [name for name in os.environ if name.startswith("AWS_")]:
+        del os.environ[name]
+    os.environ.update(NO_AWS_ACCOUNT)
 
 
 @pytest.hookimpl(wrapper=True)

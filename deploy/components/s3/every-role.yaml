@@ -13,6 +13,8 @@ spec:
               valueFrom: {secretKeyRef: {name: photo-storage, key: access-key-id, optional: true}}
             - name: AWS_SECRET_ACCESS_KEY
               valueFrom: {secretKeyRef: {name: photo-storage, key: secret-access-key, optional: true}}
+            # A pod without credentials must not act with the IAM role of its node.
+            - {name: AWS_EC2_METADATA_DISABLED, value: "true"}
           volumeMounts:
             - {$patch: delete, mountPath: /var/lib/photo-pipeline/photos}
       volumes:

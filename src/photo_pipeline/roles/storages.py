@@ -1,5 +1,6 @@
 """Open the photo storage and the archive, or switch to another photo storage."""
 
+import asyncio
 import socket
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -38,6 +39,8 @@ async def open_storage(
     url: str, purpose: Purpose, database: Database
 ) -> AsyncIterator[ConfirmedBlobs]:
     """Yield the storage at *url*, and compare it periodically with the record in *database*."""
+    if local_folder(url) is None:
+        await asyncio.to_thread(open_blobs, url)  # the first search for credentials blocks
     identity = storage_identity(url, purpose, database)
     async with run_in_background(identity.watch()):
         yield ConfirmedBlobs(identity.blobs, identity)

@@ -18,12 +18,14 @@ def open_blobs(url: str) -> Blobs:
     """Return the blob store for *url*: ``file:///absolute/folder`` or ``s3://bucket/folder``.
 
     Raises SettingsError if S3 cannot be used because a package or the credentials are missing.
+    The first search for credentials may block for some seconds.
     """
     if folder := local_folder(url):
         return FileBlobs(folder)
     with _needing_s3():
         from photo_pipeline.storage.s3.blobs import S3Blobs  # noqa: PLC0415
-    return S3Blobs(S3Url.parse(url))
+
+        return S3Blobs(S3Url.parse(url))
 
 
 def local_folder(url: str) -> Path | None:
@@ -40,7 +42,8 @@ def open_picture_links(url: str) -> PictureLinks:
         )
     with _needing_s3():
         from photo_pipeline.storage.s3.signature import S3Links  # noqa: PLC0415
-    return S3Links.find(S3Url.parse(url))
+
+        return S3Links.find(S3Url.parse(url))
 
 
 class Bucket(Protocol):
@@ -63,23 +66,24 @@ def open_bucket(url: S3Url) -> Bucket:
     """
     with _needing_s3():
         from photo_pipeline.storage.s3.reading import S3Bucket  # noqa: PLC0415
-    return S3Bucket(url)
+
+        return S3Bucket(url)
 
 
 def _needing_s3() -> AbstractContextManager[None]:
-    return _needing("obstore", "photos in S3 need another package", extra="s3")
+    return _needing({"botocore", "obstore"}, "photos in S3 need another package", extra="s3")
 
 
 def needing_pgvector() -> AbstractContextManager[None]:
-    return _needing("asyncpg", "PHOTO_SEARCH_URL needs another package", extra="pgvector")
+    return _needing({"asyncpg"}, "PHOTO_SEARCH_URL needs another package", extra="pgvector")
 
 
 @contextmanager
-def _needing(module: str, problem: str, *, extra: str) -> Iterator[None]:
-    """Raise SettingsError if an import fails because *module*, of an optional extra, is missing."""
+def _needing(modules: set[str], problem: str, *, extra: str) -> Iterator[None]:
+    """Raise SettingsError if one of the *modules* of an optional extra is missing."""
     try:
         yield
     except ModuleNotFoundError as error:
-        if error.name != module:
+        if error.name not in modules:
             raise
         raise SettingsError(f"{problem}: pip install 'photo-pipeline[{extra}]'") from None

@@ -252,6 +252,14 @@ def safe_name(filename: str) -> str:
     return cleaned[:_MAX_NAME_LENGTH] or "photo"
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PresignedUrl:
+    """A URL of a blob, and how long a redirect to it may be cached."""
+
+    url: str
+    max_age_s: int
+
+
 class PictureLinks(Protocol):
     """Makes presigned URLs, at which clients fetch pictures from the storage itself."""
 
@@ -259,11 +267,12 @@ class PictureLinks(Protocol):
     def origin(self) -> str:
         """The origin of all URLs (RFC 6454, 6.2)."""
 
-    def link(
+    async def link(
         self, key: str, *, content_type: str, disposition: str, cache_control: str, cors: bool
-    ) -> str:
+    ) -> PresignedUrl:
         """Return a URL of a blob, whose response has these headers.
 
-        It needs no credentials, and is valid for at least LINK_VALID_S seconds. With *cors*, the
-        URL is different, so that a browser does not reuse a cached response without CORS headers.
+        It needs no credentials, and is valid for at least LINK_VALID_S seconds, unless the signer's
+        credentials expire earlier. With *cors*, the URL is different, so that a browser does not
+        reuse a cached response without CORS headers. Raises StorageDownError without credentials.
         """

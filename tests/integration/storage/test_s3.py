@@ -29,7 +29,6 @@ from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.s3 import blobs as s3_blobs
 from photo_pipeline.storage.s3.connection import S3Folder
-from photo_pipeline.storage.s3.credentials import fixed_credentials
 from photo_pipeline.storage.s3.signature import Validity, sign
 from photo_pipeline.tools.check.finding import Severity
 from photo_pipeline.tools.check.storages import check_archive
@@ -256,15 +255,6 @@ async def test_an_abandoned_upload_leaves_nothing(s3_credentials: S3Server) -> N
         await blobs.read(KEY)
 
 
-@pytest.mark.parametrize("alone", ["AWS_REGION", "AWS_CONTAINER_CREDENTIALS_FULL_URI"])
-def test_missing_credentials_cause_no_lookup(monkeypatch: pytest.MonkeyPatch, alone: str) -> None:
-    for name in CREDENTIALS:
-        monkeypatch.delenv(name, raising=False)
-    monkeypatch.setenv(alone, "http://127.0.0.1:1")
-    with pytest.raises(SettingsError, match="AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"):
-        open_blobs("s3://photos?endpoint=http://127.0.0.1:1")
-
-
 def test_missing_package_names_the_extra(monkeypatch: pytest.MonkeyPatch) -> None:
     for module in [name for name in sys.modules if name.startswith("photo_pipeline.storage.s3")]:
         monkeypatch.delitem(sys.modules, module)
@@ -323,8 +313,7 @@ def test_an_endpoint_is_signed_as_browsers_send_it(typed: str, sent: str) -> Non
 async def test_urls_are_signed_as_the_client_signs_them() -> None:
     variables = CREDENTIALS | {"AWS_SESSION_TOKEN": "temporary/="}
     folder = S3Folder.find(S3Url.parse("s3://photos/a b?endpoint=http://127.0.0.1:9"), variables)
-    credentials = fixed_credentials(variables)
-    assert credentials is not None
+    credentials = await folder.credentials.get()
     client = S3Store(
         "photos",
         prefix="a b",

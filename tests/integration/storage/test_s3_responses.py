@@ -1,11 +1,8 @@
-"""Responses of other S3 implementations, and of credential services."""
+"""Responses of other S3 implementations."""
 
-import asyncio
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable
 from contextlib import nullcontext
-from pathlib import Path
 
-import aiohttp
 import pytest
 import structlog
 from aiohttp import web
@@ -15,7 +12,6 @@ from photo_pipeline.errors import StorageDownError
 from photo_pipeline.settings import read_settings
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.s3.blobs import PART_BYTES
-from photo_pipeline.storage.s3.credentials import find_credentials
 from photo_pipeline.tools.check.finding import Severity
 from photo_pipeline.tools.check.storages import check_archive, check_storage
 from support.servers.processes import Space
@@ -208,50 +204,3 @@ async def test_server_without_tls_is_not_called_unreachable(serve: Serve) -> Non
     endpoint = (await serve(response)).replace("http:", "https:")
     with pytest.raises(StorageDownError, match="no TLS on this port"):
         await open_blobs(f"s3://photos?endpoint={endpoint}").check()
-
-
-@pytest.mark.parametrize(
-    "variables",
-    [
-        {
-            "AWS_WEB_IDENTITY_TOKEN_FILE": "{token}",
-            "AWS_ROLE_ARN": "arn",
-            "AWS_ENDPOINT_URL_STS": "{url}",
-        },
-        {
-            "AWS_CONTAINER_CREDENTIALS_FULL_URI": "{url}/role",
-            "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": "{token}",
-        },
-    ],
-)
-async def test_container_role_provides_credentials(
-    serve: Serve, tmp_path: Path, variables: Mapping[str, str]
-) -> None:
-    async def response(request: web.Request) -> web.Response:
-        if request.path == "/role":
-            assert request.headers["Authorization"] == "secret token"
-            return web.json_response(
-                {
-                    "AccessKeyId": "key",
-                    "SecretAccessKey": "hush",
-                    "Token": "short",
-                    "Expiration": "2020-01-01T00:00:00Z",
-                }
-            )
-        form = await request.post()
-        assert (form["WebIdentityToken"], form["RoleArn"]) == ("secret token", "arn")
-        return web.Response(
-            text='<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/">'
-            "<AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>key</AccessKeyId>"
-            "<SecretAccessKey>hush</SecretAccessKey><SessionToken>short</SessionToken>"
-            "<Expiration>2020-01-01T00:00:00Z</Expiration></Credentials>"
-            "</AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>"
-        )
-
-    url, token = await serve(response), tmp_path / "token"
-    await asyncio.to_thread(token.write_text, "secret token\n")
-    environment = {name: text.format(url=url, token=token) for name, text in variables.items()}
-    async with aiohttp.ClientSession() as http:
-        found = await find_credentials(http, "eu-west-1", environment)
-    assert (found.key_id, found.secret, found.token) == ("key", "hush", "short")
-    assert found.expire_soon

@@ -1,7 +1,6 @@
 """What S3 keeps of deleted photos, and how the pipeline deletes that too."""
 
 import asyncio
-import os
 from collections.abc import Mapping
 from uuid import uuid4
 
@@ -14,7 +13,6 @@ from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.s3.blobs import CONCURRENT_DELETIONS
 from photo_pipeline.storage.s3.connection import S3Folder
-from photo_pipeline.storage.s3.credentials import fixed_credentials
 from photo_pipeline.storage.s3.signature import Validity, sign
 from photo_pipeline.storage.s3.versions import Versions
 from support.servers.s3 import S3Server
@@ -29,8 +27,8 @@ VERSIONING = (
 
 async def _call(url: str, method: str, query: Mapping[str, str], body: bytes = b"") -> str:
     """Send a bucket request for *url* that the pipeline's S3 client cannot send."""
-    folder, credentials = S3Folder.find(S3Url.parse(url)), fixed_credentials(os.environ)
-    assert credentials is not None
+    folder = S3Folder.find(S3Url.parse(url))
+    credentials = await folder.credentials.get()
     validity = Validity(signed_at=utc_now(), seconds=60)
     signed = URL(sign(folder, credentials, "", validity, query, method=method), encoded=True)
     async with aiohttp.ClientSession() as http, http.request(method, signed, data=body) as response:

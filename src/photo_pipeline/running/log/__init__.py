@@ -79,6 +79,8 @@ def set_up_logging(settings: ProcessSettings, *, plain: bool = False) -> None:
     # These libraries log a traceback per lost connection; broker/connection.py logs one line.
     for noisy in ("aiormq", "aio_pika"):
         logging.getLogger(noisy).setLevel(logging.CRITICAL)
+    # Its warnings can quote a response with credentials; storage/s3/credentials.py logs the reason.
+    logging.getLogger("botocore").setLevel(logging.CRITICAL)
     for chatty in ("httpx2", "pymongo"):
         logging.getLogger(chatty).setLevel(logging.WARNING)
     logging.getLogger("aiohttp.server").addFilter(_unless_bad_request)

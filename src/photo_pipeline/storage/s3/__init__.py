@@ -1,1 +1,1 @@
-"""Store blobs in S3; no other package imports obstore."""
+"""Store blobs in S3; no other package imports obstore or botocore."""

@@ -3,19 +3,18 @@
 import os
 from collections.abc import Mapping
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Final, Self
 
 from obstore.store import S3Store
 from yarl import URL
 
-from photo_pipeline.errors import SettingsError
 from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.storage.blobs import checked_key
-from photo_pipeline.storage.s3 import credentials
+from photo_pipeline.storage.s3.credentials import CredentialSource, find_credential_source
 
 if TYPE_CHECKING:  # the package has its types in stubs only
-    from obstore.store import BackoffConfig, S3Config
+    from obstore.store import BackoffConfig, S3Config, S3Credential
 
 DEFAULT_REGION: Final = "us-east-1"
 
@@ -44,18 +43,14 @@ class S3Folder:
     bucket_url: str
     region: str
     path_style: bool
+    credentials: CredentialSource
 
     @classmethod
     def find(cls, url: S3Url, environment: Mapping[str, str] = os.environ) -> Self:
         """Complete *url* from the standard AWS environment variables.
 
-        Raises SettingsError without credentials. Otherwise the client would ask the instance
-        metadata service, which differs between platforms, and would hang where there is none.
+        Raises SettingsError without credentials. The first search for them may block.
         """
-        if not credentials.are_configured(environment):
-            raise SettingsError(
-                "photos in S3 need credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
-            )
         region = (
             url.region
             or environment.get("AWS_REGION")
@@ -83,6 +78,7 @@ class S3Folder:
             bucket_url=bucket_url,
             region=region,
             path_style=path_style,
+            credentials=find_credential_source(region, environment),
         )
 
     @property
@@ -112,6 +108,7 @@ class S3Folder:
         return S3Store(
             self.bucket,
             config=config,
+            credential_provider=self._provide_credentials,
             prefix=self.folder or None,
             # Environment variables could override the option ``endpoint``, but not this alias.
             aws_endpoint_url_s3=endpoint,
@@ -132,3 +129,14 @@ class S3Folder:
                 "backoff": BACKOFF,
             },
         )
+
+    def _provide_credentials(self) -> "S3Credential":
+        """The client calls this off the event loop, and again in the five minutes before expiry."""
+        credentials = self.credentials.get_blocking()
+        expires_at = credentials.expires_at
+        return {
+            "access_key_id": credentials.key_id,
+            "secret_access_key": credentials.secret,
+            "token": credentials.token,
+            "expires_at": None if expires_at is None else datetime.fromtimestamp(expires_at, UTC),
+        }

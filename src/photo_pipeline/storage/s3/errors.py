@@ -15,6 +15,7 @@ from photo_pipeline.errors import (
 )
 
 _REASONS: Final = (
+    re.compile(r"S3: (?P<reason>no credentials \([\w. ]+\))"),  # from CredentialSource
     # from the server, such as NoSuchBucket or AccessDenied
     re.compile(r"<Code>(?P<reason>[\w.]+)</Code>"),
     re.compile(r"status code: (?P<reason>\d+ [A-Z][\w ]+)"),

@@ -1,7 +1,7 @@
 """Presign S3 URLs (AWS Signature Version 4, query parameters).
 
 The S3 client can sign too, but not the parameters that name a version or set headers of the
-response. botocore computes the same signature, but would add 33 MB to the installation.
+response. botocore computes the same signature, but not for the rounded time of a redirect.
 """
 
 import hashlib
@@ -15,13 +15,14 @@ from functools import reduce
 from typing import Final, Self
 from urllib.parse import quote, urlencode, urlsplit
 
-from photo_pipeline.errors import SettingsError
 from photo_pipeline.settings.s3_url import S3Url
-from photo_pipeline.storage.blobs import LINK_VALID_S
+from photo_pipeline.storage.blobs import LINK_VALID_S, PresignedUrl
 from photo_pipeline.storage.s3.connection import S3Folder
-from photo_pipeline.storage.s3.credentials import S3Credentials, fixed_credentials
+from photo_pipeline.storage.s3.credentials import S3Credentials
 
 _ALGORITHM: Final = "AWS4-HMAC-SHA256"
+EXPIRY_MARGIN_S: Final = 60
+"""A redirect leaves the caches this long before its credentials expire, because clocks differ."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -79,37 +80,37 @@ class S3Links:
     """Signs URLs in *folder*."""
 
     folder: S3Folder
-    credentials: S3Credentials
 
     @classmethod
     def find(cls, url: S3Url, environment: Mapping[str, str] = os.environ) -> Self:
-        """Take the credentials from the usual variables; raise SettingsError without them."""
-        folder = S3Folder.find(url, environment)
-        credentials = fixed_credentials(environment)
-        if credentials is None:
-            raise SettingsError(
-                "PHOTO_PICTURE_DELIVERY: redirect needs AWS_ACCESS_KEY_ID and "
-                "AWS_SECRET_ACCESS_KEY, which sign the URLs"
-            )
-        return cls(folder=folder, credentials=credentials)
+        """Raises SettingsError without credentials."""
+        return cls(folder=S3Folder.find(url, environment))
 
     @property
     def origin(self) -> str:
         return self.folder.origin
 
-    def link(
+    async def link(
         self, key: str, *, content_type: str, disposition: str, cache_control: str, cors: bool
-    ) -> str:
+    ) -> PresignedUrl:
+        credentials = await self.folder.credentials.get()
         now = int(time.time())
         # Round the time down, so that the URL stays the same and browsers can cache the picture.
+        signed_at = now - now % LINK_VALID_S
+        valid_until = signed_at + 2 * LINK_VALID_S  # doubled, to make up for the rounding
+        max_age_s = LINK_VALID_S
+        if credentials.expires_at is not None:
+            valid_until = min(valid_until, credentials.expires_at - 1)  # 1: see below
+            max_age_s = min(max_age_s, credentials.expires_at - EXPIRY_MARGIN_S - now)
         # CORS requests get one more second, and so another URL, to be cached separately.
         validity = Validity(
-            signed_at=datetime.fromtimestamp(now - now % LINK_VALID_S, UTC),
-            seconds=2 * LINK_VALID_S + int(cors),  # doubled, to make up for the rounding
+            signed_at=datetime.fromtimestamp(signed_at, UTC),
+            seconds=valid_until - signed_at + int(cors),
         )
         headers = {
             "response-cache-control": cache_control,
             "response-content-disposition": disposition,
             "response-content-type": content_type,
         }
-        return sign(self.folder, self.credentials, self.folder.key(key), validity, headers)
+        url = sign(self.folder, credentials, self.folder.key(key), validity, headers)
+        return PresignedUrl(url=url, max_age_s=max(max_age_s, 0))

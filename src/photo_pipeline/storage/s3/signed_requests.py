@@ -1,6 +1,5 @@
 """Send the requests that the S3 client cannot make: for versions, and for unusual keys."""
 
-import os
 from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import Final
@@ -10,15 +9,14 @@ from aiohttp import ClientError, ClientResponse, ClientSession, ClientTimeout, T
 from yarl import URL
 
 from photo_pipeline.storage.s3.connection import READ_TIMEOUT, S3Folder
-from photo_pipeline.storage.s3.credentials import S3Credentials, find_credentials
 from photo_pipeline.storage.s3.errors import reason_in
 from photo_pipeline.storage.s3.signature import Validity, sign
 
 CONCURRENCY: Final = 8
 VALID_S: Final = 900  # a signature lasts this long, because clocks may differ by some minutes
 BUSY: Final = frozenset({408, 429, 500, 502, 503, 504})
-FAILURES: Final = (ClientError, OSError, ValueError, LookupError, ParseError)
-"""Errors of a request, of its credentials and of parsing XML. Their messages may contain tokens."""
+FAILURES: Final = (ClientError, OSError, ValueError, ParseError)
+"""Errors of a request and of parsing XML. Their messages may contain tokens."""
 
 
 def open_session() -> ClientSession:
@@ -32,16 +30,14 @@ class SignedRequests:
 
     def __init__(self, folder: S3Folder) -> None:
         self._folder = folder
-        self._credentials: S3Credentials | None = None
 
     async def send(
         self, http: ClientSession, method: str, key: str, query: Mapping[str, str]
     ) -> ClientResponse:
         """Return the response, which the caller releases. An empty *key* means the bucket."""
-        if self._credentials is None or self._credentials.expire_soon:
-            self._credentials = await find_credentials(http, self._folder.region, os.environ)
+        credentials = await self._folder.credentials.get()
         validity = Validity(signed_at=datetime.now(UTC), seconds=VALID_S)
-        url = sign(self._folder, self._credentials, key, validity, query, method=method)
+        url = sign(self._folder, credentials, key, validity, query, method=method)
         return await http.request(method, URL(url, encoded=True))
 
 

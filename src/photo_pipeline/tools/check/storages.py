@@ -1,5 +1,6 @@
 """Check the photo storage and the archive."""
 
+import asyncio
 import re
 from contextlib import suppress
 from datetime import timedelta
@@ -27,6 +28,9 @@ from photo_pipeline.tools.check.finding import Finding, Severity, failed, ok, wa
 
 _FREE_SPACE: Final = "free up space, for example with photo-pipeline empty-trash"
 _S3_REMEDIES: Final = {
+    "no credentials": (
+        "correct the IAM role or the AWS profile; see docs/operations/storage.md#credentials"
+    ),
     "Connection refused|cannot connect|unknown host name|no response in time": (
         "start the server, or correct the endpoint in {variable}"
     ),
@@ -61,7 +65,7 @@ async def check_storage(settings: Settings) -> Finding:
 
 
 async def check_redirects(settings: StoreSettings) -> Finding:
-    open_picture_links(settings.storage_url)
+    await asyncio.to_thread(open_picture_links, settings.storage_url)
     return ok("clients are redirected to the storage")
 
 
@@ -97,7 +101,7 @@ async def _examine(
     Set *erases* if the service deletes photos from this storage.
     """
     was_compared = False
-    blobs = open_blobs(url)
+    blobs = await asyncio.to_thread(open_blobs, url)  # the first search for credentials blocks
     try:
         with suppress(StoreUnavailableError):
             if mismatch := await _find_mismatch(url, purpose, store):
@@ -146,5 +150,6 @@ def _remedy(variable: str, url: str, error: BlobUnavailableError) -> str:
             return remedy.format(variable=variable)
     return (
         f"correct {variable} or the credentials in AWS_ACCESS_KEY_ID and "
-        "AWS_SECRET_ACCESS_KEY, or give them the permissions in docs/operations/storage.md"
+        "AWS_SECRET_ACCESS_KEY, or give the key or IAM role the permissions in "
+        "docs/operations/storage.md"
     )

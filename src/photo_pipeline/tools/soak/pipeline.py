@@ -174,6 +174,7 @@ async def _start_servers(
         for name in [name for name in os.environ if name.startswith(AWS_VARIABLE_PREFIX)]:
             del os.environ[name]
         os.environ.update(CREDENTIALS)  # for this process and its children
+        os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
         servers[S3] = await start_seaweedfs(folder / "s3")
         stack.push_async_callback(servers[S3].kill)
         storage_url = servers[S3].url

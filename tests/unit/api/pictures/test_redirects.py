@@ -11,6 +11,7 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.preset import Preset, Serve
+from photo_pipeline.storage.blobs import LINK_VALID_S, PresignedUrl
 from photo_pipeline.urls.public_url import PublicUrl
 from photo_pipeline.urls.signed_urls import Signer
 from support.api import api_over
@@ -25,8 +26,9 @@ class Links:
 
     origin: str = "https://storage.example"
 
-    def link(self, key: str, *, cors: bool, cache_control: str, **_: str) -> str:
-        return f"{self.origin}/{key}?{cors=}&{cache_control}"
+    async def link(self, key: str, *, cors: bool, cache_control: str, **_: str) -> PresignedUrl:
+        url = f"{self.origin}/{key}?{cors=}&{cache_control}"
+        return PresignedUrl(url=url, max_age_s=LINK_VALID_S)
 
 
 @pytest.fixture

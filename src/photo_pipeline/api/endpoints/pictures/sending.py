@@ -12,7 +12,7 @@ from photo_pipeline.api.http.ranges import ByteRange, not_modified, requested_pa
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.provenance import tdm_headers
 from photo_pipeline.http.cache_policy import with_policy
-from photo_pipeline.storage.blobs import LINK_VALID_S, PictureLinks, stored_size
+from photo_pipeline.storage.blobs import PictureLinks, stored_size
 
 _FETCH_MODE: Final = "Sec-Fetch-Mode"
 
@@ -68,7 +68,7 @@ async def send_file(request: web.Request, file: StoredFile) -> web.StreamRespons
     if file.reserved_rendition:
         info_headers[RESERVED_RENDITION] = file.reserved_rendition
     if storage_links is not None and not is_head:
-        redirect = _redirect(request, file, storage_links)
+        redirect = await _redirect(request, file, storage_links)
         redirect.headers.update(info_headers)
         return redirect
     headers = file.headers | info_headers
@@ -84,13 +84,13 @@ def _ignored_parameters(request: web.Request) -> dict[str, str]:
     return {IGNORED_PARAMETERS: ", ".join(ignored)} if ignored else {}
 
 
-def _redirect(request: web.Request, file: StoredFile, links: PictureLinks) -> web.Response:
+async def _redirect(request: web.Request, file: StoredFile, links: PictureLinks) -> web.Response:
     """Redirect the client to the storage, where it repeats its request with the same range.
 
     CORS requests get a URL of their own. A web page may first show a picture and later fetch it.
     The browser would then reuse its cached response from S3, which lacks the CORS headers.
     """
-    url = links.link(
+    link = await links.link(
         file.key,
         content_type=file.content_type,
         disposition=file.disposition,
@@ -100,11 +100,12 @@ def _redirect(request: web.Request, file: StoredFile, links: PictureLinks) -> we
     )
     # No ETag: a browser would apply a 304 to its cached redirect, whose URL has expired.
     headers: dict[str, str] = {
-        hdrs.LOCATION: url,
+        hdrs.LOCATION: link.url,
         hdrs.VARY: ", ".join((_FETCH_MODE, hdrs.ORIGIN, *file.vary.values())),
         **file.link,
     }
-    return with_policy(web.Response(status=302, headers=headers), file.cache.at_most(LINK_VALID_S))
+    policy = file.cache.at_most(link.max_age_s)
+    return with_policy(web.Response(status=302, headers=headers), policy)
 
 
 async def _send(
