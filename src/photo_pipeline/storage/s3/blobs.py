@@ -200,7 +200,8 @@ class S3Blobs:
 
     async def delete(self, key: str) -> None:
         await self._hide(checked_key(key))
-        if self._keeps_versions is not False:  # also while it is unknown
+        is_unversioned = self._keeps_versions is False and self._versions.are_expected is False
+        if not is_unversioned:  # also while it is unknown
             await self._delete_versions(key)
 
     async def delete_under(self, prefix: str) -> str | None:
@@ -217,6 +218,12 @@ class S3Blobs:
                 await obstore.delete_async(self._store, key)
 
     async def _delete_versions(self, path: str) -> str | None:
+        why_kept = await self._try_to_delete_versions(path)
+        if why_kept:
+            log.warning("storage.versions_kept", path=path, reason=why_kept)
+        return why_kept
+
+    async def _try_to_delete_versions(self, path: str) -> str | None:
         """Delete old versions, or return why they remain. Without versioning, ignore failures."""
         try:
             async with self._deletions:  # each call opens its own connections
@@ -226,12 +233,13 @@ class S3Blobs:
                 raise
             return None
         if why_kept and await self._has_versions():
-            log.warning("storage.versions_kept", path=path, reason=why_kept)
             return why_kept
         return None
 
     async def _has_versions(self) -> bool:
         """Detect versioning with a write, because not all servers can report whether it is on."""
+        if self._versions.are_expected:
+            return True
         await self._put(CHECKED, b"")
         return bool(self._keeps_versions)
 
@@ -239,7 +247,7 @@ class S3Blobs:
         """Write and delete a test object; return why S3 keeps its bytes, or None."""
         await self._put(DELETED, b"photo-pipeline check")
         await self._hide(DELETED)
-        return await self._versions.delete(DELETED) if self._keeps_versions else None
+        return await self._try_to_delete_versions(DELETED)
 
     async def check(self) -> None:
         if not self._writable:  # writes cost money, so test only at first and after a failure

@@ -1,12 +1,15 @@
 """Delete the versions that a bucket keeps of deleted and replaced objects.
 
 In a bucket with versions the S3 client only hides an object: whoever knows the version can still
-read its bytes. obstore cannot list or delete versions, and botocore is 33 MB in size.
+read its bytes. obstore cannot list or delete versions, and botocore's client blocks.
+
+Google Cloud Storage calls versions generations, and has its own elements and parameters for them.
 """
 
 import asyncio
 from collections.abc import Iterator, Mapping
 from http import HTTPStatus
+from typing import Final, NamedTuple
 from xml.etree import ElementTree as ET
 
 from aiohttp import ClientSession
@@ -14,6 +17,23 @@ from aiohttp import ClientSession
 from photo_pipeline.errors import StorageDownError
 from photo_pipeline.storage.s3 import signed_requests
 from photo_pipeline.storage.s3.connection import S3Folder
+
+_ID_PARAMETERS: Final = {"VersionId": "versionId", "Generation": "generation"}
+_PAGE_PARAMETERS: Final = {
+    "NextKeyMarker": "key-marker",
+    "NextVersionIdMarker": "version-id-marker",
+    "NextMarker": "marker",
+    "NextGenerationMarker": "generation-marker",
+}
+_UNVERSIONED: Final = "null"  # the version id of an object that was written without versioning
+
+
+class _Version(NamedTuple):
+    """A listed version; *parameter* selects its *id* in a request."""
+
+    key: str
+    parameter: str
+    id: str
 
 
 class _RefusedError(Exception):
@@ -25,11 +45,16 @@ class _NoVersionsError(Exception):
 
 
 class Versions:
-    """The versions of the objects in *folder*."""
+    """The versions of the objects in *folder*.
+
+    ``are_expected`` says whether deletions have left versions; it is None before the first.
+    """
 
     def __init__(self, folder: S3Folder) -> None:
         self._folder = folder
         self._requests = signed_requests.SignedRequests(folder)
+        # Google's response to a write does not reveal whether the bucket has versioning.
+        self.are_expected: bool | None = True if folder.origin.endswith(".googleapis.com") else None
 
     async def delete(self, path: str) -> str | None:
         """Delete all versions of the object *path*, or below it if it ends with a slash.
@@ -45,32 +70,53 @@ class Versions:
             return str(refusal)
         except signed_requests.FAILURES as error:
             raise StorageDownError(f"S3: {type(error).__name__} on versions of {path}") from None
+        finally:
+            if self.are_expected is None:
+                self.are_expected = False
 
     async def _delete(self, http: ClientSession, path: str) -> str | None:
         prefix = self._folder.key(path)
+        versions = await self._list(http, prefix)
+        if not versions:
+            return None
+        if any(version.id != _UNVERSIONED for version in versions):
+            self.are_expected = True
+        deletions = (self._delete_one(http, version) for version in versions)
         why_kept = None
-        after: dict[str, str] = {}
+        # Wait for all deletions, so that one locked version does not stop the others.
+        for result in await asyncio.gather(*deletions, return_exceptions=True):
+            if isinstance(result, _RefusedError):
+                why_kept = str(result)
+            elif isinstance(result, BaseException):
+                raise result
+        if why_kept:
+            return why_kept
+        # A server that ignores the version's id reports success too.
+        remaining = versions & await self._list(http, prefix)
+        return "still listed after their deletion" if remaining else None
+
+    async def _delete_one(self, http: ClientSession, version: _Version) -> None:
+        if not version.id:
+            raise _RefusedError("listed without an id")
+        await self._send(http, "DELETE", version.key, {version.parameter: version.id})
+
+    async def _list(self, http: ClientSession, prefix: str) -> set[_Version]:
+        versions: set[_Version] = set()
+        markers: dict[str, str] = {}
         while True:
-            query = {"versions": "", "prefix": prefix, **after}
+            query = {"versions": "", "prefix": prefix, **markers}
             listing = await self._send(http, "GET", "", query)
             page = ET.fromstring(listing)  # noqa: S314
-            deletions = (
-                self._send(http, "DELETE", key, {"versionId": version})
-                for key, version in _versions(page)
-                if key == prefix or prefix.endswith("/")  # "a.jpg" also lists "a.jpg.bak"
-            )
-            # Wait for all deletions, so that one locked version does not stop the others.
-            for result in await asyncio.gather(*deletions, return_exceptions=True):
-                if isinstance(result, _RefusedError):
-                    why_kept = str(result)
-                elif isinstance(result, BaseException):
-                    raise result
+            for version in _versions(page):
+                if version.key == prefix or prefix.endswith("/"):  # "a.jpg" also lists "a.jpg.bak"
+                    versions.add(version)
             if page.findtext("{*}IsTruncated") != "true":
-                return why_kept
-            after = {
-                "key-marker": page.findtext("{*}NextKeyMarker") or "",
-                "version-id-marker": page.findtext("{*}NextVersionIdMarker") or "",
-            }
+                return versions
+            next_markers = _parameters(page, _PAGE_PARAMETERS)
+            if not next_markers or next_markers == markers:
+                self.are_expected = True
+                raise _RefusedError("their list is incomplete")
+            markers = next_markers
 
     async def _send(
         self, http: ClientSession, method: str, key: str, query: Mapping[str, str]
@@ -87,7 +133,19 @@ class Versions:
             raise _RefusedError(reason)
 
 
-def _versions(page: ET.Element) -> Iterator[tuple[str, str]]:
+def _versions(page: ET.Element) -> Iterator[_Version]:
     for kind in ("Version", "DeleteMarker"):
-        for each in page.iterfind(f"{{*}}{kind}"):
-            yield each.findtext("{*}Key") or "", each.findtext("{*}VersionId") or ""
+        for element in page.iterfind(f"{{*}}{kind}"):
+            key = element.findtext("{*}Key") or ""
+            ids = _parameters(element, _ID_PARAMETERS)
+            parameter = next(iter(ids), "")
+            yield _Version(key, parameter, ids.get(parameter, ""))
+
+
+def _parameters(element: ET.Element, parameter_by_tag: Mapping[str, str]) -> dict[str, str]:
+    """Return the texts of those children that *element* has, as query parameters."""
+    parameters = {}
+    for tag, parameter in parameter_by_tag.items():
+        if text := element.findtext(f"{{*}}{tag}"):
+            parameters[parameter] = text
+    return parameters
