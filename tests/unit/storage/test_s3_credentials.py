@@ -310,3 +310,13 @@ async def test_redirect_does_not_outlive_its_credentials(
             assert max_age_s <= max(lifetime_s - EXPIRY_MARGIN_S, 0)
             assert (max_age_s == LINK_VALID_S) is (lifetime_s == 3600)
     assert len(urls) == 2
+
+
+async def test_pod_agent_may_have_any_host(
+    configure: Configure, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    configure("pod")
+    is_loopback = "botocore.utils.ContainerMetadataFetcher._is_loopback_address"
+    monkeypatch.setattr(is_loopback, lambda *_: False)  # the mock stands in for a sidecar
+    source = open_picture_links("s3://photos").folder.credentials
+    assert (await source.get()).key_id.startswith("pod")

@@ -19,6 +19,7 @@ from botocore.credentials import (
 )
 from botocore.exceptions import ClientError, NoCredentialsError
 from botocore.session import Session
+from botocore.utils import ContainerMetadataFetcher
 
 MAX_LIFETIME_S: Final = 24 * 3600  # temporary credentials that last longer are renewed earlier
 METADATA_ATTEMPTS: Final = 2  # each takes up to two seconds where no metadata service responds
@@ -32,6 +33,13 @@ class LoadedCredentials(NamedTuple):
     secret: str
     token: str | None
     lifetime_s: int | None
+
+
+class _AgentFetcher(ContainerMetadataFetcher):  # type: ignore[misc]  # botocore has no types
+    """Accepts the agent's URL as 0.6.0 did. botocore refuses plain HTTP to a named sidecar."""
+
+    def _validate_allowed_url(self, full_url: str) -> None:
+        pass
 
 
 def load_web_identity(region: str, environment: Mapping[str, str]) -> LoadedCredentials:
@@ -63,7 +71,7 @@ def load_container_role(environment: Mapping[str, str]) -> LoadedCredentials:
     if path := variables.pop("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", None):
         # botocore would refuse a file that ends with a line break.
         variables["AWS_CONTAINER_AUTHORIZATION_TOKEN"] = _read(path)
-    return _freeze(ContainerProvider(variables).load())
+    return _freeze(ContainerProvider(variables, _AgentFetcher()).load())
 
 
 def load_default_chain(region: str) -> LoadedCredentials:

@@ -135,7 +135,8 @@ class PhotoTerms(BaseModel, extra="forbid"):
         default_factory=tuple,
         description="The words to search for. Each must be the prefix of a word in the "
         "photo's file name, folder, title, headline, caption, keywords, alt text, creator, "
-        "`details`, a label, a value of its `metadata`, or the text that was read in the picture. "
+        "`details` (except its usage terms, licence and URLs), a label, "
+        "a value of its `metadata`, or the text that was read in the picture. "
         "A job that deletes ignores that text and detail tags. Labels are also found in other "
         "languages: `gato` finds cats. Letter case, accents, separators and English plurals make "
         "no difference. A word that starts with `-` excludes the photos that it would find, unless "
