@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
-from photo_pipeline.content_credentials.jumbf import read_contents
+from photo_pipeline.content_credentials.jumbf import Content, read_contents
 from photo_pipeline.domain.provenance import AI_SOURCE_TYPES, read_source_type, read_uses
 
 ACTIONS: Final = "c2pa.actions"
@@ -26,7 +26,7 @@ class SourceLabels(NamedTuple):
 
 
 def read_labels(store: bytes) -> SourceLabels:
-    """Return the labels of the manifests in *store*, up to the first corrupt box.
+    """Return the labels of the manifests in *store*, up to the first corrupt box header.
 
     An AI source type in any action takes precedence. Otherwise the first action's source type
     counts. The newest manifest with a data mining assertion decides the policy. Invalid manifests
@@ -34,19 +34,27 @@ def read_labels(store: bytes) -> SourceLabels:
     """
     codes: list[str] = []
     data_mining = None
-    with suppress(ValueError, RecursionError):
+    with suppress(ValueError):
         for box in read_contents(store):  # the newest manifest is the last
             label = box.labels[-1] if box.labels else ""
             if label.startswith(ACTIONS):
-                codes += _action_source_types(box.value())
+                codes += _action_source_types(_assertion(box))
             elif label.startswith(INGREDIENT):
-                if code := _source_type(box.value()):
+                if code := _source_type(_assertion(box)):
                     codes.append(code)
             elif label.startswith(DATA_MINING):
-                data_mining = read_uses(_uses(box.value())) or data_mining
+                data_mining = read_uses(_uses(_assertion(box))) or data_mining
     ai_codes = (code for code in codes if code in AI_SOURCE_TYPES)
     first_code = codes[0] if codes else None
     return SourceLabels(next(ai_codes, first_code), data_mining)
+
+
+def _assertion(box: Content) -> Any:
+    """Return the value in *box*, or None if it is unreadable: a later box may have the AI label."""
+    try:
+        return box.value()
+    except (ValueError, RecursionError):
+        return None
 
 
 def _action_source_types(assertion: Any) -> Iterator[str]:

@@ -7,7 +7,7 @@ import pytest
 from cbor2 import CBORSimpleValue, undefined
 
 from photo_pipeline.content_credentials import cbor
-from photo_pipeline.content_credentials.jumbf import box, superbox
+from photo_pipeline.content_credentials.jumbf import box, cbor_box, superbox
 from photo_pipeline.content_credentials.labels import read_labels
 from support.labelled_photos import SOURCE_TYPE
 
@@ -111,4 +111,12 @@ def test_ai_label_is_read_from_a_map_of_indefinite_length() -> None:
     actions = [{"action": "c2pa.created", "digitalSourceType": SOURCE_TYPE}]
     assertion = b"\xbf" + cbor.encode("actions") + cbor.encode(actions) + b"\xff"
     store = superbox(b"cbor", "c2pa.actions.v2", box(b"cbor", assertion))
+    assert read_labels(store).source_type == "trainedAlgorithmicMedia"
+
+
+def test_refused_assertion_does_not_hide_a_later_ai_label() -> None:
+    ingredient = {"metadata": {1: bytes(cbor.MAX_BYTES_WITH_ANY_KEYS)}}
+    actions = [{"action": "c2pa.created", "digitalSourceType": SOURCE_TYPE}]
+    store = cbor_box("c2pa.ingredient.v3", ingredient)
+    store += cbor_box("c2pa.actions.v2", {"actions": actions})
     assert read_labels(store).source_type == "trainedAlgorithmicMedia"
