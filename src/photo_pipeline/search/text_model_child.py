@@ -4,6 +4,7 @@ The first line of output is empty, or says why the model cannot be loaded. The p
 standard input closes, which also happens if the parent is killed.
 """
 
+import ctypes
 import json
 import signal
 import sys
@@ -29,9 +30,17 @@ def main() -> None:
     except (ModelUnavailableError, ImportError) as reason:
         _write(f"{reason}\n".encode())
         return
+    _trim_heap()
     _write(b"\n")
     for line in sys.stdin.buffer:
         _write(_embed(json.loads(line)))
+
+
+def _trim_heap() -> None:
+    """Return the memory that was needed only for loading to the system."""
+    libc = ctypes.CDLL(None)
+    if hasattr(libc, "malloc_trim"):  # glibc's ``free`` returns only the top of the heap
+        libc.malloc_trim(0)
 
 
 @lru_cache(MAX_CACHED)

@@ -177,6 +177,13 @@ def test_rabbitmq_has_the_consumer_timeout_that_roles_assume() -> None:
         assert declared == [assumed_ms], file
 
 
+def test_single_node_limits_the_log_of_quorum_queues_like_compose() -> None:
+    files = ("compose/rabbitmq.conf", "overlays/single-node/rabbitmq/20-photo-pipeline.conf")
+    for file in files:
+        lines = (ROOT / "deploy" / file).read_text().splitlines()
+        assert f"raft.wal_max_size_bytes = {64 * 2**20}" in lines, file
+
+
 def test_all_manifests_name_the_same_servers() -> None:
     compose = read_compose(ROOT / "compose.yml")["services"]
     images = {compose[name]["image"].removeprefix("docker.io/library/") for name in SERVERS}
