@@ -19,9 +19,9 @@ _OUTCOME_BUCKETS = (0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800)
 _REQUEST_BUCKETS = (0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10)
 _LAG_BUCKETS = (0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10)
 
-LAG_INTERVAL_S: Final = 0.1
-"""How often to measure the lag of the event loop. This costs about 0.03 % of a core, and detects
-every delay that is longer than the interval."""
+LAG_INTERVAL_S: Final = 0.5
+"""How often to measure the lag of the event loop. This detects every delay that is longer than the
+interval, and a sample of the shorter ones. Each measurement wakes an idle process."""
 
 
 class Metrics:
@@ -171,9 +171,9 @@ class Metrics:
         )
 
     async def watch_loop(self) -> Never:
-        """Measure ten times a second how late the event loop runs a scheduled callback.
+        """Measure twice a second how late the event loop runs a scheduled callback.
 
-        The schedule is fixed. So a loop that is blocked for one second gives ten late samples, just
+        The schedule is fixed. So a loop that is blocked for one second gives two late samples, just
         as it would delay every request in that second.
         """
         loop = asyncio.get_running_loop()

@@ -3,8 +3,12 @@
 import asyncio
 import time
 
-from photo_pipeline.metrics import LAG_INTERVAL_S, Metrics
+import pytest
+
+from photo_pipeline.metrics import Metrics
 from photo_pipeline.running.lifecycle import run_in_background
+
+LAG_INTERVAL_S = 0.1
 
 
 def _later_than(metrics: Metrics, seconds: str) -> float:
@@ -13,7 +17,10 @@ def _later_than(metrics: Metrics, seconds: str) -> float:
     return (read(f"{name}_count") or 0) - (read(f"{name}_bucket", {"le": seconds}) or 0)
 
 
-async def test_a_blocked_event_loop_is_measured_once_per_interval() -> None:
+async def test_a_blocked_event_loop_is_measured_once_per_interval(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("photo_pipeline.metrics.LAG_INTERVAL_S", LAG_INTERVAL_S)
     metrics = Metrics()
     async with run_in_background(metrics.watch_loop()):
         await asyncio.sleep(0)

@@ -14,6 +14,7 @@ from photo_pipeline.broker.topology import Topology
 from photo_pipeline.broker.watchdog import CHECK_INTERVAL_S, ConsumerState, Watchdog
 from photo_pipeline.errors import BrokerUnavailableError, RetryableError
 from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.running.periodic import align_to_tick
 
 log = structlog.get_logger()
 
@@ -114,7 +115,7 @@ class Consumer:
         the message's delivery limit.
         """
         while True:
-            await asyncio.sleep(CHECK_INTERVAL_S)
+            await asyncio.sleep(align_to_tick(CHECK_INTERVAL_S))
             pause_reason = await self._unusable()
             if pause_reason is None:
                 pause_reason = await _failure(writable(PAUSE_AFTER_S))

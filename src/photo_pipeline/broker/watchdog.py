@@ -19,6 +19,7 @@ import structlog
 from photo_pipeline.broker.connection import Link
 from photo_pipeline.broker.queue_counts import QueueCount, count_messages
 from photo_pipeline.errors import BrokerUnavailableError, ConsumerStuckError
+from photo_pipeline.running.periodic import align_to_tick
 
 log = structlog.get_logger()
 
@@ -93,7 +94,7 @@ class Watchdog:
         loop = asyncio.get_running_loop()
         self._last_busy_at = loop.time()
         while True:
-            await asyncio.sleep(CHECK_INTERVAL_S)
+            await asyncio.sleep(align_to_tick(CHECK_INTERVAL_S))
             await self._observe(loop.time())
             if (fault := diagnosis(tuple(self._observations))) is not None:
                 self._rebuild(fault)

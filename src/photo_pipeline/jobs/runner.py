@@ -79,6 +79,8 @@ class JobRunner:
 
     async def run(self, stop: asyncio.Event) -> int:
         """Run the jobs concurrently until none is left. May raise a RetryableError."""
+        if not await self.jobs.has_work():  # an idle process asks only this query
+            return 0
         steps: dict[int, asyncio.Task[None]] = {}
         now = asyncio.get_running_loop().time
         renew_lease_at = now()

@@ -7,6 +7,7 @@ from typing import Final, Never
 
 from photo_pipeline.broker.queue_counts import CountQueues
 from photo_pipeline.errors import BrokerUnavailableError, RetryableError
+from photo_pipeline.running.periodic import align_to_tick
 
 INTERVAL_S: Final = 5.0
 
@@ -31,7 +32,7 @@ class MissingSubscribers:
 
     async def watch(self) -> Never:
         while True:
-            await asyncio.sleep(INTERVAL_S)
+            await asyncio.sleep(align_to_tick(INTERVAL_S))
             with suppress(BrokerUnavailableError):  # the check of RabbitMQ reports the outage
                 counts = await self._count_queues(self._queues.values())
                 self._missing = [

@@ -8,6 +8,7 @@ from typing import Final, Never
 from photo_pipeline.errors import RetryableError, StoreUnavailableError
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.running.health.checks import Health
+from photo_pipeline.running.periodic import align_to_tick
 from photo_pipeline.storage.blobs import UNLIMITED, Blobs
 from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
 
@@ -42,7 +43,7 @@ async def report_detectors(
     async with _own_report(reports, process) as store:
         while True:
             await store(find_missing())
-            await asyncio.sleep(CONFIRM_INTERVAL_S)
+            await asyncio.sleep(align_to_tick(CONFIRM_INTERVAL_S))
 
 
 @asynccontextmanager
@@ -77,4 +78,4 @@ async def measure_space(storage: str, blobs: Blobs, reserve_bytes: int, metrics:
                 return
             metrics.storage_free.labels(storage).set(free_bytes)
             metrics.storage_reserve.labels(storage).set(reserve_bytes)
-        await asyncio.sleep(INTERVAL_S)
+        await asyncio.sleep(align_to_tick(INTERVAL_S))

@@ -5,7 +5,9 @@ which stages tolerate.
 """
 
 import asyncio
+import math
 import random
+import time
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from typing import Final
@@ -19,6 +21,12 @@ log = structlog.get_logger()
 
 INDEX_RETRY_S: Final = 2.0
 SPREAD: Final = (0.75, 1.25)  # jitter for the interval, so that replicas drift apart
+
+TICK_S: Final = 1.0
+"""The tasks of a process wake up together, once per tick. Waking an idle process and its servers
+costs more CPU time than a query that finds nothing."""
+TIMER_TOLERANCE_S: Final = 0.01  # a timer may fire early, and its task must not run twice then
+_PHASE_S: Final = random.uniform(0, TICK_S)  # noqa: S311  # each process ticks at its own times
 
 CreateIndexes = Callable[[], Awaitable[None]]
 """Create the missing indexes of a store; may raise a RetryableError."""
@@ -62,8 +70,23 @@ async def _repeat(task: PeriodicTask, stop: asyncio.Event) -> None:
         except Exception as error:
             # A single invalid document must not end the role, and with it the process.
             log.exception("reconcile.failed", chore=task.name, error=str(error))
-        jitter = random.uniform(*SPREAD)  # noqa: S311  # not cryptographic
-        await wait_for_stop(stop, task.interval_s * jitter)
+        await wait_for_stop(stop, align_to_tick(_with_jitter(task.interval_s)))
+
+
+def _with_jitter(interval_s: float) -> float:
+    """Vary *interval_s* within SPREAD, by whole ticks. So a short interval stays as it is."""
+    factor = random.uniform(*SPREAD)  # noqa: S311  # not cryptographic
+    jitter_ticks = math.trunc(interval_s * (factor - 1) / TICK_S)
+    return interval_s + jitter_ticks * TICK_S
+
+
+def align_to_tick(delay_s: float) -> float:
+    """Shorten a delay so that it ends on a tick. A delay below TICK_S stays as it is."""
+    if delay_s < TICK_S:
+        return delay_s
+    longest_s = delay_s + TIMER_TOLERANCE_S
+    past_tick_s = (time.monotonic() + longest_s - _PHASE_S) % TICK_S
+    return longest_s - past_tick_s
 
 
 async def _create_indexes(create: CreateIndexes) -> None:

@@ -7,6 +7,7 @@ from contextlib import asynccontextmanager
 from typing import Never
 
 from photo_pipeline.running.lifecycle import run_in_background, wait_for_stop
+from photo_pipeline.running.periodic import align_to_tick
 
 _hangups: set[asyncio.Event] = set()
 """One event per watched file. A signal can have only one handler, so that handler sets them all."""
@@ -22,7 +23,7 @@ async def reloading(
 
     async def repeat() -> Never:
         while True:
-            signalled = await wait_for_stop(hangup, interval_s)
+            signalled = await wait_for_stop(hangup, align_to_tick(interval_s))
             hangup.clear()
             await reload(signalled)
 

@@ -6,6 +6,7 @@ from datetime import timedelta
 from typing import Final, Never
 
 from photo_pipeline.running.lifecycle import wait_for_stop
+from photo_pipeline.running.periodic import align_to_tick
 
 POLL_INTERVAL_S: Final = 2.0
 MAX_CATCH_UP_S: Final = 1.0  # after this wait, a request searches the index as it is
@@ -34,4 +35,4 @@ class Poller:
             self._requested.clear()
             await self._poll()
             finished.set()
-            await wait_for_stop(self._requested, POLL_INTERVAL_S)
+            await wait_for_stop(self._requested, align_to_tick(POLL_INTERVAL_S))

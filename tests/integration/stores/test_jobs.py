@@ -107,6 +107,17 @@ async def test_scheduled_job_starts_when_due(jobs: MongoJobs) -> None:
     assert (await _add(jobs, [], in_s=60)).state is JobState.DONE
 
 
+async def test_only_running_and_due_jobs_count_as_work(jobs: MongoJobs) -> None:
+    await _add(jobs, in_s=60)
+    assert not await jobs.has_work()
+    due = await _add(jobs, in_s=0)
+    assert await jobs.has_work()
+    assert await jobs.save(due.change_state(JobState.PAUSED, utc_now()))
+    assert not await jobs.has_work()
+    await _add(jobs)
+    assert await jobs.has_work()
+
+
 async def test_an_earlier_version_cannot_begin_a_waiting_job(database: Database) -> None:
     jobs = MongoJobs(database)
     job = await _add(jobs, in_s=60)

@@ -65,11 +65,16 @@ class FakeJobs:
             self._jobs[job.id] = job.model_copy(update={"revision": job.revision + 1})
         return self._jobs[job.id]
 
+    def _due(self) -> list[StoredJob]:
+        running = [job for job in self._jobs.values() if job.state is JobState.RUNNING]
+        return [job for job in running if job.waiting and job.begins_at <= utc_now()]
+
+    async def has_work(self) -> bool:
+        return bool(self._due() or await self.to_do())
+
     async def begin_due(self) -> None:
-        now = utc_now()
-        for job in list(self._jobs.values()):
-            if job.waiting and job.state is JobState.RUNNING and job.begins_at <= now:
-                await self.save(job.end_waiting(now))
+        for job in self._due():
+            await self.save(job.end_waiting(utc_now()))
 
     async def to_do(self) -> list[StoredJob]:
         return [job for job in self._jobs.values() if job.needs_work]

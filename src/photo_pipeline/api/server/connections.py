@@ -6,6 +6,7 @@ from typing import Final, Never
 from aiohttp import web
 from aiohttp.typedefs import Handler
 
+from photo_pipeline.running.periodic import align_to_tick
 from photo_pipeline.settings import MIB
 
 FIRST_REQUEST_S: Final = 30.0
@@ -72,7 +73,7 @@ class Connections:
         """Keep closing the connections that have sent no request within FIRST_REQUEST_S."""
         unused_since: dict[web.RequestHandler, float] = {}
         while True:
-            await asyncio.sleep(CHECK_INTERVAL_S)
+            await asyncio.sleep(align_to_tick(CHECK_INTERVAL_S))
             now = asyncio.get_running_loop().time()
             open_connections = set(runner.server.connections) if runner.server else set()
             self._used &= open_connections  # forget closed connections

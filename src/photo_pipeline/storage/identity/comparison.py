@@ -22,6 +22,7 @@ from photo_pipeline.errors import (
     StorageDownError,
     WrongStorageError,
 )
+from photo_pipeline.running.periodic import align_to_tick
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.notes import key_of, lacks_database_name, note_for
 from photo_pipeline.storage.identity.purpose import Purpose
@@ -175,7 +176,7 @@ class StorageIdentity:
             except Exception as error:
                 # Nothing else depends on this task, so a bug here must not end the process.
                 log.exception("storage.not_confirmed", error=str(error))
-            await asyncio.sleep(CHECK_INTERVAL_S)
+            await asyncio.sleep(align_to_tick(CHECK_INTERVAL_S))
 
     async def find_mismatch(self, *, may_claim: bool = True) -> Mismatch | None:
         """Return why the roles must not use this storage with the database, or None."""

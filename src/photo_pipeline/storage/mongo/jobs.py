@@ -47,6 +47,7 @@ _INDEXES: Final = (
     IndexModel(["action", "terms_hash"]),
     IndexModel("finished_at", expireAfterSeconds=int(JOBS_KEPT.total_seconds())),
 )
+_TO_DO: Final[client.Document] = {"needs_work": True, "waiting": {"$ne": True}}
 _WITHOUT_PLAN: Final = {"plan": False}
 _NEWEST: Final = [("_id", DESCENDING)]
 _LATEST: Final = "latest"
@@ -176,12 +177,16 @@ class MongoJobs:
         is_saved = await client.update_one(self._jobs, unchanged, {"$set": _state(next_state)})
         return next_state if is_saved else None
 
+    async def has_work(self) -> bool:
+        """Return whether ``begin_due`` or ``to_do`` would find a job."""
+        query = {"$or": [_due(utc_now()), _TO_DO]}
+        return await client.find_one(self._jobs, query, ["_id"]) is not None
+
     async def begin_due(self) -> None:
         """Start the waiting jobs that are due. Several processes may call this at once."""
         now = utc_now()
-        due = {"waiting": True, "state": JobState.RUNNING, "begins_at": {"$lte": now}}
         with client.mongo_errors():
-            found = await self._jobs.find(due, _WITHOUT_PLAN).to_list(None)
+            found = await self._jobs.find(_due(now), _WITHOUT_PLAN).to_list(None)
             jobs = [_job(document) for document in found]
             for job in jobs:
                 await self._lists.update_many(
@@ -191,8 +196,7 @@ class MongoJobs:
 
     async def to_do(self) -> list[StoredJob]:
         """Return the jobs that need work, oldest first."""
-        to_do = {"needs_work": True, "waiting": {"$ne": True}}
-        found = await client.find_all(self._jobs, to_do, _WITHOUT_PLAN, sort=[("_id", ASCENDING)])
+        found = await client.find_all(self._jobs, _TO_DO, _WITHOUT_PLAN, sort=[("_id", ASCENDING)])
         return [_job(document) for document in found]
 
     async def unfinished(self, actions: Collection[JobAction]) -> list[StoredJob]:
@@ -258,6 +262,10 @@ class MongoJobs:
 def listing_any(photo_ids: Sequence[str]) -> client.Document:
     """Return the query for the lists in ``job_photos`` that have one of *photo_ids*."""
     return {"$or": [{field: {"$in": list(photo_ids)}} for field in _ID_FIELDS]}
+
+
+def _due(now: datetime) -> client.Document:
+    return {"waiting": True, "state": JobState.RUNNING, "begins_at": {"$lte": now}}
 
 
 def _id_field(job: StoredJob) -> str:
