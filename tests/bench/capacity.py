@@ -71,16 +71,24 @@ def measured(results: Mapping[str, Any]) -> dict[str, str]:
         "`watermark` per photo": round(mixed_ms(stages, "watermark") + messages),
         "`resize` per size": round(size),
         "`api` per photo": round(results["models"]["latency"][way]["upload_p50_ms"]),
-        "RabbitMQ per photo": round(photo["broker_ms"]),
-        "MongoDB per photo": round(photo["database_ms"]),
         "`api` per view": round(view["server_ms"], 2),
         "MongoDB per view": round(view["database_ms"], 2),
     }
     cells = {name: f"{ms:g} ms" for name, ms in times.items()}
+    cells["RabbitMQ per photo"] = _server_cell(photo, "broker_ms")
+    cells["MongoDB per photo"] = _server_cell(photo, "database_ms")
     for kind, factor in DETECT_FACTORS.items():
         note = "" if kind == own_kind else ", estimated"
         cells[f"`detect` per photo, {kind}"] = f"{detect * factor + messages:.0f} ms{note}"
     return cells | {"HDR photos": f"{HDR_SHARE:.0%}"}
+
+
+def _server_cell(photo: Figures, figure: str) -> str:
+    """Return a server's time for the upload and the processing of a photo."""
+    upload_ms = photo.get(f"upload_{figure}")
+    if upload_ms is None:  # the results of release 0.6.0
+        return f"{photo[figure]:.0f} ms, with idle load, without the upload"
+    return f"{photo[figure] + upload_ms:.0f} ms"
 
 
 def needs(given: Figures, uploads_per_day: float) -> Figures:

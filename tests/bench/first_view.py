@@ -32,7 +32,8 @@ from bench.ours import BROWSER, create_indexes, fetch, in_space, is_substitute, 
 from bench.peers.picture_servers import download
 from bench.photos import SAMPLES, make_chart, make_mosaic
 from bench.processes import SOURCE, Role, running
-from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
+from bench.servers import bench_servers
+from photo_pipeline.tools.embedded.servers import EmbeddedServers
 
 CASES: Final = ("sizes", "chart", "gallery", "flood")
 """The flood is last, because it leaves a backlog."""
@@ -185,7 +186,7 @@ async def measure(arguments: argparse.Namespace, folder: Path) -> dict[str, Any]
     """Return the results of each source tree."""
     before: Path | None = arguments.before
     sources = {"ours": SOURCE} | ({"before": before.resolve()} if before else {})
-    async with embedded_servers(folder / "servers") as servers:
+    async with bench_servers(folder / "servers") as servers:
         return {
             tree: await measure_tree(tree, source, arguments, servers, folder)
             for tree, source in sources.items()

@@ -2,7 +2,7 @@
 
 import statistics
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from dataclasses import fields, replace
 from typing import Any, Final
 
 from bench.turns import Turn
@@ -55,9 +55,10 @@ def _allowed(turn: Turn) -> Turn:
 
 
 def _medians(way: str, turns: Turns) -> dict[str, float]:
+    figures = [field.name for field in fields(Turn)]
     found = {
         figure: round(statistics.median(getattr(turn, figure) for turn in turns[way]), 2)
-        for figure in (SPEED, COST, "status_writes", "broker_ms", "database_ms")
+        for figure in figures
     }
     floor_turns = turns.get(floor_of(way))
     return {**found, "of_floor": _ratio(turns[way], floor_turns, SPEED)} if floor_turns else found

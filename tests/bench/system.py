@@ -35,9 +35,10 @@ from bench.nsfw_model import write_nsfw_model
 from bench.peers.running import MESSAGES_ONLY, WITH_PICTURES, Peer, running_peer
 from bench.photos import SETS, photo_files
 from bench.processes import SOURCE, load_of_others
+from bench.servers import bench_servers
 from bench.turns import WORKERS, Contender, Turn
 from photo_pipeline.storage.blobs import IDENTITIES
-from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
+from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.servers.s3 import s3_server
 
 PHOTOS: Final = {"S": 100, "M": 40, "L": 20}  # per turn
@@ -231,7 +232,7 @@ async def measure(arguments: argparse.Namespace, folder: Path) -> dict[str, Any]
     before: Path | None = arguments.before
     (folder / "spaces").mkdir()
     async with (
-        embedded_servers(folder / "servers") as servers,
+        bench_servers(folder / "servers") as servers,
         aiohttp.ClientSession() as http,
     ):
         bench = Bench(

@@ -136,7 +136,8 @@ def _pipeline(results: Results) -> str:
         (title, *(" / ".join(f"{_speedup(s, w, other):.2f}" for w in WAYS) for s in sets.values()))
         for other, title in OTHERS.items()
     )
-    return _table(("Times as fast as", *(SETS[name] for name in sets)), rows)
+    table = _table(("Times as fast as", *(SETS[name] for name in sets)), rows)
+    return _with_note(table, results["pipeline"])
 
 
 def _messages(results: Results) -> str:
@@ -192,6 +193,7 @@ def _stages(results: Results) -> str:
     titles = {
         "resize": "`resize`",
         "watermark": "`watermark`",
+        "detect": "`detect` without models",
         "detect: and its models": "`detect`",
         "detect: and blurring": "`detect` with `blur_faces`",
     }

@@ -53,6 +53,14 @@ def test_stage_times_include_the_share_of_hdr_photos(monkeypatch: pytest.MonkeyP
     assert (cells["HDR photos"], cells["`resize` per photo"]) == ("25%", "125 ms")
 
 
+def test_server_times_include_the_upload() -> None:
+    results = json.loads(capacity.RESULTS.read_bytes())
+    photo = results["models"]["ways"]["ours, separate, tags"]
+    photo |= {"broker_ms": 10, "upload_broker_ms": 3, "database_ms": 20, "upload_database_ms": 4}
+    cells = capacity.measured(results)
+    assert (cells["RabbitMQ per photo"], cells["MongoDB per photo"]) == ("13 ms", "24 ms")
+
+
 def test_first_views_need_resize_processes() -> None:
     given = GIVEN | {"Peak factor": 1, "Utilization": 50}
     given |= {"`resize` per photo": 100, "`resize` per size": 200}

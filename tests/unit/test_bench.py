@@ -15,7 +15,7 @@ from bench.rate_curve import match_score
 from bench.report import compared
 from bench.run import conditions
 from bench.table import BLOCKS, PAGES, RESULTS, quality_headlines, with_results
-from bench.turns import Turn
+from bench.turns import ServerTimes, Turn
 from photo_pipeline.imaging.gain_map.picture import read_gain_map
 from support.paths import ROOT
 
@@ -26,6 +26,12 @@ def test_manual_and_readme_show_the_last_results() -> None:
     results, texts = json.loads(RESULTS.read_text()), [page.read_text() for page in PAGES]
     assert [with_results(text, results) for text in texts] == texts
     assert [name for name in BLOCKS if f"<!--measured:{name}-->" not in "".join(texts)] == []
+
+
+def test_idle_load_of_the_servers_is_not_charged_to_photos() -> None:
+    idle = ServerTimes(seconds=5, broker_ms=50, database_ms=200)
+    turn = ServerTimes(seconds=20, broker_ms=300, database_ms=1000)
+    assert turn.per_photo(10, idle) == ServerTimes(seconds=2, broker_ms=10, database_ms=20)
 
 
 def test_parts_of_different_runs_name_their_own_conditions() -> None:
