@@ -170,14 +170,14 @@ class Metrics:
             buckets=_LAG_BUCKETS,
         )
 
-    async def watch_loop(self) -> Never:
+    async def watch_loop(self, start_in_s: float = 0) -> Never:
         """Measure twice a second how late the event loop runs a scheduled callback.
 
         The schedule is fixed. So a loop that is blocked for one second gives two late samples, just
         as it would delay every request in that second.
         """
         loop = asyncio.get_running_loop()
-        due = loop.time()
+        due = loop.time() + start_in_s
         while True:
             due += LAG_INTERVAL_S
             await asyncio.sleep(due - loop.time())

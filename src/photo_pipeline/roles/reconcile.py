@@ -45,7 +45,7 @@ from photo_pipeline.reconcile.refused_indexes import IndexCreation
 from photo_pipeline.roles.consumers import consuming_queue
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.running.lifecycle import run_in_background
-from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
+from photo_pipeline.running.periodic import PeriodicTask, SharedCondition, run_periodic_tasks
 from photo_pipeline.storage.mongo.access.resumable_uploads import EXPIRY_INTERVAL_S
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
@@ -231,6 +231,9 @@ def _periodic_tasks(
         queues=lost_search.queues,
         count_queues=count_queues,
     )
+    uploads_wait = SharedCondition(stores.deferred_uploads.any_in_background)
+    start_background = partial(uploads_wait.run_if_met, start_waiting)
+    start_deferred = partial(uploads_wait.run_if_met, turns.run)
     flush_outbox = partial(
         outbox.flush_outbox, photos, blobs, publisher, metrics, dead_letters=dead_letters
     )
@@ -279,8 +282,8 @@ def _periodic_tasks(
     )
     return (
         PeriodicTask("outbox", outbox.INTERVAL_S, flush_outbox),
-        PeriodicTask("background uploads", background_uploads.INTERVAL_S, start_waiting),
-        PeriodicTask("deferred uploads", deferred_uploads.INTERVAL_S, turns.run),
+        PeriodicTask("background uploads", background_uploads.INTERVAL_S, start_background),
+        PeriodicTask("deferred uploads", deferred_uploads.INTERVAL_S, start_deferred),
         PeriodicTask("announcement of turns", deferred_uploads.ANNOUNCE_INTERVAL_S, turns.announce),
         PeriodicTask("jobs", jobs.INTERVAL_S, runner.run),
         PeriodicTask("lists of jobs", jobs.DROP_LISTS_INTERVAL_S, drop_lists),

@@ -20,6 +20,7 @@ from photo_pipeline.roles.storages import open_storage
 from photo_pipeline.running.health.checks import Health
 from photo_pipeline.running.health.server import serving_probes
 from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.running.periodic import TICK_S, align_to_tick
 from photo_pipeline.settings import BrokerSettings, HttpSettings, Settings
 from photo_pipeline.storage.defaults import Defaults, reading_defaults
 from photo_pipeline.storage.identity.confirmed_blobs import ConfirmedBlobs
@@ -145,7 +146,9 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
     health = Health()
     metrics = Metrics()
     async with AsyncExitStack() as stack:
-        await stack.enter_async_context(run_in_background(metrics.watch_loop()))
+        # Start on a tick, so that every other sample needs no wake-up of its own.
+        watching_loop = metrics.watch_loop(start_in_s=align_to_tick(TICK_S))
+        await stack.enter_async_context(run_in_background(watching_loop))
         database = await stack.enter_async_context(open_database(settings.store.mongo_url))
         await stack.enter_async_context(run_in_background(follow_clock(database)))
         defaults = await stack.enter_async_context(

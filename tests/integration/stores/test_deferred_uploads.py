@@ -251,3 +251,11 @@ async def test_cost_does_not_grow_with_the_deferred_photos(site: Site) -> None:
     for operation in operations:
         examined = max(operation.get("keysExamined", 0), operation.get("docsExamined", 0))
         assert examined <= 20, operation
+
+
+@pytest.mark.parametrize("deferred", [False, True])
+async def test_idle_check_notices_every_background_upload(site: Site, deferred: bool) -> None:
+    await site.add(1)
+    assert not await site.deferred.any_in_background()
+    await site.add(1, background=True, deferred=deferred)
+    assert await site.deferred.any_in_background()

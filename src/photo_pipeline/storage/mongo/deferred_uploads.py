@@ -50,10 +50,13 @@ class MongoDeferredUploads:
         recent = {"_id": _ANNOUNCEMENT, "at": {"$gt": utc_now() - ANNOUNCEMENT_LIFETIME}}
         return await client.find_one(self._installation, recent) is not None
 
+    async def any_in_background(self) -> bool:
+        """Return whether any background upload waits, deferred or not."""
+        first = await client.find_one(self._photos, {"background": True}, ["_id"])
+        return first is not None
+
     async def owners(self) -> set[str | None]:
         """Return the owners of deferred uploads; None stands for all uploads without an owner."""
-        if not await client.find_one(self._photos, DEFERRED, ["_id"], sort=_OLDEST_FIRST):
-            return set()  # the usual case takes one query instead of two
         with client.mongo_errors():
             owners = set(await self._photos.distinct("owner", DEFERRED))  # one index key each
         if await self.oldest(None, limit=1):  # `distinct` may omit a missing field
