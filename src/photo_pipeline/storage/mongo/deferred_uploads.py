@@ -50,6 +50,11 @@ class MongoDeferredUploads:
         recent = {"_id": _ANNOUNCEMENT, "at": {"$gt": utc_now() - ANNOUNCEMENT_LIFETIME}}
         return await client.find_one(self._installation, recent) is not None
 
+    async def any_in_background(self) -> bool:
+        """Return whether any background upload waits, deferred or not."""
+        first = await client.find_one(self._photos, {"background": True}, ["_id"])
+        return first is not None
+
     async def owners(self) -> set[str | None]:
         """Return the owners of deferred uploads; None stands for all uploads without an owner."""
         with client.mongo_errors():
