@@ -58,6 +58,19 @@ def suspended(process: psutil.Process) -> Iterator[None]:
         process.resume()
 
 
+def add_padding(folder: Path) -> Path:
+    """Add large files that delay restic at *folder*. Two keep both of its readers busy."""
+    folder.mkdir()
+    for name in "abcd":
+        (folder / name).touch()
+        os.truncate(folder / name, PADDING_BYTES)
+    return folder
+
+
+def reads_padding(restic: psutil.Process) -> bool:
+    return any(file.path.endswith(("padding/a", "padding/b")) for file in restic.open_files())
+
+
 async def change_photos(photos: Library, moment: str) -> None:
     await photos.upload(f"public {moment}", owner="ada")
     await photos.upload(f"signed {moment}", owner="bob", preset="private")
@@ -73,12 +86,7 @@ async def test_backup_of_a_busy_site_is_restored_on_empty_servers(
     photos = photos.at((await old_fleet.start_api(ROLES)).url)
     for moment in MOMENTS:
         await photos.upload(*(f"{change} {moment}" for change in CHANGES), owner="ada")
-    # restic reads these between originals and renditions. Two keep both of its readers busy.
-    padding = old.space.storage / "padding"
-    padding.mkdir()
-    for name in "abcd":
-        (padding / name).touch()
-        os.truncate(padding / name, PADDING_BYTES)
+    padding = add_padding(old.space.storage / "padding")  # between originals and renditions
 
     async with old.running("backup") as backup:
         restic = await backup.program("restic", "backup")
@@ -87,12 +95,7 @@ async def test_backup_of_a_busy_site_is_restored_on_empty_servers(
             assert "another backup" in (await old.run("backup", status=1)).errors
             await change_photos(photos, "dump")
 
-        def reads_padding() -> bool:
-            return any(
-                file.path.endswith(("padding/a", "padding/b")) for file in restic.open_files()
-            )
-
-        await until(reads_padding, interval_s=POLL_S)
+        await until(lambda: reads_padding(restic), interval_s=POLL_S)
         with suspended(restic):
             await change_photos(photos, "originals")
             (padding / "d").unlink()  # restic has listed it, and ends with status 3
@@ -122,6 +125,31 @@ async def test_backup_of_a_busy_site_is_restored_on_empty_servers(
             assert await photos.api.status(f"/photos/{photo_id}/original") == 200
         await new.run("verify")
         assert len(list((new.space.storage / "storage-ids").iterdir())) == 1
+
+
+@pytest.mark.long
+async def test_first_takedowns_of_a_site_may_come_during_its_backup(
+    old: Server, old_fleet: Fleet, new: Server, photos: Library
+) -> None:
+    photos = photos.at((await old_fleet.start_api(ROLES)).url)
+    await photos.upload("replaced", "hidden")
+    add_padding(old.space.storage / "early padding")  # before the originals
+
+    async with old.running("backup") as backup:
+        restic = await backup.program("restic", "backup")
+        await until(lambda: reads_padding(restic), interval_s=POLL_S)
+        with suspended(restic):
+            await photos.replace("replaced", 200)
+            await photos.change("hidden", private=True)
+            await photos.upload("draft", private="true")
+        assert await backup.process.wait() == 0, backup.printed()
+    before = await photos.seen_by_visitors()
+
+    await new.run(*RESTORE)
+
+    async with Fleet(new.space) as fleet:
+        photos = photos.at((await fleet.start_api(ROLES)).url)
+        assert await photos.seen_by_visitors() == before
 
 
 async def test_restore_over_a_site_undoes_a_mistake_and_keeps_later_changes(
@@ -172,6 +200,8 @@ async def test_failures_are_named_and_destroy_nothing(
         assert "RESTIC_PASSWORD is not the password" in wrong.errors
         missing = await old.run(*command, status=2, PATH=str(tmp_path))
         assert "restic is not installed" in missing.errors
+    without_unit = await old.run("backup", "--keep", "30", status=2)
+    assert "such as 14d" in without_unit.errors
     in_s3 = await old.run("backup", status=2, PHOTO_STORAGE_URL="s3://photos")
     assert "backup.md#other-backup-tools" in in_s3.errors
     unmounted = await old.run("backup", status=1, PHOTO_STORAGE_URL=(tmp_path / "empty").as_uri())

@@ -47,8 +47,8 @@ class Backup:
     takedowns: TakedownRecovery
     seconds: int = 0
 
-    async def later_upload(self, preset, *, recorded: bool = True) -> Photo:
-        photo = make_photo(owner="ada", preset=preset)
+    async def later_upload(self, preset, *, recorded: bool = True, private: bool = False) -> Photo:
+        photo = make_photo(owner="ada", preset=preset, private=private)
         await self.takedowns.blobs.write(photo.original, PICTURE)
         if recorded:
             await write_upload_record(photo, self.takedowns.blobs)
@@ -118,6 +118,26 @@ async def test_upload_without_a_record_is_published_only_on_request(backup: Back
 
     second = await backup.later_upload(UNKNOWN, recorded=False)
     assert becomes_public(await backup.recreate(second, "default"))
+
+
+async def test_private_upload_stays_private_without_its_recovery_record(
+    backup: Backup, capsys
+) -> None:
+    upload = await backup.later_upload(PLANS.presets.named("default"), private=True)
+
+    assert (await backup.recreate(upload)).private
+    assert f"{upload.id}: made private" in capsys.readouterr().out
+
+
+async def test_private_upload_that_was_published_stays_public(backup: Backup) -> None:
+    preset = PLANS.presets.named("default")
+    upload = await backup.later_upload(preset, private=True)
+    details = TakedownDetails(private=False, preset=preset.name, preset_version=preset.version)
+    at = utc_now() + timedelta(seconds=1)
+    record = Takedown(subject=upload.id, kind=TakedownKind.RESTRICTED, at=at, details=details)
+    await record_takedowns([record], backup.takedowns.blobs)
+
+    assert becomes_public(await backup.recreate(upload))
 
 
 async def test_erased_owner_does_not_return(backup: Backup) -> None:
