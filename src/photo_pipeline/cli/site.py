@@ -62,7 +62,7 @@ def backup(*, keep: str = "14d") -> int:
     Parameters
     ----------
     keep
-        Remove the snapshots that are this much older than the new one.
+        Remove the snapshots that are this much older than the new one; at least 1h.
 
     Notes
     -----

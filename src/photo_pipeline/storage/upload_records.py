@@ -18,11 +18,12 @@ UPLOAD_RECORD: Final = "upload.json"
 
 
 class UploadRecord(BaseModel, frozen=True, extra="ignore"):
-    """The preset of a photo's upload, and the owner that the photo has had since ``at``."""
+    """The preset and the privacy of a photo's upload, and its owner since ``at``."""
 
     owner: str | None
     preset: str
     preset_version: str
+    private: bool = False
     at: datetime
 
 
@@ -34,7 +35,11 @@ def upload_record_key(photo_id: str) -> str:
 async def write_upload_record(photo: Photo, blobs: Blobs) -> None:
     preset = photo.preset
     record = UploadRecord(
-        owner=photo.owner, preset=preset.name, preset_version=preset.version, at=utc_now()
+        owner=photo.owner,
+        preset=preset.name,
+        preset_version=preset.version,
+        private=photo.private,
+        at=utc_now(),
     )
     await blobs.write(upload_record_key(photo.id), record.model_dump_json().encode())
 

@@ -193,6 +193,7 @@ async def test_failures_are_named_and_destroy_nothing(
     photos = photos.at((await old_fleet.start_api(ROLES)).url)
     await photos.upload("kept")
     await old.run("backup")
+    assert (old.space.storage / "takedowns").is_dir()  # for a first takedown during the backup
     stored = {path: path.read_bytes() for path in repository.rglob("*") if path.is_file()}
 
     for command in (("backup",), (*RESTORE, "--yes")):

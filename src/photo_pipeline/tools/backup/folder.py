@@ -10,7 +10,8 @@ from typing import Final, TextIO
 
 from photo_pipeline.errors import BackupError, SettingsError
 from photo_pipeline.storage.backends import local_folder
-from photo_pipeline.storage.local.durable import TEMPORARY
+from photo_pipeline.storage.blobs import TAKEDOWNS
+from photo_pipeline.storage.local.durable import TEMPORARY, sync_folder
 from photo_pipeline.storage.upload_records import UPLOAD_RECORD
 from photo_pipeline.tools.backup.programs import format_size
 
@@ -49,6 +50,23 @@ def only_command(folder: Path) -> Iterator[TextIO]:
             yield file
         finally:
             (folder / DUMP).unlink(missing_ok=True)
+
+
+def create_takedowns_folder(folder: Path) -> None:
+    """Create the folder of the recovery records, if the site has had no takedown yet.
+
+    restic lists *folder* only at its start, so it would miss a folder that appears later.
+    """
+    takedowns = folder / TAKEDOWNS
+    try:
+        takedowns.mkdir()
+    except FileExistsError:
+        return
+    parent = folder.stat()
+    with suppress(PermissionError):  # the roles must write there, also after a run as root
+        shutil.copymode(folder, takedowns)
+        os.chown(takedowns, parent.st_uid, parent.st_gid)
+    sync_folder(folder)
 
 
 def require_space(folder: Path, needed_bytes: int, purpose: str) -> None:

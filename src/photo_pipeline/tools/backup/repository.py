@@ -157,7 +157,7 @@ class Repository:
 
     async def forget(self, keep_s: float) -> None:
         """Remove the snapshots that are *keep_s* older than the latest, and all their data."""
-        hours = max(1, math.ceil(keep_s / 3600))
+        hours = math.ceil(keep_s / 3600)
         await self._run(
             "forget",
             f"--host={HOST}",

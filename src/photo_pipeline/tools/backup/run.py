@@ -2,7 +2,7 @@
 
 import os
 from pathlib import Path
-from typing import TextIO
+from typing import Final, TextIO
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import BackupError, MissingRepositoryError, SettingsError
@@ -19,6 +19,7 @@ from photo_pipeline.tools.backup.database_dump import dump_database, find_mongo_
 from photo_pipeline.tools.backup.folder import (
     DUMP,
     NOT_BACKED_UP,
+    create_takedowns_folder,
     only_command,
     require_space,
     storage_folder,
@@ -26,9 +27,13 @@ from photo_pipeline.tools.backup.folder import (
 from photo_pipeline.tools.backup.programs import format_size, show
 from photo_pipeline.tools.backup.repository import Repository
 
+MIN_KEEP_S: Final = 3600  # restic counts in hours
+
 
 async def back_up(settings: Settings, *, keep_s: float) -> int:
     """Make a snapshot, remove those that are *keep_s* older, and return the exit status."""
+    if keep_s < MIN_KEEP_S:  # "30" and "6m" may mean days and months, but would remove the history
+        raise SettingsError("--keep must be at least 1h; write days with their unit, such as 14d")
     store = settings.store
     folder = storage_folder(store.storage_url)
     repository = Repository.from_environment()
@@ -49,6 +54,7 @@ async def back_up(settings: Settings, *, keep_s: float) -> int:
             await dump_database(mongodump, store.mongo_url, folder / DUMP)
 
             show("copying the dump and the photos")
+            create_takedowns_folder(folder)
             summary = await repository.back_up(
                 folder, excluded=NOT_BACKED_UP, database=database.name, storage_id=storage_id
             )

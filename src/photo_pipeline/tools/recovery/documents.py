@@ -35,6 +35,7 @@ from photo_pipeline.tools.recovery.files import read_original
 from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
 
 _NO_RECORD: Final = "its owner and its preset are not recorded"
+_PRIVATE_UPLOAD: Final = "it was uploaded as private, and its recovery record is missing"
 
 
 @dataclass(slots=True)
@@ -48,7 +49,7 @@ class RecreatedDocuments:
 
 @dataclass(frozen=True, slots=True)
 class _ChosenPreset:
-    """The preset for a new document, and the reason if that preset may publish too much."""
+    """The preset for a new document, and the reason if the photo must become private."""
 
     preset: Preset
     doubt: str | None = None
@@ -93,6 +94,8 @@ class DocumentRecovery:
             if chosen is None:
                 documents.left += 1
                 continue
+            if record and record.private and not await self._has_restriction_record(photo_id):
+                chosen = _ChosenPreset(chosen.preset, chosen.doubt or _PRIVATE_UPLOAD)
             try:
                 photo = await self._photo_of(photo_id, key, record, chosen)
             except (BadInputError, MissingBlobError) as error:
@@ -123,6 +126,10 @@ class DocumentRecovery:
             doubt = f"its preset {recorded.name!r} is stricter than {requested.name!r}"
             return _ChosenPreset(requested, doubt)
         return _ChosenPreset(requested)
+
+    async def _has_restriction_record(self, photo_id: str) -> bool:
+        history = await self.takedowns.missing.history(photo_id)
+        return latest(history, TakedownKind.RESTRICTED) is not None
 
     async def _photo_of(
         self, photo_id: str, key: str, record: UploadRecord | None, chosen: _ChosenPreset
