@@ -44,6 +44,10 @@ from photo_pipeline.tools.backup.repository import LATEST, BackupSnapshot, Repos
 from photo_pipeline.tools.verify.run import NOTHING_TO_CHECK, verify
 
 _MARKER_TEXT: Final = b"photo-pipeline recover --from-backup has not ended, so the roles wait.\n"
+_IF_STORAGE_WAS_LOST: Final = (
+    "if the photo storage was lost too, photos that were rejected, hidden or deleted after the "
+    "snapshot are back: repeat those takedowns before visitors return"
+)
 
 _PARTS: Final = (
     ("--exclude=/*/[0-9a-f][0-9a-f]",),
@@ -104,6 +108,7 @@ async def restore(
             status = await verify(settings, photo_id=None, jobs=1, as_json=False, quick=True)
             has_problems |= status not in (0, NOTHING_TO_CHECK)
             await blobs.delete(comparison.RESTORING)
+    show(_IF_STORAGE_WAS_LOST)  # always, because a repeated restore finds the files of the first
     ending = "with the problems above" if has_problems else "completely"
     print(f"restored snapshot {snapshot} {ending}; you can start the roles")  # noqa: T201
     return 1 if has_problems else 0
