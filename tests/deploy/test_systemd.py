@@ -2,6 +2,7 @@
 
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -45,7 +46,7 @@ def test_documented_services_run_every_role_once(text: str) -> None:
 def test_recipe_writes_settings_that_suit_the_unit(tmp_path: Path) -> None:
     (commands,) = (each for each in blocks("sh", RECIPE) if " init " in each)
     commands = commands.replace(
-        option("ExecStart").split()[0], f"{sys.executable} -m photo_pipeline"
+        option("ExecStart").split()[0], f"{shlex.quote(sys.executable)} -m photo_pipeline"
     )
     commands = commands.replace("/etc/", f"{tmp_path}/etc/")
     commands = commands.replace("chgrp -R photo-pipeline", f"chgrp -R {os.getgid()}")

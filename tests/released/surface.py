@@ -132,7 +132,8 @@ def setting_lines(sections: Mapping[str, Any], settings: Any) -> Iterator[str]:
     """Yield each environment variable with its default."""
     for name, section in sections.items():
         for field in section.model_fields:
-            value = str(getattr(getattr(settings, name), field)).replace(str(Path.cwd()), ".")
+            value = str(getattr(getattr(settings, name), field))
+            value = value.replace(Path.cwd().as_uri(), "file://.").replace(str(Path.cwd()), ".")
             yield f"PHOTO_{field.upper()} = {value}"
 
 
