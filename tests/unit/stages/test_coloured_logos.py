@@ -66,7 +66,7 @@ def test_thin_strokes_need_a_difference_in_lightness() -> None:
 def test_outline_of_a_vanishing_logo_is_thin(options: dict[str, Any]) -> None:
     changes = outline(square(YELLOW), YELLOW, **options)
     across_four_edges = changes.crop((0, 240, 480, 241)).tobytes()
-    assert 4 <= sum(change > 30 for change in across_four_edges) <= 8
+    assert 8 <= sum(change > 30 for change in across_four_edges) <= 12
 
 
 @pytest.mark.parametrize("background", [BLACK, NAVY], ids=["black", "navy"])
@@ -86,6 +86,15 @@ def test_tiny_lettering_gets_a_whole_outline() -> None:
 
 def test_outline_of_a_light_part_spares_dark_lettering() -> None:
     assert outline(with_lettering(), YELLOW).getbbox()[3] < 310
+
+
+def test_translucent_part_needs_a_difference_in_lightness() -> None:
+    purple = (120, 70, 170)
+    brown = (130, 85, 55)
+    assert outline(square(purple), brown).getbbox() is None
+    translucent = square((*purple, 200))
+    translucent.putpixel((30, 30), purple)  # or the whole logo would be made opaque
+    assert outline(translucent, brown).getbbox() is not None
 
 
 def test_translucent_panel_gets_no_outline() -> None:

@@ -32,7 +32,9 @@ from photo_pipeline.imaging.watermark.legibility import (
 OutlineTone = Literal["light", "dark"]
 OUTLINE_TONES: Final[tuple[OutlineTone, ...]] = ("light", "dark")
 
-OUTLINE_WIDTH_SHARE: Final = 0.004  # of the logo's longer side, but at least one pixel
+OUTLINE_WIDTH_SHARE: Final = 0.004  # of the logo's longer side
+MAX_TINY_SIDE_PX: Final = 100
+"""Only a logo this small has an outline of one pixel, with which thin letters look hollow."""
 OUTLINE_GAIN: Final = 4  # makes the blurred edge dense, also beside a thin stroke
 MIN_OUTLINE_ALPHA: Final = 20  # reached beside every visible pixel of the logo
 MIN_STROKE_ALPHA: Final = 96  # in a small logo, thin strokes are never opaque
@@ -80,7 +82,9 @@ class LogoParts(NamedTuple):
 
 def outline_width(size: tuple[int, int]) -> int:
     """Return the width in pixels of the outline for a logo of *size*."""
-    return max(1, round(OUTLINE_WIDTH_SHARE * max(size)))
+    if max(size) <= MAX_TINY_SIDE_PX:
+        return 1
+    return max(2, round(OUTLINE_WIDTH_SHARE * max(size)))
 
 
 def without_panels(alpha: Image.Image) -> Image.Image:
@@ -156,11 +160,14 @@ def _edge(
     coverage = dark_coverage + light_coverage
     # A smoothed pixel at the edge counts as much as the stroke beside it.
     offsets = np.array([[0], [-1], [1], [-alpha.width], [alpha.width]])
+    stroke_alpha = _shares(alpha, indices + offsets).max(axis=0)
+    hue_weight = np.interp(coverage, (THIN_COVERAGE, BROAD_COVERAGE), (0, MAX_HUE_WEIGHT))
     return LogoEdge(
         indices=indices,
         colours=_colours(colours, indices),
-        alpha=_shares(alpha, indices + offsets).max(axis=0),
-        hue_weight=np.interp(coverage, (THIN_COVERAGE, BROAD_COVERAGE), (0, MAX_HUE_WEIGHT)),
+        alpha=stroke_alpha,
+        # The picture's texture continues through a translucent part, and masks a change of hue.
+        hue_weight=hue_weight * stroke_alpha**3,
         is_dark=_shares(dark, indices) > 0,
         has_border=np.minimum(dark_coverage, light_coverage) >= MIN_BORDER_COVERAGE,
     )
