@@ -37,6 +37,11 @@ gate = "hold"
 resize.sizes = [320]
 watermark = { renditions = ["320"], unmarked = "signed" }
 detect.rendition = "320"
+
+[credited]
+resize.sizes = [320, 160]
+watermark.renditions = ["320"]
+detect = false
 """
 
 
@@ -101,3 +106,8 @@ async def test_visitor_learns_nothing_internal(space: Space) -> None:
 
         full = await operator.json("/photos?public=true")
         assert len(json.dumps(await visitor.json("/photos"))) < len(json.dumps(full)) / 2
+
+        _, accepted = await operator.upload(cat, preset="credited")
+        await operator.json(f"/status/{accepted['id']}?wait=60")
+        credited = await visitor.json(f"/photos/{accepted['id']}")
+        assert [each["name"] for each in credited["renditions"]] == ["160", "320-watermarked"]

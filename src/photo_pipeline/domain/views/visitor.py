@@ -47,7 +47,9 @@ class VisitorPhoto(TolerantModel, frozen=True, extra="ignore"):
     id: str = Field(description="The photo's id.")
     width: int = Field(description="The width of the edited picture in pixels.")
     height: int = Field(description="The height of the edited picture in pixels.")
-    renditions: list[VisitorRendition] = Field(description="The public renditions.")
+    renditions: list[VisitorRendition] = Field(
+        description="The public renditions, except the clean versions of watermarked ones."
+    )
     srcset: Mapping[str, str] = Field(default_factory=dict, description=document.SRCSET_MEANS)
     srcset_auto: str | None = _optional(document.SRCSET_AUTO_MEANS)
     picture_version: str | None = _optional(document.PICTURE_VERSION_MEANS)
@@ -71,13 +73,15 @@ def visitor_photo(photo: Photo, public_url: PublicUrl) -> VisitorPhoto:
     """Return the view of *photo*, which must be ``public``."""
     served = document.rendition_documents(photo, public_url)
     renditions = [each for each in served if not each.reserved]
+    names = {each.name for each in renditions}
+    listed = [each for each in renditions if f"{each.name}-watermarked" not in names]
     tags = DetectFacts(shown_facts(photo.facts(DETECT))).tags
     texts = {name: text for name in PUBLISHED_TEXTS if (text := getattr(photo, name))}
     fields = {
         "id": photo.id,
         "width": photo.width,
         "height": photo.height,
-        "renditions": [vars(each) for each in renditions],
+        "renditions": [vars(each) for each in listed],
         **document.srcsets(photo, renditions, public_url),
         "picture_version": document.picture_version(photo),
         "placeholder": document.placeholder(photo),
