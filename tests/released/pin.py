@@ -62,7 +62,7 @@ def pinned_commits() -> list[str]:
 
 def pin_once(code: Path, release: Path) -> None:
     """Write what only the latest release can be asked for: its surface, examples and data."""
-    from released.archives import ARCHIVE, extract, pack  # noqa: PLC0415
+    from released.archives import ARCHIVE, pack  # noqa: PLC0415
     from released.functions import function_lines  # noqa: PLC0415
     from released.presets import effective_presets  # noqa: PLC0415
     from released.surface import promises  # noqa: PLC0415
@@ -101,6 +101,8 @@ def run_script(name: str, *arguments: Path) -> None:
 
 def unpack(commit: str, folder: Path) -> None:
     """Write package, manifests and manual of *commit* to *folder*."""
+    from released.archives import extract  # noqa: PLC0415
+
     call = ["git", "-C", str(HERE.parents[1]), "archive", commit, "src", "deploy", "*.md"]
     archive = subprocess.run(call, check=True, capture_output=True).stdout
     with tarfile.open(fileobj=io.BytesIO(archive)) as files:
