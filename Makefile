@@ -20,8 +20,12 @@ WITH_NODE := env PATH="$(abspath $(BIN)):$(CURDIR)/node_modules/.bin:$$PATH"
 help: ## List the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 16
 
-demo: installed $(DATA)/trash-seconds $(DATA)/owner-max-queued ## Install everything, start the pipeline and process the samples
-	@$(BIN)/photo-pipeline demo $(SAMPLES) --data $(DATA)
+demo: $(VENV)/.embedded $(DATA)/trash-seconds $(DATA)/owner-max-queued ## Install everything, start the pipeline and process the samples
+	@$(RUN_DEMO) || { $(LACKS_RABBITMQ) && sh .ci/install-packages rabbitmq-server && $(RUN_DEMO); }
+
+# The demo installs RabbitMQ itself while the models download, so the fallback comes afterwards.
+RUN_DEMO = $(BIN)/photo-pipeline demo $(SAMPLES) --data $(DATA)
+LACKS_RABBITMQ = ! $(BIN)/python .ci/install-rabbitmq $(DATA) 2>/dev/null
 
 # The environment overrides PHOTO_SETTINGS_FILE, so "run" has defaults only for the settings that this file lacks.
 # tr removes a byte order mark, and the zero bytes of UTF-16.
@@ -166,7 +170,7 @@ INSTALL_LOCKED := $(BIN)/python .ci/install-locked
 
 $(VENV)/.embedded: $(VENV)/.python $(LOCKS)/embedded.lock $(LOCKS)/build.lock pyproject.toml
 	@echo "installing Python packages: 140 MB, if they are not cached"
-	$(INSTALL_LOCKED) $(LOCKS)/embedded.lock $(LOCKS)/build.lock
+	@$(INSTALL_LOCKED) $(LOCKS)/embedded.lock $(LOCKS)/build.lock
 	@touch $@
 
 $(VENV)/.dev: $(VENV)/.python $(LOCKS)/dev.lock $(LOCKS)/uv.lock pyproject.toml
