@@ -18,7 +18,14 @@ from photo_pipeline.storage.blobs import TAKEDOWNS, Blobs, shard_of
 
 OWNERS: Final = "owners"
 """The shard with the erasures of owners. The shard of a photo's records follows from its id."""
+BANS: Final = "bans"
+"""The shard with the bans of owners. Releases up to 0.6.0 never list it."""
 
+_SHARD_BY_KIND: Final = {
+    TakedownKind.OWNER_ERASED: OWNERS,
+    TakedownKind.BANNED: BANS,
+    TakedownKind.UNBANNED: BANS,
+}
 _KINDS: Final = "|".join(TakedownKind)
 _NAME: Final = re.compile(
     rf"(?P<subject>[0-9a-f-]+)\.(?P<at_ms>\d{{13}})\.(?P<kind>{_KINDS})\.json"
@@ -28,7 +35,7 @@ _MILLISECOND: Final = timedelta(milliseconds=1)
 
 
 def _key(record: Takedown) -> str:
-    shard = OWNERS if record.kind is TakedownKind.OWNER_ERASED else shard_of(record.subject)
+    shard = _SHARD_BY_KIND.get(record.kind) or shard_of(record.subject)
     at_ms = (record.at - _EPOCH) // _MILLISECOND
     name = f"{record.subject}.{at_ms}.{record.kind}.json"
     return f"{TAKEDOWNS}/{shard}/{name}"

@@ -7,7 +7,8 @@ from typing import Final
 
 import structlog
 
-from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.owners import owner_hash
+from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.removal.takedowns import (
     Takedown,
     TakedownDetails,
@@ -58,6 +59,16 @@ async def try_to_record(records: Iterable[Takedown], blobs: Blobs) -> None:
 async def record_takedowns_of(photo: Photo, blobs: Blobs) -> None:
     """Write the recovery records of *photo*, as the callback of ``Photos.on_takedown``."""
     await try_to_record(takedowns_of(photo), blobs)
+
+
+async def record_ban(owner: str, stores: Stores, blobs: Blobs, *, lifted: bool) -> None:
+    """Try to record a ban of *owner*, or its end. ``reconcile`` never writes this record."""
+    kind = TakedownKind.UNBANNED if lifted else TakedownKind.BANNED
+    at = utc_now()
+    async with unless_unavailable("ban.not_recorded"):
+        details = TakedownDetails(storage_id=await stores.erasures.storage_id())
+        record = Takedown(subject=owner_hash(owner), kind=kind, at=at, details=details)
+        await write_takedown(record, blobs)
 
 
 async def record_owner_erasure(job: StoredJob, stores: Stores, blobs: Blobs) -> int:

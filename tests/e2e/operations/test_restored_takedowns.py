@@ -40,6 +40,8 @@ async def take_down(photos: Library) -> None:
     for name in ("deleted", "late-deleted", "blocked-and-deleted"):
         await photos.remove(f"/photos/{{{name}}}")
     await photos.remove("/photos/{erased-quokka}?erase=true")
+    for owner in ("wombat", "grace"):
+        await photos.api.json(f"/owners/{owner}", "PUT", json={"max_per_day": 0})
     await photos.remove("/owners/wombat")
 
 
@@ -76,6 +78,7 @@ async def test_nothing_comes_back_and_nothing_else_is_lost(terminal: Terminal) -
         assert await photos.seen_by_visitors() == before
         assert {entry["sha256"] for entry in (await photos.api.json("/known"))["items"]} == blocked
         assert [await replace(token, url=url).status("/photos") for token in tokens] == [401, 200]
+        assert (await photos.api.json("/owners/grace"))["max_per_day"] == 0
 
     gone = {photos.ids[name] for name, (status, _) in before.items() if status == 410}
     assert [file for file in space.files() if gone & set(file.parts)] == []

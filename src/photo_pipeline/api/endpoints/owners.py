@@ -27,7 +27,7 @@ from photo_pipeline.imaging.metadata.items import one_line
 from photo_pipeline.imaging.watermark.logo import MAX_LOGO_BYTES, MAX_LOGO_PIXELS
 from photo_pipeline.settings import MIB
 from photo_pipeline.settings.field_types import Bytes
-from photo_pipeline.workflows.takedowns import record_owner_erasure, unless_unavailable
+from photo_pipeline.workflows.takedowns import record_ban, record_owner_erasure, unless_unavailable
 
 MAX_QUOTA: Final = 2**53  # the largest integer that every JSON parser reads exactly
 MAX_LISTED_UPLOADS: Final = 100
@@ -190,7 +190,13 @@ async def put_owner(request: web.Request) -> web.StreamResponse:
     owner = owner_in_path(request)
     body = await read_body(request, OwnerBody, limit=OWNER_BODY_BYTES)
     fields = {name: getattr(body, name) for name in body.model_fields_set}
-    await request.app[SERVICES].stores.owners.put(owner, fields)
+    services = request.app[SERVICES]
+    owners = services.stores.owners
+    sets_ban = body.max_per_day == 0
+    replaces_ban = "max_per_day" in fields and await owners.max_per_day(owner) == 0
+    await owners.put(owner, fields)
+    if sets_ban or replaces_ban:  # a repeated ban too, because its first record may be missing
+        await record_ban(owner, services.all_stores, services.blobs, lifted=not sets_ban)
     return await get_owner.handler(request)
 
 

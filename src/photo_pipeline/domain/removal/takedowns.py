@@ -59,6 +59,8 @@ class TakedownKind(StrEnum):
     PRESERVED = "preserved"  #: until when; also the end of a preservation
     SPARED = "spared"  #: the photo got a new owner during the erasure of its former owner
     OWNER_ERASED = "owner-erased"
+    BANNED = "banned"  #: the owner's ``max_per_day`` was set to 0
+    UNBANNED = "unbanned"
 
 
 REMOVALS: Final = (TakedownKind.ERASED, TakedownKind.ERASED_BY_OWNER, TakedownKind.DELETED)

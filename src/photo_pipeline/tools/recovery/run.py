@@ -25,6 +25,7 @@ from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords,
 from photo_pipeline.storage.mongo.owners.usage import OwnerUsage
 from photo_pipeline.storage.mongo.server_time import synchronize_clock
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
+from photo_pipeline.tools.recovery.bans import repeat_bans
 from photo_pipeline.tools.recovery.documents import DocumentRecovery, RecreatedDocuments
 from photo_pipeline.tools.recovery.dry_run import describe_recovery
 from photo_pipeline.tools.recovery.files import (
@@ -79,7 +80,8 @@ async def recover(
         undoing = await undoing_records(missing, skipped)
         if dry_run:
             assumed = {record.subject: record for record in undoing}
-            lines = await describe_recovery(replace(missing, assumed=assumed), skipped)
+            lines = await repeat_bans(missing, MongoTakedownSources(database), dry_run=True)
+            lines += await describe_recovery(replace(missing, assumed=assumed), skipped)
             print("\n".join(lines))  # noqa: T201
             return 0
         halted_jobs = await halt_jobs(missing.stores.jobs, skipped)
@@ -162,6 +164,8 @@ async def _repair(
         recreated = RecreatedDocuments(left=len(unknown_ids))
     else:
         recreated = await documents.create_all()
+    # Repeat the bans only now, because the database knows some owners only from later uploads.
+    bans = await repeat_bans(takedowns.missing, takedowns.sources)
     # Recount usage: a dump reads collections one by one, so its counts may be inconsistent.
     await documents.usage.invalidate()
     # Note that the database has all recorded changes. Do this last: the roles then resume work.
@@ -192,6 +196,7 @@ async def _repair(
         "stored photos without a status document; create them with --preset NAME": recreated.left,
     }
     lines = [f"{what}: {count}" for what, count in results.items() if count]
+    lines += bans
     lines += halted_jobs
     nothing = "no change since the dump" if documents.from_backup else "nothing to recover"
     print("\n".join(lines or [nothing]))  # noqa: T201  # the result
