@@ -83,11 +83,12 @@ def fresh_machine(clone: Path) -> Path:
     """
     (clone / ".ci/make-venv").write_text("[ -e .venv/.python ] || touch .venv/.python")
     python = """case $1 in
-        *rabbitmq) echo conda-forge >>steps; [ ! -e offline ] ;;
+        *rabbitmq) [ ! -e offline ] ;;
         *) echo python >>steps ;;
     esac"""
     _write_program(clone / ".venv/bin/python", python)
-    _write_program(clone / ".venv/bin/photo-pipeline", "echo demo >>steps")
+    demo = "[ ! -e offline ] || grep -qx apt steps || exit 1; echo demo >>steps"
+    _write_program(clone / ".venv/bin/photo-pipeline", demo)
     _write_program(clone / "bin/id", "echo ${USER_ID:-1000}")
     _write_program(clone / "bin/dpkg", "")
     _write_program(clone / "bin/dpkg-query", "grep -qsx apt steps || echo unpacked")
@@ -109,37 +110,44 @@ def needs_apt(fresh_machine: Path) -> Path:
     return fresh_machine
 
 
-def _steps_of_demo(clone: Path, *, error: str = "") -> list[str]:
-    """Run ``make demo``, which must fail with *error* if that is given; return the new steps."""
+def _steps_of_demo(clone: Path, target: str = "demo", *, error: str = "") -> list[str]:
+    """Make *target*, which must fail with *error* if that is given; return the new steps."""
     steps = clone / "steps"
     steps.touch()
     earlier = len(steps.read_text().split())
-    result = _make(clone, "demo")
+    result = _make(clone, target)
     assert bool(result.returncode) == bool(error), result.stderr
     assert error in result.stderr
     return steps.read_text().split()[earlier:]
 
 
-def test_demo_needs_no_root(fresh_machine: Path) -> None:
-    assert _steps_of_demo(fresh_machine) == ["python", "conda-forge", "demo"]
-    assert _steps_of_demo(fresh_machine) == ["conda-forge", "demo"]
+@pytest.mark.parametrize("target", ["demo", "run"])
+def test_first_run_needs_no_root(fresh_machine: Path, target: str) -> None:
+    assert _steps_of_demo(fresh_machine, target) == ["python", "demo"]
+    assert _steps_of_demo(fresh_machine, target) == ["demo"]
 
 
-def test_apt_is_the_fallback_and_runs_once(needs_apt: Path) -> None:
-    assert _steps_of_demo(needs_apt) == ["python", "conda-forge", "question", "apt", "demo"]
-    assert _steps_of_demo(needs_apt) == ["conda-forge", "demo"]
+@pytest.mark.parametrize("target", ["demo", "run"])
+def test_apt_is_the_fallback_and_runs_once(needs_apt: Path, target: str) -> None:
+    assert _steps_of_demo(needs_apt, target) == ["python", "question", "apt", "demo"]
+    assert _steps_of_demo(needs_apt, target) == ["demo"]
+
+
+def test_demo_that_fails_for_another_reason_does_not_use_apt(fresh_machine: Path) -> None:
+    _write_program(fresh_machine / ".venv/bin/photo-pipeline", "echo port in use >&2; exit 1")
+    assert _steps_of_demo(fresh_machine, error="port in use") == ["python"]
 
 
 def test_refused_sudo_gets_a_remedy(needs_apt: Path) -> None:
     _write_program(needs_apt / "bin/sudo", "exit 1")
     steps = _steps_of_demo(needs_apt, error="as root: apt-get install rabbitmq-server")
-    assert steps == ["python", "conda-forge"]
+    assert steps == ["python"]
 
 
 @pytest.mark.parametrize(
     ("program", "error", "first_repeated"),
     [
-        ("bin/apt-get", "could not install these packages: rabbitmq-server", "conda-forge"),
+        ("bin/apt-get", "could not install these packages: rabbitmq-server", "question"),
         (".venv/bin/python", ".venv/.embedded", "python"),
     ],
 )
@@ -157,7 +165,7 @@ def test_installation_resumes_at_the_failed_step(
 
 def test_apt_waits_for_its_lock(needs_apt: Path) -> None:
     apt = """echo >>attempts
-    [ "$(wc -l <attempts)" -lt 5 ] || exit 0
+    [ "$(wc -l <attempts)" -lt 5 ] || exec echo apt >>steps
     echo "E: Could not get lock /var/lib/dpkg/lock-frontend" >&2
     exit 100"""
     _write_program(needs_apt / "bin/apt-get", apt)
@@ -168,7 +176,7 @@ def test_apt_waits_for_its_lock(needs_apt: Path) -> None:
 
 
 def test_apt_installs_despite_a_dead_source(needs_apt: Path) -> None:
-    apt = 'case "$*" in *update) touch lists; exit 100 ;; *) [ -e lists ] ;; esac'
+    apt = 'case "$*" in *update) touch lists; exit 100 ;; *) [ -e lists ] && echo apt >>steps ;; esac'
     _write_program(needs_apt / "bin/apt-get", apt)
     assert _steps_of_demo(needs_apt)[-1] == "demo"
 
@@ -197,7 +205,7 @@ def _setting_of(clone: Path, name: str, target: str, *arguments: str) -> str:
     """Run *target* without installing anything, and return the service's setting *name*."""
     script = f'mkdir -p data/mongod data/photos/originals; printf %s "${name}" >seen'
     _write_program(clone / ".venv/bin/photo-pipeline", script)
-    result = _make(clone, "--old-file=installed", target, *arguments)
+    result = _make(clone, "--old-file=installed", "--old-file=.venv/.embedded", target, *arguments)
     assert result.returncode == 0, result.stderr
     return (clone / "seen").read_text()
 

@@ -27,11 +27,7 @@ def stored_by(release: Path) -> Path:
     folder = Path(mkdtemp(prefix=f"stored-{release.name}-"))
     atexit.register(shutil.rmtree, folder, ignore_errors=True)
     with tarfile.open(release / ARCHIVE) as tar:
-        extract(tar, folder)
+        # Debian 12 has Python 3.11.2, which lacks filters.
+        tar.extraction_filter = getattr(tarfile, "data_filter", None)
+        tar.extractall(folder)  # noqa: S202  # the archives come from this repository
     return folder
-
-
-def extract(tar: tarfile.TarFile, folder: Path) -> None:
-    # Debian 12 has Python 3.11.2, which lacks filters.
-    tar.extraction_filter = getattr(tarfile, "data_filter", None)
-    tar.extractall(folder)  # noqa: S202  # the archives come from this repository

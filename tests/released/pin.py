@@ -9,14 +9,12 @@ For a release that is pinned already, it only records this behaviour again. Afte
 request_cases.py, meanings.py or scenarios.py, run the script again for each release, oldest first.
 """
 
-import io
 import json
 import os
 import re
 import shutil
 import subprocess
 import sys
-import tarfile
 from collections.abc import Iterable
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -101,12 +99,11 @@ def run_script(name: str, *arguments: Path) -> None:
 
 def unpack(commit: str, folder: Path) -> None:
     """Write package, manifests and manual of *commit* to *folder*."""
-    from released.archives import extract  # noqa: PLC0415
-
     call = ["git", "-C", str(HERE.parents[1]), "archive", commit, "src", "deploy", "*.md"]
     archive = subprocess.run(call, check=True, capture_output=True).stdout
-    with tarfile.open(fileobj=io.BytesIO(archive)) as files:
-        extract(files, folder)
+    folder.mkdir(parents=True, exist_ok=True)
+    extract = ["tar", "--extract", "--no-same-owner"]
+    subprocess.run(extract, input=archive, cwd=folder, check=True)
     (folder / "src/pi_heif.py").write_text(PI_HEIF)
 
 
