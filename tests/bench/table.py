@@ -250,14 +250,18 @@ def _headlines(results: Results) -> str:
     ways = results["models"]["ways"]
 
     def speed(models: str) -> str:
-        rates = (ways[f"ours, {way}, {models}"]["photos_per_s"] for way in WAYS)
-        return f"{_span(rates, 0)} photos a second"
+        rates = [ways[f"ours, {way}, {models}"]["photos_per_s"] for way in WAYS]
+        digits = 1 if min(rates) < 5 else 0
+        return f"{_span(rates, digits)} photos a second"
 
     library = results["delivery"]["library"]
     served = results["delivery"]["cases"]["library"]["ours"]
     rows = (
-        (f"Resize and watermark photos of {SETS['M']}", speed("none")),
-        ("The same, with the models for tags, faces and NSFW", speed("tags")),
+        (
+            f"The default job with tags, faces and NSFW, for harmless photos of {SETS['M']}",
+            speed("tags"),
+        ),
+        ("The same without the models", speed("none")),
         (f"Serve a stored picture, among {library:,} photos", f"{served['cpu_ms']:.1f} ms of CPU"),
     )
     return _with_note(_table(("Task", "Result"), rows, align="---"), results["models"])
@@ -265,9 +269,14 @@ def _headlines(results: Results) -> str:
 
 _QUALITY_TITLES: Final = {
     # Not the 25 rules with better results, whose phrases served to choose the threshold.
-    "the same 57 with `parts`": "Everyday things, by moderation rules with `parts`",
-    "Text: contact details in 10 fonts": "Contact details written on a photo",
-    "Blocklist: mirrored and cropped by 3 to 30 %": "Mirrored and cropped copies of blocked photos",
+    "rules for 57 other things": (
+        "Everyday things that cover at least 5 % of a photo, by moderation rules"
+    ),
+    "the same 57 with `parts`": 'The same with `detect.rule_detail = "parts"`',
+    "Text: contact details in 10 fonts": "Contact details written on a photo, if a preset asks",
+    "Blocklist: mirrored and cropped by 3 to 30 %": (
+        "Mirrored and cropped copies of blocked photographs, if not tilted"
+    ),
 }
 
 
