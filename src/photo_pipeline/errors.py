@@ -177,7 +177,7 @@ class DailyLimitError(RetryableError, http_status=429):
 class DetectionUnavailableError(RetryableError):
     """The preset needs a detector that is not installed.
 
-    Remedy: The preset has a gate, so install the extra `detect`, which checks its photos.
+    Remedy: The preset has a gate, so install the `detect` extra, which checks its photos.
     """
 
     retry_after_s = 60  # an operator has to install it

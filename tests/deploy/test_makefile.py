@@ -176,7 +176,9 @@ def test_apt_waits_for_its_lock(needs_apt: Path) -> None:
 
 
 def test_apt_installs_despite_a_dead_source(needs_apt: Path) -> None:
-    apt = 'case "$*" in *update) touch lists; exit 100 ;; *) [ -e lists ] && echo apt >>steps ;; esac'
+    apt = (
+        'case "$*" in *update) touch lists; exit 100 ;; *) [ -e lists ] && echo apt >>steps ;; esac'
+    )
     _write_program(needs_apt / "bin/apt-get", apt)
     assert _steps_of_demo(needs_apt)[-1] == "demo"
 

@@ -1,4 +1,4 @@
-"""Send requests to the role ``search`` and wait for its responses."""
+"""Send requests to the ``search`` role and wait for its responses."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -27,7 +27,7 @@ RECONNECT_S: Final = 1.5
 """How long a request waits for a consumer that may be reconnecting. Once a request has found no
 consumer, later requests skip this wait."""
 LOADING_S: Final = SEARCH_TIMEOUT_S - 1
-"""How long a request waits for a consumer if this process itself runs the role ``search``, which
+"""How long a request waits for a consumer if this process itself runs the ``search`` role, which
 may still be loading."""
 RELOADING_S: Final = 60.0
 """For this long after a timeout, a missing consumer counts as slow: a replica stops consuming while

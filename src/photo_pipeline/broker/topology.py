@@ -41,7 +41,7 @@ SIZE_TIMEOUT_S: Final = 2.0
 _MAX_WAITING_REQUESTS: Final = 1000  # beyond this, the oldest requests are dropped
 
 SEARCH_TIMEOUT_S: Final = 10.0
-"""How long a client waits for the role ``search``; then the request expires."""
+"""How long a client waits for the ``search`` role; then the request expires."""
 
 _DECLARE_TIMEOUT_S: Final = 20.0  # a loaded RabbitMQ takes seconds for the first quorum queue
 
@@ -70,7 +70,7 @@ _SEARCH_ARGUMENTS: Final[Mapping[str, Any]] = {
 _MAX_RECEIVER_BYTES: Final = 100  # names of queues and routing keys have at most 255 bytes
 
 SIZES: Final = "photos.sizes"  # routing key of requests for on-demand sizes
-SEARCH: Final = "photos.search"  # routing key of requests to the role ``search``
+SEARCH: Final = "photos.search"  # routing key of requests to the ``search`` role
 
 Kind = Literal["direct", "fanout", "topic"]
 

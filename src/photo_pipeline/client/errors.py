@@ -47,7 +47,7 @@ class InvalidUrlError(UnreachableError):
 
 
 class InvalidWebhookError(PermanentError):
-    """``verify_webhook`` has found a wrong signature or timestamp, or a body that is no event."""
+    """``verify_webhook`` found a wrong signature or timestamp, or a body that is not an event."""
 
     code = "invalid_webhook"
 
@@ -59,7 +59,7 @@ class UnexpectedAnswerError(PermanentError):
 
 
 class MalformedWebhookError(UnexpectedAnswerError, InvalidWebhookError):
-    """``verify_webhook`` has found a correctly signed body that is no event.
+    """``verify_webhook`` has found a correctly signed body that is not an event.
 
     Programs for release 0.5.0 expect InvalidWebhookError, those for 0.6.0 UnexpectedAnswerError.
     """

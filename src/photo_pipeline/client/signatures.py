@@ -27,7 +27,7 @@ def verify_webhook(
     """Return the event of a webhook, or raise InvalidWebhookError if it is not genuine.
 
     *body* is the raw request body, and *secret* the value of PHOTO_WEBHOOK_SECRET.
-    If the signature is right, but the body is no event, the error is an UnexpectedAnswerError too.
+    If a correctly signed body is not an event, the error is an UnexpectedAnswerError too.
     """
     keys = signing_keys(secret)
     received_headers = {name.lower(): value for name, value in headers.items()}

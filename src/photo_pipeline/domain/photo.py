@@ -42,7 +42,7 @@ from photo_pipeline.errors import PhotoDeletedError
 
 RESIZE: Final = "resize"
 DETECT: Final = "detect"
-FACES: Final = "faces"  # a fact of the stage `detect`
+FACES: Final = "faces"  # a fact of the `detect` stage
 
 _TIME_SHIFT: Final = 80  # the time is in the first 48 of the 128 bits of an id
 
@@ -245,7 +245,7 @@ class Erasure(_Facts):
     of_owner: bool = False  # the job erases the owner with all photos
     by_owner: bool = False  # requested with a token, so limited to what the owner supplied
     batch: str | None = None  # kept until the last step, which removes an empty batch
-    in_archive: bool = False  # the role `archive` has yet to erase its copies
+    in_archive: bool = False  # the `archive` role has yet to erase its copies
     error: str | None = None  # what could not be erased
 
 

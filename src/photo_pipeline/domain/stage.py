@@ -89,7 +89,7 @@ class Subject:
     sidecar: Mapping[str, str] = field(default_factory=dict)
     inherited: Mapping[str, str] = field(default_factory=dict)
     attribution: Attribution = field(default_factory=Attribution)
-    """Empty unless the stage ``needs_attribution``."""
+    """Empty unless the ``needs_attribution`` stage."""
     drawn_logo: DrawnLogo | None = None
     """The owner's logo, if the latest watermark shows it."""
     watermark_texts: tuple[str, ...] = ()

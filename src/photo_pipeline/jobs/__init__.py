@@ -1,1 +1,1 @@
-"""Bulk jobs and background uploads, which the role ``reconcile`` runs."""
+"""Bulk jobs and background uploads, which the ``reconcile`` role runs."""

@@ -1,6 +1,6 @@
 """The action ``erase``: delete a photo, and leave nothing of it but its id.
 
-``reconcile`` erases the photo storage and the database. Only the role ``archive`` knows the URL of
+``reconcile`` erases the photo storage and the database. Only the ``archive`` role knows the URL of
 the archive, so the job sets a flag in the tombstone and waits for that role to erase its copies.
 
 A tombstone is the status document of a deleted photo. A preserved photo must keep its files, so its
@@ -47,7 +47,7 @@ class Erase:
     publisher: Publisher
     remove_dead_messages: RemoveDeadMessages
     had_archive: Callable[[], Awaitable[bool]]  # whether an archive was ever used
-    has_archive: Callable[[], Awaitable[bool]]  # whether the role ``archive`` is running
+    has_archive: Callable[[], Awaitable[bool]]  # whether the ``archive`` role is running
 
     @property
     def _outbox(self) -> Outbox:
@@ -79,7 +79,7 @@ class Erase:
         error = erasure.error
         if erasure.in_archive:
             if await self.has_archive():
-                return None  # wait for the role ``archive`` to erase its copies
+                return None  # wait for the ``archive`` role to erase its copies
             error = error or NO_ARCHIVE_ROLE
         stores = self.stores
         await record_takedowns([removal_of(photo)], self.blobs)

@@ -86,7 +86,7 @@ def ocr_models() -> tuple[HubModel, ...]:
 
 
 def detector_models() -> tuple[HubModel, ...]:
-    """Return the files of the hub that the stage ``detect`` needs with PHOTO_UNDERSTANDING."""
+    """Return the files of the hub that the ``detect`` stage needs with PHOTO_UNDERSTANDING."""
     image_models = () if model_settings().understanding == "off" else (IMAGE_MODEL,)
     return LABEL_MODEL, HUB_FACE_MODEL, *nsfw_models(), *image_models
 

@@ -1,6 +1,6 @@
 """Serve the API's port with several processes (PHOTO_API_PROCESSES).
 
-The process with the role ``api`` starts children that run this role alone. Each has its own socket
+The process with the ``api`` role starts children that run this role alone. Each has its own socket
 (``SO_REUSEPORT``). With one inherited socket, the first process to wake up would take a whole burst
 of connections, such as those of a proxy, and keep them.
 

@@ -1,6 +1,6 @@
 """Run the jobs that copy missing photos to the archive, and delete erased photos from it.
 
-The role ``archive`` runs them, so that no other process needs the URL of the archive.
+The ``archive`` role runs them, so that no other process needs the URL of the archive.
 """
 
 import asyncio

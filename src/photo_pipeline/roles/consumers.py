@@ -56,7 +56,7 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
     signer = _open_monitored_signer(resources)
     pauses = Pauses(MongoStagePauses(resources.database), resources.metrics)
     models = StageModels(stages, pauses)
-    # The stage `resize` also makes on-demand crops, which may need a watermark.
+    # The `resize` stage also makes on-demand crops, which may need a watermark.
     in_sandbox = [*names, WATERMARK] if RESIZE in names and WATERMARK not in names else names
     async with sandbox(in_sandbox, work) as executor, AsyncExitStack() as stack:
         fingerprint = classifier_fingerprint() if DETECT in stages else None  # caches it, too

@@ -69,7 +69,7 @@ class StageModels:
         return {name: _stage_problems(name, stage) for name, stage in self._stages.items()}
 
     def missing_detectors(self, executor: Sandbox) -> Mapping[str, str]:
-        """Return why detectors of the stage ``detect`` cannot run in this process, by name."""
+        """Return why detectors of the ``detect`` stage cannot run in this process, by name."""
         reasons = {
             failure.detector: failure.with_remedy
             for failure in executor.load_failures

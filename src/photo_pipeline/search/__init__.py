@@ -1,1 +1,1 @@
-"""The role ``search``: an index of all vectors, in memory or in PostgreSQL, and the text model."""
+"""The ``search`` role: an index of all vectors, in memory or in PostgreSQL, and the text model."""

@@ -97,7 +97,7 @@ class WatermarkParameters(WatermarkStyle):
     unmarked: Literal["served", "signed", "withheld"] = "served"
     """Restricts the original and the renditions without a watermark. With `signed`, they need a
     signed URL or an API key. With `withheld`, nobody gets them. With `served`, the renditions are
-    public, and the original needs the scope `read` if the API has keys."""
+    public, and the original needs the `read` scope if the API has keys."""
     placeholder_values: Internal[Mapping[str, str]] = Field(
         {}, exclude_if=lambda values: not values
     )

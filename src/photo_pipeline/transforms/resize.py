@@ -270,7 +270,7 @@ def _measure(
 ) -> Framing:
     """Return as much of the framing as the renditions need.
 
-    Unless a rendition is cropped, the search for faces is left to the stage ``detect``.
+    Unless a rendition is cropped, the search for faces is left to the ``detect`` stage.
     """
     graphic = parameters.size_of == "graphic" or is_graphic(image)
     framing = Framing(size=displayed, graphic=graphic, faces=parameters.faces or None)

@@ -121,7 +121,7 @@ class StageConsumer:
             return attempt.result
         if attempt.is_replacement and self.name in first_message(photo).remaining:
             # The candidate has not passed an earlier stage: a worker of an older release, which
-            # knows no candidates, has skipped it. The role ``reconcile`` resumes at that stage.
+            # knows no candidates, has skipped it. The ``reconcile`` role resumes at that stage.
             return AttemptResult.OBSOLETE
         if attempt.stage_status(photo) in _STARTABLE:
             await self._transform(attempt, photo)

@@ -43,7 +43,7 @@ class CallerDocument(BaseModel):
     notice: str | None = Field(
         None,
         exclude_if=lambda notice: notice is None,
-        description="For callers with the scope `operate`: what to change in the settings.",
+        description="For callers with the `operate` scope: what to change in the settings.",
     )
     trash_s: float = Field(
         0,

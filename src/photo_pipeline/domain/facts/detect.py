@@ -1,4 +1,4 @@
-"""Read the facts of the stage ``detect``. ``views/detection.py`` describes them for clients.
+"""Read the facts of the ``detect`` stage. ``views/detection.py`` describes them for clients.
 
 *Facts* are the JSON results that a stage stores. A *view* is a picture that the file can show, such
 as a frame of an animation.

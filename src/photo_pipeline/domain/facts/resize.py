@@ -1,4 +1,4 @@
-"""Read the facts of the stage ``resize``. ``texts/fields.py`` reads the file's texts from them."""
+"""Read the facts of the ``resize`` stage. ``texts/fields.py`` reads the file's texts from them."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""Read the facts of the stage ``watermark``."""
+"""Read the facts of the ``watermark`` stage."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""Parameters of the stage ``detect``: what to look for, and which faces to blur."""
+"""Parameters of the ``detect`` stage: what to look for, and which faces to blur."""
 
 import re
 from collections.abc import Mapping, Sequence

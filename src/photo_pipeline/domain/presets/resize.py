@@ -1,4 +1,4 @@
-"""Parameters of the stage ``resize``: which renditions to make of a photo."""
+"""Parameters of the ``resize`` stage: which renditions to make of a photo."""
 
 from collections.abc import Mapping
 from functools import lru_cache

@@ -1,4 +1,4 @@
-"""Requests to the role ``search``, and its responses."""
+"""Requests to the ``search`` role, and its responses."""
 
 from collections.abc import Awaitable, Callable
 from typing import Annotated, Final, Literal
@@ -58,4 +58,4 @@ class SearchResponse(Message):
 
 
 AskSearch = Callable[[SearchRequest], Awaitable[SearchResponse]]
-"""Send a request to the role ``search``; raise SearchUnavailableError with cause and remedy."""
+"""Send a request to the ``search`` role; raise SearchUnavailableError with cause and remedy."""

@@ -52,7 +52,7 @@ class SearchTerms(BaseModel, frozen=True, extra="ignore"):
 
     @classmethod
     def of(cls, facts: Mapping[str, Any]) -> Self:
-        """Return the search terms in the *facts* of the stage ``detect``."""
+        """Return the search terms in the *facts* of the ``detect`` stage."""
         detection = DetectFacts(facts)
         dct_hash = detection.dct_hash
         return cls(

@@ -28,7 +28,7 @@ Texts = Mapping[str, str]
 SEPARATOR: Final = "; "
 EMBEDDED: Final = "embedded"
 """The fact of ``resize`` with the file's layer. It is stored apart from the other facts, which
-callers without the scope ``read`` may see."""
+callers without the ``read`` scope may see."""
 
 TITLE: Final = "title"
 CREATOR: Final = "creator"

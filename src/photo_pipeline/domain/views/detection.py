@@ -23,7 +23,7 @@ class _Result(TolerantModel):
 
 
 class RulePoint(_Result):
-    """Where a rule matches best. It marks roughly the right place, and is no outline."""
+    """Where a rule matches best. It marks roughly the right place, and is not an outline."""
 
     x: float = Field(description="From the left edge, as a fraction of the displayed picture.")
     y: float = Field(description="From the top edge, as a fraction of the displayed picture.")

@@ -82,7 +82,7 @@ def gain_map_for(picture: Picture, source: bytes) -> GainMap | None:
     if not can_carry(picture):
         return None
     size = picture.width, picture.height
-    with suppress(PhotoPipelineError):  # the stage ``resize`` adds a note about a damaged map
+    with suppress(PhotoPipelineError):  # the ``resize`` stage adds a note about a damaged map
         gain_map = read_gain_map(source, max(size) / MAP_REDUCTION)
         return gain_map and gain_map.part((0, 0, 1, 1), size)
     return None

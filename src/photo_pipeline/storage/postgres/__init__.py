@@ -1,1 +1,1 @@
-"""The search index in PostgreSQL with pgvector; needs the extra ``pgvector``."""
+"""The search index in PostgreSQL with pgvector; needs the ``pgvector`` extra."""

@@ -165,7 +165,7 @@ async def _explain_preset_term(
 ) -> None:
     """Name ``--to`` if only the term ``preset`` has kept a reprocessing job from finding photos."""
     other_terms = [(name, each) for name in terms.keys() - {"preset"} for each in terms[name]]
-    with suppress(RefusedError):  # the key may lack the scope `read`
+    with suppress(RefusedError):  # the key may lack the `read` scope
         async with open_service(url, headers) as service:
             page = await service.call("GET", "photos", query=[*other_terms, ("limit", "1")])
         if page["items"]:

@@ -15,7 +15,7 @@ from photo_pipeline.running.cache_folder import cache_folder
 async def install_program(
     program: str, package: str, build: str = "", *, plugins: Sequence[str] = ()
 ) -> Path | None:
-    """Return the path of *program* in the user's cache, or None without the extra ``embedded``.
+    """Return the path of *program* in the user's cache, or None without the ``embedded`` extra.
 
     The first call downloads the program. *package* names the release series, such as
     ``mongodb=7.0``, and *build* pins an exact package with its checksum. The packages *plugins* go

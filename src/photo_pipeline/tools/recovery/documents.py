@@ -1,6 +1,6 @@
 """Recreate the status documents of stored photos.
 
-The photos keep their ids and URLs, and their recovery records apply. The role ``reconcile`` then
+The photos keep their ids and URLs, and their recovery records apply. The ``reconcile`` role then
 starts their runs.
 """
 

@@ -1,4 +1,4 @@
-"""Get the vectors of a preset's phrases from the role ``search``, which has the text model."""
+"""Get the vectors of a preset's phrases from the ``search`` role, which has the text model."""
 
 import asyncio
 import time
@@ -17,7 +17,7 @@ log = structlog.get_logger()
 
 MAX_CACHED: Final = 10_000  # 15 MB
 STARTUP_WAIT_S: Final = 10.0
-"""Retry for this long after the worker's start, because the role ``search`` may still be starting.
+"""Retry for this long after the worker's start, because the ``search`` role may still be starting.
 Without the vectors, moderation would hold photos for review."""
 RETRY_INTERVAL_S: Final = 0.5
 

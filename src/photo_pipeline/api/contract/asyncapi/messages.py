@@ -58,7 +58,7 @@ SIZE: Final = MessageSpec(
 )
 SEARCH_REQUEST: Final = MessageSpec(
     "searchRequest",
-    "A request to the role `search`; `reply_to` names the reply queue. It expires after 10 s.",
+    "A request to the `search` role; `reply_to` names the reply queue. It expires after 10 s.",
     SearchRequest,
     (Headers,),
 )

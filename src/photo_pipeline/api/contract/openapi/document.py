@@ -45,7 +45,7 @@ Every endpoint may also return:
 {_COMMON_ERROR_ROWS}
 """
 
-# The calls that the role ``notify`` makes.
+# The calls that the ``notify`` role makes.
 _WEBHOOK_HEADERS: Final = (
     parts.in_header(
         "webhook-id", "The `event_id`: the same in every attempt.", f"{parts.PHOTO_ID}:8"

@@ -27,7 +27,7 @@ async def get_liveness(_: web.Request) -> web.Response:
 async def get_readiness(request: web.Request) -> web.StreamResponse:
     """Check readiness.
 
-    The response is the same as on the probe port, but only the scope ``operate`` sees reasons.
+    The response is the same as on the probe port, but only the ``operate`` scope sees reasons.
     """
     with_reasons = await _may_operate(request)
     return await readiness(request.app[HEALTH], with_reasons=with_reasons)

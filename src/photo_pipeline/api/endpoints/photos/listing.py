@@ -50,7 +50,7 @@ class ListQuery(ViewedTerms, OrderedPageQuery):
         "the photos with that tag. Photos that are held, rejected, deleted or have "
         "blurred faces are never listed. A demeaning text, such as an insult, finds no photos of "
         "people. Negation is not understood: use `q=-dog`. It cannot be combined with `order`, and "
-        "needs the role `search`.",
+        "needs the `search` role.",
         examples=["a dog on a beach"],
     )
     order: Annotated[str, OneOf((NEWEST, OLDEST, TAKEN))] = Field(

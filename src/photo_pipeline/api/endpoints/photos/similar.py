@@ -81,7 +81,7 @@ API_DOCS[list_similar_photos] = EndpointDoc(
     "the search terms of `GET /photos`. Photos that are held, rejected, deleted or have blurred "
     "faces are never listed.\n\n"
     "The list is empty if the photo has blurred faces, or if the detector `tags` has not "
-    "analysed it. This needs the role `search`. If the photo has a rendition named `similar`, "
+    "analysed it. This needs the `search` role. If the photo has a rendition named `similar`, "
     "this URL returns that picture instead.",
     parameters=(ID,),
     query=SimilarQuery,

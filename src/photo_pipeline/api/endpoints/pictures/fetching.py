@@ -254,7 +254,7 @@ API_DOCS[get_rendition] = EndpointDoc(
     "or Content Credentials. Any picture is immutable with the photo's `picture_version` as "
     f"`{VERSION}`, and an uncropped size also with that of its source rendition.\n\n"
     "If the preset requires a signed URL for the rendition, its `url` is valid for a limited "
-    f"time and has the parameters `{EXPIRY}` and `{SIGNATURE}`. Requests with the scope `read` "
+    f"time and has the parameters `{EXPIRY}` and `{SIGNATURE}`. Requests with the `read` scope "
     f"need no signature. {_DATES_NOTE}",
     parameters=(
         ID,

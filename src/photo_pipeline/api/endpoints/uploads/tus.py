@@ -401,7 +401,7 @@ API_DOCS[override_method] = EndpointDoc(
 )
 API_DOCS[terminate_upload] = EndpointDoc(
     "Discard an upload, and free its share of the quota. The photo of a finished upload stays. "
-    "With the scope `operate`, a key can discard anybody's upload.",
+    "With the `operate` scope, a key can discard anybody's upload.",
     parameters=_UPLOAD,
     responses={204: Response("Discarded.")},
     errors=(*_ERRORS, errors.BlobUnavailableError),

@@ -1,4 +1,4 @@
-"""Search by vectors: the role ``search`` ranks the photos, and MongoDB decides which are shown.
+"""Search by vectors: the ``search`` role ranks the photos, and MongoDB decides which are shown.
 
 The index knows nothing of owners, moderation or other terms, and may be outdated. So every hit is
 checked against its status document, and a hit that fails never reaches the client.

@@ -2,10 +2,10 @@
 
 A purge asks a cache, such as a CDN, to drop a photo's pictures. Names call a pending purge "owed".
 A change that outdates a photo's pictures records a purge in the same atomic update. So no outage of
-a cache, of the role ``notify`` or of RabbitMQ can lose the purge.
+a cache, of the ``notify`` role or of RabbitMQ can lose the purge.
 
 ``purge.at`` is the time of the latest change that requires a purge. ``purge.waiting`` lists the
-requests that caches have yet to accept. Only the role ``notify`` knows the caches, so a change
+requests that caches have yet to accept. Only the ``notify`` role knows the caches, so a change
 writes ALL_CACHES there, and ``assign`` replaces it.
 """
 

@@ -1,7 +1,7 @@
 """Check which photos a selection finds only through their detail tags.
 
 The indexed tags and search keys do not say which tag is a detail, so a query finds these photos
-too. The facts of the stage ``detect`` do say it, whichever release has stored them.
+too. The facts of the ``detect`` stage do say it, whichever release has stored them.
 """
 
 from collections.abc import Iterable, Mapping

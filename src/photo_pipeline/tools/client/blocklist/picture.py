@@ -1,4 +1,4 @@
-"""Compute the hashes of a picture on this machine, as the stage ``detect`` does."""
+"""Compute the hashes of a picture on this machine, as the ``detect`` stage does."""
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import aclosing, asynccontextmanager
