@@ -30,17 +30,23 @@ from bench import cold_sizes
 from bench.command import run_command
 from bench.ours import BROWSER, create_indexes, fetch, in_space, is_substitute, processed
 from bench.peers.picture_servers import download
-from bench.photos import SAMPLES, make_chart, make_mosaic
+from bench.photos import make_chart, make_mosaic
 from bench.processes import SOURCE, Role, running
 from bench.servers import bench_servers
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 
 CASES: Final = ("sizes", "chart", "gallery", "flood")
 """The flood is last, because it leaves a backlog."""
+WALLPAPERS: Final = Path("/usr/share/backgrounds")
 PHOTOS: Final = (
-    *("dandelion-16mp", "mountains-orientation-3"),
-    *("dogs-orientation-6", "brushes-display-p3"),
+    "mate/nature/Garden.jpg",
+    "mate/nature/LadyBird.jpg",
+    "mate/nature/Wood.jpg",
+    "aitzgorri_by_Aitzol_Berasategi.jpg",
+    "Bridge_by_Sander_Klootwijk.jpg",
+    "sunset_by_Aitzol_Berasategi.jpg",
 )
+"""``make bench`` installs them. The samples would flatter the encoder, which was tuned on them."""
 PRESETS: Final = f"""
 [default]
 detect.detectors = []
@@ -151,7 +157,7 @@ async def measure_tree(
     await create_indexes(space)
     mosaic = folder / "mosaic-12mp.jpg"
     mosaic.write_bytes(make_mosaic())
-    photos = [mosaic, *(SAMPLES / f"{name}.jpg" for name in PHOTOS)]
+    photos = [WALLPAPERS / name for name in PHOTOS]
     if arguments.folder:
         photos = sorted(arguments.folder.resolve().glob("*.[jJ][pP]*[gG]"))
     photos, cases = photos[: arguments.photos], arguments.cases.split(",")
