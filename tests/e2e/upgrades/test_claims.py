@@ -21,7 +21,7 @@ from support.waiting import until
 
 pytestmark = pytest.mark.usefixtures("photos_in_files")
 
-ROLLBACK = manual.section(manual.page("operations/upgrade"), "Roll back to 0.6.0")
+ROLLBACK = manual.section(manual.page("operations/upgrade"), "Roll back")
 (FORGET_CLAIMS,) = manual.blocks("js", ROLLBACK)
 
 

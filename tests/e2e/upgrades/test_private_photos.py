@@ -26,8 +26,9 @@ from support.waiting import until
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("photos_in_files")]
 
-ROLLBACK = manual.section(manual.page("operations/upgrade"), "Roll back")
-CONVERT, DOWN, UP = manual.blocks("js", ROLLBACK)
+ROLLBACK = manual.section(manual.page("operations/upgrade-older"), "Roll back")
+TO_0_5 = ROLLBACK.partition("\n### To 0.4.0")[0]
+CONVERT, DOWN, UP = manual.blocks("js", TO_0_5)
 ROLES = "api,resize,watermark,reconcile"
 PRESETS = """
 [default]

@@ -213,7 +213,7 @@ async def test_rollback_keeps_photos_that_used_new_features(
 
     # In the wrong order, today's API gets a size from old workers, or falls back to a rendition.
     await workers.terminate()
-    to_0_4, _, to_0_2, to_0_1 = manual.section(OLDER, "Roll back").split("\n### To ")[1:]
+    to_0_4, _, to_0_2, to_0_1 = manual.section(OLDER, "Roll back").split("\n### To ")[2:]
     if release in BEFORE_0_5:
         await run_mongosh(database, to_0_4)
         assert "quokka" not in str(await database["photos"].find().to_list(None))
