@@ -20,6 +20,7 @@ from photo_pipeline.domain.presets.restrictions import adds_restriction
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
 from photo_pipeline.domain.runs.reprocessing import (
+    REQUEST_TIME,
     PlannedPreset,
     RerunPlan,
     rerun,
@@ -100,7 +101,7 @@ class Reprocess:
             return None
         job_plan = await self._plan_of(job)
         photo_plan = job_plan.for_photo(photo)
-        if job.to and would_undo_restriction(photo, photo_plan.preset, job.created_at):
+        if would_undo_restriction(photo, photo_plan.preset, job.created_at):
             return SKIPPED
         return await self._rerun(job, photo, photo_plan)
 
@@ -162,7 +163,8 @@ class Reprocess:
 
 
 def _made_by(job: StoredJob, photo: Photo, change: Change) -> Change:
-    if job.to:  # a later request keeps its time, because a third job may lie between the two
+    if job.to or REQUEST_TIME in change.sets:
+        # A later request keeps its time, because a third job may lie between the two.
         requested_at = max(job.created_at, photo.preset_requested_at or job.created_at)
         change = with_request_time(change, requested_at)
     return change.made_by(job.actor)

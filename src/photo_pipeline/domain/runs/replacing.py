@@ -30,7 +30,7 @@ from photo_pipeline.domain.photo import (
     utc_now,
 )
 from photo_pipeline.domain.runs.editing import with_new_picture
-from photo_pipeline.domain.runs.reprocessing import rerun
+from photo_pipeline.domain.runs.reprocessing import REQUEST_TIME, rerun
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.status import EventType, PhotoStatus, ReplacementStatus
 from photo_pipeline.domain.texts.fields import EMBEDDED, TextLayers, embedded_layer
@@ -64,6 +64,8 @@ def replacement_requested(photo: Photo, new: Candidate) -> Change:
         "candidate": candidate,
         "replacement": {"status": ReplacementStatus.PENDING, "at": at, "run": photo.run + 1},
     }
+    if REQUEST_TIME in start.sets:
+        sets[REQUEST_TIME] = at
     return replace(start, sets=sets, purge=None)
 
 

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
+from typing import Final
 
 from pydantic import BaseModel
 
@@ -26,6 +27,8 @@ from photo_pipeline.domain.presets.stored import (
 from photo_pipeline.domain.status import TERMINAL, UNFINISHED, EventType, PhotoStatus, StageStatus
 from photo_pipeline.errors import NotFinishedError, StageNotReusableError, UnknownStageError
 from photo_pipeline.text.user_input import parse_word
+
+REQUEST_TIME: Final = "preset_requested_at"
 
 
 def stage_named(name: str, pipeline: Sequence[str]) -> str:
@@ -98,7 +101,7 @@ def rerun(
             raise StageNotReusableError(
                 f"preset {preset.name!r} changes stage {name}: start the run there"
             )
-    return photo_requeued(
+    change = photo_requeued(
         _without_untraceable(photo, preset, pipeline),
         preset=preset,
         pipeline=pipeline,
@@ -107,11 +110,14 @@ def rerun(
         blocklist_label=blocklist_label,
         at=at,
     )
+    if adds_restriction(preset, photo.preset):  # an older job may have a looser version of it
+        return with_request_time(change, at)
+    return change
 
 
 def with_request_time(change: Change, at: datetime) -> Change:
     """Note that a request from the time *at* has chosen the preset that *change* sets."""
-    return replace(change, sets={**change.sets, "preset_requested_at": at})
+    return replace(change, sets={**change.sets, REQUEST_TIME: at})
 
 
 def would_undo_restriction(photo: Photo, preset: Preset, requested_at: datetime) -> bool:

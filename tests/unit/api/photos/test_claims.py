@@ -3,11 +3,15 @@
 from dataclasses import dataclass
 from unittest.mock import AsyncMock
 
+import aiohttp
 import pytest
 
 from photo_pipeline.domain.claims import MAX_CLAIMS
+from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.errors import QuotaExceededError
-from support.fakes.site import FakeSite, fake_site  # noqa: F401
+from support.api import PHOTO
+from support.fakes.site import PRESETS, FakeSite, fake_site  # noqa: F401
+from support.pipeline import STAGES
 
 OWNER = {"owner": "ada"}
 
@@ -276,6 +280,42 @@ async def test_older_job_does_not_loosen_a_later_preset(site: FakeSite, by_job: 
     assert not await site.is_served()
 
     await site.run_job("reprocess", OWNER, to="other")
+    assert await site.is_served()
+
+
+def restrict_default_preset(site: FakeSite) -> None:
+    site.services.plans.presets = make_presets(PRESETS | {"default": {"serve": "signed"}}, STAGES)
+
+
+@pytest.mark.parametrize("target", [{}, {"to": "other"}], ids=["own-preset", "other-preset"])
+@pytest.mark.parametrize("run", ["job", "request", "edit", "replacement"])
+async def test_older_job_does_not_undo_a_change_of_the_presets_file(site, run, target) -> None:
+    older = await site.create_job("reprocess", OWNER, **target)
+    restrict_default_preset(site)
+    if run == "job":
+        await site.run_job("reprocess", OWNER)
+    elif run == "request":
+        await site.json("POST", "/photos/{}/reprocess", 202)
+    elif run == "edit":
+        await site.json("PATCH", "/photos/{}", json={"focal_point": [0.1, 0.1]})
+    else:
+        form = aiohttp.FormData()
+        form.add_field("file", PHOTO, filename="new.jpg")
+        await site.json("PUT", "/photos/{}/original", 202, data=form)
+    await site.world.run()
+    assert not await site.is_served()
+
+    assert (await site.finish_job(older))["skipped"] == 1
+    assert not await site.is_served()
+
+
+async def test_later_job_loosens_what_a_slow_job_has_restricted(site: FakeSite) -> None:
+    restrict_default_preset(site)
+    older = await site.create_job("reprocess", OWNER)
+    later = await site.create_job("reprocess", OWNER, to="other")
+    await site.finish_job(older)
+
+    assert (await site.finish_job(later))["done"] == 1
     assert await site.is_served()
 
 
