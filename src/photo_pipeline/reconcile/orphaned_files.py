@@ -18,11 +18,11 @@ from photo_pipeline.domain.status import UNFINISHED, PhotoStatus
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.running.periodic import SPREAD
 from photo_pipeline.storage.blobs import SHARDS, Blobs, is_size
-from photo_pipeline.storage.inventory import aged_pages, is_photo_id, is_shared
+from photo_pipeline.storage.inventory import aged_pages, has_original, is_photo_id, is_shared
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 from photo_pipeline.storage.photos import Photos, Selection
-from photo_pipeline.storage.upload_records import upload_record_key
+from photo_pipeline.storage.upload_records import read_upload_record, upload_record_key
 from photo_pipeline.workflows.file_removal import needed_keys
 
 log = structlog.get_logger()
@@ -109,7 +109,7 @@ async def sweep(
                 known_keys = {*picture_keys, upload_record_key(photo_id)}
                 other_keys = [key for key in keys if key not in known_keys and key not in used]
             orphans = await _orphans(photo_id, other_keys, photos) if other_keys else []
-        elif not storage_is_shared and await _was_never_accepted(photo_id, photos):
+        elif not storage_is_shared and await _was_never_accepted(photo_id, photos, blobs):
             orphans = list(keys)
         else:
             continue  # it may be a photo of another installation, or of a lost document
@@ -130,12 +130,15 @@ async def _orphans(photo_id: str, keys: list[str], photos: Photos) -> list[str]:
     return [key for key in keys if key not in needed]
 
 
-async def _was_never_accepted(photo_id: str, photos: Photos) -> bool:
+async def _was_never_accepted(photo_id: str, photos: Photos, blobs: Blobs) -> bool:
     """Return whether the upload of a photo without a status document has certainly failed.
 
     A database without any older photo proves nothing: it is probably new, or the wrong database.
     """
     if not is_photo_id(photo_id) or utc_now() - created_at(photo_id) < AGE_UNKNOWN:
+        return False
+    # Only an accepted upload gets a record, so `recover` can bring this photo back.
+    if await read_upload_record(photo_id, blobs) and await has_original(photo_id, blobs):
         return False
     older = await photos.page(Selection(statuses=tuple(PhotoStatus), before=photo_id), limit=1)
     return bool(older)

@@ -16,7 +16,7 @@ from photo_pipeline.domain.removal.trash import undeleted
 from photo_pipeline.domain.runs.editing import awaits_pictures
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.storage.blobs import IDENTITIES, ORIGINALS, SHARDS, Blobs
+from photo_pipeline.storage.blobs import IDENTITIES, ORIGINALS, SHARDS, Blobs, photo_prefixes
 from photo_pipeline.storage.edit_files import edit_files
 from photo_pipeline.storage.photos import Photos, Selection
 
@@ -123,6 +123,11 @@ async def aged_pages(
                 page = {}
     if page:
         yield page
+
+
+async def has_original(photo_id: str, blobs: Blobs) -> bool:
+    originals, _ = photo_prefixes(photo_id)
+    return bool(await blobs.keys_under(originals))
 
 
 async def is_shared(blobs: Blobs) -> bool:

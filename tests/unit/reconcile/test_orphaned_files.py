@@ -19,6 +19,7 @@ from photo_pipeline.reconcile.orphaned_files import AGE, AGE_UNKNOWN, sweep, swe
 from photo_pipeline.storage import inventory
 from photo_pipeline.storage.blobs import _SIZES, IDENTITIES, SHARDS, original_key, rendition_key
 from photo_pipeline.storage.local.files import FileBlobs
+from photo_pipeline.storage.upload_records import write_upload_record
 from support.fakes.blobs import FakeBlobs
 from support.fakes.bookmarks import FakeBookmark
 from support.fakes.photos import FakePhotos
@@ -105,6 +106,19 @@ async def test_files_without_a_status_document_are_deleted_after_a_week() -> Non
     await _old(blobs, original_key(forgotten, "a.jpg"), original_key(recent, "a.jpg"))
     assert await _sweep_all(photos, blobs) == 1
     assert list(blobs.data) == [original_key(recent, "a.jpg")]
+
+
+async def test_accepted_upload_that_a_restored_database_lacks_is_kept() -> None:
+    photos, blobs = FakePhotos(), FakeBlobs()
+    await photos.insert(make_photo().model_copy(update={"id": _id_of(AGE_UNKNOWN * 3)}))
+    accepted = make_photo().model_copy(update={"id": _id_of(AGE_UNKNOWN * 2)})
+    original = original_key(accepted.id, "a.jpg")
+    await _old(blobs, original, rendition_key(accepted.id, "recipe", "one", "jpg"))
+    await write_upload_record(accepted, blobs)
+    assert await _sweep_all(photos, blobs) == 0
+
+    await blobs.delete(original)  # nothing can bring the photo back now
+    assert await _sweep_all(photos, blobs) == 1
 
 
 async def test_files_of_another_installation_are_kept() -> None:

@@ -19,7 +19,6 @@ from photo_pipeline.storage.blobs import (
     UPLOAD_PARTS,
     Blobs,
     archived_original_key,
-    photo_prefixes,
 )
 from photo_pipeline.storage.edit_files import read_edit
 from photo_pipeline.storage.inventory import (
@@ -138,11 +137,6 @@ async def copy_from_archive(
             return False
         await upload.commit(target)
     return True
-
-
-async def has_original(photo_id: str, blobs: Blobs) -> bool:
-    originals, _ = photo_prefixes(photo_id)
-    return bool(await blobs.keys_under(originals))
 
 
 async def read_original(key: str, blobs: Blobs, max_pixels: int) -> OriginalFile:

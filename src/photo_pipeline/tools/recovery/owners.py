@@ -9,7 +9,7 @@ import asyncio
 from photo_pipeline.domain.photo import WITH_FILES
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.storage.blobs import SHARDS
-from photo_pipeline.storage.inventory import END_OF_TIME, aged_pages
+from photo_pipeline.storage.inventory import END_OF_TIME, aged_pages, has_original
 from photo_pipeline.storage.mongo.owners.usage import OwnerUsage
 from photo_pipeline.storage.photos import find_photo
 from photo_pipeline.storage.upload_records import (
@@ -18,7 +18,6 @@ from photo_pipeline.storage.upload_records import (
     read_upload_record,
     upload_record_key,
 )
-from photo_pipeline.tools.recovery.files import has_original
 from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
 
 

@@ -23,13 +23,12 @@ from photo_pipeline.domain.runs.job import JobAction, StoredJob
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.storage.blobs import SHARDS, Blobs
-from photo_pipeline.storage.inventory import PAGE
+from photo_pipeline.storage.inventory import PAGE, has_original
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.photos import find_photo
 from photo_pipeline.storage.takedown_files import list_takedowns, with_details
 from photo_pipeline.text.user_input import parse_times
-from photo_pipeline.tools.recovery.files import has_original
 
 
 class Period(NamedTuple):

@@ -34,14 +34,13 @@ from photo_pipeline.domain.runs.reprocessing import PlannedPreset, rerun
 from photo_pipeline.domain.status import NOT_DELETED, TERMINAL, PhotoStatus
 from photo_pipeline.errors import MissingBlobError, UnknownJobError
 from photo_pipeline.storage.blobs import SHARDS, Blobs, shard_of
-from photo_pipeline.storage.inventory import is_photo_id
+from photo_pipeline.storage.inventory import has_original, is_photo_id
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 from photo_pipeline.storage.photos import Selection, find_photo, update_even_in_trash, update_photo
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.storage.takedown_files import list_takedowns, with_details
 from photo_pipeline.storage.upload_records import change_recorded_owner
-from photo_pipeline.tools.recovery.files import has_original
 from photo_pipeline.tools.recovery.replacements import ReplacementFiles
 from photo_pipeline.workflows.blocklist_matching import find_label, label_to_hold
 from photo_pipeline.workflows.file_removal import empty_trash
