@@ -54,13 +54,14 @@ async def _lacks_private_photos(service: Client) -> bool:
 
 
 async def hide(service: Client, photo_id: str, *, dry_run: bool = False) -> bool:
-    """Make an existing photo private, and return whether that changes it.
+    """Make a photo private, even in the trash, and return whether that changes it.
 
     Raises RefusedError if the photo may still be public.
     """
     try:
         photo = await service.status(photo_id)
-        if photo.private or photo.status is PhotoStatus.DELETED:
+        is_gone = photo.status is PhotoStatus.DELETED and photo.restorable_until is None
+        if photo.private or is_gone:
             return False
         if dry_run:
             return True

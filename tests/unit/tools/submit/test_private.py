@@ -19,6 +19,7 @@ from photo_pipeline.client import Client
 from photo_pipeline.tools.submit.command import form_fields, submit
 from photo_pipeline.tools.submit.dry_run import dry_run
 from support.api import PHOTO, api_over
+from support.fakes.site import WITH_TRASH
 from support.fakes.stores import FakeSessions
 from support.pipeline import World
 
@@ -63,7 +64,7 @@ async def library(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> AsyncIt
     lines = "\n".join(key_line(name, scopes, KEYS[name]) for name, scopes in SCOPES.items())
     world = World()
     access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(lines)))
-    app = api_over(world, access=access)
+    app = api_over(world, access=access, settings=WITH_TRASH)
 
     @web.middleware
     async def process_first(request: web.Request, handler: Handler) -> web.StreamResponse:
@@ -96,6 +97,19 @@ async def test_earlier_photos_are_hidden(library: Library, journal: str | None) 
     assert "1 updated" in library.capsys.readouterr().out
     assert await library.privacy() == [("a.jpg", False), ("b.jpg", False)]
     assert "0 new, 2 updated" in await library.run(fields=PRIVATE, journal=path)
+    assert await library.privacy() == [("a.jpg", True), ("b.jpg", True)]
+
+
+async def test_photo_in_the_trash_is_hidden_too(library: Library) -> None:
+    journal = library.folder / "import.jsonl"
+    await library.run(journal=journal)
+    client = Client(library.url, KEYS["all"])
+    photo, _ = (await client.search()).items
+    await client.delete(photo.id)
+
+    await library.run(fields=PRIVATE, journal=journal)
+
+    await client.restore(photo.id)
     assert await library.privacy() == [("a.jpg", True), ("b.jpg", True)]
 
 
