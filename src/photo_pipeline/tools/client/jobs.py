@@ -119,6 +119,8 @@ def _question(job: Json, trash_s: float) -> str:
         return f"{question} This undoes job {undone_job}, and no other request."
     if job["action"] == "unhide":
         return f"{question} This also publishes the photos that their owners have hidden."
+    if job["action"] == "restore":
+        return f"{question} This also restores what owners, bans and other jobs have deleted."
     if job["action"] != _DELETE:
         return question
     if trash_s:

@@ -119,15 +119,15 @@ async def test_a_deletion_asks_with_the_number(
     assert ("2 done" in out) is answer.casefold().startswith("y")
 
 
-@pytest.mark.parametrize(
-    ("action", "question"),
-    [
-        ("delete", "delete 3 photos? The trash keeps deleted photos for 7 days."),
-        ("restore", "restore 3 photos?"),
-    ],
-)
-def test_question_with_a_trash_is_no_warning(action: str, question: str) -> None:
-    job = {"action": action, "photos": {}, "total": 3}
+def test_question_with_a_trash_is_no_warning() -> None:
+    job = {"action": "delete", "photos": {}, "total": 3}
+    question = "delete 3 photos? The trash keeps deleted photos for 7 days."
+    assert commands._question(job, trash_s=7 * 86_400) == question
+
+
+def test_plain_restore_warns_of_intended_deletions() -> None:
+    job = {"action": "restore", "photos": {}, "total": 3}
+    question = "restore 3 photos? This also restores what owners, bans and other jobs have deleted."
     assert commands._question(job, trash_s=7 * 86_400) == question
 
 
