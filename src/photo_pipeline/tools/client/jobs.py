@@ -40,6 +40,10 @@ _HOUR_S: Final = 3600
 _DAY_S: Final = 24 * _HOUR_S
 
 _SWITCHES: Final = frozenset({"outdated"})  # terms that take no value
+_SIDE_EFFECTS: Final = {
+    "unhide": "This also publishes the photos that their owners have hidden.",
+    "restore": "This also restores what owners, bans and other jobs have deleted.",
+}
 
 
 def run_job(
@@ -117,10 +121,8 @@ def _question(job: Json, trash_s: float) -> str:
     undone_job = _undone_job(job)
     if undone_job:
         return f"{question} This undoes job {undone_job}, and no other request."
-    if job["action"] == "unhide":
-        return f"{question} This also publishes the photos that their owners have hidden."
-    if job["action"] == "restore":
-        return f"{question} This also restores what owners, bans and other jobs have deleted."
+    if side_effect := _SIDE_EFFECTS.get(job["action"]):
+        return f"{question} {side_effect}"
     if job["action"] != _DELETE:
         return question
     if trash_s:
