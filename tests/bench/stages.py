@@ -8,6 +8,7 @@ Run by ``make bench``.
 import argparse
 import io
 import json
+import os
 import statistics
 import sys
 import tempfile
@@ -26,6 +27,7 @@ from bench.nsfw_model import write_nsfw_model
 from bench.photos import SETS, make_photos
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.stages import load
+from photo_pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
 from support.models import change_model_settings
 
 PHOTOS: Final = {"S": 12, "M": 6, "L": 4}
@@ -158,4 +160,9 @@ def main() -> None:
 
 
 if __name__ == "__main__":
+    # glibc and OpenBLAS have read their variables by now. Without those of the sandbox, the idle
+    # threads of OpenBLAS would count as the CPU time of a stage.
+    environment = os.environ | CHILD_ENVIRONMENT
+    if environment != os.environ:
+        os.execve(sys.executable, sys.orig_argv, environment)  # noqa: S606
     main()
