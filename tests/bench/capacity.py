@@ -85,9 +85,7 @@ def measured(results: Mapping[str, Any]) -> dict[str, str]:
 
 def _server_cell(photo: Figures, figure: str) -> str:
     """Return a server's time for the upload and the processing of a photo."""
-    upload_ms = photo.get(f"upload_{figure}")
-    if upload_ms is None:  # the results of release 0.6.0
-        return f"{photo[figure]:.0f} ms, with idle load, without the upload"
+    upload_ms = photo[f"upload_{figure}"]
     return f"{photo[figure] + upload_ms:.0f} ms"
 
 

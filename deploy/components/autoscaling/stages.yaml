@@ -31,7 +31,7 @@ spec:
         protocol: amqp
         queueName: resize
         mode: QueueLength
-        value: "66"
+        value: "84"
 ---
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
@@ -56,7 +56,7 @@ spec:
         protocol: amqp
         queueName: watermark
         mode: QueueLength
-        value: "281"
+        value: "360"
 ---
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
@@ -81,4 +81,4 @@ spec:
         protocol: amqp
         queueName: detect
         mode: QueueLength
-        value: "10"
+        value: "17"
