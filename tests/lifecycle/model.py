@@ -848,10 +848,12 @@ class Library:
         """Return whether the manual lists this record among those that an erasure leaves."""
         if place.startswith("jobs/"):
             return True
-        # See test_recover_copies_the_lost_original_of_a_later_upload.
-        if place.startswith("archive/") and any(photo.id in place for photo in self.absent):
+        if not place.startswith(("archive/", "dead_letters/")):
+            return False
+        # No erasure finds a lost photo: test_recover_copies_the_lost_original_of_a_later_upload.
+        if any(photo.id in text for photo in self.absent):
             return True
-        return place.startswith(("archive/", "dead_letters/")) and any(
+        return any(
             photo.id in text and erased_owner in photo.former_owners
             for photo in self.photos
             if photo.preserved or not photo.erased
