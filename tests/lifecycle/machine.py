@@ -701,7 +701,9 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
         if not candidates:
             return
         photo = candidates[number % len(candidates)]
-        if looks_first:
+        if not photo.seen:  # it was uploaded while a stage was paused
+            self.look(photo)
+        elif looks_first:
             photo.see()
         reviewed = self.set_preservation(photo, FAR_FUTURE, {"If-Match": f'"{photo.seen}"'})
         if "preserve_until" in [each["field"] for each in reviewed.get("ignored", ())]:
