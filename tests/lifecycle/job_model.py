@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from itertools import combinations, permutations
 from typing import Any, NamedTuple
 
-from lifecycle.history import History, Request, now
+from lifecycle.history import KEY, History, Request, now
 from lifecycle.model import Library, Photo
 from lifecycle.presets import PRESETS
 
@@ -227,6 +227,8 @@ def _restore(job: Job, photo: Photo) -> Iterator[Step]:
     if not photo.deleted:
         yield Step(photo, ["done"])
         return
+    if photo.erased:  # once the erasure is carried out, nothing says who else has deleted it
+        yield Step(photo, _kept({KEY}))
     for history in photo.deletions.variants():
         remaining = job.revoke(history)
         if not remaining.standing:
