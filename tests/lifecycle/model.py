@@ -587,7 +587,7 @@ class Photo:
         self.owner_may_restore &= request.party == OWNER
 
     def erase(self, *, by_owner: bool = False) -> None:
-        self.delete(Request(KEY, now()), trash=False)
+        self.delete(Request(OWNER if by_owner else KEY, now()), trash=False)
         self.trashed = False
         self.erased |= not by_owner
 
