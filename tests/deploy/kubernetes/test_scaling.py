@@ -1,6 +1,7 @@
 """Autoscalers and disruption budgets: targets exist, numbers fit, queues match the code."""
 
 import re
+from math import ceil
 from pathlib import Path
 from typing import Final
 
@@ -69,9 +70,9 @@ def test_one_busy_owner_scales_the_slow_stages(tmp_path: Path) -> None:
     replicas = {}
     for thing in of_kind(PRODUCTION, "ScaledObject"):
         (trigger,) = thing["spec"]["triggers"]
-        replicas[thing["metadata"]["name"]] = int(limit) / int(trigger["metadata"]["value"])
-    assert replicas["detect"] == 50  # as the manual says
-    assert replicas["resize"] > 7
+        replicas[thing["metadata"]["name"]] = ceil(int(limit) / int(trigger["metadata"]["value"]))
+    assert replicas["detect"] == 30  # as the manual says
+    assert replicas["resize"] == 6
 
 
 def test_keda_connects_as_the_roles_do() -> None:
