@@ -35,6 +35,7 @@ from support.stored_photos import small_photo
 
 PLANS = Plans(make_presets({"signed": {"serve": "signed"}}, STAGES), STAGES)
 UNKNOWN = make_presets({"signed": {"serve": "signed", "on_demand": False}}, STAGES).named("signed")
+REMOVED = make_presets({"removed": {}}, STAGES).named("removed")
 PICTURE = small_photo(Random(1))  # noqa: S311
 LEFT, RIGHT = PhotoEdit(crop=(0, 0, 0.5, 1)), PhotoEdit(crop=(0.5, 0, 0.5, 1))
 
@@ -97,7 +98,9 @@ def backup(site: FakeSite, monkeypatch: pytest.MonkeyPatch) -> Backup:
         (PLANS.presets.named("signed"), None, "signed", False),
         (PLANS.presets.named("default"), "signed", "signed", False),
         (PLANS.presets.named("signed"), "default", "default", True),
-        (UNKNOWN, None, "default", True),
+        (REMOVED, None, "default", True),
+        (UNKNOWN, None, "signed", True),
+        (UNKNOWN, "default", "default", True),
         (UNKNOWN, "signed", "signed", True),
     ],
 )

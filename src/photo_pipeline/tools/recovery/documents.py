@@ -115,17 +115,17 @@ class DocumentRecovery:
         requested = presets.named(self.preset or DEFAULT_PRESET)
         if record is None:
             return _ChosenPreset(requested, _NO_RECORD if self.from_backup else None)
-        same_name = (each for each in presets if each.name == record.preset)
-        recorded = next((each for each in same_name if each.version == record.preset_version), None)
+        recorded = next((each for each in presets if each.name == record.preset), None)
         if recorded is None:
-            doubt = f"its preset {record.preset!r} is unknown or has changed"
-            return _ChosenPreset(requested, doubt)
-        if self.preset is None:
-            return _ChosenPreset(recorded)
-        if is_stricter(recorded, requested):
+            return _ChosenPreset(requested, f"its preset {record.preset!r} is unknown")
+        # Even a changed preset is safer than the default, which may show what it has withheld.
+        chosen = requested if self.preset else recorded
+        if recorded.version != record.preset_version:
+            return _ChosenPreset(chosen, f"its preset {recorded.name!r} has changed")
+        if self.preset and is_stricter(recorded, requested):
             doubt = f"its preset {recorded.name!r} is stricter than {requested.name!r}"
             return _ChosenPreset(requested, doubt)
-        return _ChosenPreset(requested)
+        return _ChosenPreset(chosen)
 
     async def _has_restriction_record(self, photo_id: str) -> bool:
         history = await self.takedowns.missing.history(photo_id)
