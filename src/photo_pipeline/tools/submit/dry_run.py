@@ -21,7 +21,7 @@ from photo_pipeline.tools.client.connection import open_service, shown_url
 from photo_pipeline.tools.submit.batch import with_preset
 from photo_pipeline.tools.submit.command import NOTHING_TO_UPLOAD
 from photo_pipeline.tools.submit.journal import open_journal
-from photo_pipeline.tools.submit.privacy import is_private
+from photo_pipeline.tools.submit.privacy import hide, is_private
 from photo_pipeline.tools.submit.sources.files import PhotoFiles
 from photo_pipeline.tools.submit.sources.lists import standard_input
 from photo_pipeline.tools.submit.sources.skipping import relative
@@ -136,7 +136,10 @@ class _EarlierImports:
         try:
             photo = await self.service.status(photo_id)
             if photo.status is PhotoStatus.DELETED:
-                return Action.UNCHANGED, "deleted since its import"
+                private = is_private(self.options.form(source))
+                hides = private and await hide(self.service, photo_id, dry_run=True)
+                action = Action.UPDATED if hides else Action.UNCHANGED
+                return action, "deleted since its import"
         except RefusedError as error:
             if error.problem_code == UnknownPhotoError.code:
                 return Action.NEW, ""

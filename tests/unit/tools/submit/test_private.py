@@ -106,8 +106,12 @@ async def test_photo_in_the_trash_is_hidden_too(library: Library) -> None:
     client = Client(library.url, KEYS["all"])
     photo, _ = (await client.search()).items
     await client.delete(photo.id)
+    headers = {"X-API-Key": KEYS["all"]}
+    files = [library.folder / photo.filename]
+    await dry_run(files, url=library.url, fields=PRIVATE, journal=journal, headers=headers)
+    assert "1 updated" in library.capsys.readouterr().out
 
-    await library.run(fields=PRIVATE, journal=journal)
+    assert "2 updated" in await library.run(fields=PRIVATE, journal=journal)
 
     await client.restore(photo.id)
     assert await library.privacy() == [("a.jpg", True), ("b.jpg", True)]
