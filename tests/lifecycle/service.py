@@ -43,6 +43,7 @@ from lifecycle.shortcuts import frozen_objects, taking_shortcuts
 from photo_pipeline import extensions
 from photo_pipeline.api.endpoints.pictures import sizing
 from photo_pipeline.broker.deliveries import Delivery, Settlement
+from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.roles import run_roles
 from photo_pipeline.settings import Settings, read_settings
@@ -116,6 +117,7 @@ class Service:
             mongo = pymongo.MongoClient(self._space.environment["PHOTO_MONGO_URL"])
             self._database = stack.enter_context(mongo).get_default_database()
             self._http = await stack.enter_async_context(aiohttp.ClientSession())
+            use_model_settings(self._settings.work, objects=False)  # as the command does
             await stack.enter_async_context(_roles(WORKERS, self._settings))
             stack.push_async_callback(self._stop, *OTHER_ROLES)
             stack.callback(self.receiver.come_back)
