@@ -696,6 +696,9 @@ class Photo:
     def _verdicts_after_restore(self, saved: "Photo | None") -> set[str | None]:
         """A held photo stays held. A released one may be held if its approval is lost."""
         may_be_held = self.moderated or self.is_held or saved is None or saved.is_held
+        if saved and saved.rules.gate and self.takedowns != saved.takedowns:
+            # It has left the backup's gate, which may not have passed its latest picture.
+            may_be_held |= any(preset.gate is None for preset in self.possible("rules"))
         verdicts = self._held_as if may_be_held else set()
         return verdicts | RELEASED if self.possible("verdict") & RELEASED else verdicts
 

@@ -812,3 +812,12 @@ def test_a_held_upload_stays_held_after_a_transfer_and_a_restore(life):
     life.transfer(number=2)
     life.restore(preset=None)
     assert life.pick(2).verdict == "review"
+
+
+def test_a_new_picture_that_has_left_the_gate_of_the_backup_is_held(life):
+    life.reprocess(number=0, preset="screened")
+    life.back_up(delete=True)
+    life.reprocess(number=0, preset="signed")
+    life.replace(number=0, caller="owner", kind="new")
+    life.restore()
+    assert (life.pick(0).preset, life.pick(0).verdict) == ("signed", "review")
