@@ -5,6 +5,7 @@ tested automatically.
 """
 
 import asyncio
+import json
 import sys
 from asyncio.subprocess import PIPE, STDOUT
 from pathlib import Path
@@ -56,9 +57,10 @@ async def test_no_request_causes_an_undocumented_response(
     await fleet.until_connected(api)  # all checks pass, so the text model is loaded
     photo_id = await fleet.upload(api, SAMPLES / "cat-small.jpg")
     assert (await fleet.outcome(api, photo_id))["status"] == "done"
-    # The API builds this once. On a busy machine, that takes longer than Schemathesis waits.
     async with fleet.http.get(f"{api.url}/openapi.json") as response:
-        assert response.status == 200
+        document = await response.json()
+    _allow_visitor_view(document)
+    (tmp_path / "openapi.json").write_text(json.dumps(document))
     # Streams of photos that wait before a paused stage would not end.
     operations: tuple[str, ...] = ("--exclude-path", PAUSE)
     (configuration := tmp_path / "schemathesis.toml").write_text(CONFIGURATION)
@@ -75,9 +77,26 @@ async def test_no_request_causes_an_undocumented_response(
         assert response.status == 200
 
 
+def _allow_visitor_view(document: dict) -> None:
+    """Add the results of ``view=visitor``, which the document describes only in words.
+
+    It has no unions for them, because those would change the types of generated clients.
+    """
+    schemas = document["components"]["schemas"]
+    schemas["VisitorPhoto"]["additionalProperties"] = False  # or any photo would match it
+    visitor_photo = {"$ref": "#/components/schemas/VisitorPhoto"}
+    for schema in schemas.values():
+        photos = schema.get("properties", {}).get("items", {})
+        if "`VisitorPhoto`" in photos.get("description", ""):
+            photos["items"] = {"anyOf": [photos["items"], visitor_photo]}
+    for path in ("/photos/{id}", "/status/{id}"):
+        body = document["paths"][path]["get"]["responses"]["200"]["content"]["application/json"]
+        body["schema"] = {"anyOf": [body["schema"], visitor_photo]}
+
+
 async def _run(api: RoleProcess, folder: Path, *operations: str) -> tuple[int, str]:
     process = await asyncio.create_subprocess_exec(
-        *(sys.executable, "-c", COMMAND, "run", f"{api.url}/openapi.json"),
+        *(sys.executable, "-c", COMMAND, "run", "openapi.json", "--url", api.url),
         *("--checks", ",".join(CHECKS)),
         *("--seed", SEED, "--max-examples", EXAMPLES, "--generation-database", "none"),
         *("--workers", "1", "--continue-on-failure", "--no-color"),
