@@ -58,6 +58,7 @@ async def test_no_request_causes_an_undocumented_response(
     photo_id = await fleet.upload(api, SAMPLES / "cat-small.jpg")
     assert (await fleet.outcome(api, photo_id))["status"] == "done"
     async with fleet.http.get(f"{api.url}/openapi.json") as response:
+        assert response.status == 200
         document = await response.json()
     _allow_visitor_view(document)
     (tmp_path / "openapi.json").write_text(json.dumps(document))

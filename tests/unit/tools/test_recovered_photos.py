@@ -34,7 +34,7 @@ from support.recovery import recreate_documents, takedown_recovery
 from support.stored_photos import small_photo
 
 PLANS = Plans(make_presets({"signed": {"serve": "signed"}}, STAGES), STAGES)
-UNKNOWN = make_presets({"signed": {"serve": "signed", "on_demand": False}}, STAGES).named("signed")
+CHANGED = make_presets({"signed": {"serve": "signed", "on_demand": False}}, STAGES).named("signed")
 REMOVED = make_presets({"removed": {}}, STAGES).named("removed")
 PICTURE = small_photo(Random(1))  # noqa: S311
 LEFT, RIGHT = PhotoEdit(crop=(0, 0, 0.5, 1)), PhotoEdit(crop=(0.5, 0, 0.5, 1))
@@ -99,9 +99,9 @@ def backup(site: FakeSite, monkeypatch: pytest.MonkeyPatch) -> Backup:
         (PLANS.presets.named("default"), "signed", "signed", False),
         (PLANS.presets.named("signed"), "default", "default", True),
         (REMOVED, None, "default", True),
-        (UNKNOWN, None, "signed", True),
-        (UNKNOWN, "default", "default", True),
-        (UNKNOWN, "signed", "signed", True),
+        (CHANGED, None, "signed", True),
+        (CHANGED, "default", "default", True),
+        (CHANGED, "signed", "signed", True),
     ],
 )
 async def test_upload_keeps_its_owner_and_restrictions(
@@ -115,11 +115,11 @@ async def test_upload_keeps_its_owner_and_restrictions(
 
 
 async def test_upload_without_a_record_is_published_only_on_request(backup: Backup) -> None:
-    first = await backup.later_upload(UNKNOWN, recorded=False)
+    first = await backup.later_upload(CHANGED, recorded=False)
     assert await backup.recreate(first) is None
     assert (await backup.recreate(first, from_backup=True)).private
 
-    second = await backup.later_upload(UNKNOWN, recorded=False)
+    second = await backup.later_upload(CHANGED, recorded=False)
     assert becomes_public(await backup.recreate(second, "default"))
 
 
@@ -167,11 +167,11 @@ async def test_queued_upload_and_transfer_are_recorded(site: FakeSite) -> None:
     record = await read_upload_record(accepted["id"], site.world.blobs)
     assert (record.owner, record.preset) == ("ada", "signed")
 
-    await write_upload_record(site.photo.model_copy(update={"preset": UNKNOWN}), site.world.blobs)
+    await write_upload_record(site.photo.model_copy(update={"preset": CHANGED}), site.world.blobs)
     await site.json("PATCH", "/photos/{}", json={"owner": "bob"})
 
     record = await read_upload_record(site.photo.id, site.world.blobs)
-    assert (record.owner, record.preset_version) == ("bob", UNKNOWN.version)
+    assert (record.owner, record.preset_version) == ("bob", CHANGED.version)
     assert upload_record_key(site.photo.id) in needed_keys(site.photo)
 
 
