@@ -9,6 +9,9 @@ from pathlib import Path
 from tempfile import mkdtemp
 
 ARCHIVE = "stored.tar.xz"
+SITE_ARCHIVE = "site.tar.xz"
+SITE_HOME = Path("/srv/photo-pipeline")
+"""The folder that the files in SITE_ARCHIVE name."""
 
 
 def pack(folder: Path, archive: Path) -> None:
@@ -26,8 +29,12 @@ def stored_by(release: Path) -> Path:
     """Return a temporary folder with the data of *release*. Tests share it, so only read it."""
     folder = Path(mkdtemp(prefix=f"stored-{release.name}-"))
     atexit.register(shutil.rmtree, folder, ignore_errors=True)
-    with tarfile.open(release / ARCHIVE) as tar:
+    extract(release / ARCHIVE, folder)
+    return folder
+
+
+def extract(archive: Path, folder: Path) -> None:
+    with tarfile.open(archive) as tar:
         # Debian 12 has Python 3.11.2, which lacks filters.
         tar.extraction_filter = getattr(tarfile, "data_filter", None)
         tar.extractall(folder)  # noqa: S202  # the archives come from this repository
-    return folder

@@ -3,7 +3,8 @@
 ``.venv/bin/python tests/released/pin.py COMMIT`` runs the code of the commit, and writes the folder
 of the release: what it offers, the names of ``sdk``, ``client`` and ``testing``, the stages and
 subscribers of its manual, its presets, what its processes store, which requests it accepts, what
-they select, what receivers get, and which objects of its manifests hold data.
+they select, what receivers get, and which objects of its manifests hold data. It also pins a site:
+the files of ``init``, and a repository of ``backup``.
 
 For a release that is pinned already, it only records this behaviour again. After you add a case to
 request_cases.py, meanings.py or scenarios.py, run the script again for each release, oldest first.
@@ -15,7 +16,7 @@ import re
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -31,6 +32,14 @@ import sys, pillow_heif
 sys.modules |= {"pi_heif": pillow_heif, "pi_heif.options": pillow_heif.options}
 """
 """The first releases read HEIC with this package, which has another name now."""
+
+NEUTRAL_MACHINE = (
+    *("unshare", "--map-root-user", "--uts", "--mount", "sh", "-ec"),
+    'hostname localhost; mount -t tmpfs tmpfs /srv; TMPDIR=/srv exec "$@"',
+    "sh",
+)
+"""Runs a command with a private host name and a private, empty /srv. Stored data names its host
+and its folder, and these names cannot be replaced afterwards in an encrypted backup."""
 
 
 def pin(commit: str) -> None:
@@ -60,7 +69,7 @@ def pinned_commits() -> list[str]:
 
 def pin_once(code: Path, release: Path) -> None:
     """Write what only the latest release can be asked for: its surface, examples and data."""
-    from released.archives import ARCHIVE, pack  # noqa: PLC0415
+    from released.archives import ARCHIVE, SITE_ARCHIVE, pack  # noqa: PLC0415
     from released.functions import function_lines  # noqa: PLC0415
     from released.presets import effective_presets  # noqa: PLC0415
     from released.surface import promises  # noqa: PLC0415
@@ -70,10 +79,13 @@ def pin_once(code: Path, release: Path) -> None:
     stored.mkdir()
     shutil.copy(HERE / "presets.toml", stored)
     copy_examples(code, release / "sources")
-    run_script("store.py", code / "src", stored)
+    run_script("store.py", code / "src", stored, wrapper=NEUTRAL_MACHINE)
     text = json.dumps(effective_presets(stored / "presets.toml"), indent=1, ensure_ascii=False)
     (stored / "effective_presets.json").write_text(f"{text}\n")
     pack(stored, release / ARCHIVE)
+    site = code / "site"
+    run_script("store_site.py", code / "src", site, wrapper=NEUTRAL_MACHINE)
+    pack(site, release / SITE_ARCHIVE)
     add_new(release / "surface.txt", promises())
     run_script("data_objects.py", code / "deploy", objects := code / "objects.txt")
     add_new(release / "data_objects.txt", objects.read_text().splitlines())
@@ -91,10 +103,11 @@ def pin_behaviour(code: Path, release: Path) -> None:
         run_script("meanings.py", code / "src", release / "meanings.json")
 
 
-def run_script(name: str, *arguments: Path) -> None:
+def run_script(name: str, *arguments: Path, wrapper: Sequence[str] = ()) -> None:
     """Run a script with today's package, which starts the processes of the release."""
     environment = {**os.environ, "PYTHONPATH": str(HERE.parent)}
-    subprocess.run([sys.executable, HERE / name, *arguments], env=environment, check=True)
+    call = [*wrapper, sys.executable, HERE / name, *arguments]
+    subprocess.run(call, env=environment, check=True)
 
 
 def unpack(commit: str, folder: Path) -> None:

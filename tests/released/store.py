@@ -1,7 +1,8 @@
 """Store photos with the processes of a release, and write down everything that is left of them.
 
 ``pin.py`` calls ``store.py SOURCE FOLDER``. The package of the release is in SOURCE. FOLDER gets
-the files, the database, the messages that still wait, and the release's responses.
+the files, the database, the messages that still wait, the release's responses, and the package of
+a review stage.
 """
 
 import asyncio
@@ -17,13 +18,13 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import aio_pika
-from aiohttp import FormData, web
+from aiohttp import ClientSession, FormData, web
 from bson import json_util
 from motor.motor_asyncio import AsyncIOMotorClient
 from PIL import Image
 
 from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
-from support import tus
+from support import flagging_stage, tus
 from support.certificates import make_certificate
 from support.owners import Caller, http_session
 from support.paths import SAMPLES
@@ -46,6 +47,16 @@ OF_LENA = (
     "rejected_in_trash",
 )
 """The photos that their owner, an API key and jobs hide or delete."""
+OF_NORA = ("claim_undone", "claimed_by_job", "claimed_by_job_and_owner", "claimed_by_job_and_key")
+"""The photos that remember who wants them hidden."""
+REVIEW_PRESET = """
+[inspected]
+gate = "hold"
+resize.sizes = [160]
+inspect.flags = ["violence"]
+watermark = false
+detect = { review = 1.0, block = 1.0, review_stages = ["inspect"] }
+"""
 
 
 async def store(source: Path, folder: Path) -> None:
@@ -65,6 +76,7 @@ async def store(source: Path, folder: Path) -> None:
             client.close()
         shutil.rmtree(folder / "photos", ignore_errors=True)
         shutil.copytree(space.storage, folder / "photos")
+    shutil.rmtree(folder / "review_stage/__pycache__", ignore_errors=True)
     _write(folder / "documents.json", documents)
     _write(folder / "messages.json", messages)
     _write(folder / "answers.json", responses)
@@ -74,9 +86,12 @@ async def _use(
     fleet: Fleet, source: Path, receiver: Receiver, home: Path, presets: Path
 ) -> dict[str, Any]:
     """Create photos in every state, and return the release's responses about them."""
-    key = _make_key(source)
+    key = _make_key(source, "stored", "--scope", "upload,read,review,operate")
+    visitor_key = _make_key(source, "gallery", "--scope", "read", "--view", "visitor")
     settings = {
-        "PHOTO_API_KEYS": key["line"],
+        "PHOTO_API_KEYS": f"{key['line']};{visitor_key['line']}",
+        "PHOTO_HIDING_EVENTS": "true",
+        "PHOTO_OWNER_MAX_QUEUED": "10",
         "PHOTO_SIGNING_SECRETS": SECRET,
         "PHOTO_WEBHOOK_SECRET": SECRET,
         "PHOTO_WEBHOOK_URLS": f"{receiver.url}/heard,{receiver.url}/missed",
@@ -86,7 +101,7 @@ async def _use(
     environment = {
         **settings,
         **make_certificate(home / "certificate").environment,
-        "PHOTO_PRESETS_FILE": str(presets),
+        **_install_review_stage(source, presets),
     }
     fleet.http.headers["Authorization"] = f"Bearer {key['key']}"
     cat, person, *_ = files = _make_files(home)
@@ -108,6 +123,8 @@ async def _use(
     ids["from_page"] = used["id"]
     await fleet.outcomes(api, list(ids.values()))
     await _change(call, ids)
+    async with http_session() as http:
+        hide_job = await _leave_claims(Caller(http, api.url, key["key"]), ids)
     with_trash = await fleet.start_api(source=source, environment=environment | TRASH)
     owner_token = await _hide_and_delete(with_trash, key["key"], ids)
     await call("PUT", f"/photos/{ids['replaced']}/original", data=_form(person))
@@ -127,28 +144,26 @@ async def _use(
     async with fleet.http.post(f"{api.url}/session") as response:
         cookie = {name: morsel.value for name, morsel in response.cookies.items()}
 
-    def called(name: str, times: int) -> bool:
-        photo = ids[name].encode()
-        calls = [call.path for call in receiver.calls if photo in call.body]
-        return calls.count("/heard") == times <= calls.count("/missed")
-
-    await until(lambda: all(called(name, 2) for name in ("reprocessed", "cropped", "replaced")))
-    # The last event reaches one of the two receivers, and then waits for a process.
-    receiver.responses["/missed"] = deque(web.Response(status=500) for _ in range(100))
-    ids["late"] = await fleet.upload(api, cat, preset="small")
-    await until(lambda: called("late", 1))
+    await _miss_a_webhook(fleet, api, receiver, cat, ids)
     documents = {name: await call("GET", f"/photos/{i}") for name, i in ids.items()}
     await api.terminate()
 
-    api = await fleet.start_api("api", source=source, environment=environment)
-    waiting = await fleet.upload(api, cat, preset="small")
-    documents["waiting"] = await call("GET", f"/photos/{waiting}")
+    one_at_a_time = environment | {"PHOTO_OWNER_MAX_QUEUED": "1"}
+    api = await fleet.start_api("api", source=source, environment=one_at_a_time)
+    documents |= await _leave_work(call, cat, ids)
+    deferred = documents.pop("deferred")  # its status changes as soon as reconcile runs
     lists = {path: await call("GET", path) for path in LISTS}
-    assert lists["/counts"]["review"] == 4  # held, two reported photos, and the appeal
+    assert lists["/counts"]["review"] == 5  # held, flagged, two reported photos, and the appeal
+    async with ClientSession() as http:  # the fleet's client expects the fields of the full view
+        visitor_list = await Caller(http, api.url, visitor_key["key"]).json("/photos")
     await api.terminate()
     return {
         "settings": settings,
         "key": key["key"],
+        "visitor_key": visitor_key["key"],
+        "visitor_list": visitor_list,
+        "hide_job": hide_job,
+        "deferred": [deferred["id"]],
         "idempotency_key": headers["Idempotency-Key"],
         "cookie": cookie,
         "address": unused,
@@ -158,6 +173,48 @@ async def _use(
         "photos": documents,
         "lists": lists,
     }
+
+
+def _install_review_stage(source: Path, presets: Path) -> dict[str, str]:
+    """Write a stage and its presets file beside *presets*, and return the variables for both."""
+    package = presets.with_name("review_stage")
+    flagging_stage.install(package)
+    (package / "presets.toml").write_text(presets.read_text() + REVIEW_PRESET)
+    return {
+        "PYTHONPATH": f"{source}{os.pathsep}{package}",
+        "PHOTO_PRESETS_FILE": str(package / "presets.toml"),
+    }
+
+
+async def _miss_a_webhook(
+    fleet: Fleet, api: RoleProcess, receiver: Receiver, file: Path, ids: dict[str, str]
+) -> None:
+    """Wait for the earlier webhooks, and then add the photo ``late`` to *ids*."""
+
+    def called(name: str, times: int) -> bool:
+        photo = ids[name].encode()
+        calls = [call.path for call in receiver.calls if photo in call.body]
+        return calls.count("/heard") == times <= calls.count("/missed")
+
+    await until(lambda: all(called(name, 2) for name in ("reprocessed", "cropped", "replaced")))
+    # The last event reaches one of the two receivers, and then waits for a process.
+    receiver.responses["/missed"] = deque(web.Response(status=500) for _ in range(100))
+    ids["late"] = await fleet.upload(api, file, preset="small")
+    await until(lambda: called("late", 1))
+
+
+async def _leave_work(
+    call: Callable[..., Awaitable[Any]], file: Path, ids: dict[str, str]
+) -> dict[str, Any]:
+    """Hide a photo and upload two while only the API runs, and return their status documents."""
+    path = f"/photos/{ids['hidden_late']}"
+    await call("PATCH", path, json={"private": True})
+    documents = {"hidden_late": await call("GET", path)}
+    for name in ("waiting", "deferred"):
+        accepted = await call("POST", "/upload/", data=_form(file, preset="small", owner="max"))
+        documents[name] = await call("GET", f"/photos/{accepted['id']}")
+    assert documents["deferred"]["waits_for"] == "other photos"
+    return documents
 
 
 async def _upload(fleet: Fleet, api: RoleProcess, files: Sequence[Path]) -> dict[str, str]:
@@ -186,15 +243,21 @@ async def _upload(fleet: Fleet, api: RoleProcess, files: Sequence[Path]) -> dict
         "dismissed": await fleet.upload(api, cat, preset="small"),
         "draft": await fleet.upload(api, cat, preset="small", owner="lena", private="true"),
         **{name: await fleet.upload(api, cat, preset="small", owner="lena") for name in OF_LENA},
+        **{name: await fleet.upload(api, cat, preset="small", owner="nora") for name in OF_NORA},
+        "flagged": await fleet.upload(api, cat, preset="inspected", owner="ada"),
+        "hidden_late": await fleet.upload(api, cat, preset="small"),
+        "transferred": await fleet.upload(api, cat, preset="small", owner="eve"),
     }
 
 
 async def _change(call: Callable[..., Awaitable[Any]], ids: dict[str, str]) -> None:
-    """Judge, edit, report and delete photos, and fill the blocklist."""
+    """Judge, edit, transfer, report and delete photos, ban an owner, and fill the blocklist."""
     blocking = {"verdict": "reject", "known": "takedown", **PERSON}
     await call("POST", f"/review/{ids['rejected']}", json=blocking)
     await call("PATCH", f"/photos/{ids['cropped']}", json={"edit": {"crop": [0, 0, 0.8, 0.8]}})
     await call("PUT", "/owners/ada", json={"max_photos": 100})
+    await call("PATCH", f"/photos/{ids['transferred']}", json={"owner": "ada"})
+    await call("PUT", "/owners/eve", json={"max_per_day": 0})
     for verdict in ("reject", "undecided"):
         await call("POST", f"/review/{ids['held']}", json={"verdict": verdict, **PERSON})
     await call("POST", f"/review/{ids['approved']}", json={"verdict": "approve", **PERSON})
@@ -243,6 +306,20 @@ async def _hide(site: Caller, owner: Caller, ids: dict[str, str]) -> None:
     await _run_job(site, "unhide", ids["published_by_job"])
 
 
+async def _leave_claims(site: Caller, ids: dict[str, str]) -> str:
+    """Let two jobs, the owner and a key hide photos; undo one job, and return the other's id."""
+    mistake = await _run_job_on(site, "hide", {"owner": "nora"})
+    claimed = [ids[name] for name in OF_NORA if name != "claim_undone"]
+    job = await _run_job_on(site, "hide", {"ids": claimed})
+    await _run_job_on(site, "hide", {"ids": claimed})  # a repetition
+    owner = await site.token("nora")
+    await owner.json(f"/photos/{ids['claimed_by_job_and_owner']}", "PATCH", json={"private": True})
+    await site.json(f"/photos/{ids['claimed_by_job_and_key']}", "PATCH", json={"private": True})
+    undo = await _run_job_on(site, "unhide", {"hidden_by_job": mistake["id"]})
+    assert undo["kept"] == len(claimed)
+    return job["id"]
+
+
 async def _use_trash(site: Caller, owner: Caller, ids: dict[str, str]) -> None:
     """Let the owner, an API key and jobs delete photos, some twice. Restore one and remove one."""
     for name in ("trashed_by_owner", "trashed_by_owner_and_key", "trashed_by_owner_and_job"):
@@ -276,7 +353,12 @@ async def _delete(caller: Caller, photo_id: str) -> None:
 
 
 async def _run_job(site: Caller, action: str, *ids: str, **fields: str) -> None:
-    body = {"action": action, "photos": {"ids": ids}, **fields}
+    await _run_job_on(site, action, {"ids": ids}, **fields)
+
+
+async def _run_job_on(site: Caller, action: str, terms: dict[str, Any], **fields: str) -> Any:
+    """Run a job on the photos that *terms* select, and return the finished job."""
+    body = {"action": action, "photos": terms, **fields}
     async with site.request("POST", "/jobs", json=body) as response:
         assert response.ok, await response.text()
         job = await response.json()
@@ -285,6 +367,7 @@ async def _run_job(site: Caller, action: str, *ids: str, **fields: str) -> None:
         return (await site.json(f"/jobs/{job['id']}"))["state"] == "done"
 
     await until(is_done)
+    return await site.json(f"/jobs/{job['id']}")
 
 
 async def _interrupt_an_upload(fleet: Fleet, api: RoleProcess) -> str:
@@ -319,9 +402,8 @@ def _make_files(home: Path) -> tuple[Path, Path, Path, Path, Path]:
     return cat, person, coffee, astronaut, broken
 
 
-def _make_key(source: Path) -> dict[str, str]:
-    call = [sys.executable, "-m", "photo_pipeline", "key", "stored", "--json"]
-    call += ["--scope", "upload,read,review,operate"]
+def _make_key(source: Path, *arguments: str) -> dict[str, str]:
+    call = [sys.executable, "-m", "photo_pipeline", "key", *arguments, "--json"]
     environment = {**os.environ, "PYTHONPATH": str(source)}
     made = subprocess.run(call, env=environment, check=True, capture_output=True).stdout
     key: dict[str, str] = json.loads(made)

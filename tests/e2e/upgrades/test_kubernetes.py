@@ -20,6 +20,7 @@ from support.servers.kubernetes_api import kubernetes_api
 VERSION_0_3 = "4f10142"
 VERSION_0_4 = "91d38d4"
 VERSION_0_5 = "a18915e"
+VERSION_0_7 = "466932f"
 (PROTECT,) = blocks("sh", section(page("operations/upgrade-older"), "Kubernetes"))
 DATA = {"Namespace", "photos", "archive"}
 COPIES = ("namespace.yaml", "volumes.yaml")
@@ -134,7 +135,9 @@ def test_upgrade_since_0_5_needs_no_protection(cluster: Installation, release: P
     _upgrade(cluster)
     assert _data(cluster) == before
     assert _trash_s(cluster) == "604800"
-    assert _setting(cluster, "api", "PHOTO_OWNER_MAX_QUEUED") is None
+    # The upgrade keeps what the release has installed. Owners take turns since 0.7.0.
+    max_queued = "10" if release in since(VERSION_0_7) else None
+    assert _setting(cluster, "api", "PHOTO_OWNER_MAX_QUEUED") == max_queued
 
 
 @pytest.mark.long

@@ -5,7 +5,7 @@ responses about them, and the messages that were still queued.
 """
 
 import json
-import re
+import os
 import shutil
 from asyncio import gather
 from datetime import UTC, datetime, timedelta
@@ -17,26 +17,27 @@ from typing import Any
 import aio_pika
 import obstore
 import pytest
-from aiohttp import FormData
+from aiohttp import ClientSession, FormData
 from bson import json_util
 
 from photo_pipeline.client import Client
 from photo_pipeline.storage.mongo.client import Database
 from released.archives import stored_by
 from released.releases import LATEST_FIRST, RELEASES, latest_first, older, since
+from released.responses import SIGNATURE, find_changes
 from support.owners import Caller, http_session
-from support.paths import SAMPLES
+from support.paths import ROOT, SAMPLES
 from support.servers.commands import NO_UNDERSTANDING, run_command
 from support.servers.processes import Fleet, RoleProcess, Space
 from support.tus import CAT, TusClient
 from support.waiting import until
 from support.webhook_receiver import Receiver
 
-SIGNATURE = re.compile(r"[?&]exp=\d+&sig=\w+")
 SHORT_LIVED = ("idempotency_keys", "resumable_uploads", "sessions", "tokens", "upload_addresses")
 TRASH_ENDS = datetime.now(UTC).date() + timedelta(days=7)
 CORRECTED = {(release, "for_sale"): ["for_sale.srcset.jpeg"] for release in ("4a95f8c", "69338d9")}
 """These releases offered the blurred copy of a picture without a watermark to everybody."""
+SINCE_0_7 = latest_first(since("466932f"))
 
 
 class Stored:
@@ -48,6 +49,7 @@ class Stored:
         self.receiver = receiver
         self.responses = json.loads(self._text("answers"))
         self.photos = self.responses["photos"]
+        self.deferred_ids = self.responses.get("deferred", [])
         self.settings = {
             **self.responses["settings"],
             "PHOTO_PRESETS_FILE": f"{self.folder}/presets.toml",
@@ -55,6 +57,16 @@ class Stored:
         urls = self.settings.get("PHOTO_WEBHOOK_URLS", "")
         self._calls = {url: receiver.url + url[url.rindex("/") :] for url in urls.split(",") if url}
         self.settings["PHOTO_WEBHOOK_URLS"] = ",".join(self._calls.values())
+
+    def review_stage(self) -> dict[str, str]:
+        """Return the variables that install the release's review stage, if it has used one."""
+        package = self.folder / "review_stage"
+        if not package.exists():
+            return {}
+        return {
+            "PYTHONPATH": f"{ROOT / 'src'}{os.pathsep}{package}",
+            "PHOTO_PRESETS_FILE": str(package / "presets.toml"),
+        }
 
     def read(self, name: str) -> Any:
         """Read documents or messages, which name receivers by hashes of their URLs."""
@@ -130,39 +142,19 @@ async def _hash(fleet: Fleet, api: RoleProcess, path: str) -> str:
         return sha256(await response.read()).hexdigest()
 
 
-def _missing(old: Any, new: Any, at: str = "") -> list[str]:
-    """Return where *new* lacks or changes a value of *old*; additions are allowed."""
-    if at.endswith(".picture_version"):  # it changes when a release corrects the crops
-        return []
-    if isinstance(old, dict) and isinstance(new, dict):
-        return [
-            line
-            for name, value in old.items()
-            for line in (
-                _missing(value, new[name], f"{at}.{name}") if name in new else [f"{at}.{name}"]
-            )
-        ]
-    if isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
-        pairs = enumerate(zip(old, new, strict=True))
-        return [line for n, (a, b) in pairs for line in _missing(a, b, f"{at}[{n}]")]
-    if isinstance(old, str) and isinstance(new, str):  # signatures are new every day
-        old, new = SIGNATURE.sub("", old), SIGNATURE.sub("", new)
-    return [] if old == new else [f"{at}: {old!r} is now {new!r}"]
-
-
 def _verdict(photo: dict[str, Any]) -> str | None:
     return photo["moderation"] and str(photo["moderation"]["verdict"])
 
 
 async def _is_as_before(fleet: Fleet, api: RoleProcess, path: str, old: Any) -> bool:
-    return not _missing(old, await _ask(fleet, api, "GET", path))
+    return not find_changes(old, await _ask(fleet, api, "GET", path))
 
 
 async def test_everything_is_served_as_before(stored: Stored, fleet: Fleet, space: Space) -> None:
     api = await fleet.start_api("api,reconcile", environment=stored.settings)
     for name, old in stored.photos.items():
         new = await fleet.status(api, old["id"])
-        assert _missing(old, new, name) == CORRECTED.get((stored.release, name), [])
+        assert find_changes(old, new, name) == CORRECTED.get((stored.release, name), [])
         for rendition in new["renditions"]:
             assert await _hash(fleet, api, rendition["url"]) == rendition["sha256"]
             if (credentials := rendition.get("credentials")) and (url := credentials["url"]):
@@ -174,7 +166,7 @@ async def test_everything_is_served_as_before(stored: Stored, fleet: Fleet, spac
         await until(partial(_is_as_before, fleet, api, path, old))  # labels once they have an index
     listed = await _ask(fleet, api, "GET", "/photos")
     kept = {old["id"] for old in stored.photos.values() if old["status"] != "deleted"}
-    assert {item["id"] for item in listed["items"]} == kept
+    assert {item["id"] for item in listed["items"]} == {*kept, *stored.deferred_ids}
     by_people = {"approved", "rejected"}
     decided = [each for each in stored.photos.values() if _verdict(each) in by_people]
     decided = [each for each in decided if each["id"] in kept]
@@ -234,6 +226,16 @@ async def test_photos_and_messages_resume(stored: Stored, fleet: Fleet, space: S
     ids = {name: photo["id"] for name, photo in stored.photos.items()}
     await stored.send_messages(space)
     assert (await fleet.outcome(api, ids["waiting"]))["status"] == "done"
+    for photo_id in stored.deferred_ids:
+        assert (await fleet.outcome(api, photo_id))["status"] == "done"
+    if "hidden_late" in ids:
+
+        def hiding_is_reported() -> bool:
+            photo_id = ids["hidden_late"].encode()
+            bodies = [call.body for call in stored.receiver.calls if photo_id in call.body]
+            return [json.loads(body)["type"] for body in bodies] == ["photo.hidden"] * 2
+
+        await until(hiding_is_reported)  # to both receivers
     if "late" in ids:  # one receiver has been notified, the other has not
 
         def called() -> bool:
@@ -269,7 +271,7 @@ async def test_photos_and_messages_resume(stored: Stored, fleet: Fleet, space: S
 async def test_one_job_adds_tags_and_changes_no_size_or_verdict(
     stored: Stored, fleet: Fleet, space: Space, database: Database
 ) -> None:
-    environment = {**stored.settings, "PHOTO_UNDERSTANDING": "tags"}
+    environment = {**stored.settings, **stored.review_stage(), "PHOTO_UNDERSTANDING": "tags"}
     api = await fleet.start_api("api,workers,reconcile", environment=environment)
     done = [photo["id"] for photo in stored.photos.values() if photo["detection"]]
     before = [await fleet.status(api, photo_id) for photo_id in done]
@@ -283,7 +285,7 @@ async def test_one_job_adds_tags_and_changes_no_size_or_verdict(
         assert ("tags" in old["detection"]) == had_tags
         assert new["detection"]["tags"], old["preset"]
         assert (new["status"], _verdict(new)) == ("done", _verdict(old))
-        assert not _missing(old["stages"][:-1], new["stages"][:-1])
+        assert not find_changes(old["stages"][:-1], new["stages"][:-1])
         kept = {r["name"]: r["sha256"] for r in old["renditions"] if r["stage"] != "detect"}
         assert kept.items() <= {r["name"]: r["sha256"] for r in new["renditions"]}.items()
     assert await database["vectors"].find_one({"_id": stored.photos["done"]["id"]})
@@ -362,6 +364,58 @@ async def test_owner_and_job_undo_only_their_own_changes(stored: Stored, fleet: 
     assert await published_by("restore", owner="lena") == {f"trashed_by_{who}" for who in by_others}
     hidden = {"draft", "hidden_by_key", "hidden_by_job", "hidden_again", "hidden_in_trash"}
     assert await published_by("unhide", owner="lena") == hidden
+
+
+@pytest.mark.parametrize("stored", SINCE_0_7, indirect=True)
+async def test_undoing_a_hide_job_keeps_other_claims(stored: Stored, fleet: Fleet) -> None:
+    api = await fleet.start_api("api,reconcile", environment=stored.settings)
+    photo_id = stored.photos["claimed_by_job"]["id"]
+    body = {"action": "unhide", "photos": {"hidden_by_job": stored.responses["hide_job"]}}
+    undo = await _ask(fleet, api, "POST", "/jobs", json=body)
+    await Client(api.url, stored.responses["key"]).wait_for_job(undo["id"])
+    assert (await _ask(fleet, api, "GET", f"/jobs/{undo['id']}"))["kept"] == 2
+    page = await _ask(fleet, api, "GET", "/photos?owner=nora&public=true")
+    assert {item["id"] for item in page["items"]} == {photo_id, stored.photos["claim_undone"]["id"]}
+
+
+@pytest.mark.parametrize("stored", SINCE_0_7, indirect=True)
+async def test_visitors_and_owners_see_no_more_than_before(stored: Stored, fleet: Fleet) -> None:
+    api = await fleet.start_api("api", environment=stored.settings)
+    flagged = stored.photos["flagged"]
+    assert [flag["name"] for flag in flagged["moderation"]["flags"]] == ["inspect/violence"]
+    async with ClientSession() as http:  # the fleet's client expects the fields of the full view
+        gallery = Caller(http, api.url, stored.responses["visitor_key"])
+        page = await gallery.json("/photos")
+        assert not find_changes(stored.responses["visitor_list"], page)
+        assert not any("owner" in item for item in page["items"])
+        assert await gallery.status(f"/photos/{flagged['id']}") == 404
+
+        owner = Caller(http, api.url, stored.responses["token"])
+        assert "violence" not in json.dumps(await owner.json(f"/photos/{flagged['id']}"))
+
+
+@pytest.mark.usefixtures("photos_in_files")
+@pytest.mark.parametrize("stored", SINCE_0_7, indirect=True)
+async def test_recover_reads_the_records_of_uploads_and_bans(
+    stored: Stored, fleet: Fleet, space: Space, database: Database
+) -> None:
+    lost = [stored.photos[name] for name in ("transferred", "draft")]
+    await database["photos"].delete_many({"_id": {"$in": [photo["id"] for photo in lost]}})
+    ban = await database["owners"].update_one({"_id": "eve"}, {"$unset": {"max_per_day": ""}})
+    assert ban.modified_count == 1
+    an_hour_ago = (datetime.now(UTC) - timedelta(hours=1)).timestamp()
+    for path in space.files():  # recover skips the files of the last minute
+        os.utime(path, (an_hour_ago, an_hour_ago))
+
+    environment = space.environment | stored.settings | NO_UNDERSTANDING
+    recovered = await run_command("recover", environment=environment)
+    assert recovered.status == 0, recovered
+    assert "owner 'eve': banned again" in recovered.output
+    api = await fleet.start_api("api", environment=stored.settings)
+    for old in lost:
+        new = await fleet.status(api, old["id"])
+        for field in ("owner", "preset", "private", "sha256"):
+            assert new[field] == old[field], field
 
 
 @pytest.mark.parametrize("stored", older("4f10142"), indirect=True)

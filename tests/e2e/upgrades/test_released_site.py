@@ -1,0 +1,107 @@
+"""A site from the ``init`` of a release still runs, and its backup can be restored.
+
+``tests/released/store_site.py`` describes the pinned files.
+"""
+
+import json
+from dataclasses import replace
+from hashlib import sha256
+from pathlib import Path
+
+import pytest
+
+from released.archives import SITE_ARCHIVE, SITE_HOME, extract
+from released.releases import latest_first, since
+from released.responses import find_changes
+from released.store_site import ORIGIN, URL, animation, file_hashes, small_photo
+from support.backups import Library
+from support.owners import Caller, http_session
+from support.servers.processes import Fleet, Space
+from support.snapshots import RESTORE, Server
+
+
+@pytest.fixture(params=latest_first(since("466932f")))
+def home(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
+    """Unpack the site of a release, and change only the folder that its settings name."""
+    home = tmp_path / "home"
+    extract(request.param / SITE_ARCHIVE, home)
+    for path in home.glob("site/*.env"):
+        path.write_text(path.read_text().replace(str(SITE_HOME), str(home)))
+    return home
+
+
+@pytest.fixture
+def environment(home: Path) -> dict[str, str]:
+    return {"PHOTO_SETTINGS_FILE": str(home / "site/settings.env")}
+
+
+@pytest.fixture
+def keys(home: Path) -> dict[str, str]:
+    return json.loads((home / "init.json").read_text())["keys"]
+
+
+async def test_site_keeps_its_keys_gate_and_trash(
+    fleet: Fleet, environment: dict[str, str], keys: dict[str, str]
+) -> None:
+    api = await fleet.start_api("all", environment=environment)
+    cat = small_photo("cat-small.jpg")
+    async with http_session() as http:
+        visitor = Caller(http, api.url)
+        website = Caller(http, api.url, keys["website"])
+        moderator = Caller(http, api.url, keys["moderator"])
+        admin = Caller(http, api.url, keys["admin"])
+        assert await visitor.status("/photos") == 401
+        assert (await visitor.upload(cat))[0] == 401
+        assert (await moderator.upload(cat))[0] == 403
+        assert (await website.upload(cat, preset="web"))[0] == 403  # this preset has no gate
+        assert (await admin.upload(cat, preset="web"))[0] == 202
+        async with website.request("GET", "/photos", headers={"Origin": ORIGIN}) as response:
+            assert response.headers["Access-Control-Allow-Origin"] == ORIGIN
+
+        passed = await _upload(website, cat, verdict="passed")
+        held = await _upload(await website.token("ada"), animation(), verdict="review")
+        assert await visitor.status(f"/photos/{passed}/320") == 200
+        assert await visitor.status(f"/photos/{held}/320") == 403
+        approval = {"verdict": "approve"}
+        assert await website.status(f"/review/{held}", "POST", json=approval) == 403
+        await moderator.json(f"/review/{held}", "POST", json=approval)
+        assert await visitor.status(f"/photos/{held}/320") == 200
+
+        await website.json(f"/photos/{passed}", "DELETE", 202)
+        assert await visitor.status(f"/photos/{passed}/320") == 410
+        await website.json(f"/photos/{passed}/restore", "POST", 202)
+        assert await visitor.status(f"/photos/{passed}/320") == 200
+
+
+async def _upload(caller: Caller, picture: bytes, *, verdict: str) -> str:
+    """Upload a picture that must get *verdict*, and return the photo's id."""
+    status, body = await caller.upload(picture)
+    assert status == 202, body
+    photo = await Library(caller, {"new": body["id"]}).status("new")
+    assert photo["moderation"]["verdict"] == verdict
+    return photo["id"]
+
+
+@pytest.mark.usefixtures("photos_in_files")
+async def test_backup_is_restored_whole(
+    fleet: Fleet, space: Space, home: Path, environment: dict[str, str], keys: dict[str, str]
+) -> None:
+    contents = json.loads((home / "contents.json").read_text())
+    restored = await Server(space).run(*RESTORE, **environment, RESTIC_CACHE_DIR=f"{home}/cache")
+    assert "completely" in restored.output
+    assert contents["files"].items() <= file_hashes(space).items()
+
+    api = await fleet.start_api("api", environment=environment)
+    async with http_session() as http:
+        admin = Caller(http, api.url, keys["admin"])
+        for path, old in contents["lists"].items():
+            assert find_changes(old, await admin.json(path), path) == []
+        visitor = replace(admin, secret="")
+        statuses = {}
+        for name, old in contents["photos"].items():
+            assert find_changes(old, await admin.json(f"/status/{old['id']}"), name) == []
+            statuses[name] = await visitor.status(f"/photos/{old['id']}/320")
+        assert statuses == {"public": 200, "hidden": 403, "rejected": 403, "held": 403}
+        for rendition in contents["photos"]["public"]["renditions"]:
+            async with visitor.request("GET", rendition["url"].removeprefix(URL)) as response:
+                assert sha256(await response.read()).hexdigest() == rendition["sha256"]
