@@ -19,7 +19,8 @@
 # set there too.
 #
 # Put any other setting in pipeline.env: docs/operations/containers.md#settings.
-# For three containers, see deploy/compose/small.yml. For a public site, see docs/start/going-live.md.
+# For three containers and other options, see docs/operations/containers.md#options.
+# For a public site, see docs/start/going-live.md.
 #
 # Scale a stage with: docker compose up --detach --scale resize=5
 # Stop with: docker compose down (with --volumes it also deletes all data)

@@ -1,6 +1,6 @@
-# Runs the site that `photo-pipeline init site` has written: docs/start/going-live.md. Add this line to .env:
+# Runs the site that `photo-pipeline init site` has written: docs/start/going-live.md.
 #
-#   COMPOSE_FILE=compose.yml:deploy/compose/small.yml:deploy/compose/site.yml
+#   deploy/compose/option add small.yml site.yml
 #
 # Without small.yml, each role gets its own containers. Group 10001 must be able to read the folder `site`.
 

@@ -1,6 +1,6 @@
-# Reduces compose.yml to three containers: RabbitMQ, MongoDB, and `api` with all roles. Add this line to .env:
+# Reduces compose.yml to three containers: RabbitMQ, MongoDB, and `api` with all roles.
 #
-#   COMPOSE_FILE=compose.yml:deploy/compose/small.yml
+#   deploy/compose/option add small.yml
 #
 # The volumes stay the same, so you can switch at any `up`: docs/operations/containers.md#a-small-site.
 

@@ -35,6 +35,8 @@ def test_compose_runs_the_package_as_it_runs_the_built_in_roles(tmp_path: Path) 
     files = (tmp_path / "compose.yml", tmp_path / "compose.override.yml")
     services = read_compose(*files, **IMAGE)["services"]
     for name, like in (("monochrome", "resize"), ("palette", "monitor")):
+        for path in ("PHOTO_API_KEYS_FILE", "PHOTO_PRESETS_FILE"):
+            assert services[name]["environment"].pop(path) == ""
         assert services[name] == {**services[like], "command": ["--role", name]}
         assert services[name]["image"] == services["api"]["image"] == IMAGE["PIPELINE_IMAGE"]
     build = services["api"]["build"]

@@ -1,6 +1,5 @@
 """Compose and Kubernetes mount the presets so that the API sees their changes."""
 
-import re
 from pathlib import Path
 
 from support.deployment.containers import read_compose, role_services
@@ -11,10 +10,9 @@ READERS = {"api", "archive"}
 
 
 def test_compose_mounts_the_folder_of_the_presets() -> None:
-    manual = (ROOT / "docs/operations/containers.md").read_text()
-    (files,) = re.findall(r"^COMPOSE_FILE=(\S+presets\S+)", manual, re.MULTILINE)
+    files = (ROOT / "compose.yml", ROOT / "deploy/compose/presets.yml")
     usual = role_services(read_compose(ROOT / "compose.yml")["services"])
-    services = role_services(read_compose(*(ROOT / name for name in files.split(":")))["services"])
+    services = role_services(read_compose(*files)["services"])
     assert {name for name in services if services[name] != usual[name]} == READERS
     for name in READERS:
         file = Path(services[name]["environment"]["PHOTO_PRESETS_FILE"])

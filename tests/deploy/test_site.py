@@ -1,41 +1,22 @@
 """site.yml runs the site that the first commands of "Go live" write."""
 
-import os
 import stat
-import subprocess
-import sys
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from photo_pipeline.settings import read_settings
-from support.deployment.containers import copy_deployment, read_compose, role_services
-from support.manual import PAGES, blocks, page
+from support.deployment.containers import read_compose, role_services
+from support.deployment.site import WRITE_FILES, go_live
+from support.manual import PAGES, blocks
 from support.paths import ROOT
-
-WRITE_FILES, START, _, BACK_UP, *_ = blocks("sh", page("start/going-live"))
-WITHOUT_ENGINE = """
-docker() {  # runs the command of "docker compose run … api init" here, and ignores all others
-  while [ $# != 0 ] && [ "$1" != init ]; do shift; done
-  [ $# = 0 ] || "$PYTHON" -m photo_pipeline "$@"
-}
-crontab() { [ "$1" = -l ] || cat >crontab; }
-"""
 
 
 @pytest.fixture(scope="module")
 def checkout(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("checkout")
-    copy_deployment(folder)
-    variables = {
-        "PATH": os.environ["PATH"],
-        "PYTHON": sys.executable,
-        "PYTHONPATH": str(ROOT / "src"),
-        "DOCKER_HOST": "unix:///nonexistent",  # so make-env sets a key, as on older Docker
-    }
-    script = WITHOUT_ENGINE + WRITE_FILES + START + BACK_UP
-    subprocess.run(["sh", "-ec", script], cwd=folder, env=variables, check=True)
+    go_live(folder)
     return folder
 
 

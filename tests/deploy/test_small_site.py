@@ -35,7 +35,6 @@ def _running(files: tuple[str, ...], checkout: Path = ROOT, **environment: str) 
 
 
 def test_three_containers_run_all_roles() -> None:
-    assert f"COMPOSE_FILE={':'.join(SMALL)}\n" in MANUAL
     services = _running(SMALL)
     assert set(services) == {"api", "rabbitmq", "mongo"}
     assert services["api"]["command"] == ["--role", "all"]

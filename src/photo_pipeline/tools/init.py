@@ -37,8 +37,8 @@ watermark = false
 
 _COMPOSE_STEPS: Final = """\
 Next, start the site, and continue with docs/start/going-live.md:
-  echo COMPOSE_FILE=compose.yml:deploy/compose/small.yml:deploy/compose/site.yml >> .env
-  docker compose up --detach --wait"""
+  deploy/compose/option add small.yml site.yml &&
+    docker compose up --detach --wait"""
 
 
 def init_site(

@@ -18,11 +18,15 @@ PER_ROLE: Final = ("compose.yml",)
 SMALL: Final = ("compose.yml", "deploy/compose/small.yml")
 
 
-def read_compose(*files: Path, **environment: str) -> dict[str, Any]:
-    """Return the configuration that Compose reads from *files*, with this environment alone."""
+def read_compose(*files: Path, folder: Path | None = None, **environment: str) -> dict[str, Any]:
+    """Return the configuration that Compose reads from *files*, with this environment alone.
+
+    Without *files*, Compose chooses them as it does for a user in *folder*.
+    """
     options = [part for file in files for part in ("--file", str(file))]
     process = subprocess.run(
         [docker_compose(), *options, "config", "--format", "json"],
+        cwd=folder,
         env={"HOME": "/nonexistent", **environment},
         check=False,
         capture_output=True,
