@@ -557,7 +557,7 @@ class UploadAddressUsedError(PermanentError, http_status=409):
 
 
 class OwnerErasedError(PermanentError, http_status=410):
-    """The photo's owner was erased during the upload.
+    """The photo's owner was erased or banned during the upload.
 
     Remedy: Do not retry.
     """

@@ -1,7 +1,7 @@
 """Build the API with fake stores and a fake broker."""
 
 from collections.abc import Iterable
-from functools import partial
+from functools import cache, partial
 from types import SimpleNamespace
 from typing import Any, Never, cast
 
@@ -149,7 +149,7 @@ def api_over(
             publisher=world.publisher,
             hint_router=HintRouter(),
             change_feed=ChangeFeed(world.photos),
-            summaries=RecentSummaries(world.photos),
+            summaries=cache(partial(RecentSummaries, world.photos)),
             throughput=StageThroughput(),
             names=Names(),
             topology=Topology(exchanges=(), queues=()),

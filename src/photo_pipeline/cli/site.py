@@ -6,7 +6,7 @@ from typing import Annotated
 
 from cyclopts import Parameter
 
-from photo_pipeline.cli.arguments import Json
+from photo_pipeline.cli.arguments import Flag, Json
 from photo_pipeline.cli.environment import run_async, run_interruptible, set_up
 
 
@@ -16,6 +16,7 @@ def init(
     url: str,
     origin: Annotated[list[str] | None, Parameter(negative=())] = None,
     backup: str | None = None,
+    safeguards: Flag = False,
     json: Json = False,
 ) -> int:
     """Write the settings, presets and API keys of a new site.
@@ -33,23 +34,33 @@ def init(
         Origin of web pages that may call the API, such as https://example.org. May be repeated.
     backup
         Repository of restic for the backups, such as s3:s3.example.net/photo-backups
+    safeguards
+        Write PHOTO_SAFEGUARDS=true, so that ordinary mistakes neither publish nor destroy photos.
+        Recommended; see docs/reference/safeguards.md.
 
     Notes
     -----
     | File | Has |
     |---|---|
     | `settings.env` | the settings; name this file in `PHOTO_SETTINGS_FILE` |
-    | `presets.toml` | the preset `default`, with `gate = "hold"` |
-    | `keys` | the hashes of the keys `website`, `moderator` and `admin` |
+    | `presets.toml` | the preset `default`, with `gate = "hold"`, and a watermark to uncomment |
+    | `keys` | the hashes of the keys `website`, `visitor`, `moderator` and `admin` |
     | `Caddyfile` | a proxy with TLS |
     | `backup.env` | the repository and the password of the backups |
 
     The folder's group can read all files except `backup.env`. `--json` prints
-    `{"keys": {"website": …, "moderator": …, "admin": …}}`.
+    `{"keys": {"website": …, "visitor": …, "moderator": …, "admin": …}}`.
     """
     from photo_pipeline.tools.init import init_site
 
-    return init_site(folder, url=url, origins=origin or (), repository=backup, as_json=json)
+    return init_site(
+        folder,
+        url=url,
+        origins=origin or (),
+        repository=backup,
+        as_json=json,
+        safeguards=safeguards,
+    )
 
 
 def backup(*, keep: str = "14d") -> int:

@@ -290,36 +290,50 @@ class Client:
         """Take a photo out of the trash. A photo that is not deleted stays as it is."""
         return parse(StatusDocument, await self.call("POST", "photos", photo_id, "restore"))
 
-    async def restore_all(self, **terms: Unpack[TrashTerms]) -> Job:
-        """Start a job that restores the photos in the trash that match all *terms*."""
-        return await self._start_job("restore", terms)
+    async def restore_all(self, *, confirm: bool = False, **terms: Unpack[TrashTerms]) -> Job:
+        """Start a job that restores the photos in the trash that match all *terms*.
+
+        Without ``deleted_by_job`` or ``id``, a site with safeguards needs *confirm*.
+        """
+        return await self._start_job("restore", terms, confirm=confirm)
 
     async def thumbnail(self, photo_id: Id) -> bytes:
         """Return a small picture of a photo in the trash, if it has ``links.thumbnail``."""
         return await self._read(self._http.url("trash", photo_id, "thumbnail"))
 
-    async def empty_trash(self, **terms: Unpack[TrashTerms]) -> Job:
-        """Start a job that removes the photos in the trash that match all *terms* for good."""
-        return await self._start_job("empty_trash", terms)
+    async def empty_trash(self, *, confirm: bool = False, **terms: Unpack[TrashTerms]) -> Job:
+        """Start a job that removes the photos in the trash that match all *terms* for good.
 
-    async def hide_all(self, **terms: Unpack[Terms]) -> Job:
-        """Start a job that makes the photos that match all *terms* private."""
-        return await self._start_job("hide", terms)
+        Without terms, a site with safeguards needs *confirm*.
+        """
+        return await self._start_job("empty_trash", terms, confirm=confirm)
 
-    async def unhide_all(self, **terms: Unpack[Terms]) -> Job:
+    async def hide_all(self, *, confirm: bool = False, **terms: Unpack[Terms]) -> Job:
+        """Start a job that makes the photos that match all *terms* private.
+
+        Without terms, a site with safeguards needs *confirm*.
+        """
+        return await self._start_job("hide", terms, confirm=confirm)
+
+    async def unhide_all(self, *, confirm: bool = False, **terms: Unpack[Terms]) -> Job:
         """Start a job that publishes the photos that match all *terms*.
 
         That includes the photos that their owners have made private. With ``hidden_by_job``, it
-        undoes only that job.
+        undoes only that job. Without that term or ``id``, a site with safeguards needs *confirm*.
         """
-        return await self._start_job("unhide", terms)
+        return await self._start_job("unhide", terms, confirm=confirm)
 
-    async def _start_job(self, action: str, terms: Mapping[str, object]) -> Job:
+    async def _start_job(self, action: str, terms: Mapping[str, object], *, confirm: bool) -> Job:
         values_by_term: dict[str, list[str]] = {}
         for name, value in query_of(terms):
             values_by_term.setdefault(name, []).append(value)
         body = {"action": action, "photos": values_by_term}
-        return parse(Job, await self.call("POST", "jobs", body=body))
+        if confirm:
+            body["state"] = "paused"
+        job = await self.call("POST", "jobs", body=body)
+        if confirm and not job["finished_at"]:  # a job without photos has ended already
+            job = await self.call("POST", "jobs", job["id"], body={"state": "running"})
+        return parse(Job, job)
 
     async def report(
         self,

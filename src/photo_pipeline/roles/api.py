@@ -3,7 +3,7 @@
 from collections.abc import AsyncIterator, Iterable
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 from itertools import chain
 
 from photo_pipeline.api.access.keyless import keyless_access
@@ -73,7 +73,7 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
             publisher=resources.publisher,
             hint_router=hint_router,
             change_feed=change_feed,
-            summaries=RecentSummaries(resources.stores.photos, resources.public_url),
+            summaries=cache(partial(RecentSummaries, resources.stores.photos)),
             throughput=throughput,
             names=names,
             topology=topology,

@@ -31,9 +31,15 @@ _FONT_FILES: Final = re.compile(r"[^.]*\.watermark\.font[ _-]?files?", re.IGNORE
 _TYPOGRAPHIC: Final = str.maketrans(
     {"\u201c": '"', "\u201d": '"', "\u201e": '"', "\u2018": "'", "\u2019": "'", "\u00a0": " "}
 )
-_HINT: Final = (
+_SYNTAX_HINT: Final = (
     "quote text (with single quotes if it has backslashes), use a point in decimals, and write "
     "true and false in lower case"
+)
+_SET_TWICE: Final = re.compile("Cannot (overwrite|declare|redefine|mutate)|Duplicate")
+"""tomllib names the cause of an error only in its message."""
+_SET_TWICE_HINT: Final = (
+    "a key or table is set twice; remove one of the two, such as the line watermark = false in a "
+    "preset with a watermark"
 )
 _CODE_FENCE: Final = re.compile(r"^\s*```.*$", re.MULTILINE)
 
@@ -100,7 +106,8 @@ def make_plans(file: PresetsFile, settings: Settings) -> Plans:
     # A preset of the file replaces a shipped preset of the same name.
     tables = {**tomllib.loads(_SHIPPED.read_text(encoding="utf-8")), **file.tables}
     try:
-        plans = Plans(make_presets(tables, stages), stages)
+        presets = make_presets(tables, stages, inherit_gate=settings.access.safeguards)
+        plans = Plans(presets, stages)
         if not errors:
             _check_secrets(plans, settings)
             return plans
@@ -131,7 +138,8 @@ def _parse(text: str, path: Path) -> dict[str, Any]:
     except tomllib.TOMLDecodeError as error:
         with suppress(tomllib.TOMLDecodeError):  # try again without the artefacts of pasting
             return tomllib.loads(_CODE_FENCE.sub("", text).translate(_TYPOGRAPHIC))
-        raise ValueError(f"{path} is not valid TOML: {error}; {_HINT}") from None
+        hint = _SET_TWICE_HINT if _SET_TWICE.match(str(error)) else _SYNTAX_HINT
+        raise ValueError(f"{path} is not valid TOML: {error}; {hint}") from None
 
 
 def _with_files(table: Any, folder: Path, prefix: str, errors: list[str]) -> Any:

@@ -14,7 +14,7 @@ from photo_pipeline.broker.search_client import SearchClient, open_search_client
 from photo_pipeline.broker.topology import Names, Topology, build_topology
 from photo_pipeline.domain.pictures.formats import parse_formats
 from photo_pipeline.errors import reading_setting
-from photo_pipeline.http.addresses import is_loopback
+from photo_pipeline.http.addresses import is_loopback, leads_to_other_machine
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.roles.storages import open_storage
 from photo_pipeline.running.health.checks import Health
@@ -81,13 +81,14 @@ def installed_subscribers(settings: BrokerSettings) -> tuple[str, ...]:
 
 @asynccontextmanager
 async def _probes(
-    http: HttpSettings, defaults: Defaults, health: Health, metrics: Metrics
+    settings: Settings, defaults: Defaults, health: Health, metrics: Metrics
 ) -> AsyncIterator[None]:
     """Serve the probe port: on loopback by default, on the host of the API with legacy defaults.
 
     PHOTO_HEALTH_HOST overrides both. If MongoDB does not report in time which defaults apply, the
     port opens on the host of the API. Other machines then see readiness, but no details.
     """
+    http = settings.http
 
     def may_see_all(caller: str) -> bool:
         has_legacy_defaults = defaults.strict is False  # None while unknown
@@ -96,11 +97,22 @@ async def _probes(
     host = http.health_host or http.http_host
     exposed_by_default = http.health_host is None and http.health_port and not is_loopback(host)
     if exposed_by_default:
-        has_strict_defaults = await defaults.known(READINESS_S)
+        has_strict_defaults = settings.access.strict_defaults or await defaults.known(READINESS_S)
         if has_strict_defaults:
             host = "127.0.0.1"
     async with serving_probes(host, http.health_port, health, metrics, may_see_all=may_see_all):
         yield
+
+
+def _url_to_protect(settings: Settings) -> str | None:
+    """Return the public URL if no API may serve this database without keys from now on."""
+    access = settings.access
+    url = settings.http.public_url.text
+    requires_keys = access.api_keys or access.api_keys_file or access.trusted_proxies
+    # A developer switches between a site on localhost and plain `make run`.
+    if access.safeguards and requires_keys and leads_to_other_machine(url):
+        return url
+    return None
 
 
 def refused_formats(settings: HttpSettings) -> frozenset[str]:
@@ -152,7 +164,11 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
         database = await stack.enter_async_context(open_database(settings.store.mongo_url))
         await stack.enter_async_context(run_in_background(follow_clock(database)))
         defaults = await stack.enter_async_context(
-            reading_defaults(database, chosen=settings.access.strict_defaults)
+            reading_defaults(
+                database,
+                chosen=settings.access.strict_defaults,
+                url_to_protect=_url_to_protect(settings),
+            )
         )
         # The probe reads MongoDB's clock, so that a process is not ready before it has that time.
         ping = partial(synchronize_clock, database, within_s=READINESS_S)
@@ -169,7 +185,7 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
         )
         stack.enter_context(health.watching("rabbitmq", publisher.check, needs_broker=True))
         metrics.broker_connected.set_function(lambda: publisher.is_connected)
-        await stack.enter_async_context(_probes(settings.http, defaults, health, metrics))
+        await stack.enter_async_context(_probes(settings, defaults, health, metrics))
         stores = mongo_stores(database)
         stores.photos.on_takedown(partial(record_takedowns_of, blobs=blobs))
         yield Resources(

@@ -182,6 +182,9 @@ class AccessSettings(Section):
     strict_defaults: bool | None = None
     """Chooses between strict and legacy defaults. Use the same value for all roles. Default:
     `true`, except for installations that an earlier release created."""
+    safeguards: bool = False
+    """Keeps ordinary mistakes from publishing or destroying photos. Use the same value for all
+    roles. See docs/reference/safeguards.md."""
     api_keys: str = ""
     """The lines of a key file, separated by semicolons or line breaks."""
     api_keys_file: FilePath | None = None
@@ -220,7 +223,8 @@ class AccessSettings(Section):
     @property
     def signer(self) -> Signer:
         secrets = tuple(each.get_secret_value().encode() for each in self.signing_secrets)
-        return Signer(secrets=secrets, lifetime_s=int(self.signing_lifetime_s))
+        lifetime_s = int(self.signing_lifetime_s)
+        return Signer(secrets=secrets, lifetime_s=lifetime_s, signs_private=not self.safeguards)
 
     @property
     def key_headers(self) -> dict[str, str]:

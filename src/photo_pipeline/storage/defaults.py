@@ -4,7 +4,7 @@ An installation keeps the defaults with which it began, so that an upgrade locks
 """
 
 import asyncio
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
 from typing import Final
 
@@ -12,21 +12,30 @@ from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.storage.mongo.client import Database, mongo_errors
 from photo_pipeline.storage.mongo.installation.first_defaults import began_strict
+from photo_pipeline.storage.mongo.installation.protected_url import (
+    read_protected_url,
+    record_protected_url,
+)
 
 RETRY_S: Final = 1.0
 
 
 class Defaults:
-    """Whether the strict defaults apply: ``strict`` is None until it is read from MongoDB."""
+    """Whether the strict defaults apply: ``strict`` is None until MongoDB has been read.
+
+    ``protected_url`` is set if the database belongs to a site that requires keys.
+    """
 
     def __init__(self, *, strict: bool | None = None) -> None:
         self.strict = strict
+        self.protected_url: str | None = None
         self._known = asyncio.Event()
         if strict is not None:
             self._known.set()
 
-    def decide(self, *, strict: bool) -> None:
+    def decide(self, *, strict: bool, protected_url: str | None = None) -> None:
         self.strict = strict
+        self.protected_url = protected_url
         self._known.set()
 
     async def known(self, within_s: float | None = None) -> bool | None:
@@ -38,17 +47,29 @@ class Defaults:
 
 
 @asynccontextmanager
-async def reading_defaults(database: Database, *, chosen: bool | None) -> AsyncIterator[Defaults]:
-    """Yield the defaults that an operator has *chosen*, or else the defaults in *database*."""
-    defaults = Defaults(strict=chosen)
-    async with run_in_background(_read(database, defaults)):
+async def reading_defaults(
+    database: Database, *, chosen: bool | None, url_to_protect: str | None = None
+) -> AsyncIterator[Defaults]:
+    """Yield the defaults that an operator has *chosen*, or else the defaults in *database*.
+
+    Also record the *url_to_protect*. Only a choice of the legacy defaults overrides that record.
+    """
+    defaults = Defaults(strict=False) if chosen is False else Defaults()
+
+    async def record_and_read() -> None:
+        if url_to_protect:
+            await record_protected_url(database, url_to_protect)
+        if defaults.strict is None:
+            strict = chosen or await began_strict(database)
+            protected_url = await read_protected_url(database)
+            defaults.decide(strict=strict, protected_url=protected_url)
+
+    async with run_in_background(_retry_until_available(record_and_read)):
         yield defaults
 
 
-async def _read(database: Database, defaults: Defaults) -> None:
-    while defaults.strict is None:
-        try:
-            with mongo_errors():
-                defaults.decide(strict=await began_strict(database))
-        except StoreUnavailableError:
-            await asyncio.sleep(RETRY_S)
+async def _retry_until_available(work: Callable[[], Awaitable[None]]) -> None:
+    while True:
+        with suppress(StoreUnavailableError), mongo_errors():
+            return await work()
+        await asyncio.sleep(RETRY_S)

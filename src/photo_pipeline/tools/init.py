@@ -4,6 +4,7 @@ import json
 import os
 import secrets
 import shlex
+import sys
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
@@ -12,6 +13,7 @@ from photo_pipeline.api.access.api_keys.key_limits import KeyLimits
 from photo_pipeline.api.access.api_keys.keys import key_line, make_key
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.domain.presets.preset import DEFAULT_PRESET
+from photo_pipeline.domain.views.visitor import VISITOR
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import read_settings
@@ -19,7 +21,9 @@ from photo_pipeline.settings.restic import BACKUP_FILE, absolute_repository
 from photo_pipeline.urls.public_url import PublicUrl
 
 SETTINGS_FILE: Final = "settings.env"
-FOLDER_MODE: Final = 0o750  # the service reads the files as a member of their group
+FOLDER_MODE: Final = 0o2750
+"""The service reads the files as a member of their group. With the setgid bit, a file keeps that
+group when an editor replaces it."""
 FILE_MODE: Final = 0o640
 BACKUP_FILE_MODE: Final = 0o600  # no role needs the backup's password
 SECRET_BYTES: Final = 32
@@ -31,9 +35,28 @@ _PRESETS: Final = """\
 [default]
 # Doubtful photos and animations wait for a moderator: docs/guides/moderation.md.
 gate = "hold"
-# To draw your own watermark, see docs/guides/watermarks.md.
+
+# To protect your pictures with a watermark, uncomment the five lines below. "default" then serves
+# only watermarked pictures, and the line "watermark = false" belongs to a second preset, "clean".
+# For any other watermark, replace that line: docs/guides/watermarks.md.
+
+# watermark.text = "© Your name"
+# watermark.renditions = ["2048", "1280", "640", "320"]
+# watermark.unmarked = "withheld"
+
+# [clean]
+# gate = "hold"
 watermark = false
 """
+
+_SAFEGUARDS: Final = """\
+# Ordinary mistakes neither publish nor destroy photos: docs/reference/safeguards.md.
+PHOTO_SAFEGUARDS=true
+"""
+_RECOMMENDATION: Final = (
+    f"recommended: add PHOTO_SAFEGUARDS=true to {SETTINGS_FILE}, as init --safeguards does; see "
+    "docs/reference/safeguards.md"
+)
 
 _COMPOSE_STEPS: Final = """\
 Next, start the site, and continue with docs/start/going-live.md:
@@ -42,16 +65,25 @@ Next, start the site, and continue with docs/start/going-live.md:
 
 
 def init_site(
-    folder: Path, *, url: str, origins: Sequence[str], repository: str | None, as_json: bool
+    folder: Path,
+    *,
+    url: str,
+    origins: Sequence[str],
+    repository: str | None,
+    as_json: bool,
+    safeguards: bool = False,
 ) -> int:
     """Write the files into *folder*, print the keys, and return the exit status."""
     if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
         raise SettingsError(f"{folder} exists and is not an empty folder; choose another")
     folder = folder.absolute()
     public_url, allowed_origins = _parse_urls(url, origins)
-    keys = {name: make_key() for name in ("website", "moderator", "admin")}
+    keys = {name: make_key() for name in ("website", "visitor", "moderator", "admin")}
+    settings = _settings(folder, public_url, allowed_origins)
+    if safeguards:
+        settings += _SAFEGUARDS
     files = {
-        SETTINGS_FILE: _settings(folder, public_url, allowed_origins),
+        SETTINGS_FILE: settings,
         "presets.toml": _PRESETS,
         "keys": _key_file(keys),
         "Caddyfile": _caddyfile(public_url),
@@ -69,6 +101,8 @@ def init_site(
         raise
     report = json.dumps({"keys": keys}) if as_json else _report(folder, public_url, keys)
     print(report)  # noqa: T201  # the result
+    if not safeguards:
+        print(_RECOMMENDATION, file=sys.stderr)  # noqa: T201
     return 0
 
 
@@ -122,6 +156,8 @@ def _key_file(keys: Mapping[str, str]) -> str:
 
 # For your back end. Its uploads and tokens get only the preset "default", and so its gate.
 {key_line("website", website_scopes, keys["website"], only_default)}
+# For your public pages. It reads only public photos, and only the fields that anybody may see.
+{key_line("visitor", (Scope.READ,), keys["visitor"], KeyLimits(view=VISITOR))}
 # For the people who review held and reported photos.
 {key_line("moderator", moderator_scopes, keys["moderator"])}
 # For you.
@@ -183,6 +219,7 @@ Wrote the site's files into {folder}.
 
 Save these API keys now. They are shown only this once:
   website    {keys["website"]}  for your back end
+  visitor    {keys["visitor"]}  for your back end's public pages
   moderator  {keys["moderator"]}  for your moderators
   admin      {keys["admin"]}  for you
 

@@ -20,16 +20,12 @@ from photo_pipeline.domain.presets.detect import DetectParameters, blurred_name
 from photo_pipeline.domain.presets.rendition import MAX_SIDE
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import (
-    ALT_TEXT,
-    CAPTION,
-    HEADLINE,
-    KEYWORDS,
     ORIGINAL,
     Box,
     Output,
     Picture,
 )
-from photo_pipeline.domain.texts.fields import TITLE
+from photo_pipeline.domain.texts.fields import DESCRIPTIONS
 from photo_pipeline.imaging.analysis.exposure import exposure
 from photo_pipeline.imaging.analysis.palette import dominant_colours
 from photo_pipeline.imaging.analysis.perceptual_hash import dhash, phash
@@ -63,7 +59,6 @@ WORK_SIDE: Final = 640
 """Longest side in pixels for all other facts. It is fixed, because sharpness depends on it."""
 ROUNDING: Final = 0.001
 """Tolerance of WORK_SIDE, so that 640 x 426 (half of 1280 x 853) is not resampled to 640 x 427."""
-DESCRIPTIONS: Final = frozenset({ALT_TEXT, TITLE, HEADLINE, CAPTION, KEYWORDS})
 _FLOAT16: Final = "<f2"  # little-endian
 
 

@@ -1,7 +1,7 @@
 """The URL at which clients reach the API."""
 
-from dataclasses import dataclass, field
-from typing import Final
+from dataclasses import dataclass, field, replace
+from typing import Final, Self
 
 from yarl import URL
 
@@ -30,6 +30,10 @@ class PublicUrl:
     def path(self) -> str:
         """The path that a proxy puts in front of the API's own, such as ``/photos-api``."""
         return URL(self.text).raw_path.rstrip("/") if self.text else ""
+
+    def signing_private(self) -> Self:
+        """Return this URL for a reader who gets signed URLs for private photos too."""
+        return replace(self, signer=replace(self.signer, signs_private=True))
 
     def http(self, path: str) -> str:
         return self.text + path

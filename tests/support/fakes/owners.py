@@ -22,6 +22,7 @@ class FakeOwners:
     def __init__(self, photos: FakePhotos | None = None) -> None:
         self._photos = photos or FakePhotos()
         self.owners: dict[str, StoredOwner] = {}
+        self.revoked: list[str] = []
 
     async def ensure_indexes(self) -> None:
         return None
@@ -70,6 +71,9 @@ class FakeOwners:
             await self.put(owner, {})
             await self.check_quota(owner, change.bytes)
         yield Reservation()
+
+    async def revoke(self, owner: str) -> None:
+        self.revoked.append(owner)
 
     async def revoked_since(self, owner: str, since: datetime) -> bool:
         return False

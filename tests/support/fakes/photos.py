@@ -34,7 +34,7 @@ from photo_pipeline.domain.status import (
     StageStatus,
 )
 from photo_pipeline.domain.views.summary import Listed, list_item
-from photo_pipeline.domain.views.visitor import SEARCHED_TEXTS
+from photo_pipeline.domain.views.visitor import visitor_texts
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.storage.photos import (
     RECENT,
@@ -187,7 +187,12 @@ class FakePhotos:
         self, selection: Selection, limit: int, public_url: PublicUrl
     ) -> list[Listed]:
         photos = await self.page(selection, limit)
-        item_of = partial(list_item, public_url=public_url, for_visitors=selection.for_visitors)
+        item_of = partial(
+            list_item,
+            public_url=public_url,
+            for_visitors=selection.for_visitors,
+            safeguards=selection.safeguards,
+        )
         return [Listed(photo.sort_key, item_of(photo)) for photo in photos]
 
     async def page(self, selection: Selection, limit: int) -> list[Photo]:
@@ -535,7 +540,7 @@ def _has_keys(photo: Photo, selection: Selection) -> bool:
     if selection.words or selection.excluded or selection.keys:
         document = {**photo.model_dump(mode="python"), "preset": photo.preset.document()}
         if selection.for_visitors:
-            document = {name: document.get(name) for name in SEARCHED_TEXTS}
+            document = visitor_texts(photo, safeguards=selection.safeguards)
         keys = {key for some in keys_of(document) for key in some}
     tags = set(photo.found.tags if photo.found else ())
     versions = selection.outdated

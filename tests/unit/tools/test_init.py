@@ -1,6 +1,7 @@
 """``init`` writes a site that is safe as it is."""
 
 import json
+import re
 import shlex
 import stat
 import subprocess
@@ -42,9 +43,10 @@ async def test_site_has_keys_a_gate_and_a_trash(tmp_path: Path, capsys) -> None:
     printed = json.loads(capsys.readouterr().out)["keys"]
     keys = {key.name: key for key in read_keys(settings.access.api_keys_file)}
     assert {name: key.digest for name, key in keys.items()} == {
-        name: digest_of(printed[name]) for name in ("website", "moderator", "admin")
+        name: digest_of(printed[name]) for name in ("website", "visitor", "moderator", "admin")
     }
     assert keys["website"].limits.preset == "default"
+    assert (keys["visitor"].scopes, keys["visitor"].limits.view) == ({"read"}, "visitor")
     assert read_plans(settings).presets.named("default").gate is Gate.HOLD
     assert settings.http.allowed_origins == ("https://example.org", "http://localhost:3000")
     assert settings.broker.hiding_events
@@ -55,19 +57,57 @@ async def test_site_has_keys_a_gate_and_a_trash(tmp_path: Path, capsys) -> None:
     assert not any(key in stored for key in printed.values())
 
 
+@pytest.mark.parametrize("safeguards", [True, False])
+async def test_safeguards_are_written_or_recommended(tmp_path: Path, capsys, safeguards) -> None:
+    init(tmp_path, safeguards=safeguards)
+
+    settings = settings_of(tmp_path)
+    assert settings.access.safeguards is safeguards
+    advice = capsys.readouterr().err.splitlines()
+    assert ["--safeguards" in line for line in advice] == ([] if safeguards else [True])
+    finding = await dict(checks(["api"], settings))["safeguards"]()
+    assert finding.verdict is (Severity.OK if safeguards else Severity.WARNING)
+
+
+def test_uncommented_watermark_withholds_every_clean_picture(tmp_path: Path) -> None:
+    init(tmp_path)
+    file = tmp_path / "presets.toml"
+
+    file.write_text(re.sub(r"(?m)^# (?=\S+ = |\[)", "", file.read_text()))
+
+    presets = read_plans(settings_of(tmp_path)).presets
+    default = presets.named("default")
+    assert default.withholds("original")
+    for size in default.stages["resize"]["sizes"]:
+        assert default.withholds(str(size), "resize")
+        assert str(size) in default.stages["watermark"]["renditions"]
+    assert default.gate is presets.named("clean").gate is Gate.HOLD
+    assert not presets.warnings
+
+
+@pytest.mark.parametrize("lines", ['[default.watermark]\ntext = "A"', 'watermark.text = "A"'])
+def test_second_watermark_key_is_named_as_the_cause(tmp_path: Path, lines: str) -> None:
+    init(tmp_path)
+    with (tmp_path / "presets.toml").open("a") as file:
+        file.write(lines)
+
+    with pytest.raises(SettingsError, match=r"set twice.*watermark = false"):
+        read_plans(settings_of(tmp_path))
+
+
 def test_only_the_owner_reads_the_password_of_the_backups(tmp_path: Path) -> None:
     init(folder := tmp_path / "new" / "site")
 
     modes = {path.name: stat.S_IMODE(path.stat().st_mode) for path in (folder, *folder.iterdir())}
     readable = dict.fromkeys(("settings.env", "presets.toml", "keys", "Caddyfile"), 0o640)
-    assert modes == {"site": 0o750, "backup.env": 0o600, **readable}
+    assert modes == {"site": 0o2750, "backup.env": 0o600, **readable}
 
 
 def test_report_ends_with_the_password_of_the_backups(tmp_path: Path, capsys) -> None:
     init(tmp_path, as_json=False)
 
     output = capsys.readouterr().out
-    assert output.count(" photo_") == 3
+    assert output.count(" photo_") == 4
     assert f"{URL}/#/review" in output
     assert output.endswith("nobody can read your backups.\n")
 

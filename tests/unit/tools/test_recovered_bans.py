@@ -69,6 +69,12 @@ async def test_only_the_ban_is_recorded_and_names_no_owner(site: FakeSite) -> No
     assert "bob" not in str(record)
 
 
+async def test_repeated_ban_revokes_the_tokens_of_the_backup(site: FakeSite) -> None:
+    await set_limits(site, 0)
+    await restore(site)
+    assert site.services.all_stores.owners.revoked == ["bob"]
+
+
 async def test_dry_run_bans_nobody(site: FakeSite) -> None:
     await set_limits(site, 0)
     assert await restore(site, dry_run=True) == (None, ["owner 'bob': would be banned again"])

@@ -37,6 +37,7 @@ from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import ERROR_DETAIL, filtering_json
 from photo_pipeline.storage.mongo.access.credentials import MongoSessions
 from photo_pipeline.text.user_input import find_word
+from photo_pipeline.urls.public_url import PublicUrl
 from photo_pipeline.urls.signed_urls import SIGNATURE
 
 log = structlog.get_logger()
@@ -83,6 +84,26 @@ def caller_of(request: web.Request) -> Caller:
     return request[_CALLER]
 
 
+def public_url_for(request: web.Request) -> PublicUrl:
+    """Return the URL that makes and signs the picture URLs in the response to *request*.
+
+    With safeguards, the application's own PUBLIC_URL signs nothing for a private photo, because a
+    back end may pass its responses on. So an endpoint that does not call this function is safe.
+    """
+    public_url = request.app[PUBLIC_URL]
+    if public_url.signer.signs_private or _is_from_back_end(request):
+        return public_url
+    return public_url.signing_private()
+
+
+def _is_from_back_end(request: web.Request) -> bool:
+    """Return whether the caller is an API key in a header, and not in a browser's session."""
+    caller = caller_of(request)
+    if caller is ANYBODY or caller.end_user or caller.person:
+        return False
+    return bool(sent_key(request.headers))
+
+
 def received_at(request: web.Request) -> datetime:
     """Return when *request* arrived, which is before its credentials were checked."""
     return request[_RECEIVED_AT]
@@ -112,7 +133,7 @@ def _asks_for_visitor_view(request: web.Request) -> bool:
 async def _identify(request: web.Request) -> Caller:
     access = request.app[ACCESS]
     if not access.enabled:
-        access.keyless.check(request)
+        await access.keyless.check(request)
     if token := sent_token(request):
         return await authenticate(request, token)
     if not access.enabled:

@@ -61,23 +61,25 @@ class KeylessAccess:
             "and see originals. Set PHOTO_API_KEYS_FILE; see docs/start/going-live.md."
         )
 
-    def check(self, request: web.Request) -> None:
+    async def check(self, request: web.Request) -> None:
         """Raise ForeignHostError unless a caller without a key may use the API.
 
-        Raises StoreUnavailableError if that depends on defaults that have not been read yet.
+        Raises StoreUnavailableError until MongoDB has confirmed that the site needs no keys.
         """
+        if self.defaults.strict is None:  # MongoDB may just have become available
+            await self.defaults.known(READINESS_S)
+        if self.defaults.strict is None or self.defaults.protected_url:
+            raise StoreUnavailableError("MongoDB has not confirmed that this site needs no keys")
         host = request.headers.get(hdrs.HOST, "")
-        has_legacy_defaults = self.defaults.strict is False  # None means not known yet
-        if has_legacy_defaults or (self.names.include(host) and not self.exposed):
+        if not self.defaults.strict or (self.names.include(host) and not self.exposed):
             return
-        if self.defaults.strict is None:
-            raise StoreUnavailableError("the active defaults have not been read from MongoDB yet")
         # Log it too, because a browser does not show why a WebSocket was refused.
         log.info("http.foreign_host", host=host, path=request.path)
         raise ForeignHostError(
-            f"the API has no keys, and {host} is not one of its names: call it by localhost or an "
-            "IP address, set PHOTO_PUBLIC_URL to the URL that people use, or make a key with "
-            "`photo-pipeline key`. See docs/reference/access.md#without-keys"
+            f"the API has no keys, and {host} is not one of its names. A public site needs keys: "
+            "check PHOTO_SETTINGS_FILE or COMPOSE_FILE, or make one with `photo-pipeline key`. "
+            "Without keys, call the API by localhost or an IP address; PHOTO_PUBLIC_URL would open "
+            "it to everybody who reaches that URL. See docs/reference/access.md#without-keys"
         )
 
 
@@ -93,21 +95,29 @@ def keyless_access(settings: Settings, defaults: Defaults) -> KeylessAccess:
 
 @asynccontextmanager
 async def serving_without_keys(keyless: KeylessAccess) -> AsyncIterator[None]:
-    """Raise SettingsError if the API must not listen on its host; warn if it is open to others.
+    """Raise SettingsError if the API must not run without keys; warn if it is open to others.
 
     If MongoDB is unavailable, the check happens later, and its error cancels the block.
     """
-    can_decide_now = not keyless.exposed or await keyless.defaults.known(READINESS_S) is not None
+    can_decide_now = await keyless.defaults.known(READINESS_S) is not None
     if can_decide_now:
         _refuse_or_warn(keyless)
         yield
         return
-    log.warning("api.closed", reason="no keys, and MongoDB is not available yet", remedy=_REMEDY)
+    remedy = _REMEDY if keyless.exposed else "wait for MongoDB, or correct PHOTO_MONGO_URL"
+    log.warning("api.closed", reason="no keys, and MongoDB is not available yet", remedy=remedy)
     async with run_in_background(_refuse_or_warn_later(keyless)):
         yield
 
 
 def _refuse_or_warn(keyless: KeylessAccess) -> None:
+    if url := keyless.defaults.protected_url:
+        raise SettingsError(
+            f"this database belongs to {url}, which requires API keys, but this process has none. "
+            "Set PHOTO_SETTINGS_FILE to the site's settings.env; with Compose, COMPOSE_FILE in "
+            ".env must include deploy/compose/site.yml. For a developer's copy of the database, "
+            "see docs/reference/safeguards.md#the-database-remembers-its-keys"
+        )
     if keyless.exposed and keyless.defaults.strict:
         raise SettingsError(
             f"PHOTO_HTTP_HOST={keyless.host} lets other machines call the API, which has no keys: "

@@ -26,10 +26,12 @@ from photo_pipeline.api.services.search.photo_choice import (
     hash_of_terms,
     job_in,
     refuse_ambiguous_words,
+    term_names,
 )
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.runs.confirmation import UNDO_TERMS, needs_confirmation
 from photo_pipeline.domain.runs.job import FAILED_IN_A_ROW, JobAction, JobState, StoredJob
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan, stage_named
 from photo_pipeline.http.problems import json_response
@@ -44,6 +46,10 @@ _REPEATABLE: Final = (JobAction.HIDE, JobAction.DELETE)  # their claims name the
 _REFUSE_AMBIGUOUS_WORDS: Final = (JobAction.HIDE, JobAction.UNHIDE)
 """These refuse a search such as ``-4k``, as a deletion does. Releases have accepted it for the
 other actions, which therefore only name the word."""
+_HOW_TO_CONFIRM: Final = (
+    'If you mean all these photos, create the job with "state": "paused", check its total, and '
+    'send {"state": "running"} to POST /jobs/{id}; in the Python client, pass confirm=True'
+)
 
 
 class JobBody(BaseModel, frozen=True, extra="forbid"):
@@ -109,6 +115,8 @@ async def create_job(request: web.Request) -> web.Response:
     if body.action == JobAction.ARCHIVE and not await services.has_archive():
         raise _invalid("no process runs the role archive with PHOTO_ARCHIVE_URL", "action")
     action = JobAction(body.action)
+    if services.settings.access.safeguards and body.state != JobState.PAUSED:
+        _refuse_unconfirmed(action, term_names(body.photos, services))
     photos = await photos_of_job(action, body.photos, services, now)
     words = ambiguous_words(body.photos, services)
     if body.action in _REFUSE_AMBIGUOUS_WORDS:
@@ -138,6 +146,18 @@ async def create_job(request: web.Request) -> web.Response:
     job = await services.stores.jobs.add(job, photos.ids, plan, photos.trashed_ids)
     log.info("job.created", job=job.id, action=job.action, photos=job.total, by=job.by)
     return json_response(JobDocument.of(job), status=202)
+
+
+def _refuse_unconfirmed(action: JobAction, names: set[str]) -> None:
+    if not needs_confirmation(action, names):
+        return
+    if undo_term := UNDO_TERMS.get(action):
+        danger = f"this would also {action} what owners, staff and other jobs have taken down"
+        remedy = f"Send {undo_term} with the id of the job to undo, or ids"
+    else:
+        danger = f"without terms, {action} selects everybody's photos"
+        remedy = "Send a term, such as owner"
+    raise _invalid(f"{danger}. {remedy}. {_HOW_TO_CONFIRM}", "photos")
 
 
 def _plan_and_first_stage(body: JobBody, plans: Plans) -> tuple[RerunPlan, str | None]:
@@ -227,6 +247,9 @@ API_DOCS[create_job] = EndpointDoc(
     "`empty_trash` ends the time in the trash, and removes the photos' files for good. Preserved "
     "files stay. It skips a photo that was restored meanwhile, even if it was deleted again, and "
     "the photos of an earlier restore that has not ended, or that fails meanwhile.\n\n"
+    "With `PHOTO_SAFEGUARDS`, these jobs get `400` unless you create them `paused`, and then start "
+    "them with `POST /jobs/{id}`: `delete`, `hide` and `empty_trash` without terms; `unhide` and "
+    "`restore` without `ids`, `id`, or the term that undoes a job.\n\n"
     "`begins_in_s` lets users undo a deletion: the job exists at once, but does nothing "
     "until `begins_at`. `POST /jobs/{id}` with `stopped` cancels it before any photo changes.\n\n"
     "Photos stay unchanged until the job reprocesses them. Each gets an "
@@ -243,9 +266,13 @@ API_DOCS[create_job] = EndpointDoc(
             "photos": {"ids": [parts.PHOTO_ID]},
             "begins_in_s": 30,
         },
-        restore_from_the_trash={"action": "restore", "photos": {"deleted_from": "2026-12-24"}},
+        restore_from_the_trash={
+            "action": "restore",
+            "photos": {"deleted_from": "2026-12-24"},
+            "state": "paused",
+        },
         undo_a_deletion_job={"action": "restore", "photos": {"deleted_by_job": "12"}},
-        empty_the_trash={"action": "empty_trash", "photos": {}},
+        empty_the_trash={"action": "empty_trash", "photos": {}, "state": "paused"},
         hide_the_photos_of_an_owner={"action": "hide", "photos": {"owner": "ada"}},
         undo_a_job_that_hides={"action": "unhide", "photos": {"hidden_by_job": "13"}},
         complete_the_archive={"action": "archive", "photos": {}},

@@ -195,6 +195,8 @@ async def put_owner(request: web.Request) -> web.StreamResponse:
     sets_ban = body.max_per_day == 0
     replaces_ban = "max_per_day" in fields and await owners.max_per_day(owner) == 0
     await owners.put(owner, fields)
+    if sets_ban and services.settings.access.safeguards:
+        await owners.revoke(owner)
     if sets_ban or replaces_ban:  # a repeated ban too, because its first record may be missing
         await record_ban(owner, services.all_stores, services.blobs, lifted=not sets_ban)
     return await get_owner.handler(request)
@@ -229,12 +231,17 @@ API_DOCS[get_owner] = EndpointDoc(
 API_DOCS[put_owner] = EndpointDoc(
     "Set an owner's name and logo, which watermarks can show, and quotas. A missing field stays "
     "as it is, and `null` removes a value. You can upload photos for an owner without this "
-    "request. A quota below the current usage deletes nothing, but refuses further photos.",
+    "request. A quota below the current usage deletes nothing, but refuses further photos.\n\n"
+    "To ban or suspend a user, set `max_per_day` to 0, and issue no more tokens. With "
+    "`PHOTO_SAFEGUARDS`, that request also revokes the owner's tokens, sessions and upload URLs. "
+    "Then create the job `hide` with the term `owner`, and keep its id. To lift the ban, set "
+    "`null`, and create the job `unhide` with that id in `hidden_by_job`.",
     parameters=(_OWNER,),
     body=json_body(
         OwnerBody,
         OWNER_BODY_BYTES,
         name_and_quotas={"name": "Ada Lovelace", "max_photos": 1000, "max_bytes": 5_000_000_000},
+        ban={"max_per_day": 0},
         remove_a_quota={"max_photos": None},
     ),
     responses={200: Response("The owner.", OwnerDocument, NO_CACHE)},

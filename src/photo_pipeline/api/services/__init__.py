@@ -30,6 +30,7 @@ from photo_pipeline.settings import Settings
 from photo_pipeline.storage.blobs import Blobs, PictureLinks
 from photo_pipeline.storage.mongo.installation.state import MongoStagePauses
 from photo_pipeline.storage.stores import ScopedStores, Stores
+from photo_pipeline.urls.public_url import PublicUrl
 from photo_pipeline.workflows.outbox import Outbox, RemoveDeadMessages
 
 
@@ -52,7 +53,7 @@ class Services:
     publisher: Publisher
     hint_router: HintRouter
     change_feed: ChangeFeed
-    summaries: RecentSummaries
+    summaries: Callable[[PublicUrl], RecentSummaries]  # shared by the readers with the same URLs
     throughput: StageThroughput
     names: Names
     topology: Topology

@@ -14,13 +14,13 @@ from photo_pipeline.api.services.search.photo_choice import (
     sole_job_in,
 )
 from photo_pipeline.domain.claims import Claim
+from photo_pipeline.domain.runs.confirmation import UNDO_TERMS
 from photo_pipeline.domain.runs.job import OPPOSITES, JobAction, StoredJob
 from photo_pipeline.errors import UnknownJobError
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 
 _ONLY_IN_TRASH: Final = (JobAction.RESTORE, JobAction.EMPTY_TRASH)
 _REACH_THE_TRASH: Final = (JobAction.DELETE, JobAction.HIDE, JobAction.UNHIDE, JobAction.REPROCESS)
-_UNDO_TERMS: Final = {JobAction.RESTORE: "deleted_by_job", JobAction.UNHIDE: "hidden_by_job"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,9 +62,9 @@ async def _matching_photos(
 
 async def _job_to_undo(action: JobAction, terms: Terms, services: Services) -> StoredJob | None:
     """Return the job that a new job undoes for all its photos."""
-    if action not in _UNDO_TERMS:
+    if action not in UNDO_TERMS:
         return None
-    job_id = sole_job_in(terms, _UNDO_TERMS[action], services)
+    job_id = sole_job_in(terms, UNDO_TERMS[action], services)
     if job_id is None:
         return None
     try:

@@ -6,6 +6,7 @@ from typing import Annotated
 from aiohttp import ETag, hdrs, web
 from pydantic import BaseModel, Field
 
+from photo_pipeline.api.access.control import public_url_for
 from photo_pipeline.domain.document import LinksDocument, StatusDocument, links, status_document
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.preset import Preset, Presets
@@ -83,7 +84,7 @@ def changed_response(
     request: web.Request, photo: Photo, model: type[StatusDocument] | None = None, **more: object
 ) -> web.Response:
     """Respond with the status document of *photo*, or with a *model* that has *more* fields."""
-    document = status_document(photo, request.app[PUBLIC_URL])
+    document = status_document(photo, public_url_for(request))
     if model:
         document = model.model_validate(dict(document) | more)
     response = json_response(document, headers={hdrs.CACHE_CONTROL: "no-cache"})

@@ -32,7 +32,7 @@ from photo_pipeline.api.services.picture_edits import preset_for_new_picture
 from photo_pipeline.api.services.runs import Ignored, ignored_fields
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.api.uploading.fixed_fields import apply_fixed_fields
-from photo_pipeline.api.uploading.form import FileLimits, Form, read_form
+from photo_pipeline.api.uploading.form import FileLimits, Form, read_form, refuse_ignored_privacy
 from photo_pipeline.api.uploading.idempotency import REPLAYED, fingerprint_of, idempotency_key
 from photo_pipeline.api.uploading.incoming import Body
 from photo_pipeline.api.uploading.sender import Sender
@@ -237,6 +237,8 @@ async def _read_upload(
         max_bytes = min(max_bytes, url.max_bytes)
     limits = FileLimits(max_bytes, services.refused_formats)
     await read_form(request, body, form, upload, limits)
+    if services.settings.access.safeguards:
+        refuse_ignored_privacy(request, form)
     if url and (form.preset or form.metadata):
         raise errors.InvalidRequestError("the upload URL decides preset and metadata: omit them")
 
@@ -354,7 +356,7 @@ async def _store(
 
 
 async def _owner_erased(request: web.Request, photo: Photo) -> bool:
-    """Return whether the erasure of the photo's owner has begun during this upload."""
+    """Return whether the erasure or a ban of the photo's owner has begun during this upload."""
     owners = request.app[SERVICES].stores.owners
     return photo.owner is not None and await owners.revoked_since(photo.owner, received_at(request))
 

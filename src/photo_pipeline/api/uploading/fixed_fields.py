@@ -19,7 +19,10 @@ from photo_pipeline.text.user_input import find_word
 FIXED_TEXTS: Final = ("creator", "credit", "copyright", "usage_terms")
 MAX_METADATA_BYTES: Final = FIELD_BYTES + BODY_BYTES
 
-_INTERNAL: Final = ("texts", "folder_of_file", "private_is_fixed", "received", "used", "ignored")
+_INTERNAL: Final = (
+    *("texts", "folder_of_file", "private_is_fixed"),
+    *("received", "used", "ignored", "unset"),
+)
 """These attributes of a ``Form`` are not fields that a client sends."""
 _FORM_FIELDS: Final = sorted(each.name for each in fields(Form) if each.name not in _INTERNAL)
 

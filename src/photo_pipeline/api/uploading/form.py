@@ -1,5 +1,6 @@
 """Read the form of an upload: stream its file under limits, and parse the other fields."""
 
+import json
 from base64 import b64decode
 from collections.abc import AsyncIterator, Iterable, Mapping
 from dataclasses import asdict, dataclass, field
@@ -14,6 +15,7 @@ from photo_pipeline.api.uploading.incoming import Body
 from photo_pipeline.api.uploading.multipart import STALL_S, MultipartReader, Part
 from photo_pipeline.api.uploading.sidecar import SIDECAR, SIDECAR_BYTES, load_sidecar, parse_sidecar
 from photo_pipeline.domain.presets.metadata import SENT
+from photo_pipeline.domain.uploads.automatic_fields import AUTOMATIC_FIELDS
 from photo_pipeline.domain.uploads.file_names import folder_of
 from photo_pipeline.http.validation import PRIVATE, body_errors, is_private_name, private_parameters
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
@@ -78,6 +80,7 @@ class Form:
     received: list[str] = field(default_factory=list)  # names of all parts
     used: set[str] = field(default_factory=set)  # lenient fields that have a value
     ignored: dict[str, str] = field(default_factory=dict)  # reasons by field name
+    unset: set[str] = field(default_factory=set)  # ignored fields that count as not sent
 
     def knows(self, name: str) -> bool:
         if is_private_name(name):
@@ -91,6 +94,7 @@ class Form:
     def stored(self) -> dict[str, Any]:
         """Return the values, without the parser's notes on which fields it has seen."""
         values = asdict(self) | {"received": [], "used": [], "ignored": {}}
+        del values["unset"]  # release 0.7.0 cannot finish an upload that has this field
         if not self.private:  # release 0.5.0 cannot finish an upload that has these fields
             del values["private"], values["private_is_fixed"]
         return values
@@ -134,6 +138,20 @@ def read_query_fields(request: web.Request, form: Form) -> None:
     for name, value in private_parameters(request):
         _set_private(form, name, value)
     form.ignored.update(misplaced_fields(request, (*STRICT_FIELDS, *form.lenient_fields)))
+
+
+def refuse_ignored_privacy(request: web.Request, form: Form) -> None:
+    """Raise InvalidRequestError if an ignored field may be meant to make the photo private."""
+    if form.private:
+        return
+    names = [name for name in form.ignored if name not in form.unset]
+    names += [name for name in request.query if not is_private_name(name)]
+    for name in names:
+        if PRIVATE in name.lower() and not AUTOMATIC_FIELDS.fullmatch(name):
+            raise errors.InvalidRequestError(
+                f"the field {name!r} would be ignored, and the photo would be public; send "
+                "private=true or private=false instead"
+            )
 
 
 def misplaced_fields(request: web.Request, names: Iterable[str]) -> dict[str, str]:
@@ -197,14 +215,14 @@ async def _read_part(part: Part, form: Form, upload: Upload, limits: FileLimits)
     if part.name in _FILE_FIELDS:
         if form.filename:
             raise errors.InvalidRequestError("send one file per request")
-        has_photo = await _receive_file(part, upload, limits)
+        has_photo = await _receive_file(part, form, upload, limits)
         if has_photo:
             _set_path(form, part.filename)
     elif form.knows(part.name):
         await _read_field(part, form)
     else:
-        had_value = await _skip_field(part)
-        if had_value:
+        value = await _read_unknown(part)
+        if value:
             _ignore_unknown(form, part.name)
 
 
@@ -215,6 +233,7 @@ async def _read_field(part: Part, form: Form) -> None:
         form.folder_of_file = folder_of(value) or form.folder_of_file
     elif value in _UNSET and part.name != "owner":  # any text can be the id of a user
         form.ignore(part.name, f"the text {value!r} counts as not sent")
+        form.unset.add(part.name)
     elif is_private_name(part.name):
         _set_private(form, part.name, value)
     elif part.name in STRICT_FIELDS:
@@ -228,8 +247,8 @@ def _ignore_unknown(form: Form, name: str) -> None:
         form.ignore(name, reason)
 
 
-async def _skip_field(part: Part) -> bool:
-    """Skip an unknown field and return whether it had a value. Raise for a likely mistake."""
+async def _read_unknown(part: Part) -> bytes:
+    """Return the value of an unknown field. Raise for a likely mistake."""
     if similar := find_similar(part.name, STRICT_FIELDS, cutoff=MIN_SIMILARITY):
         raise errors.InvalidRequestError(f"unknown field {part.name!r}; did you mean {similar!r}?")
     value = bytearray()
@@ -241,17 +260,18 @@ async def _skip_field(part: Part) -> bool:
             )
     if part.name.lower() in _CHUNK_COUNTS and bytes(value) not in _SINGLE_CHUNK:
         raise errors.InvalidRequestError("send a photo in one piece: switch off chunked uploads")
-    return bool(value)
+    return bytes(value)
 
 
-async def _receive_file(part: Part, upload: Upload, limits: FileLimits) -> bool:
+async def _receive_file(part: Part, form: Form, upload: Upload, limits: FileLimits) -> bool:
     """Store the photo; return False if the part only has FilePond's JSON."""
     head = b""
     size = 0
     async for chunk in part.chunks:
         if size == 0 and not part.filename and chunk.startswith(b"{"):
             # FilePond sends its own data about the photo first, as JSON under the same name.
-            await _skip_field(part)
+            rest = await _read_unknown(part)
+            _apply_filepond_metadata(form, chunk + rest)
             return False
         size += len(chunk)
         check_size(size, limits.bytes)
@@ -263,6 +283,21 @@ async def _receive_file(part: Part, upload: Upload, limits: FileLimits) -> bool:
     if len(head) < HEAD_BYTES:
         _check_format(part, head, limits)
     return True
+
+
+def _apply_filepond_metadata(form: Form, json_object: bytes) -> None:
+    """Apply a ``private``, and name the form's other fields as ignored, but not plugins' keys."""
+    try:
+        metadata = json.loads(json_object)
+    except (ValueError, RecursionError):
+        return
+    for name, value in metadata.items():
+        if value is None:
+            continue
+        if is_private_name(name):
+            _set_private(form, name, str(value))
+        elif form.knows(name) or PRIVATE in name.lower():
+            form.ignore(name, "has no effect in FilePond's metadata, where only 'private' applies")
 
 
 def _check_format(part: Part, head: bytes, limits: FileLimits) -> None:

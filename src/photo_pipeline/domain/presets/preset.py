@@ -77,7 +77,8 @@ class Preset(BaseModel, frozen=True):
     reserved_stages: tuple[str, ...] = ()
     gate: Gate = Gate.OFF
     """What happens to photos that detection flags. With `hold`, they wait for a moderator. With
-    `block`, unsafe photos are blocked and doubtful ones wait. See docs/reference/moderation.md."""
+    `block`, unsafe photos are blocked and doubtful ones wait. See docs/reference/moderation.md.
+    With `PHOTO_SAFEGUARDS`, the default is the gate of the preset `default`."""
     serve: Serve = Serve.PUBLIC
     """Who gets the renditions: everybody, or only clients with a signed URL. See
     docs/reference/access.md."""
@@ -171,12 +172,15 @@ class Presets:
         return self._presets[found]
 
 
-def make_presets(tables: Mapping[str, Any], stages: Mapping[str, Stage[Any]]) -> Presets:
+def make_presets(
+    tables: Mapping[str, Any], stages: Mapping[str, Stage[Any]], *, inherit_gate: bool = False
+) -> Presets:
     """Build presets from *tables*: preset name → stage name → parameters.
 
     *stages* are all installed stages in pipeline order. In place of parameters, ``true`` runs a
-    stage with its defaults, and ``false`` skips it. The preset ``default`` always exists. Raises
-    InvalidPresetError with the errors of all presets.
+    stage with its defaults, and ``false`` skips it. The preset ``default`` always exists. With
+    *inherit_gate*, its gate also applies to the presets that name none. Raises InvalidPresetError
+    with the errors of all presets.
     """
     errors: list[str] = []
     warnings: list[PresetWarning] = []
@@ -189,6 +193,8 @@ def make_presets(tables: Mapping[str, Any], stages: Mapping[str, Stage[Any]]) ->
         if not NAME.fullmatch(name):
             errors.append(f"{name!r}: a name {NAME_RULE}")
         table = respell_keys(raw, keys)
+        if inherit_gate and DEFAULT_PRESET in presets:
+            table = {GATE: presets[DEFAULT_PRESET].gate, **table}
         errors += [
             f"{name}.{key}: {_unknown_key_message(key, value, keys)}"
             for key, value in table.items()
@@ -228,7 +234,10 @@ def _make_preset(
         errors.append(f"{name}: {reason}")
     errors += _review_stage_errors(name, chain.parameters)
     if gate != Gate.OFF and not chain.judges:
-        errors.append(f"{name}.{GATE}: needs the detector {UNSAFE!r}, which no stage runs")
+        errors.append(
+            f"{name}.{GATE}: needs the detector {UNSAFE!r}, which no stage runs; "
+            f'run it, or write {GATE} = "off" to publish these photos unchecked'
+        )
     if gate is None or serve is None or len(errors) > error_count_before:
         return None
     warnings.extend(gate_warnings(name, gate, chain.parameters, chain.judges))

@@ -44,6 +44,8 @@ _TIME_IN_NAME: Final = "time_in_name"  # inherited from the name of a replaced f
 
 PLAIN: Final = (ALT_TEXT, TITLE, HEADLINE, CAPTION, CREATOR, "copyright", TAKEN_AT)
 """The texts that are copied unchanged to the status document."""
+DESCRIPTIONS: Final = frozenset({ALT_TEXT, TITLE, HEADLINE, CAPTION, KEYWORDS})
+"""These texts may name the people in a photo, so its blurred copies lack them."""
 EDITABLE_DETAILS: Final = ("credit", "usage_terms")
 EDITABLE: Final = (*PLAIN, KEYWORDS, *EDITABLE_DETAILS)
 _PLACE: Final = ("location", "city", "state", "country")

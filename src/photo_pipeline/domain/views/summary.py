@@ -102,9 +102,11 @@ def without_reserved(item: PhotoSummary | VisitorPhoto) -> PhotoSummary | Visito
 
 
 def list_item(
-    photo: Photo, public_url: PublicUrl, *, for_visitors: bool
+    photo: Photo, public_url: PublicUrl, *, for_visitors: bool, safeguards: bool = False
 ) -> PhotoSummary | VisitorPhoto:
-    return visitor_photo(photo, public_url) if for_visitors else summary(photo, public_url)
+    if for_visitors:
+        return visitor_photo(photo, public_url, safeguards=safeguards)
+    return summary(photo, public_url)
 
 
 def summary(photo: Photo, public_url: PublicUrl = UNKNOWN) -> PhotoSummary:

@@ -12,8 +12,11 @@ from pydantic import Field
 from photo_pipeline.domain import document
 from photo_pipeline.domain.facts.detect import DetectFacts
 from photo_pipeline.domain.photo import DETECT, Photo
+from photo_pipeline.domain.presets.metadata import FIELDS, Group
+from photo_pipeline.domain.presets.stored import StoredStages, kept_groups, renditions_to_blur
 from photo_pipeline.domain.search.label_rules import shown_facts
 from photo_pipeline.domain.texts.camera import Camera
+from photo_pipeline.domain.texts.fields import CREATOR, DESCRIPTIONS
 from photo_pipeline.domain.tolerant_model import TolerantModel
 from photo_pipeline.urls.public_url import PublicUrl
 
@@ -42,7 +45,10 @@ class VisitorRendition(TolerantModel, frozen=True, extra="ignore"):
 
 
 class VisitorPhoto(TolerantModel, frozen=True, extra="ignore"):
-    """A public photo, with only what a public page needs. A text without a value is missing."""
+    """A public photo, with only what a public page needs. A text without a value is missing.
+
+    With `PHOTO_SAFEGUARDS`, so is a text from the file that the preset removes from the pictures.
+    """
 
     id: str = Field(description="The photo's id.")
     width: int = Field(description="The width of the edited picture in pixels.")
@@ -69,14 +75,13 @@ class VisitorPhoto(TolerantModel, frozen=True, extra="ignore"):
     score: float | None = _optional("The similarity, in searches with `about` and similar photos.")
 
 
-def visitor_photo(photo: Photo, public_url: PublicUrl) -> VisitorPhoto:
+def visitor_photo(photo: Photo, public_url: PublicUrl, *, safeguards: bool = False) -> VisitorPhoto:
     """Return the view of *photo*, which must be ``public``."""
     served = document.rendition_documents(photo, public_url)
     renditions = [each for each in served if not each.reserved]
     names = {each.name for each in renditions}
     listed = [each for each in renditions if f"{each.name}-watermarked" not in names]
     tags = DetectFacts(shown_facts(photo.facts(DETECT))).tags
-    texts = {name: text for name in PUBLISHED_TEXTS if (text := getattr(photo, name))}
     fields = {
         "id": photo.id,
         "width": photo.width,
@@ -85,8 +90,35 @@ def visitor_photo(photo: Photo, public_url: PublicUrl) -> VisitorPhoto:
         **document.srcsets(photo, renditions, public_url),
         "picture_version": document.picture_version(photo),
         "placeholder": document.placeholder(photo),
-        **texts,
+        **visitor_texts(photo, safeguards=safeguards),
         "tags": [each["name"] for each in tags],
         "camera": photo.camera,
     }
     return VisitorPhoto.model_validate(fields)
+
+
+def visitor_texts(photo: Photo, *, safeguards: bool) -> dict[str, Any]:
+    """Return the texts that visitors may read. ``queries/visitor_texts.py`` does so in a search."""
+    texts = {}
+    for name in PUBLISHED_TEXTS:
+        text = getattr(photo, name)
+        if not text:
+            continue
+        may_be_from_file = _shows_text_of_file(name, photo.preset.stages, safeguards=safeguards)
+        if may_be_from_file or name in photo.layers.given:
+            texts[name] = text
+    return texts
+
+
+def _shows_text_of_file(name: str, stages: StoredStages, *, safeguards: bool) -> bool:
+    if name in DESCRIPTIONS and renditions_to_blur(stages):
+        return False
+    group = required_group(name, safeguards=safeguards)
+    return group is None or group in kept_groups(stages)
+
+
+def required_group(name: str, *, safeguards: bool) -> Group | None:
+    """Return the metadata that a preset must keep so that visitors get this text of a file."""
+    if safeguards or name == CREATOR:
+        return FIELDS.get(name)  # None for the date taken
+    return None

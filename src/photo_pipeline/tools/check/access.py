@@ -12,6 +12,7 @@ from photo_pipeline.storage.defaults import Defaults
 from photo_pipeline.storage.mongo.access.credentials import MongoSessions
 from photo_pipeline.storage.mongo.client import Database, mongo_errors, open_database
 from photo_pipeline.storage.mongo.installation.first_defaults import would_begin_strict
+from photo_pipeline.storage.mongo.installation.protected_url import read_protected_url
 from photo_pipeline.tools.check.finding import Finding, ok, warning
 
 
@@ -56,8 +57,11 @@ async def check_probes(settings: Settings) -> Finding:
 
 async def _defaults(settings: Settings, database: Database) -> Defaults:
     """Return whether the strict or the legacy defaults apply, without recording the choice."""
-    strict = settings.access.strict_defaults
-    if strict is None:
+    chosen = settings.access.strict_defaults
+    defaults = Defaults(strict=chosen)
+    if chosen is not False:
         with suppress(StoreUnavailableError), mongo_errors():
-            strict = await would_begin_strict(database)
-    return Defaults(strict=strict)
+            strict = chosen or await would_begin_strict(database)
+            protected_url = await read_protected_url(database)
+            defaults.decide(strict=strict, protected_url=protected_url)
+    return defaults

@@ -37,7 +37,10 @@ async def check_gate(settings: Settings) -> Finding:
     if all(preset.gate is Gate.OFF for preset in presets):
         return ok("no preset has one, so no upload waits for moderation")
     own_names = read_presets_file(settings.process.presets_file).tables
-    built_in = [preset.name for preset in presets if preset.name not in own_names]
+    without_gate = [preset.name for preset in presets if preset.gate is Gate.OFF]
+    if not without_gate:
+        return ok("every preset has one")
+    built_in = [name for name in without_gate if name not in own_names]
     names = dict.fromkeys(key.name for key in _keys(settings.access) if _chooses_presets(key))
     if not built_in or not names:
         return ok("only moderators' keys can avoid it with a built-in preset")
@@ -59,6 +62,17 @@ def _keys(access: AccessSettings) -> Sequence[ApiKey]:
 def _chooses_presets(key: ApiKey) -> bool:
     is_uploader = Scope.UPLOAD in key.scopes and Scope.REVIEW not in key.scopes
     return is_uploader and key.limits.preset is None
+
+
+async def check_safeguards(access: AccessSettings) -> Finding:
+    if access.safeguards:
+        return ok("turned on")
+    if "safeguards" in access.model_fields_set:
+        return ok("turned off")
+    return warning(
+        "there are none, so an ordinary mistake can publish or destroy photos",
+        "read docs/reference/safeguards.md, and set PHOTO_SAFEGUARDS to true or false",
+    )
 
 
 async def check_trash(store: StoreSettings) -> Finding:

@@ -15,6 +15,8 @@ from rich.progress import BarColumn, Progress, TextColumn
 
 from photo_pipeline.client import RefusedError
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.runs.confirmation import UNDO_TERMS, needs_confirmation
+from photo_pipeline.domain.runs.job import JobAction
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.text.user_input import find_similar, find_word
 from photo_pipeline.tools.client.connection import Headers, Json, open_service, with_retries
@@ -68,7 +70,8 @@ def run_job(
     err = standard_error()
     if presets := selection.get("preset"):
         asyncio.run(_warn_of_unknown_presets(url, headers, presets, err))
-    if ask:  # a paused job counts its photos, but changes none
+    starts_paused = ask or needs_confirmation(JobAction(action), selection)
+    if starts_paused:  # a paused job counts its photos, but changes none
         body["state"] = "paused"
     trash_s = asyncio.run(_read_trash_s(url, headers)) if action == _DELETE else 0
     job = asyncio.run(_start(url, headers, body))
@@ -79,8 +82,8 @@ def run_job(
     for word in job.get("ambiguous_words", ()):
         remedy = 'write -"word" to exclude a word'
         print_message(err, f"warning: --q searches for {word!r} instead of excluding it; {remedy}")
-    if ask and not job["finished_at"]:
-        if not _confirms(err, _question(job, trash_s)):
+    if starts_paused and not job["finished_at"]:
+        if ask and not _confirms(err, _question(job, trash_s)):
             asyncio.run(_change(url, headers, job["id"], "stopped"))
             print_message(err, "nothing was changed")
             return FAILED
@@ -131,7 +134,7 @@ def _question(job: Json, trash_s: float) -> str:
 
 
 def _undone_job(job: Json) -> str | None:
-    term = {"unhide": "hidden_by_job", "restore": "deleted_by_job"}.get(job["action"])
+    term = UNDO_TERMS.get(job["action"])
     return _format_term(job["photos"][term]) if term in job["photos"] else None
 
 

@@ -30,6 +30,7 @@ async def repeat_bans(
         elif dry_run:
             lines.append(f"owner {owner!r}: would be banned again")
         else:
+            await owners.revoke(owner)  # the backup may have tokens that the ban has ended
             await owners.put(owner, {"max_per_day": 0})
             lines.append(f"owner {owner!r}: banned again, with max_per_day 0")
     return lines

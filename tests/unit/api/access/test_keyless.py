@@ -75,15 +75,29 @@ async def test_legacy_defaults_accept_any_host(world: World) -> None:
         assert (await client.get("/photos", headers=ELSEWHERE)).status == 200
 
 
-async def test_foreign_host_gets_503_until_defaults_are_read(world: World) -> None:
+async def test_every_host_gets_503_until_defaults_are_read(world: World, monkeypatch) -> None:
+    monkeypatch.setattr("photo_pipeline.api.access.keyless.READINESS_S", 0.01)
     waiting = keyless(None)
     access = AccessControl(sessions=FakeSessions(), keyless=waiting)
     async with TestClient(TestServer(api_over(world, access=access))) as client:
-        assert (await client.get("/photos")).status == 200
+        assert (await client.get("/photos")).status == 503
         assert (await client.get("/photos", headers=ELSEWHERE)).status == 503
         assert (await client.get("/healthz", headers=ELSEWHERE)).status == 200
         waiting.defaults.decide(strict=False)
         assert (await client.get("/photos", headers=ELSEWHERE)).status == 200
+
+
+@pytest.mark.parametrize("strict", [True, False])
+async def test_site_with_keys_is_never_served_without_them(world: World, strict: bool) -> None:
+    late = keyless(None)
+    access = AccessControl(sessions=FakeSessions(), keyless=late)
+    async with TestClient(TestServer(api_over(world, access=access))) as client:
+        late.defaults.decide(strict=strict, protected_url="https://photos.example")
+        assert (await client.get("/photos")).status == 503
+    for environment in ({}, ALLOWED):
+        with pytest.raises(SettingsError, match=r"photos.example.*SETTINGS_FILE.*COMPOSE_FILE"):
+            await _open(environment, late.defaults)
+    assert await _open(KEYS, late.defaults) == []
 
 
 # -- listening beyond this machine ---------------------------------------------------------------

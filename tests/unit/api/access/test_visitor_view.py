@@ -4,6 +4,7 @@ import re
 from collections.abc import AsyncIterator
 from dataclasses import replace
 from io import BytesIO
+from unittest.mock import AsyncMock
 from zipfile import ZipFile
 
 import aiohttp
@@ -17,6 +18,7 @@ from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.services.search.photo_query import PhotoTerms
 from photo_pipeline.api.services.search.visitor_search import VISITOR_TERMS
+from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.views.visitor import VisitorPhoto
 from support.api import api_over
 from support.fakes.stores import FakeSessions
@@ -141,3 +143,47 @@ async def test_prepared_download_lacks_a_photo_that_was_hidden_since(visitor: Ca
 
     async with operator.request("GET", download["url"]) as response:
         assert ZipFile(BytesIO(await response.read())).namelist() == ["missing photos.txt"]
+
+
+@pytest.fixture
+async def labels(world: World, ids) -> list[str]:
+    """Publish both photos, with 16 labels each."""
+    names = [f"cat {letter}" for letter in "abcdefghijklmnop"]
+    for photo_id in ids.values():
+        photo = await world.photos.get(photo_id)
+        changes = {"private": False, "found": SearchTerms(tags=names)}
+        await world.photos.become(photo.model_copy(update=changes))
+    return names
+
+
+@pytest.mark.usefixtures("labels")
+@pytest.mark.parametrize("path", ["/photos?count=true&limit=1", "/labels?prefix=c", "/days"])
+async def test_repeated_request_counts_nothing(visitor: Caller, world, monkeypatch, path) -> None:
+    monkeypatch.setattr("photo_pipeline.api.services.recent.MIN_TTL_S", 3600)
+    count = AsyncMock(return_value=2)
+    monkeypatch.setattr(type(world.photos.counts), "selected", count)
+    first = await visitor.json(path)
+    count.assert_called()
+    count.reset_mock()
+
+    assert await visitor.json(path) == first
+    count.assert_not_called()
+
+
+@pytest.mark.usefixtures("labels")
+async def test_items_are_exact_beside_a_cached_count(visitor: Caller, ids) -> None:
+    path = "/photos?count=true&limit=1"
+    assert (await visitor.json(path))["total"] == 2
+    operator = replace(visitor, secret=OPERATOR)
+    await operator.json(f"/photos/{ids['private']}", "PATCH", json={"private": True})
+
+    page = await visitor.json(path)
+    assert ([item["id"] for item in page["items"]], page["total"]) == ([ids["public"]], 1)
+
+
+async def test_labels_are_complete_or_say_so(visitor: Caller, world, labels, monkeypatch) -> None:
+    complete = await visitor.json("/labels?prefix=c")
+    assert complete == {"labels": [{"name": name, "photos": 2} for name in labels]}
+
+    monkeypatch.setattr(type(world.photos.counts), "selected", AsyncMock(return_value=None))
+    assert await visitor.json("/labels?prefix=ca") == {"labels": [], "incomplete": True}

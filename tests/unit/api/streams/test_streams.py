@@ -6,6 +6,7 @@ import socket
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from datetime import timedelta
+from functools import cache, partial
 from itertools import chain
 from typing import Any
 
@@ -53,7 +54,7 @@ async def client(photos: FailingPhotos) -> AsyncIterator[Client]:
         app = partial_app(
             photos=photos,
             change_feed=feed,
-            summaries=RecentSummaries(photos),
+            summaries=cache(partial(RecentSummaries, photos)),
             hint_router=HintRouter(feed.offer),
             stopping=asyncio.Event(),
         )

@@ -133,3 +133,22 @@ async def test_tus_metadata_takes_private(header: str, private: bool) -> None:
     form = await read_tus_metadata(header)
 
     assert (form.private, form.ignored) == (private, {})
+
+
+@pytest.mark.parametrize(
+    ("metadata", "private", "ignored"),
+    [
+        ('{"private":true}', True, []),
+        ('{"crop":{"zoom":1},"color":null,"private":"1","owner":"ada"}', True, ["owner"]),
+        ('{"private":false,"resize":{},"output":{}}', False, []),
+        ('{"private":null}', False, []),
+        ('{"private":"maybe"}', False, ["private"]),
+        ('{"isPrivate":true}', False, ["isPrivate"]),
+        ("{no JSON", False, []),
+    ],
+)
+async def test_private_applies_in_filepond_metadata(client, metadata, private, ignored) -> None:
+    photo = await upload(client, "/upload/", [("file", metadata)])
+
+    assert await is_private(client, photo) is private
+    assert [each["field"] for each in photo.get("ignored", [])] == ignored

@@ -65,7 +65,7 @@ FIELDS: Final[Mapping[str, str]] = {
     "DayPage": "items next_cursor incomplete ambiguous_words undated",
     "Day": "day photos cursor",
     "Undated": "photos cursor",
-    "Labels": "labels ambiguous_words",
+    "Labels": "labels incomplete ambiguous_words",
     "Label": "name text photos estimated",
     "BatchPage": "items next_cursor",
     "BatchDocument": "id created_at photos estimated",

@@ -115,8 +115,7 @@ async def list_days(request: web.Request) -> web.Response:
     _check_cursor(query)
     step = _choose_step(query, services)
     cache_key = ("days", request.query_string, query.view)
-    # A photo that was just hidden must not count as public, so that search is never cached.
-    read = services.recent.get if query.public is None else services.recent.share
+    read = services.recent.get if query.may_use_recent_counts else services.recent.share
     page = await read(cache_key, lambda: _fill_page(query, step))
     return page_response(request, "/days", page, page.next_cursor)
 

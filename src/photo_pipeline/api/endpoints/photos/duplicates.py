@@ -9,7 +9,7 @@ from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.caller import Scope
-from photo_pipeline.api.access.control import caller_of
+from photo_pipeline.api.access.control import caller_of, public_url_for
 from photo_pipeline.api.access.rules import READ, REVIEW, Rule, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, NO_CACHE, PHOTOS, optional_flag
@@ -20,7 +20,6 @@ from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.removal.trash import as_if_restored
 from photo_pipeline.domain.search.terms import HASH_BITS, MAX_DUPLICATE_DISTANCE, hamming
 from photo_pipeline.domain.status import NOT_DELETED
-from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_query
 from photo_pipeline.storage.estimates import Incomplete
@@ -71,7 +70,7 @@ async def list_duplicates(request: web.Request) -> web.Response:
     """List duplicates of a photo."""
     only_public = read_query(request, DuplicatesQuery).public
     photos = request.app[SERVICES].stores.photos
-    public_url = request.app[PUBLIC_URL]
+    public_url = public_url_for(request)
     stored = await photos.get(request.match_info["id"])
     if Scope.REVIEW in caller_of(request).scopes:  # a moderator can reject copies from the trash
         stored = as_if_restored(stored)

@@ -1,7 +1,7 @@
 """List the labels that photos have, for autocompletion."""
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Annotated, Final
 
@@ -30,8 +30,8 @@ from photo_pipeline.storage.photos import Selection
 MAX_TRANSLATED: Final = 400
 """At most this many labels are looked up because their translation starts with the prefix."""
 
-MAX_RECOUNTED: Final = 12
-"""At most this many labels, the most frequent ones, are recounted with the search terms applied."""
+RECOUNTED_AT_ONCE: Final = 12
+"""The most frequent labels are counted again with the search terms, in rounds of this size."""
 
 _LANGUAGE: Final = "[A-Za-z]{2,3}([-_][A-Za-z0-9]+)*"
 
@@ -69,6 +69,10 @@ class Labels(BaseModel):
     """Labels, the most frequent first."""
 
     labels: list[Label] = Field(description="The labels that begin with `prefix`.")
+    incomplete: bool = optional_flag(
+        "Some labels are then missing, because counting their photos took too long. Send a longer "
+        "`prefix`, or a term such as `owner`."
+    )
     ambiguous_words: list[str] = ambiguous_words_field()
 
 
@@ -80,12 +84,12 @@ async def list_labels(request: web.Request) -> web.Response:
     selection = selection_of(query, services) if query.has_terms else None
     language_tag = query.language.lower().replace("_", "-")
     language, _, _ = language_tag.partition("-")  # es_MX becomes es
-    # A photo that was just hidden must not count as public, so that search is never cached.
-    read = services.recent.get if query.public is None else services.recent.share
-    photo_counts = await read(
+    read = services.recent.get if query.may_use_recent_counts else services.recent.share
+    counts = await read(
         ("labels", request.query_string, query.view),
-        lambda: _count_by_label(services, query.prefix, language, selection),
+        lambda: _count_by_label(services, query.prefix, language, selection, query.limit),
     )
+    photo_counts = {name: count for name, count in counts.items() if count}
     most_frequent_first = sorted(photo_counts, key=lambda name: (-photo_counts[name], name))
     labels = [
         Label(
@@ -96,14 +100,18 @@ async def list_labels(request: web.Request) -> web.Response:
         )
         for name in most_frequent_first
     ]
-    result = Labels(labels=labels[: query.limit], ambiguous_words=query.ambiguous_words())
+    result = Labels(
+        labels=labels[: query.limit],
+        incomplete=None in counts.values(),
+        ambiguous_words=query.ambiguous_words(),
+    )
     return json_response(result, headers={hdrs.CACHE_CONTROL: "no-cache"})
 
 
 async def _count_by_label(
-    services: Services, prefix: str, language: str, selection: Selection | None
-) -> Mapping[str, int]:
-    """Count the photos of each label that starts with *prefix* in *language*."""
+    services: Services, prefix: str, language: str, selection: Selection | None, limit: int
+) -> Mapping[str, int | None]:
+    """Count the photos of each label that starts with *prefix* in *language*; None if too slow."""
     translations = label_names()
     matched_by_translation = translations.labels_like(language, prefix)[:MAX_TRANSLATED]
     owners = None if selection is None else selection.owners
@@ -122,10 +130,24 @@ async def _count_by_label(
     if selection is None or selection == Selection(statuses=NOT_DELETED, owners=owners):
         return photo_counts  # the search has no terms except owners, which by_tag has applied
     # The counts so far ignore the other search terms. Count the most frequent labels again.
-    top_labels = sorted(photo_counts, key=lambda name: -photo_counts[name])[:MAX_RECOUNTED]
-    selections = (replace(selection, tags=(*selection.tags, name)) for name in top_labels)
-    recounted = await asyncio.gather(*map(services.stores.photos.counts.selected, selections))
-    return {name: count for name, count in zip(top_labels, recounted, strict=True) if count}
+    most_frequent_first = sorted(photo_counts, key=lambda name: -photo_counts[name])
+    top_labels = most_frequent_first[: max(limit, RECOUNTED_AT_ONCE)]
+    return await _recount(services, top_labels, selection)
+
+
+async def _recount(
+    services: Services, labels: Sequence[str], selection: Selection
+) -> Mapping[str, int | None]:
+    """Count the photos of *selection* with each label, until a count takes too long."""
+    counts: dict[str, int | None] = {}
+    for start in range(0, len(labels), RECOUNTED_AT_ONCE):
+        names = labels[start : start + RECOUNTED_AT_ONCE]
+        selections = (replace(selection, tags=(*selection.tags, name)) for name in names)
+        recounted = await asyncio.gather(*map(services.stores.photos.counts.selected, selections))
+        counts.update(zip(names, recounted, strict=True))
+        if None in recounted:
+            break
+    return counts
 
 
 API_DOCS[list_labels] = EndpointDoc(

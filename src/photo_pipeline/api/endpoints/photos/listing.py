@@ -3,6 +3,7 @@
 import time
 from dataclasses import replace
 from enum import Enum, auto
+from functools import partial
 from operator import attrgetter, not_
 from typing import Annotated, Final, Literal
 
@@ -10,15 +11,17 @@ from aiohttp import web
 from pydantic import BaseModel, Field
 from pydantic.json_schema import SkipJsonSchema
 
+from photo_pipeline.api.access.control import public_url_for
 from photo_pipeline.api.access.rules import READ, for_owners, for_visitors
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import ITEMS_MEAN, PHOTOS, documented_page, optional_flag
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.paging import page_response
-from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.search.best_matches import BestMatches, Description
 from photo_pipeline.api.services.search.ordered_pages import INCOMPLETE, TAKEN, OrderedPageQuery
 from photo_pipeline.api.services.search.photo_query import (
+    PhotoTerms,
     ambiguous_words_field,
     selection_of,
 )
@@ -28,7 +31,6 @@ from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.views.summary import Listed, PhotoSummary, without_reserved
 from photo_pipeline.domain.views.visitor import VisitorPhoto
 from photo_pipeline.errors import InvalidQueryError, SearchUnavailableError
-from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.validation import OneOf
 from photo_pipeline.storage.photos import ScopedPhotos, Selection
 from photo_pipeline.urls.public_url import PublicUrl
@@ -87,7 +89,7 @@ class PhotoPage(BaseModel):
         default_factory=lambda: _Total.NOT_REQUESTED,
         exclude_if=lambda total: total is _Total.NOT_REQUESTED,
         description="How many photos all pages have together. Only with `count=true`; null if "
-        "there are too many to count quickly.",
+        "there are too many to count quickly. With `view=visitor`, it may be some seconds old.",
     )
 
 
@@ -108,14 +110,27 @@ async def list_photos(request: web.Request) -> web.Response:
         by_taken=by_taken,
         after_taken=after_taken,
     )
-    page = await _search(photos, selection, query, request.app[PUBLIC_URL])
+    page = await _search(photos, selection, query, public_url_for(request))
     if query.public:
         page.items = [without_reserved(item) for item in page.items]
     page.withheld_labels = query.withheld()
     page.ambiguous_words = query.ambiguous_words()
     if query.count:
-        page.total = await photos.counts.selected(selection)
+        page.total = await _total(services, query, selection, page)
     return page_response(request, "/photos", page, page.next_cursor)
+
+
+async def _total(
+    services: Services, query: ListQuery, selection: Selection, page: PhotoPage
+) -> int | None:
+    """Count the photos of all pages. Visitors share a recent count, which has read each photo."""
+    count = partial(services.stores.photos.counts.selected, selection)
+    if not query.for_visitors:
+        return await count()
+    if query.cursor is None and page.next_cursor is None:
+        return len(page.items)
+    terms = query.model_dump_json(include=set(PhotoTerms.model_fields))
+    return await services.recent.get(("visitors' total", terms), count)
 
 
 async def _search(
@@ -157,7 +172,7 @@ async def _list_best_matches(request: web.Request, query: ListQuery) -> web.Resp
         raise InvalidQueryError("order: with about, the best matches come first")
     services = request.app[SERVICES]
     search = BestMatches(services, selection_of(query, services), SearchRequest(about=query.about))
-    match_page = await search.page(query.cursor, query.limit, request.app[PUBLIC_URL])
+    match_page = await search.page(query.cursor, query.limit, public_url_for(request))
     page = PhotoPage(
         items=match_page.items, next_cursor=match_page.next_cursor, incomplete=match_page.incomplete
     )

@@ -8,6 +8,7 @@ from pydantic import BaseModel, Field, WithJsonSchema
 from pydantic.json_schema import SkipJsonSchema
 
 from photo_pipeline import errors
+from photo_pipeline.api.access.control import public_url_for
 from photo_pipeline.api.access.rules import READ, for_owners, for_visitors
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import ID, ITEMS_MEAN, PHOTOS, documented_page, optional_flag
@@ -28,7 +29,6 @@ from photo_pipeline.domain.search.messages import SearchRequest
 from photo_pipeline.domain.search.vectors import is_searchable
 from photo_pipeline.domain.views.summary import PhotoSummary
 from photo_pipeline.domain.views.visitor import VisitorPhoto
-from photo_pipeline.http.path_prefix import PUBLIC_URL
 
 
 class SimilarQuery(ViewedTerms, PageQuery):
@@ -66,7 +66,7 @@ async def list_similar_photos(request: web.Request) -> web.Response:
         # Search among no photos instead of returning early, so that an outage is still reported.
         selection = replace(selection, ids=())
     search = BestMatches(services, selection, SearchRequest(similar_to=photo.id))
-    match_page = await search.page(query.cursor, query.limit, request.app[PUBLIC_URL])
+    match_page = await search.page(query.cursor, query.limit, public_url_for(request))
     page = SimilarPhotos(
         items=match_page.items,
         next_cursor=match_page.next_cursor,

@@ -10,7 +10,7 @@ from aiohttp.helpers import ETAG_ANY, ETag
 from pydantic import BeforeValidator, Field
 
 from photo_pipeline import errors
-from photo_pipeline.api.access.control import caller_of
+from photo_pipeline.api.access.control import caller_of, public_url_for
 from photo_pipeline.api.access.end_users.owner_scope import current_end_user
 from photo_pipeline.api.access.rules import FOLLOW, for_owners, for_visitors
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
@@ -19,7 +19,7 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.search.visitor_search import ViewQuery, require_public
 from photo_pipeline.api.streaming.one_photo import next_hint
-from photo_pipeline.domain.document import StatusDocument, status_document
+from photo_pipeline.domain.document import StatusDocument, may_sign, status_document
 from photo_pipeline.domain.photo import Photo, Removal
 from photo_pipeline.domain.removal.trash import as_if_restored
 from photo_pipeline.domain.reports import open_reports
@@ -29,7 +29,7 @@ from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_query
 from photo_pipeline.text.user_input import parse_seconds
-from photo_pipeline.urls.signed_urls import Signer
+from photo_pipeline.urls.public_url import PublicUrl
 
 STOP_CHECK_INTERVAL_S: Final = 1.0  # how late a long poll notices that this replica is stopping
 MAX_WAIT_S: Final = 60.0  # the largest ``wait`` that is accepted
@@ -58,19 +58,22 @@ async def get_status(request: web.Request) -> web.Response:
     if query.view or caller_of(request).is_visitor:
         return await _respond_to_visitor(request)
     photo = await _wait_for_outcome(request, request.match_info["id"], query.wait)
-    etag = _etag(photo, request.app[PUBLIC_URL].signer)
+    public_url = public_url_for(request)
+    etag = _etag(photo, public_url)
     if (user := current_end_user()) and user.owner is None:
         etag += "-uploader"  # the user of an upload URL gets a document with fewer fields
     if _is_cached(request, etag):
         return _with_etag(web.Response(status=304), etag)
-    return _with_etag(json_response(status_document(photo, request.app[PUBLIC_URL])), etag)
+    return _with_etag(json_response(status_document(photo, public_url)), etag)
 
 
 async def _respond_to_visitor(request: web.Request) -> web.Response:
     """Respond at once, because a wait would show that a photo exists."""
-    photo = await request.app[SERVICES].stores.photos.get(request.match_info["id"])
+    services = request.app[SERVICES]
+    photo = await services.stores.photos.get(request.match_info["id"])
     require_public(photo)
-    view = visitor_photo(photo, request.app[PUBLIC_URL])
+    safeguards = services.settings.access.safeguards
+    view = visitor_photo(photo, request.app[PUBLIC_URL], safeguards=safeguards)
     # Not the revision, which also counts reports and other changes that visitors do not see.
     etag = sha256(view.model_dump_json().encode()).hexdigest()[:32]
     response = web.Response(status=304) if _is_cached(request, etag) else json_response(view)
@@ -89,15 +92,15 @@ def _with_etag(response: web.Response, etag: str) -> web.Response:
     return response
 
 
-def _etag(photo: Photo, signer: Signer) -> str:
+def _etag(photo: Photo, public_url: PublicUrl) -> str:
     """Return the ETag of the status document: the photo's revision, and perhaps suffixes.
 
     Some parts of the document change without a new revision, such as the expiry of signed URLs.
     Each such part adds a suffix.
     """
     etag = str(photo.revision)
-    if photo.has_signed_urls:
-        etag += f"-{signer.expiry()}"
+    if photo.has_signed_urls and may_sign(photo, public_url):
+        etag += f"-{public_url.signer.expiry()}"
     if photo.replacement and photo.replacement.status is ReplacementStatus.REFUSED:
         etag += f"-{photo.replacement.at.timestamp():.3f}"
     if photo.trash and photo.removal is Removal.RESTORABLE:

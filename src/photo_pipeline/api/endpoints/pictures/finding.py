@@ -103,7 +103,10 @@ def _find_rendition(
     request: web.Request, photo: Photo, rendition: Rendition, grant: Grant
 ) -> StoredFile:
     file = rendition_file(photo, rendition, _cache_policy(request, photo, grant, rendition))
-    url = sidecar_url(photo, rendition, request.app[PUBLIC_URL])
+    public_url = request.app[PUBLIC_URL]
+    if rendition.credentials and isinstance(grant, BySignature):
+        public_url = public_url.signing_private()  # the client has no key for the manifest
+    url = sidecar_url(photo, rendition, public_url)
     return replace(file, manifest_url=url) if url else file
 
 

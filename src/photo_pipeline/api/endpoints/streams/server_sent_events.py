@@ -12,7 +12,7 @@ from aiohttp import web
 from aiohttp_sse import EventSourceResponse, sse_response
 
 from photo_pipeline import errors
-from photo_pipeline.api.access.control import wait_until_refused
+from photo_pipeline.api.access.control import public_url_for, wait_until_refused
 from photo_pipeline.api.access.rules import FOLLOW, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, STREAM, in_header
@@ -28,7 +28,6 @@ from photo_pipeline.api.streaming.one_photo import (
 )
 from photo_pipeline.api.streaming.open_files import refuse_near_fd_limit
 from photo_pipeline.domain.status import TERMINAL
-from photo_pipeline.http.path_prefix import PUBLIC_URL
 
 log = structlog.get_logger()
 
@@ -99,7 +98,7 @@ async def _send(
                 photo_id,
                 since,
                 ended,
-                public_url=request.app[PUBLIC_URL],
+                public_url=public_url_for(request),
             ):
                 await response.send(frame.text, id=str(frame.revision))
     except (TimeoutError, ConnectionError, errors.UnknownPhotoError) as error:

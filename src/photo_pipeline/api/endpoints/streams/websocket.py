@@ -9,7 +9,7 @@ import structlog
 from aiohttp import WSCloseCode, web
 
 from photo_pipeline import errors
-from photo_pipeline.api.access.control import wait_until_refused
+from photo_pipeline.api.access.control import public_url_for, wait_until_refused
 from photo_pipeline.api.access.end_users.owner_scope import current_owner
 from photo_pipeline.api.access.rules import FOLLOW, READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
@@ -29,7 +29,6 @@ from photo_pipeline.api.streaming.one_photo import (
 )
 from photo_pipeline.api.streaming.open_files import refuse_near_fd_limit
 from photo_pipeline.api.streaming.summaries import RecentSummaries
-from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.running.lifecycle import cancel_all
 
 log = structlog.get_logger()
@@ -50,7 +49,7 @@ async def stream_status(request: web.Request) -> web.WebSocketResponse:
     check_since(photo, since)
     with services.hint_router.subscribe(photo_id) as inbox:
         frames = stream_photo(
-            services.stores.photos, inbox, photo_id, since, public_url=request.app[PUBLIC_URL]
+            services.stores.photos, inbox, photo_id, since, public_url=public_url_for(request)
         )
         return await _serve(request, frames)
 
@@ -60,10 +59,10 @@ async def stream_status(request: web.Request) -> web.WebSocketResponse:
 async def stream_all(request: web.Request) -> web.WebSocketResponse:
     """Follow all photos."""
     services = request.app[SERVICES]
-    public_url = request.app[PUBLIC_URL]
+    public_url = public_url_for(request)
     since = all_photos.read_since(request.query.get("since"))
     with_photos = all_photos.read_flag(request.query.get("photos"), "photos")
-    summaries = services.summaries if with_photos else None
+    summaries = services.summaries(public_url) if with_photos else None
     # The shared summaries cover all owners' photos, so an owner's stream gets its own instance.
     if with_photos and current_owner():
         summaries = RecentSummaries(services.stores.photos, public_url)
@@ -71,7 +70,7 @@ async def stream_all(request: web.Request) -> web.WebSocketResponse:
     async def shared_snapshot() -> all_photos.FirstFrame:
         # A hundred tabs that reconnect after a restart need one snapshot, not a hundred.
         read = partial(all_photos.read_snapshot, services.stores.photos, public_url)
-        return await services.recent.share("newest photos", read)
+        return await services.recent.share(("newest photos", public_url), read)
 
     with services.change_feed.subscribe() as inbox:
         frames = all_photos.stream_all_photos(

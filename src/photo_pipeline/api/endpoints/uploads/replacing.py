@@ -93,6 +93,11 @@ async def _receive(
     admission = limiter.admit(request.content, request.content_length, sender=sender.slot_holder)
     async with admission as body, services.blobs.upload() as upload:
         await read_form(request, body, form, upload, limits)
+        if services.settings.access.safeguards and form.private and not photo.private:
+            raise errors.InvalidRequestError(
+                "the field 'private' would be ignored, and the new file would be public; first "
+                'send {"private": true} to PATCH /photos/{id}'
+            )
         without_fields = Form(filename=form.filename)
         file = await accept_file(services, sender, without_fields, upload, replaces=photo)
         key = replacement_key(photo.id, form.filename, file.probed.format)

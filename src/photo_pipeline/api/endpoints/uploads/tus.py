@@ -28,7 +28,13 @@ from photo_pipeline.api.uploading.acceptance import check_limits, counting_refus
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.api.uploading.appending import Appender
 from photo_pipeline.api.uploading.fixed_fields import apply_fixed_fields
-from photo_pipeline.api.uploading.form import Form, check_size, read_query_fields, read_tus_metadata
+from photo_pipeline.api.uploading.form import (
+    Form,
+    check_size,
+    read_query_fields,
+    read_tus_metadata,
+    refuse_ignored_privacy,
+)
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.owners import daily_counter
 from photo_pipeline.domain.photo import new_photo_id
@@ -71,6 +77,8 @@ async def create_resumable_upload(request: web.Request) -> web.Response:
         length = _read_length(request)
         form = await read_tus_metadata(request.headers.get("Upload-Metadata", ""))
         read_query_fields(request, form)
+        if services.settings.access.safeguards:
+            refuse_ignored_privacy(request, form)
         upload = await _new_upload(request, length, form)
         await services.stores.resumable_uploads.add(upload)
         try:

@@ -41,6 +41,15 @@ class ViewedTerms(ViewQuery, PhotoTerms):
     def for_visitors(self) -> bool:
         return self.view is not None
 
+    @property
+    def may_use_recent_counts(self) -> bool:
+        """Whether a count may come from the cache.
+
+        With the term ``public``, a photo that was just hidden must not count. But such a count
+        reads every photo, which is too slow for each request of a visitor.
+        """
+        return self.public is None or self.for_visitors
+
 
 _Search = TypeVar("_Search", bound=ViewedTerms)
 

@@ -14,7 +14,8 @@ from photo_pipeline.domain.search.index_keys import SOURCES, picture_key, preset
 from photo_pipeline.domain.search.plurals import other_numbers
 from photo_pipeline.domain.search.taken_order import AFTER_PERIOD
 from photo_pipeline.domain.search.words import split_words
-from photo_pipeline.domain.texts.fields import TAKEN_AT
+from photo_pipeline.domain.stage import ALT_TEXT
+from photo_pipeline.domain.texts.fields import CREATOR, TAKEN_AT
 from photo_pipeline.domain.views.visitor import SEARCHED_TEXTS
 from photo_pipeline.storage.mongo.client import Collection, Document, one_or_any
 from photo_pipeline.storage.mongo.queries.distinct_keys import distinct_keys
@@ -27,6 +28,7 @@ from photo_pipeline.storage.mongo.queries.photo_indexes import (
     WITHOUT_ALT_TEXT,
 )
 from photo_pipeline.storage.mongo.queries.public_photos import public_condition
+from photo_pipeline.storage.mongo.queries.visitor_texts import readable_condition
 from photo_pipeline.storage.photos import Selection
 
 MAX_COMPLETIONS: Final = 20
@@ -38,10 +40,6 @@ MAX_LABELS: Final = 150
 KEYS_PER_READ: Final = 50  # index keys per query, when a prefix is expanded to words
 
 TAGS: Final = "found.tags"
-
-_VISITOR_KEYS: Final = tuple(
-    f"found_by.{SOURCES.index(source)}.keys" for source in (*SEARCHED_TEXTS, "found")
-)
 
 
 async def query_for(selection: Selection, photos: Collection) -> Document:
@@ -62,7 +60,7 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
     matching |= _deleted(selection)
     if selection.ai:
         matching |= MADE_WITH_AI
-    if selection.without_alt_text:
+    if selection.without_alt_text and not selection.for_visitors:
         matching |= WITHOUT_ALT_TEXT
     conditions: list[Document] = [{KEYS: _any_of(each)} for each in selection.keys]
     conditions += [{TAGS: one_or_any(tag)} for tag in selection.tags]
@@ -75,7 +73,7 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
         conditions.append({KEYS: await _outdated(selection.outdated, photos)})
     if selection.ids is not None:  # in $and, because paging also filters by _id
         conditions.append({"_id": one_or_any(selection.ids)})
-    conditions += _visible_words(selection)
+    conditions += _visitor_conditions(selection)
     conditions += _claimed(selection)
     if selection.public is not None:
         conditions.append(public_condition(public=selection.public))
@@ -189,17 +187,33 @@ def _prefix_pattern(prefix: str) -> Regex[str]:
     return Regex(f"^{prefix}")
 
 
-def _visible_words(selection: Selection) -> list[Document]:
+def _visitor_conditions(selection: Selection) -> list[Document]:
     """Return a visitor's further conditions. No index serves these, so the usual ones stay."""
-    words = selection.words if selection.for_visitors else ()
-    return [_visible_word(word, selection) for word in words]
+    if not selection.for_visitors:
+        return []
+    conditions = [_visible_word(word, selection) for word in selection.words]
+    # The creator is the only exact value that a visitor may search for.
+    conditions += [_in_visible_text(CREATOR, keys, selection) for keys in selection.keys]
+    if selection.without_alt_text:
+        is_readable = readable_condition(ALT_TEXT, safeguards=selection.safeguards)
+        conditions.append({"$or": [WITHOUT_ALT_TEXT, {"$nor": [is_readable]}]})
+    return conditions
 
 
 def _visible_word(word: str, selection: Selection) -> Document:
     """Return the condition for photos that have *word* in a text or tag that visitors see."""
     keys = [_prefix_pattern(word), *other_numbers(word)]
-    in_texts = [{field: {"$in": keys}} for field in _VISITOR_KEYS]
-    return {"$or": [*in_texts, {TAGS: {"$in": selection.labels.get(word, ())}}]}
+    in_texts = [_in_visible_text(name, keys, selection) for name in SEARCHED_TEXTS]
+    has_label = {TAGS: {"$in": selection.labels.get(word, ())}}
+    return {"$or": [*in_texts, _in_source("found", keys), has_label]}
+
+
+def _in_visible_text(name: str, keys: Sequence[object], selection: Selection) -> Document:
+    return _in_source(name, keys) | readable_condition(name, safeguards=selection.safeguards)
+
+
+def _in_source(source: str, keys: Sequence[object]) -> Document:
+    return {f"found_by.{SOURCES.index(source)}.keys": {"$in": keys}}
 
 
 def _excluded(words: Sequence[str], selection: Selection) -> Document:

@@ -1,6 +1,7 @@
 """Make the summaries of lists from the few fields that they show."""
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Hashable, Sequence
+from functools import partial
 from hashlib import sha256
 from typing import Any, Final
 
@@ -13,9 +14,11 @@ from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.preset import VERSION
 from photo_pipeline.domain.removal.trash import SAVED_FIELDS
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.domain.views.summary import Listed, list_item
+from photo_pipeline.domain.views.summary import Listed, PhotoSummary, list_item
+from photo_pipeline.domain.views.visitor import VisitorPhoto
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.long_values import LongValues
+from photo_pipeline.storage.photos import Selection
 from photo_pipeline.urls.public_url import PublicUrl
 
 MAX_KEPT: Final = 500  # summaries, of about 15 kB each
@@ -52,8 +55,9 @@ _WITH_SAVED_STAGES: Final[Document] = SUMMARY_FIELDS | {
 }
 
 
+_READ_FOR_VISITORS: Final = ("camera", "embedded", "text_layers", "texts")
 _FOR_VISITORS: Final[Document] = {
-    **{path: False for path in SUMMARY_FIELDS if path != "camera"},
+    **{path: False for path in SUMMARY_FIELDS if path not in _READ_FOR_VISITORS},
     "metadata": False,
     "stages.detect.facts.labels": False,
 }
@@ -84,27 +88,31 @@ class Summaries:
         raw: Any = self._options.with_options(document_class=RawBSONDocument)
         self.database: Database = database.with_options(codec_options=raw)
         self._validate = validate
-        self._cache: LRUCache[tuple[bytes, bool], Listed] = LRUCache(MAX_KEPT)
-        self._cached_url_and_expiry: tuple[PublicUrl, int] | None = None
+        self._cache: LRUCache[Hashable, Listed] = LRUCache(MAX_KEPT)
 
     async def of(
-        self, public_url: PublicUrl, documents: Sequence[Any], *, for_visitors: bool = False
+        self, public_url: PublicUrl, selection: Selection, documents: Sequence[Any]
     ) -> list[Listed]:
-        """Return the summaries of the readable *documents*."""
-        url_and_expiry = public_url, public_url.signer.expiry()
-        if self._cached_url_and_expiry != url_and_expiry:
-            self._cache.clear()  # the URLs in the cached summaries are outdated
-            self._cached_url_and_expiry = url_and_expiry
-        summaries = [
-            await self._listed(each.raw, public_url, for_visitors=for_visitors)
-            for each in documents
-        ]
+        """Return the summaries of the readable *documents*, in the view of *selection*."""
+        for_visitors = selection.for_visitors
+        safeguards = selection.safeguards
+        make_item = partial(
+            list_item, public_url=public_url, for_visitors=for_visitors, safeguards=safeguards
+        )
+        signer = public_url.signer
+        # Plain values, because hashing a dataclass for each photo would slow lists down.
+        urls = public_url.text, signer.secrets, signer.signs_private, signer.expiry()
+        variant = urls, for_visitors, safeguards
+        summaries = [await self._listed(each.raw, variant, make_item) for each in documents]
         return [each for each in summaries if each]
 
     async def _listed(
-        self, encoded: bytes, public_url: PublicUrl, *, for_visitors: bool
+        self,
+        encoded: bytes,
+        variant: Hashable,
+        make_item: Callable[[Photo], PhotoSummary | VisitorPhoto],
     ) -> Listed | None:
-        cache_key = sha256(encoded).digest(), for_visitors
+        cache_key = sha256(encoded).digest(), variant
         if cached := self._cache.get(cache_key):
             return cached
         document = bson.decode(encoded, self._options)
@@ -116,7 +124,7 @@ class Summaries:
         if photo is None:
             return None
         can_expire = photo.removal is Removal.RESTORABLE  # which does not change the document
-        listed = Listed(photo.sort_key, list_item(photo, public_url, for_visitors=for_visitors))
+        listed = Listed(photo.sort_key, make_item(photo))
         if not can_expire:
             self._cache[cache_key] = listed
         return listed

@@ -13,7 +13,12 @@ export async function beginJob(action, chosen, options) {
   const needsIds = action === "delete" && (chosen.q || chosen.label);
   const ids = needsIds && (await readFoundIds(chosen, MAX_IDS + 1));
   const photos = ids && ids.length <= MAX_IDS ? { ids } : asTerms(chosen);
-  return post("/jobs", { action, photos, ...options });
+  const body = { action, photos, ...options };
+  const mayNeedConfirmation = ["unhide", "restore"].includes(action) || !Object.keys(photos).length;
+  if (!mayNeedConfirmation) return post("/jobs", body);
+  // The user has chosen these photos. A site with safeguards takes the start of a paused job as the confirmation.
+  const job = await post("/jobs", { ...body, state: "paused" });
+  return isOver(job) ? job : post(`/jobs/${job.id}`, { state: "running" });
 }
 
 export const stopJob = (id) => post(`/jobs/${id}`, { state: "stopped" });

@@ -1,0 +1,53 @@
+"""The condition for photos of which visitors may read a text.
+
+This is ``visitor_texts`` as a query; ``tests/integration/stores/test_visitor_texts.py`` tests both
+with the same photos. The result is not stored, because it depends on a setting.
+"""
+
+from typing import Final
+
+from photo_pipeline.domain.presets.metadata import Group, MetadataParameters
+from photo_pipeline.domain.stage import ALT_TEXT
+from photo_pipeline.domain.texts.fields import DESCRIPTIONS
+from photo_pipeline.domain.views.visitor import required_group
+from photo_pipeline.storage.mongo.client import Document
+
+_EXISTS: Final[Document] = {"$exists": True}
+_KEPT_GROUPS: Final = "preset.stages.resize.metadata.keep"
+_DEFAULT_GROUPS: Final = MetadataParameters().keep
+_NOT_BLURRED: Final[Document] = {"preset.stages.detect.blur_faces.0": {"$exists": False}}
+
+_ALT_TEXTS_OF_FILE: Final = ["$embedded.alt_text", "$stages.resize.facts.alt_text"]
+_HAS_LEGACY_ALT_TEXT: Final[Document] = {
+    "text_layers": None,
+    "$expr": {"$not": {"$in": ["$alt_text", _ALT_TEXTS_OF_FILE]}},
+}
+
+
+def readable_condition(name: str, *, safeguards: bool) -> Document:
+    """Return the condition for photos whose text *name* visitors may read, if it has a value."""
+    shows_text_of_file: Document = {}
+    if name in DESCRIPTIONS:
+        shows_text_of_file |= _NOT_BLURRED
+    if group := required_group(name, safeguards=safeguards):
+        shows_text_of_file |= _keeps(group)
+    return {"$or": [shows_text_of_file, *_given_by_client(name)]}
+
+
+def _keeps(group: Group) -> Document:
+    if group in _DEFAULT_GROUPS:  # early releases stored no list
+        return {_KEPT_GROUPS: {"$in": [group, None]}}
+    return {_KEPT_GROUPS: group}
+
+
+def _given_by_client(name: str) -> list[Document]:
+    """Return alternative conditions for a text from a form field or an edit."""
+    conditions: list[Document] = [
+        {f"text_layers.upload.{name}": _EXISTS},
+        {f"text_layers.edits.{name}": _EXISTS},
+        # Earlier releases stored no layers; see ``TextLayers.unexplained``.
+        {f"texts.{name}": _EXISTS, f"text_layers.sidecar.{name}": None},
+    ]
+    if name == ALT_TEXT:
+        conditions.append(_HAS_LEGACY_ALT_TEXT)
+    return conditions
