@@ -3,7 +3,7 @@
 from typing import Annotated
 from uuid import UUID, uuid4
 
-from common import User, photos, templates
+from common import User, photos, public_photos, templates
 from fastapi import APIRouter, Form, Request, Response
 
 from photo_pipeline.client import OutcomeEvent, RefusedError
@@ -24,9 +24,10 @@ Reason = Annotated[str, Form(max_length=2000)]
 @router.get("/photos/{photo_id}")
 async def show_photo(request: Request, photo_id: UUID) -> Response:
     """Show a photo to anybody, with a form to report it."""
-    photo = await photos.status(photo_id)
-    if not photo.public:  # it is private, held, rejected or deleted
+    page = await public_photos.search_as_visitor(id=photo_id)
+    if not page.items:  # it is private, held, rejected or deleted
         return _message(request, *UNAVAILABLE)
+    (photo,) = page.items
     return templates.TemplateResponse(request, "photo.html", {"photo": photo, "form_id": uuid4()})
 
 
