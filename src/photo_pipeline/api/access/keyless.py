@@ -114,9 +114,9 @@ def _refuse_or_warn(keyless: KeylessAccess) -> None:
     if url := keyless.defaults.protected_url:
         raise SettingsError(
             f"this database belongs to {url}, which requires API keys, but this process has none. "
-            "Set PHOTO_SETTINGS_FILE to the site's settings.env; with Compose, COMPOSE_FILE in "
-            ".env must include deploy/compose/site.yml. For a developer's copy of the database, "
-            "see docs/reference/safeguards.md#the-database-remembers-its-keys"
+            "Set PHOTO_SETTINGS_FILE to the site's settings.env; with Compose, repair "
+            "COMPOSE_FILE with `deploy/compose/option add site.yml`. For a developer's copy of the "
+            "database, see docs/reference/safeguards.md#the-database-remembers-its-keys"
         )
     if keyless.exposed and keyless.defaults.strict:
         raise SettingsError(
