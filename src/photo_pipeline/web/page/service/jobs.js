@@ -14,9 +14,9 @@ export async function beginJob(action, chosen, options) {
   const ids = needsIds && (await readFoundIds(chosen, MAX_IDS + 1));
   const photos = ids && ids.length <= MAX_IDS ? { ids } : asTerms(chosen);
   const body = { action, photos, ...options };
-  const mayNeedConfirmation = ["unhide", "restore"].includes(action) || !Object.keys(photos).length;
-  if (!mayNeedConfirmation) return post("/jobs", body);
-  // The user has chosen these photos. A site with safeguards takes the start of a paused job as the confirmation.
+  // Other actions need a confirmation only without terms, but "all photos" always has the time of the choice as a term.
+  if (action !== "unhide" && action !== "restore") return post("/jobs", body);
+  // A site with safeguards takes the start of a paused job as the confirmation.
   const job = await post("/jobs", { ...body, state: "paused" });
   return isOver(job) ? job : post(`/jobs/${job.id}`, { state: "running" });
 }

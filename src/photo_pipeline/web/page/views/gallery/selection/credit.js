@@ -78,10 +78,18 @@ async function save(id, values, attempt = 1) {
   const photo = await refresh(id);
   // The first stage reads the keywords of the file, and an earlier edit would override them.
   if (inProgress(photo) && photo.stages[0].status !== "done") throw new ApiError(409, { code: "not_finished" });
+  if (await mayNameBlurredPeople(photo)) throw new Error(t("gallery.credit.blurred"));
   try {
     return await patch(id, { ...values, keywords: addKeywords(photo.keywords ?? [], values.keywords) }, photo.revision);
   } catch (error) {
     if (error.status !== 412 || attempt === MAX_ATTEMPTS) throw error;
     return save(id, values, attempt + 1);
   }
+}
+
+/** An edit shows all keywords to visitors, including those of the file, which this dialog does not list. */
+async function mayNameBlurredPeople({ id, keywords, detection }) {
+  if (!keywords?.length || !Object.keys(detection?.blurred ?? {}).length) return false;
+  const { items } = await fetchJson(`/photos?view=visitor&id=${id}`);
+  return !items[0]?.keywords.length;
 }

@@ -1,0 +1,118 @@
+"""The web UI's actions for many photos work with safeguards, and publish no hidden text."""
+
+import re
+from io import BytesIO
+
+import aiohttp
+from PIL import Image
+from playwright.async_api import Page, expect
+
+from support.backups import ROLES
+from support.owners import OPERATOR, Caller, http_session
+from support.paths import SAMPLES
+from support.servers.processes import Fleet, Space
+from support.sites import configured
+from support.waiting import until
+
+CAT = (SAMPLES / "cat-small.jpg").read_bytes()
+PHOTOS = 3
+BLURRED = """
+[blurred]
+resize.sizes = [320]
+watermark = false
+detect = { detectors = ["faces"], blur_faces = ["320"] }
+"""
+FACE_TAG = b"""<x:xmpmeta xmlns:x="adobe:ns:meta/">
+<rdf:RDF xmlns:rdf="http://www.w3.org/1999/02/22-rdf-syntax-ns#">
+<rdf:Description xmlns:dc="http://purl.org/dc/elements/1.1/">
+<dc:subject><rdf:Bag><rdf:li>Surname</rdf:li></rdf:Bag></dc:subject>
+</rdf:Description></rdf:RDF></x:xmpmeta>"""
+
+
+async def without_delay(route) -> None:
+    await route.continue_(post_data=route.request.post_data_json | {"begins_in_s": 0.1})
+
+
+async def test_all_photos_are_hidden_deleted_restored_and_removed(space: Space, page: Page) -> None:
+    space = configured(space, PHOTO_SAFEGUARDS="true", PHOTO_TRASH_S="1d")
+    async with Fleet(space) as fleet, http_session() as http:
+        api = await fleet.start_api(ROLES)
+        key = Caller(http, api.url, OPERATOR)
+
+        async def expect_count(terms: str, total: int) -> None:
+            async def is_reached() -> bool:
+                return (await key.json(f"/photos?{terms}&count=true&limit=1"))["total"] == total
+
+            await until(is_reached)
+
+        async def choose(name: str) -> None:
+            await page.get_by_role("dialog").get_by_role("button", name=name).click()
+
+        async def open_view(path: str) -> None:
+            await page.goto(f"{api.url}/#/{path}")
+            await page.reload()
+
+        async def for_all(shortcut: str, choice: str) -> None:
+            await open_view("photos")
+            await expect(page.locator("a.tile").first).to_be_visible()
+            await page.locator("a.tile").first.press("x")
+            await page.get_by_role("button", name=f"Select all {PHOTOS}").click()
+            await expect(page.get_by_text(f"{PHOTOS} selected")).to_be_visible()
+            await page.keyboard.press(shortcut)
+            await choose(choice)
+
+        for _ in range(PHOTOS):
+            await key.upload(CAT)
+        await expect_count("status=done", PHOTOS)
+        await page.request.post(f"{api.url}/session", headers=key.headers)
+        await page.route("**/jobs", without_delay)
+
+        await for_all("v", "Make private")
+        await expect_count("public=true", 0)
+        await expect(page.locator("a.tile img").first).to_have_attribute("src", re.compile("sig="))
+        await for_all("v", "Publish")
+        await expect_count("public=true", PHOTOS)
+        await for_all("Delete", "Delete")
+        await expect_count("restorable=true", PHOTOS)
+        await open_view("trash")
+        await page.get_by_role("button", name="Restore all").click()
+        await choose("Restore")
+        await expect_count("public=true", PHOTOS)
+        await for_all("Delete", "Delete")
+        await expect_count("restorable=true", PHOTOS)
+        await open_view("trash")
+        await page.get_by_role("button", name="Empty the trash").click()
+        await choose("Delete for good")
+        await expect_count("restorable=true", 0)
+
+        jobs = (await key.json("/jobs"))["items"]
+        assert [job["total"] for job in jobs] == [PHOTOS] * 6
+        assert not any("ids" in job["photos"] for job in jobs)
+
+
+async def test_added_keyword_publishes_no_name_of_a_blurred_face(space: Space, page: Page) -> None:
+    space = configured(space)
+    (space.storage.parent / "presets.toml").write_text(BLURRED)
+    file = BytesIO()
+    with Image.open(SAMPLES / "astronaut.jpg") as portrait:
+        portrait.save(file, "JPEG", xmp=FACE_TAG)
+    async with Fleet(space) as fleet, aiohttp.ClientSession() as http:
+        api = await fleet.start_api("api,workers")
+        key = Caller(http, api.url, OPERATOR)
+        for fields in ({}, {"keywords": "typed"}):
+            _, photo = await key.upload(file.getvalue(), preset="blurred", **fields)
+            await key.json(f"/status/{photo['id']}?wait=60")
+        await page.request.post(f"{api.url}/session", headers=key.headers)
+        await page.goto(api.url)
+        await expect(page.locator(".tile.ready")).to_have_count(2)
+
+        await page.keyboard.press("Control+a")
+        await page.keyboard.press("t")
+        await page.get_by_label("Add keywords").fill("space")
+        await page.get_by_role("button", name="Save").click()
+
+        await expect(page.locator("#toast")).to_contain_text("whose faces are blurred")
+        items = (await key.json("/photos?view=visitor"))["items"]
+        assert [item["keywords"] for item in items] == [["typed", "space"], []]
+        assert len((await key.json("/photos?q=surname"))["items"]) == 1
+        assert (await key.json("/photos?q=surname&view=visitor"))["items"] == []
