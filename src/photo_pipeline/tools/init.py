@@ -36,9 +36,10 @@ _PRESETS: Final = """\
 # Doubtful photos and animations wait for a moderator: docs/guides/moderation.md.
 gate = "hold"
 
-# To protect your pictures with a watermark, uncomment the five lines below. "default" then serves
-# only watermarked pictures, and the line "watermark = false" belongs to a second preset, "clean".
-# For any other watermark, replace that line: docs/guides/watermarks.md.
+# To protect your pictures with a watermark, uncomment the five lines below. New photos then have
+# only watermarked pictures; for stored photos, run "photo-pipeline reprocess --outdated".
+# The line "watermark = false" then belongs to a second preset, "clean". For any other watermark,
+# replace that line: docs/guides/watermarks.md.
 
 # watermark.text = "© Your name"
 # watermark.renditions = ["2048", "1280", "640", "320"]

@@ -301,12 +301,12 @@ async def test_handle_incidents(servers: EmbeddedServers, tmp_path: Path) -> Non
         assert [each async for each in moderator.review_queue()] == []
         jobs = (await site.call("GET", "jobs"))["items"]
         assert [job["state"] for job in jobs if job["begins_at"]] == ["stopped"]
-        restored = [reader.variables["ID"], reader.variables["COPY"]]
-        assert [each.id async for each in site.photos()] == restored
+        remaining = [reader.variables[name] for name in ("COFFEE", "ID", "COPY")]
+        assert [each.id async for each in site.photos()] == remaining
         bob = Client(reader.url, (await site.create_token("bob")).token)
         await bob.upload(CAT)  # the ban is lifted
         await site.set_owner("bob", max_per_day=0)
-        with pytest.raises(RefusedError, match="limit"):
+        with pytest.raises(RefusedError, match="token is not valid"):
             await bob.upload(CAT)
 
 
@@ -318,7 +318,7 @@ async def test_private_photos(reader: Reader) -> None:
     # The guide only names these calls.
     client = Client(reader.url, reader.variables["PHOTO_API_KEY"])
     for start_job, public_count in ((client.unhide_all, 2), (client.hide_all, 0)):
-        job = await client.wait_for_job((await start_job(owner="lena")).id)
+        job = await client.wait_for_job((await start_job(owner="lena", confirm=True)).id)
         assert (job.state, job.failed) == ("done", 0)
         assert len((await client.search(owner="lena", public=True)).items) == public_count
 

@@ -1,9 +1,11 @@
-"""After the guide's ban, nothing that the user does with a valid token makes a photo public."""
+"""After a ban, nothing that the user does with an earlier token makes a photo public."""
 
 import asyncio
 import io
 from dataclasses import replace
 from pathlib import Path
+
+import pytest
 
 from support.backups import Library
 from support.guides import SITE_SETUP, Reader
@@ -17,6 +19,19 @@ from support.waiting import until
 PICTURE = save(gaussian_noise((200, 180), 40, 99), "PNG")
 TUS = {"Tus-Resumable": "1.0.0"}
 JUGGLED = [f"juggled {number}" for number in range(6)]
+# The recipe of release 0.7.0, which needs no safeguards.
+BAN_BY_DELETION = """
+./api website /owners/bob -X PUT -d '{"max_per_day": 0}' | jq .max_per_day
+BAN=$(./api website /jobs -d '{"action": "delete", "photos": {"owner": "bob"}}' | jq -r .id)
+until [ "$(./api website /jobs/$BAN | jq -r .state)" = done ]; do sleep 1; done
+./api website "/photos?owner=bob" | jq '.items | length'
+"""
+LIFT_BY_RESTORE = """
+./api website /owners/bob -X PUT -d '{"max_per_day": null}'
+JOB=$(./api website /jobs -d '{"action": "restore", "photos": {"deleted_by_job": "'$BAN'"}}' |
+  jq -r .id)
+until [ "$(./api website /jobs/$JOB | jq -r .state)" = done ]; do sleep 1; done
+"""
 
 
 def commands(part: str, url: str) -> str:
@@ -60,10 +75,43 @@ async def public_names(photos: Library) -> set[str]:
     }
 
 
-async def test_ban_holds_until_it_is_lifted(space: Space, tmp_path: Path) -> None:
+@pytest.fixture
+def folder(tmp_path: Path) -> Path:
     folder = tmp_path / "reader"
     (folder / "data/site").mkdir(parents=True)
     (folder / "data/site/website.key").write_text(OPERATOR)
+    return folder
+
+
+async def test_guide_hides_all_photos_and_destroys_none(space: Space, folder: Path) -> None:
+    space = configured(space, PHOTO_TRASH_S="7d", PHOTO_SAFEGUARDS="true")
+    async with Fleet(space) as fleet, http_session() as http:
+        api = await fleet.start_api("api,resize,reconcile")
+        operator = Caller(http, api.url, OPERATOR)
+        bob = await operator.token("bob")
+        own = Library(bob, {})
+        await own.upload("public", "trashed")
+        await own.upload("draft", private="true")
+        await own.remove("/photos/{trashed}")
+        unfinished = await begin_upload(bob)
+        photos = replace(own, api=operator)
+        reader = Reader(fleet, folder)
+        await reader.run(commands("cat > api", api.url))
+
+        assert (await reader.run(commands("BAN=", api.url))).split() == ["0", "true"]
+
+        assert await send_chunk(bob, unfinished, len(PICTURE) - 1) == 401
+        assert await bob.status(f"/photos/{photos.ids['trashed']}?erase=true", "DELETE") == 401
+        await photos.restore("trashed")
+        assert not await public_names(photos)
+
+        await reader.run(commands("hidden_by_job", api.url))
+
+        assert await public_names(photos) == {"public", "trashed"}
+        assert (await (await operator.token("bob")).upload(PICTURE))[0] == 202
+
+
+async def test_ban_by_deletion_holds_until_it_is_lifted(space: Space, folder: Path) -> None:
     async with Fleet(configured(space, PHOTO_TRASH_S="7d")) as fleet, http_session() as http:
         api = await fleet.start_api("api,resize")
         operator = Caller(http, api.url, OPERATOR)
@@ -81,7 +129,7 @@ async def test_ban_holds_until_it_is_lifted(space: Space, tmp_path: Path) -> Non
             return bool((await operator.json("/jobs"))["items"])
 
         async with asyncio.TaskGroup() as group:
-            ban = group.create_task(reader.run(commands("BAN=", api.url)))
+            ban = group.create_task(reader.run(BAN_BY_DELETION))
             for name in JUGGLED:
                 group.create_task(juggle(bob, photos.ids[name], ban))
             await until(has_job)
@@ -104,7 +152,7 @@ async def test_ban_holds_until_it_is_lifted(space: Space, tmp_path: Path) -> Non
         assert not await public_names(photos)
         assert (await operator.json("/photos?owner=bob"))["items"] == []
 
-        await reader.run(commands("deleted_by_job", api.url))
+        await reader.run(LIFT_BY_RESTORE)
 
         # Bob has also deleted the juggled photos, before the job or after it.
         assert await public_names(photos) - {*JUGGLED} == {"public", "restored", "draft"}

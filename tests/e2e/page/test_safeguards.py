@@ -52,14 +52,13 @@ async def test_all_photos_are_hidden_deleted_restored_and_removed(space: Space, 
             await page.goto(f"{api.url}/#/{path}")
             await page.reload()
 
-        async def for_all(shortcut: str, choice: str) -> None:
+        async def for_all(shortcut: str) -> None:
             await open_view("photos")
             await expect(page.locator("a.tile").first).to_be_visible()
             await page.locator("a.tile").first.press("x")
             await page.get_by_role("button", name=f"Select all {PHOTOS}").click()
             await expect(page.get_by_text(f"{PHOTOS} selected")).to_be_visible()
             await page.keyboard.press(shortcut)
-            await choose(choice)
 
         for _ in range(PHOTOS):
             await key.upload(CAT)
@@ -67,18 +66,20 @@ async def test_all_photos_are_hidden_deleted_restored_and_removed(space: Space, 
         await page.request.post(f"{api.url}/session", headers=key.headers)
         await page.route("**/jobs", without_delay)
 
-        await for_all("v", "Make private")
+        await for_all("v")
+        await choose("Make private")
         await expect_count("public=true", 0)
         await expect(page.locator("a.tile img").first).to_have_attribute("src", re.compile("sig="))
-        await for_all("v", "Publish")
+        await for_all("v")
+        await choose("Publish")
         await expect_count("public=true", PHOTOS)
-        await for_all("Delete", "Delete")
+        await for_all("Delete")
         await expect_count("restorable=true", PHOTOS)
         await open_view("trash")
         await page.get_by_role("button", name="Restore all").click()
         await choose("Restore")
         await expect_count("public=true", PHOTOS)
-        await for_all("Delete", "Delete")
+        await for_all("Delete")
         await expect_count("restorable=true", PHOTOS)
         await open_view("trash")
         await page.get_by_role("button", name="Empty the trash").click()
@@ -107,7 +108,7 @@ async def test_added_keyword_publishes_no_name_of_a_blurred_face(space: Space, p
         await expect(page.locator(".tile.ready")).to_have_count(2)
 
         await page.keyboard.press("Control+a")
-        await page.keyboard.press("t")
+        await page.keyboard.press("k")
         await page.get_by_label("Add keywords").fill("space")
         await page.get_by_role("button", name="Save").click()
 

@@ -154,6 +154,6 @@ def explain_unknown(name: str, known: Iterable[str]) -> str | None:
     if similar := find_similar(name, known, cutoff=MIN_FIELD_SIMILARITY):
         return f"unknown field; did you mean {similar!r}?"
     return (
-        "unknown field; the preset decides how a photo is processed, "
+        "unknown field; the preset decides how a photo is processed, only 'private' hides it, "
         "and 'keywords' and 'metadata' take your own data"
     )

@@ -147,11 +147,19 @@ def refuse_ignored_privacy(request: web.Request, form: Form) -> None:
     names = [name for name in form.ignored if name not in form.unset]
     names += [name for name in request.query if not is_private_name(name)]
     for name in names:
-        if PRIVATE in name.lower() and not AUTOMATIC_FIELDS.fullmatch(name):
+        if _resembles_private(name):
             raise errors.InvalidRequestError(
                 f"the field {name!r} would be ignored, and the photo would be public; send "
                 "private=true or private=false instead"
             )
+
+
+def _resembles_private(name: str) -> bool:
+    if AUTOMATIC_FIELDS.fullmatch(name):  # such as Spring's `_private`
+        return False
+    if PRIVATE in name.lower():
+        return True
+    return bool(find_similar(name, [PRIVATE], cutoff=fields.MIN_FIELD_SIMILARITY))
 
 
 def misplaced_fields(request: web.Request, names: Iterable[str]) -> dict[str, str]:
@@ -296,7 +304,7 @@ def _apply_filepond_metadata(form: Form, json_object: bytes) -> None:
             continue
         if is_private_name(name):
             _set_private(form, name, str(value))
-        elif form.knows(name) or PRIVATE in name.lower():
+        elif form.knows(name) or _resembles_private(name):
             form.ignore(name, "has no effect in FilePond's metadata, where only 'private' applies")
 
 

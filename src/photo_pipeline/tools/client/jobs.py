@@ -65,12 +65,17 @@ def run_job(
     selection = parse_terms(terms)
     body: Json = {"action": action, "photos": selection}
     body |= {name: value for name, value in fields.items() if value is not None}
+    is_broad = needs_confirmation(JobAction(action), selection)
     if ask and not sys.stdin.isatty():
-        raise SettingsError("--yes is required: cannot ask for confirmation without a terminal")
+        message = "--yes is required: cannot ask for confirmation without a terminal"
+        if is_broad:
+            effect = _SIDE_EFFECTS.get(action, "Without terms, this selects everybody's photos.")
+            message += f". {effect}"
+        raise SettingsError(message)
     err = standard_error()
     if presets := selection.get("preset"):
         asyncio.run(_warn_of_unknown_presets(url, headers, presets, err))
-    starts_paused = ask or needs_confirmation(JobAction(action), selection)
+    starts_paused = ask or is_broad
     if starts_paused:  # a paused job counts its photos, but changes none
         body["state"] = "paused"
     trash_s = asyncio.run(_read_trash_s(url, headers)) if action == _DELETE else 0

@@ -184,6 +184,7 @@ async def test_only_a_ban_revokes_tokens(app, key, safeguards) -> None:
         {"private": "checked"},
         {"photo[private]": "1"},
         {"is_private": "true"},
+        {"privat": "true"},
         {"isPrivate": "true", "private": "false"},
         {"path": "/upload/?is_private=true"},
         {"path": "/upload/?private=maybe"},
