@@ -4,6 +4,7 @@ import re
 from io import BytesIO
 
 import aiohttp
+import pytest
 from PIL import Image
 from playwright.async_api import Page, expect
 
@@ -15,7 +16,6 @@ from support.sites import configured
 from support.waiting import until
 
 CAT = (SAMPLES / "cat-small.jpg").read_bytes()
-PHOTOS = 3
 BLURRED = """
 [blurred]
 resize.sizes = [320]
@@ -33,7 +33,13 @@ async def without_delay(route) -> None:
     await route.continue_(post_data=route.request.post_data_json | {"begins_in_s": 0.1})
 
 
-async def test_all_photos_are_hidden_deleted_restored_and_removed(space: Space, page: Page) -> None:
+@pytest.mark.parametrize(
+    ("count", "job_count"), [(3, 2), pytest.param(201, 6, marks=pytest.mark.long)]
+)
+async def test_all_photos_are_hidden_deleted_restored_and_removed(
+    space: Space, page: Page, count: int, job_count: int
+) -> None:
+    """The trash always uses jobs, and the gallery only if it has not loaded all photos."""
     space = configured(space, PHOTO_SAFEGUARDS="true", PHOTO_TRASH_S="1d")
     async with Fleet(space) as fleet, http_session() as http:
         api = await fleet.start_api(ROLES)
@@ -48,6 +54,12 @@ async def test_all_photos_are_hidden_deleted_restored_and_removed(space: Space, 
         async def choose(name: str) -> None:
             await page.get_by_role("dialog").get_by_role("button", name=name).click()
 
+        async def delete_all() -> None:
+            await for_all("Delete")
+            if count > 200:  # a few photos go to the trash without a question
+                await choose("Delete")
+            await expect_count("restorable=true", count)
+
         async def open_view(path: str) -> None:
             await page.goto(f"{api.url}/#/{path}")
             await page.reload()
@@ -56,13 +68,14 @@ async def test_all_photos_are_hidden_deleted_restored_and_removed(space: Space, 
             await open_view("photos")
             await expect(page.locator("a.tile").first).to_be_visible()
             await page.locator("a.tile").first.press("x")
-            await page.get_by_role("button", name=f"Select all {PHOTOS}").click()
-            await expect(page.get_by_text(f"{PHOTOS} selected")).to_be_visible()
+            await page.get_by_role("button", name=f"Select all {count}").click()
+            await expect(page.get_by_text(f"{count} selected")).to_be_visible()
             await page.keyboard.press(shortcut)
 
-        for _ in range(PHOTOS):
-            await key.upload(CAT)
-        await expect_count("status=done", PHOTOS)
+        for _ in range(count):
+            _, photo = await key.upload(CAT)
+        await key.json(f"/status/{photo['id']}?wait=60")
+        await expect_count("status=done", count)
         await page.request.post(f"{api.url}/session", headers=key.headers)
         await page.route("**/jobs", without_delay)
 
@@ -72,22 +85,20 @@ async def test_all_photos_are_hidden_deleted_restored_and_removed(space: Space, 
         await expect(page.locator("a.tile img").first).to_have_attribute("src", re.compile("sig="))
         await for_all("v")
         await choose("Publish")
-        await expect_count("public=true", PHOTOS)
-        await for_all("Delete")
-        await expect_count("restorable=true", PHOTOS)
+        await expect_count("public=true", count)
+        await delete_all()
         await open_view("trash")
         await page.get_by_role("button", name="Restore all").click()
         await choose("Restore")
-        await expect_count("public=true", PHOTOS)
-        await for_all("Delete")
-        await expect_count("restorable=true", PHOTOS)
+        await expect_count("public=true", count)
+        await delete_all()
         await open_view("trash")
         await page.get_by_role("button", name="Empty the trash").click()
         await choose("Delete for good")
         await expect_count("restorable=true", 0)
 
         jobs = (await key.json("/jobs"))["items"]
-        assert [job["total"] for job in jobs] == [PHOTOS] * 6
+        assert [job["total"] for job in jobs] == [count] * job_count
         assert not any("ids" in job["photos"] for job in jobs)
 
 
@@ -115,5 +126,9 @@ async def test_added_keyword_publishes_no_name_of_a_blurred_face(space: Space, p
         await expect(page.locator("#toast")).to_contain_text("whose faces are blurred")
         items = (await key.json("/photos?view=visitor"))["items"]
         assert [item["keywords"] for item in items] == [["typed", "space"], []]
-        assert len((await key.json("/photos?q=surname"))["items"]) == 1
+
+        async def is_indexed() -> bool:
+            return len((await key.json("/photos?q=surname"))["items"]) == 1
+
+        await until(is_indexed)
         assert (await key.json("/photos?q=surname&view=visitor"))["items"] == []
