@@ -132,7 +132,8 @@ async def test_site_goes_live_and_returns_after_a_loss(tmp_path: Path) -> None:
             report = await shell(CHECK)
             show(report)
             warnings = report.partition("\nwarnings: ")[2].split(", ")
-            assert {"access", "watermark", "gate", "trash", "backup"}.isdisjoint(warnings)
+            subjects = {"access", "safeguards", "watermark", "gate", "trash", "backup"}
+            assert subjects.isdisjoint(warnings)
             await shell(ADD_KEY + JOBS.replace("YOUR_ADMIN_KEY", keys["admin"]))
 
             async with behind_caddy(caddyfile, api_port) as http:

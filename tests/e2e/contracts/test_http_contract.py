@@ -334,8 +334,10 @@ async def _truncated(fleet: Fleet, api: RoleProcess) -> str:
         return str((await response.json())["id"])
 
 
-async def _without_the_database(fleet: Fleet) -> None:
-    api = await fleet.start_api(environment={"PHOTO_MONGO_URL": UNREACHABLE}, ready=False)
+async def _start_without_the_database(fleet: Fleet, **settings: str) -> RoleProcess:
+    api = await fleet.start_api(
+        environment={"PHOTO_MONGO_URL": UNREACHABLE, **settings}, ready=False
+    )
 
     async def listening() -> bool:
         try:
@@ -345,6 +347,16 @@ async def _without_the_database(fleet: Fleet) -> None:
             return False
 
     await until(listening)
+    return api
+
+
+async def _without_the_database(fleet: Fleet) -> None:
+    # Whether a caller needs a key depends on the defaults, which MongoDB knows.
+    undecided = await _start_without_the_database(fleet)
+    for path in ("/presets", "/metrics"):
+        await _ask(fleet, undecided, Case(503, path), {})
+
+    api = await _start_without_the_database(fleet, PHOTO_STRICT_DEFAULTS="no")
     paths = (
         "/status/a",
         "/photos/a",
@@ -381,9 +393,6 @@ async def _without_the_database(fleet: Fleet) -> None:
         Case(503, path, method="POST", body=body) for path in ("/photos/download", "/downloads")
     ]
     cases += [Case(503, "/photos/a/reprocess", method="POST")]
-    # Whether a caller of this name needs a key depends on the defaults, which MongoDB knows.
-    foreign = {"Host": "rebinding.example"}
-    cases += [Case(503, path, foreign) for path in ("/presets", "/metrics")]
     asked = asyncio.gather(*(_ask(fleet, api, case, {}) for case in cases))
     status, _ = await asyncio.gather(_upload(fleet, api, PHOTO.read_bytes(), {}), asked)
     assert status == 503

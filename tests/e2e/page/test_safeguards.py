@@ -109,7 +109,7 @@ async def test_added_keyword_publishes_no_name_of_a_blurred_face(space: Space, p
     with Image.open(SAMPLES / "astronaut.jpg") as portrait:
         portrait.save(file, "JPEG", xmp=FACE_TAG)
     async with Fleet(space) as fleet, aiohttp.ClientSession() as http:
-        api = await fleet.start_api("api,workers")
+        api = await fleet.start_api("api,workers,reconcile")
         key = Caller(http, api.url, OPERATOR)
         for fields in ({}, {"keywords": "typed"}):
             _, photo = await key.upload(file.getvalue(), preset="blurred", **fields)

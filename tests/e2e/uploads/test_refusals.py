@@ -368,7 +368,8 @@ async def test_status_supports_conditional_requests(fleet: Fleet, api: RoleProce
 async def test_database_outage_is_503_and_stores_nothing(
     fleet: Fleet,
 ) -> None:
-    unavailable = {"PHOTO_MONGO_URL": "mongodb://127.0.0.1:1/none"}
+    # With the strict defaults, an API without keys would refuse the upload before it reads it.
+    unavailable = {"PHOTO_MONGO_URL": "mongodb://127.0.0.1:1/none", "PHOTO_STRICT_DEFAULTS": "no"}
     api = await fleet.start_api(environment=unavailable, ready=False)
     await fleet.until_ready(api, ready=False)
 

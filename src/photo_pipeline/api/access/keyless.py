@@ -61,6 +61,12 @@ class KeylessAccess:
             "and see originals. Set PHOTO_API_KEYS_FILE; see docs/start/going-live.md."
         )
 
+    def accepts_host(self, request: web.Request) -> bool:
+        if self.defaults.strict is False:  # None means not known yet
+            return True
+        host = request.headers.get(hdrs.HOST, "")
+        return self.names.include(host) and not self.exposed
+
     async def check(self, request: web.Request) -> None:
         """Raise ForeignHostError unless a caller without a key may use the API.
 
@@ -70,9 +76,9 @@ class KeylessAccess:
             await self.defaults.known(READINESS_S)
         if self.defaults.strict is None or self.defaults.protected_url:
             raise StoreUnavailableError("MongoDB has not confirmed that this site needs no keys")
-        host = request.headers.get(hdrs.HOST, "")
-        if not self.defaults.strict or (self.names.include(host) and not self.exposed):
+        if self.accepts_host(request):
             return
+        host = request.headers.get(hdrs.HOST, "")
         # Log it too, because a browser does not show why a WebSocket was refused.
         log.info("http.foreign_host", host=host, path=request.path)
         raise ForeignHostError(

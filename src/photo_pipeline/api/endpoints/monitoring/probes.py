@@ -6,7 +6,7 @@ from aiohttp import web
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.caller import Scope
-from photo_pipeline.api.access.control import identify
+from photo_pipeline.api.access.control import ACCESS, identify
 from photo_pipeline.api.access.rules import OPERATE, PUBLIC
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import JSON, PROBES, TEXT, in_query
@@ -40,6 +40,10 @@ async def get_metrics(request: web.Request) -> web.StreamResponse:
 
 
 async def _may_operate(request: web.Request) -> bool:
+    access = request.app[ACCESS]
+    if not access.enabled and access.keyless.defaults.strict is None:
+        # `identify` would wait for MongoDB, but the response must say why MongoDB is unavailable.
+        return access.keyless.accepts_host(request)
     try:
         caller = await identify(request)
     except (errors.AccessError, errors.ForeignHostError, errors.StoreUnavailableError):
