@@ -71,7 +71,6 @@ TRASH_S = 86_400
 
 CONSTANTS = {
     "api.endpoints.pictures.sizing:_REPEAT_AFTER_S": (0.2,) * 300,
-    "jobs.background_uploads:INTERVAL_S": 3600.0,
     "jobs.deferred_uploads:ANNOUNCE_INTERVAL_S": 2.9,  # below MAX_SKIPPED_S
     "jobs.erasure:ARCHIVE_STEP_S": 0.01,
     "jobs.runner:INTERVAL_S": 0.01,

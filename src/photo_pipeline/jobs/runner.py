@@ -13,7 +13,7 @@ If the leader dies between steps, its successor finds the same active photos and
 import asyncio
 import random
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final
 
@@ -30,9 +30,11 @@ from photo_pipeline.domain.runs.job import (
     StoredJob,
 )
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.errors import RetryableError
+from photo_pipeline.errors import BrokerUnavailableError, RetryableError
 from photo_pipeline.jobs.actions import SKIPPED, Action
-from photo_pipeline.jobs.throttle import MAX_ACTIVE, Throttle
+from photo_pipeline.jobs.order import JobOrder
+from photo_pipeline.jobs.stage_queues import StageQueues
+from photo_pipeline.jobs.throttle import MAX_ACTIVE, STEP_S, Throttle
 from photo_pipeline.running.lifecycle import only_first_error, wait_for_stop
 from photo_pipeline.storage.mongo.installation.search_progress import MongoSearchProgress
 from photo_pipeline.storage.mongo.jobs import MongoJobs
@@ -41,7 +43,6 @@ from photo_pipeline.storage.photos import Photos
 log = structlog.get_logger()
 
 INTERVAL_S: Final = 1.0  # how long a new job waits
-STEP_S: Final = 0.1  # between polls of the queues, while there is a job
 PAUSE_S: Final = 2.0  # after an error
 LEASE_S: Final = 10.0  # how long jobs stall after the leader has died
 
@@ -63,6 +64,15 @@ def _max_starts(job: StoredJob, worker_slots: int) -> int:
     return BATCH_SIZE
 
 
+def _wants_workers(job: StoredJob) -> bool:
+    has_room = job.begun < job.total and len(job.active) < MAX_ACTIVE
+    return job.action in WORKER_ACTIONS and job.is_running and has_room
+
+
+def _still_waits(job: StoredJob, to_do: Sequence[StoredJob]) -> bool:
+    return job.waits_for is not None and any(other.id == job.waits_for for other in to_do)
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class JobRunner:
     """Run the jobs that have these *actions*, while this process has the lease for *role*."""
@@ -72,10 +82,12 @@ class JobRunner:
     actions: Mapping[JobAction, Action]
     process: str
     role: str = "leader"
-    throttle: Throttle | None = None  # for actions that need workers
+    queues: StageQueues | None = None  # for actions that need workers
+    throttle: Throttle = field(default_factory=Throttle)
     # Counts the cache purges that an erasure still waits for.
     count_purges: Callable[[StoredJob], Awaitable[int]] | None = None
     search_progress: MongoSearchProgress | None = None  # an erasure waits for the search index
+    _order: JobOrder = field(default_factory=JobOrder)
 
     async def run(self, stop: asyncio.Event) -> int:
         """Run the jobs concurrently until none is left. May raise a RetryableError."""
@@ -91,29 +103,41 @@ class JobRunner:
                     await self.jobs.begin_due()
                     busy_job_ids = {job_id for job_id, step in steps.items() if not step.done()}
                     jobs = [job for job in await self.jobs.to_do() if job.action in self.actions]
+                    self._order.keep_only(jobs)
                     if not jobs and not busy_job_ids:
                         break
                     if now() >= renew_lease_at:  # take the lease, or renew it at half time
                         if not await self.jobs.lead(self.process, LEASE_S, self.role):
                             break
                         renew_lease_at = now() + LEASE_S / 2
-                    capacity = await self._capacity(jobs)
-                    for job in jobs:
-                        if job.id not in busy_job_ids:
-                            steps[job.id] = group.create_task(self._step(job, capacity))
+                    idle_jobs = [job for job in jobs if job.id not in busy_job_ids]
+                    capacity = await self._capacity(jobs, idle_jobs)
+                    for job in idle_jobs:
+                        steps[job.id] = group.create_task(self._step(job, capacity, jobs))
                     await wait_for_stop(stop, STEP_S)
             if now() < renew_lease_at:  # end the lease, so that another process takes over at once
                 await self.jobs.lead(self.process, 0, self.role)
         return 0
 
-    async def _capacity(self, jobs: Sequence[StoredJob]) -> float:
-        """Return how many photos each job that needs workers may start; may be a fraction."""
-        active_counts = [len(job.active) for job in jobs if job.action in WORKER_ACTIONS]
-        if not active_counts or self.throttle is None:
-            return 0
-        return await self.throttle.may_start(sum(active_counts)) / len(active_counts)
+    async def _capacity(self, jobs: Sequence[StoredJob], idle_jobs: Sequence[StoredJob]) -> float:
+        """Return how many photos each of *idle_jobs* may give the workers; may be a fraction.
 
-    async def _step(self, job: StoredJob, capacity: float) -> None:
+        The throttle grants the work for the time between two calls. So it is asked only if a job
+        can use the grant, and not while a slow step is still running.
+        """
+        takers = sum(map(_wants_workers, idle_jobs))
+        if not takers or self.queues is None:
+            return 0
+        try:
+            workload = await self.queues.workload()
+        except BrokerUnavailableError:
+            return 0
+        worker_jobs = [job for job in jobs if job.action in WORKER_ACTIONS]
+        active_ids = list({photo.id for job in worker_jobs for photo in job.active})
+        stalled = await self.photos.count_at(workload.stalled_stages, active_ids)
+        return self.throttle.may_start(len(active_ids) - stalled, workload.queued) / takers
+
+    async def _step(self, job: StoredJob, capacity: float, to_do: Sequence[StoredJob]) -> None:
         # Round at random, so that jobs that share one slot take turns.
         worker_slots = int(capacity + random.random())  # noqa: S311
         now = asyncio.get_running_loop().time
@@ -121,12 +145,11 @@ class JobRunner:
         try:
             # Advance again at once if all photos were skipped, because their slots are still free.
             while True:
-                all_were_skipped = await self.advance(job, _max_starts(job, worker_slots))
+                all_were_skipped = await self.advance(job, _max_starts(job, worker_slots), to_do)
                 if not all_were_skipped or now() >= deadline:
                     break
                 job = await self.jobs.get(job.id)
-            only_waits = job.waits_for is not None or (job.waits_for_copies and not job.left)
-            if only_waits:  # poll less often
+            if job.waits_for_copies and not job.left:  # poll less often
                 await asyncio.sleep(INTERVAL_S)
         except RetryableError as error:
             log.warning("job.interrupted", job=job.id, code=error.code, error=error.message)
@@ -135,16 +158,19 @@ class JobRunner:
             log.exception("job.step_failed", job=job.id, error=str(error))
             await asyncio.sleep(PAUSE_S)
 
-    async def advance(self, job: StoredJob, capacity: int) -> bool:
+    async def advance(
+        self, job: StoredJob, capacity: int, to_do: Sequence[StoredJob] | None = None
+    ) -> bool:
         """Start at most *capacity* more photos of *job*, and count the photos that have ended.
 
+        *to_do* has the jobs that need work, if the caller has just read them.
         Return whether all active photos were skipped. Raises a RetryableError during an outage.
         """
-        saved_job = await self._begin(job, min(capacity, MAX_ACTIVE - len(job.active)))
+        saved_job = await self._begin(job, min(capacity, MAX_ACTIVE - len(job.active)), to_do)
         if saved_job is None:
             return False  # changed meanwhile: the next step reads it again
         job = saved_job
-        states = await self.photos.runs([photo.id for photo in job.active])
+        states = await self.photos.runs([photo.id for photo in job.active]) if job.active else {}
         actions = (self._act(job, photo, states.get(photo.id)) for photo in job.active)
         results = await asyncio.gather(*actions)
         pairs = zip(job.active, results, strict=True)
@@ -169,7 +195,7 @@ class JobRunner:
 
     async def _count(self, job: StoredJob, ended: Mapping[str, PhotoResult]) -> None:
         """Save the results of the *ended* photos in *job*."""
-        if job.action in WORKER_ACTIONS and self.throttle is not None:
+        if job.action in WORKER_ACTIONS:
             self.throttle.add_ended(sum(end != SKIPPED for end in ended.values()))
         # After its last photo, an erasure still waits for the caches and the search index.
         purges_owed = 0
@@ -198,13 +224,17 @@ class JobRunner:
             return None
         return since if await self.search_progress.lacks_changes_before(since) else None
 
-    async def _begin(self, job: StoredJob, limit: int) -> StoredJob | None:
+    async def _begin(
+        self, job: StoredJob, limit: int, to_do: Sequence[StoredJob] | None
+    ) -> StoredJob | None:
         """Make the next photos active, at most *limit*; return None if *job* has changed."""
         if job.state is not JobState.RUNNING or limit <= 0 or job.begun == job.total:
             return job
+        if to_do and _still_waits(job, to_do):
+            return job
         if job.undone_claim and not job.begun:
             await self._stop_undone_jobs(job)
-        earlier_job_id = await self._job_to_wait_for(job)
+        earlier_job_id = await self._job_to_wait_for(job, to_do)
         if earlier_job_id != job.waits_for:
             await self.jobs.save(job.changed(waits_for=earlier_job_id))
             return None
@@ -233,11 +263,12 @@ class JobRunner:
             if await self.jobs.save(job.change_state(JobState.STOPPED, utc_now())):
                 log.info("job.ended", job=job.id, state=JobState.STOPPED, reason="undone")
 
-    async def _job_to_wait_for(self, job: StoredJob) -> int | None:
+    async def _job_to_wait_for(
+        self, job: StoredJob, to_do: Sequence[StoredJob] | None
+    ) -> int | None:
         """Return the id of the job that *job* must wait for, if there is one."""
         if job.action not in OPPOSITES:
             return None
-        for other in await self.jobs.to_do():
-            if job.must_follow(other):
-                return other.id
-        return None
+        if to_do is None:
+            to_do = await self.jobs.to_do()
+        return await self._order.job_to_wait_for(job, to_do, self.jobs)

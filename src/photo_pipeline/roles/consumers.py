@@ -22,6 +22,7 @@ from photo_pipeline.roles.health_reports import report_detectors
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.roles.stage_models import StageModels, check_fallbacks
 from photo_pipeline.running.garbage import keep_freed_memory
+from photo_pipeline.running.health.checks import service_check
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
 from photo_pipeline.stages import load
@@ -97,7 +98,7 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
             if not stage.confined:  # a confined stage cannot call a service
                 check_service = partial(pauses.outages.check, name)
                 stack.enter_context(
-                    resources.health.watching(f"{name} service", check_service, optional=True)
+                    resources.health.watching(service_check(name), check_service, optional=True)
                 )
         if RESIZE in stages:
             await stack.enter_async_context(_making_sizes(executor, resources))

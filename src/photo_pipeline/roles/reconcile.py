@@ -13,15 +13,16 @@ from photo_pipeline.broker.queue_counts import count_messages, count_stranded
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.runs.job import JobAction
 from photo_pipeline.errors import BrokerUnavailableError
-from photo_pipeline.jobs import background_uploads, deferred_uploads
+from photo_pipeline.jobs import deferred_uploads, feeder
 from photo_pipeline.jobs import runner as jobs
 from photo_pipeline.jobs.actions import Reprocess
+from photo_pipeline.jobs.background_uploads import BackgroundStarter
 from photo_pipeline.jobs.claims import delete_photos, restore_photos, set_private
 from photo_pipeline.jobs.copies import RejectCopies
 from photo_pipeline.jobs.emptying import EmptyTrash
 from photo_pipeline.jobs.erasure import Erase
 from photo_pipeline.jobs.gate_problems import GateProblems
-from photo_pipeline.jobs.throttle import Throttle
+from photo_pipeline.jobs.stage_queues import StageQueues
 from photo_pipeline.migrations import search_keys, tombstones
 from photo_pipeline.reconcile import (
     lost_messages,
@@ -45,7 +46,7 @@ from photo_pipeline.reconcile.refused_indexes import IndexCreation
 from photo_pipeline.roles.consumers import consuming_queue
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.running.lifecycle import run_in_background
-from photo_pipeline.running.periodic import PeriodicTask, SharedCondition, run_periodic_tasks
+from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
 from photo_pipeline.storage.mongo.access.resumable_uploads import EXPIRY_INTERVAL_S
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
@@ -135,7 +136,7 @@ def _paused_until_recovery(task: PeriodicTask, resources: Resources) -> Periodic
 
 
 def _job_runner(
-    resources: Resources, throttle: Throttle, dead_queues: DeadLetterQueues
+    resources: Resources, queues: StageQueues, dead_queues: DeadLetterQueues
 ) -> jobs.JobRunner:
     stores = resources.stores
     blobs = resources.blobs
@@ -172,7 +173,7 @@ def _job_runner(
             JobAction.ERASE: erase,
             JobAction.REJECT_COPIES: RejectCopies(photos, job_outbox),
         },
-        throttle=throttle,
+        queues=queues,
         process=resources.worker,
         count_purges=stores.purges.owed_by,
         search_progress=stores.search_progress,
@@ -219,21 +220,20 @@ def _periodic_tasks(
         await stores.jobs.drop_lists()
         return 0
 
-    stage_queues = lost_search.queues.values()
-    runner = _job_runner(resources, Throttle(stage_queues, count_queues), dead_queues)
-    upload_throttle = Throttle(stage_queues, count_queues)
-    start_waiting = partial(background_uploads.start_waiting, upload_throttle, photos, publisher)
+    queues = StageQueues(lost_search.queues, count_queues, stores.health_reports.failed_checks)
+    runner = _job_runner(resources, queues, dead_queues)
     turns = deferred_uploads.OwnerTurns(
         deferred=stores.deferred_uploads,
         photos=photos,
         publisher=publisher,
         limit=settings.http.owner_max_queued,
-        queues=lost_search.queues,
-        count_queues=count_queues,
     )
-    uploads_wait = SharedCondition(stores.deferred_uploads.any_in_background)
-    start_background = partial(uploads_wait.run_if_met, start_waiting)
-    start_deferred = partial(uploads_wait.run_if_met, turns.run)
+    uploads = feeder.Feeder(
+        deferred=stores.deferred_uploads,
+        queues=queues,
+        turns=turns,
+        background=BackgroundStarter(photos, publisher),
+    )
     flush_outbox = partial(
         outbox.flush_outbox, photos, blobs, publisher, metrics, dead_letters=dead_letters
     )
@@ -282,8 +282,7 @@ def _periodic_tasks(
     )
     return (
         PeriodicTask("outbox", outbox.INTERVAL_S, flush_outbox),
-        PeriodicTask("background uploads", background_uploads.INTERVAL_S, start_background),
-        PeriodicTask("deferred uploads", deferred_uploads.INTERVAL_S, start_deferred),
+        PeriodicTask("background uploads", feeder.INTERVAL_S, uploads.run),
         PeriodicTask("announcement of turns", deferred_uploads.ANNOUNCE_INTERVAL_S, turns.announce),
         PeriodicTask("jobs", jobs.INTERVAL_S, runner.run),
         PeriodicTask("lists of jobs", jobs.DROP_LISTS_INTERVAL_S, drop_lists),

@@ -45,26 +45,6 @@ class PeriodicTask:
     do: Callable[[asyncio.Event], Awaitable[int]]
 
 
-class SharedCondition:
-    """A condition of several tasks. The tasks that wake up together share one *check*."""
-
-    def __init__(self, check: Callable[[], Awaitable[bool]]) -> None:
-        self._check = check
-        self._lock = asyncio.Lock()
-        self._finished_checks = 0
-        self._is_met = False
-
-    async def run_if_met(
-        self, do: Callable[[asyncio.Event], Awaitable[int]], stop: asyncio.Event
-    ) -> int:
-        finished_before = self._finished_checks
-        async with self._lock:
-            if self._finished_checks == finished_before:  # no other task has checked meanwhile
-                self._is_met = await self._check()
-                self._finished_checks += 1
-        return await do(stop) if self._is_met else 0
-
-
 async def run_periodic_tasks(
     tasks: Sequence[PeriodicTask], stop: asyncio.Event, *, create_indexes: Sequence[CreateIndexes]
 ) -> None:

@@ -180,6 +180,8 @@ QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
     "begun": ("begun", lambda _: ("resize",)),
     "waiting": ("waiting", lambda _: ("resize", PENDING, EVER)),
     "in the background": ("background", lambda _: (PAGE,)),
+    "stages in the background": ("background_pipelines", lambda _: ("", PAGE)),
+    "at stalled stages": ("count_at", lambda photo: (frozenset({"detect"}), [photo.id])),
     "count in the background": ("background_backlog", lambda _: ()),
     "not in the background": ("end_background", lambda photo: (photo, NOW)),
     "insert": ("insert", lambda _: (make_photo(),)),

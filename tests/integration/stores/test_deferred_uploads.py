@@ -16,15 +16,21 @@ from photo_pipeline.domain.removal.trash import new_trash, photo_restored, photo
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.jobs import deferred_uploads
+from photo_pipeline.jobs.background_uploads import BackgroundStarter
 from photo_pipeline.jobs.deferred_uploads import OwnerTurns
+from photo_pipeline.jobs.feeder import Feeder
+from photo_pipeline.jobs.stage_queues import StageQueues
+from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.deferred_uploads import (
     ANNOUNCEMENT_LIFETIME,
     MongoDeferredUploads,
 )
+from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from support.fakes.publisher import FakePublisher
 from support.pipeline import make_photo
+from support.waiting import until
 
 pytestmark = pytest.mark.smoke
 
@@ -33,13 +39,15 @@ LIMIT = 2
 
 @dataclass
 class Site:
-    """A database, and queues that are always long."""
+    """A database, and queues that are long unless a test empties them."""
 
     database: Database
     photos: MongoPhotos
     deferred: MongoDeferredUploads
     publisher: FakePublisher = field(default_factory=FakePublisher)
     stopped_stages: set[str] = field(default_factory=set)
+    queue_length: int = 1000
+    consumers: int = 1
 
     def turns(self, limit: int = LIMIT) -> OwnerTurns:
         """Return the task of a new ``reconcile`` process."""
@@ -48,12 +56,24 @@ class Site:
             photos=self.photos,
             publisher=self.publisher,
             limit=limit,
-            queues={stage: stage for stage in PIPELINE},
-            count_queues=self._count_queues,
+        )
+
+    def feeder(self, turns: OwnerTurns) -> Feeder:
+        background = BackgroundStarter(self.photos, self.publisher)
+        return Feeder(
+            deferred=self.deferred, queues=self.queues(), turns=turns, background=background
+        )
+
+    def queues(self) -> StageQueues:
+        names = {stage: stage for stage in PIPELINE}
+        return StageQueues(
+            names, self._count_queues, MongoHealthReports(self.database).failed_checks
         )
 
     async def _count_queues(self, queues: Iterable[str]) -> dict[str, QueueCount]:
-        return {name: QueueCount(1000, int(name not in self.stopped_stages)) for name in queues}
+        stopped = QueueCount(1000, 0)
+        running = QueueCount(self.queue_length, self.consumers)
+        return {name: stopped if name in self.stopped_stages else running for name in queues}
 
     async def add(self, count: int, **fields: Any) -> list[Photo]:
         photos = [make_photo(PIPELINE, **fields) for _ in range(count)]
@@ -69,7 +89,9 @@ class Site:
     async def round(self, *processes: OwnerTurns) -> list[str]:
         """Run one round in each process at once, and return the ids of the published photos."""
         owners = await self.deferred.owners()
-        await asyncio.gather(*(turns.start_round(owners, asyncio.Event()) for turns in processes))
+        workload = await self.queues().workload()
+        stop = asyncio.Event()
+        await asyncio.gather(*(turns.start_round(owners, workload, stop) for turns in processes))
         messages = self.publisher.queues.pop("resize", ())
         return sorted(WorkMessage.decode(message).photo_id for message in messages)
 
@@ -168,7 +190,7 @@ async def test_slow_uploader_gets_no_new_share(site: Site, monkeypatch: pytest.M
     turns = site.turns()
     for _ in range(LIMIT):
         await site.defer(1, owner=None)
-        assert await turns.run(asyncio.Event()) == 1
+        assert await site.feeder(turns).run(asyncio.Event()) == 1
     site.publisher.queues.clear()
     await site.defer(1, owner=None)
     assert await site.round(turns) == []
@@ -259,3 +281,70 @@ async def test_idle_check_notices_every_background_upload(site: Site, deferred: 
     assert not await site.deferred.any_in_background()
     await site.add(1, background=True, deferred=deferred)
     assert await site.deferred.any_in_background()
+
+
+async def test_one_owner_fills_idle_workers(site: Site) -> None:
+    ids = await site.defer(4 * LIMIT)
+    site.queue_length = 0
+    site.stopped_stages = {"detect"}  # its long queue does not count
+    turns = site.turns()
+    started = [photo_id for _ in range(3) for photo_id in await site.round(turns)]
+    assert started == ids[: 3 * LIMIT]
+    site.queue_length = LIMIT
+    assert await site.round(turns) == []
+
+
+@pytest.mark.parametrize(("consumers", "frees_share"), [(1, True), (2, False)])
+async def test_photo_frees_its_share_if_all_workers_of_its_stage_rest(
+    site: Site, consumers: int, frees_share: bool
+) -> None:
+    ids = await site.defer(LIMIT + 1)
+    turns = site.turns()
+    await site.round(turns)
+    await site.set(ids[0], {"position.stage": "detect"})
+    site.consumers = consumers
+    reports = MongoHealthReports(site.database)
+    await reports.record("worker", {"detect service": "429"})
+    started = await site.round(turns)
+    await reports.remove("worker")
+    assert started == (ids[LIMIT:] if frees_share else [])
+
+
+async def test_older_import_yields_to_a_burst(site: Site) -> None:
+    (imported,) = await site.add(1, background=True)
+    await site.defer(3 * LIMIT)
+    site.queue_length = 0
+    assert await site.feeder(site.turns()).run(asyncio.Event()) == 3 * LIMIT + 1
+    assert WorkMessage.decode(site.publisher.queues["resize"][-1]).photo_id == imported.id
+
+
+async def test_import_continues_while_an_owners_photos_wait_for_a_retry(site: Site) -> None:
+    (imported,) = await site.add(1, background=True)
+    await site.defer(2 * LIMIT)
+    site.queue_length = 0
+    turns = site.turns()
+    for photo_id in await site.round(turns):
+        await site.set(photo_id, {"position.status": "retrying"})
+    async with run_in_background(site.feeder(turns).run(asyncio.Event())):
+        messages = await until(lambda: site.publisher.queues["resize"])
+    assert WorkMessage.decode(messages[0]).photo_id == imported.id
+
+
+async def test_rounds_are_rare_only_while_the_workers_take_nothing(site: Site) -> None:
+    await site.defer(4 * LIMIT)
+    turns = site.turns()
+    for _ in range(8):
+        await site.round(turns)
+    assert turns.pause_s == deferred_uploads.MAX_PAUSE_S
+    site.queue_length = 0
+    for _ in range(3):
+        await site.round(turns)
+    assert turns.pause_s < deferred_uploads.MAX_PAUSE_S / 10
+
+
+async def test_stages_of_waiting_and_started_photos_are_found(site: Site) -> None:
+    ids = await site.defer(LIMIT + 3)
+    await site.round(site.turns())
+    await site.set(ids[0], {"position.stage": "detect"})
+    assert await site.photos.count_at(frozenset({"detect"}), ids) == 1
+    assert await site.photos.background_pipelines(ids[-3], 1) == {ids[-2]: list(PIPELINE)}

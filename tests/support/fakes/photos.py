@@ -334,6 +334,14 @@ class FakePhotos:
         waiting = [photo for photo in await self._all() if photo.background]
         return sorted(waiting, key=lambda photo: photo.id)[:limit]
 
+    async def background_pipelines(self, after: str, limit: int) -> Mapping[str, Sequence[str]]:
+        later = [each for each in await self.background(len(self._documents)) if each.id > after]
+        return {photo.id: photo.pipeline for photo in later[:limit]}
+
+    async def count_at(self, stages: frozenset[str], photo_ids: Sequence[str]) -> int:
+        photos = await self.get_all(photo_ids)
+        return sum(photo.position.stage in stages for photo in photos if photo.position)
+
     async def end_background(self, photo: Photo, at: datetime) -> Photo | None:
         with self._injector.effect("end background"):
             document = self._documents[photo.id]

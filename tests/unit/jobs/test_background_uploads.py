@@ -11,6 +11,7 @@ from photo_pipeline.domain.messages import WorkMessage
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.jobs import background_uploads as background
+from photo_pipeline.jobs.stage_queues import Workload
 from photo_pipeline.jobs.throttle import Throttle
 from photo_pipeline.reconcile.lost_messages import LostMessageSearch, republish_lost
 from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
@@ -68,30 +69,46 @@ async def test_an_interrupted_start_loses_nothing(effect: int, after: bool) -> N
     assert len({event.event_id for event in world.publisher.outcomes}) == 1
 
 
-async def test_background_photos_start_while_the_queues_are_short(
-    world: World, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(background, "STEP_S", 0)
+def _workload(queued: int = 0, stalled: Iterable[str] = ()) -> Workload:
+    moving = frozenset(STAGES).difference(stalled)
+    return Workload(queued=queued, moving_stages=moving, stalled_stages=frozenset(stalled))
+
+
+async def test_background_photos_start_while_the_queues_are_short(world: World) -> None:
     photos = [make_photo(background=True) for _ in range(3)]
     for photo in photos:
         world.blobs.data[photo.original] = b"photo"
         await world.photos.insert(photo)
-    others = [1, 0]  # messages of other photos, first
-    begun = []
+    uploads = background.BackgroundStarter(world.photos, world.publisher, Throttle(lambda: 0))
+    assert await uploads.start_round(_workload(queued=1)) == 0
+    for photo in photos:  # oldest first, and no two at once
+        assert await uploads.start_round(_workload()) == 1
+        assert [m.photo_id for m in map(WorkMessage.decode, _queued(world))] == [photo.id]
+        await world.run()
 
-    async def count(_: object) -> dict[str, QueueCount]:
-        if not others:
-            begun.append([m.photo_id for m in map(WorkMessage.decode, _queued(world))])
-            await world.run()
-        return {"first": QueueCount(others.pop(0) if others else 0, 1)}
 
-    throttle = Throttle(["first"], count)
-    publisher = world.publisher
-    started = await background.start_waiting(throttle, world.photos, publisher, asyncio.Event())
-    assert started == len(photos)
-    found = [each for each in begun if each]
-    assert found == [[photo.id] for photo in photos[:2]]  # oldest first, and no two at once
-    assert [m.photo_id for m in map(WorkMessage.decode, _queued(world))] == [photos[2].id]
+async def test_stalled_stage_holds_only_the_photos_that_need_it(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(background, "MAX_STALLED", 2)
+    monkeypatch.setattr(background, "PAGE_SIZE", 2)
+    world = World()
+    needy = [make_photo(background=True) for _ in range(7)]
+    other = make_photo(("first",), background=True)
+    for photo in (*needy, other):
+        world.blobs.data[photo.original] = b"photo"
+        await world.photos.insert(photo)
+    uploads = background.BackgroundStarter(world.photos, world.publisher, Throttle(lambda: 0))
+    for _ in range(8):
+        if await uploads.start_round(_workload(stalled=["second"])):
+            await world.deliver("first", world.publisher.queues["first"].popleft())
+    assert (await world.photos.get(other.id)).status is PhotoStatus.DONE
+    assert len(world.publisher.queues["second"]) == 2
+
+    for _ in needy:
+        await world.run()
+        await uploads.start_round(_workload())
+    assert await world.photos.background(1) == []
 
 
 def _queued(world: World) -> list[bytes]:

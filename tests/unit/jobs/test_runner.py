@@ -6,29 +6,37 @@ from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
 from typing import Any, cast
+from unittest.mock import AsyncMock
 
 import pytest
 
-from photo_pipeline.broker.queue_counts import QueueCount
+from photo_pipeline.broker.queue_counts import CountQueues, QueueCount
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.runs.job import JobAction, JobState, StoredJob
+from photo_pipeline.domain.runs.job import JobAction, JobState, PhotoResult, StoredJob
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan
 from photo_pipeline.domain.status import EventType, PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError
-from photo_pipeline.jobs.actions import Reprocess
+from photo_pipeline.jobs.actions import DONE, Reprocess
 from photo_pipeline.jobs.claims import delete_photos
 from photo_pipeline.jobs.runner import JobRunner
+from photo_pipeline.jobs.stage_queues import StageQueues
 from photo_pipeline.jobs.throttle import Throttle
 from photo_pipeline.reconcile.outbox import flush_outbox
+from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.workflows.outbox import Outbox
 from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import Death, FaultInjector, ProcessKilled
 from support.fakes.jobs import FakeJobs, no_gate_problem
 from support.pipeline import STAGES, World, make_photo
+from support.waiting import until
 
 SLOTS = 2
 NEW = Preset(name="new", stages={name: {} for name in STAGES})
+
+
+def _queues(count: CountQueues) -> StageQueues:
+    return StageQueues({name: name for name in STAGES}, count, AsyncMock(return_value=[]))
 
 
 def _runner(world: World, jobs: FakeJobs, process: str = "one") -> JobRunner:
@@ -47,7 +55,7 @@ def _runner(world: World, jobs: FakeJobs, process: str = "one") -> JobRunner:
             ),
             JobAction.DELETE: delete_photos(world.photos, outbox),
         },
-        throttle=Throttle(tuple(STAGES), count),
+        queues=_queues(count),
         process=process,
     )
 
@@ -227,11 +235,10 @@ async def test_skipped_photos_wait_for_no_worker(world: World) -> None:
         polls += 1
         return dict.fromkeys(queues, QueueCount(0, 1))
 
-    throttle = Throttle(tuple(STAGES), count)
-    await replace(runner, throttle=throttle).run(asyncio.Event())
+    await replace(runner, queues=_queues(count)).run(asyncio.Event())
     assert _numbers(await jobs.get(job.id)) == (0, 0, 30, 0)
     assert polls < 15  # each poll allowed one photo
-    assert throttle.speed == 0  # nothing is known of the workers yet
+    assert runner.throttle.speed == 0  # nothing is known of the workers yet
 
 
 async def test_failing_preset_stops_the_job(world: World) -> None:
@@ -293,3 +300,57 @@ async def test_deletions_continue_without_rabbitmq(
     assert set(owed) <= set(ids)
     types = [photo.timeline[-1].type for photo in await world.photos.get_all(ids)]
     assert types == [EventType.PHOTO_DELETED] * 3
+
+
+async def test_photos_at_a_stalled_stage_do_not_stop_a_job() -> None:
+    world = World()
+    ids, jobs = await _photos(world, 3), FakeJobs()
+    await _job(jobs, ids)
+    waiting = world.publisher.queues
+
+    async def count(queues: Any) -> dict[str, QueueCount]:
+        while waiting["first"]:
+            await world.deliver("first", waiting["first"].popleft())
+        return {name: QueueCount(len(waiting[name]), int(name != "second")) for name in queues}
+
+    runner = replace(_runner(world, jobs), queues=_queues(count), throttle=Throttle(lambda: 0))
+    async with run_in_background(runner.run(asyncio.Event())):
+        await until(lambda: len(waiting["first"]) + len(waiting["second"]) == 3)
+
+
+async def test_throttle_is_not_asked_during_a_slow_step() -> None:
+    jobs = FakeJobs()
+    await _job(jobs, ["a", "b"])
+    jobs.to_do = AsyncMock(wraps=jobs.to_do)
+    count = AsyncMock(return_value=dict.fromkeys(STAGES, QueueCount(0, 1)))
+    actions = {JobAction.REPROCESS: lambda *_: asyncio.Event().wait()}
+    runner = replace(_runner(World(), jobs), queues=_queues(count), actions=actions)
+    async with run_in_background(runner.run(asyncio.Event())):
+        await until(lambda: jobs.to_do.await_count > 3)
+    assert count.await_count == 1
+
+
+async def test_only_restores_of_the_same_photo_wait_for_each_other() -> None:
+    jobs = FakeJobs()
+    for ids in (["a", "b"], ["c"], ["b"], ["b", "d"], ["e"]):
+        await _job(jobs, ids, JobAction.RESTORE)
+    for name in ("to_do", "begin_due", "photo_ids"):
+        setattr(jobs, name, AsyncMock(wraps=getattr(jobs, name)))
+    begun = set()
+    release = asyncio.Event()
+
+    async def restore(job: StoredJob, *_: object) -> PhotoResult:
+        begun.add(job.id)
+        await release.wait()
+        return DONE
+
+    runner = replace(_runner(World(), jobs), actions={JobAction.RESTORE: restore})
+    running = asyncio.create_task(runner.run(asyncio.Event()))
+    await until(lambda: begun == {1, 2, 5})
+    assert [(await jobs.get(job_id)).waits_for for job_id in (3, 4)] == [1, 3]
+    release.set()
+    await running
+    assert begun == {1, 2, 3, 4, 5}
+    assert jobs.photo_ids.await_count == 5
+    rounds = jobs.begin_due.await_count
+    assert jobs.to_do.await_count == rounds + 1  # and once for ``has_work``

@@ -4,14 +4,12 @@ import heapq
 import random
 import statistics
 from collections import deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from itertools import count
 
 import pytest
 
-from photo_pipeline.broker.queue_counts import QueueCount
-from photo_pipeline.jobs.runner import STEP_S
-from photo_pipeline.jobs.throttle import Throttle
+from photo_pipeline.jobs.throttle import STEP_S, Throttle
 
 DURATION_S = 300
 Stages = Sequence[tuple[float, int]]
@@ -32,23 +30,20 @@ class Pipeline:
         self._events: list[tuple[float, int, int, float | None]] = []
         self._number = count()
 
-    async def counts(self, _: Iterable[str]) -> dict[str, QueueCount]:
-        return {"all": QueueCount(sum(map(len, self._queues)), 1)}
-
-    async def run(self, *, job: bool) -> None:
-        throttle, active, next_poll = Throttle(("all",), self.counts, lambda: self.now), 0, 0.0
+    async def run(self, *, job: bool, latency_s: float = 0) -> None:
+        throttle, active, next_poll = Throttle(lambda: self.now), 0, 0.0
         self._later(1, -1, None)
         while self.now < DURATION_S:
             while self._events[0][0] <= next_poll:
                 self.now, _, stage, uploaded = heapq.heappop(self._events)
                 self._end(stage, uploaded)
             self.now = next_poll
-            next_poll += STEP_S
+            next_poll += STEP_S + latency_s
             if job:
                 throttle.add_ended(self.ended)
                 active -= self.ended
                 self.ended = 0
-                started = await throttle.may_start(active)
+                started = throttle.may_start(active, sum(map(len, self._queues)))
                 active += started
                 self._queues[0].extend([None] * started)
                 self._start(0)
@@ -102,17 +97,31 @@ async def test_job_keeps_workers_busy_without_doubling_upload_latency(stages: St
     assert busy.of_job + len(busy.waits) > 0.7 * capacity
 
 
-async def test_photos_in_retry_are_not_replaced_at_once() -> None:
-    async def empty(_: Iterable[str]) -> dict[str, QueueCount]:
-        return {"resize": QueueCount(0, 2)}
+@pytest.mark.parametrize("workers", [16, 64])
+@pytest.mark.parametrize("latency_s", [0.05, 0.2, 0.8])
+async def test_job_keeps_many_workers_busy_with_slow_servers(
+    workers: int, latency_s: float
+) -> None:
+    pipeline = Pipeline([(0.1, workers // 2), (0.5, workers)])
+    await pipeline.run(job=True, latency_s=latency_s)
+    assert pipeline.of_job > 0.75 * DURATION_S * workers / 0.5
 
-    throttle = Throttle(("resize",), empty)
-    assert await throttle.may_start(200) == 0  # they wait for another attempt
-    assert await throttle.may_start(0) <= 2
+
+def test_idle_workers_are_filled_before_a_photo_has_ended() -> None:
+    now = 0.0
+    throttle = Throttle(lambda: now)
+    active = 0
+    while now < 3:
+        now += STEP_S
+        active += throttle.may_start(active, queued=max(0, active - 64))
+    assert 64 <= active <= 80
 
 
-async def test_nothing_is_started_behind_a_long_queue() -> None:
-    async def full(_: Iterable[str]) -> dict[str, QueueCount]:
-        return {"resize": QueueCount(1000, 2), "detect": QueueCount(0, 2)}
+def test_photos_in_retry_are_not_replaced_at_once() -> None:
+    throttle = Throttle()
+    assert throttle.may_start(200, queued=0) == 0  # they wait for another attempt
+    assert throttle.may_start(0, queued=0) <= 2
 
-    assert await Throttle(("resize", "detect"), full).may_start(0) == 0
+
+def test_nothing_is_started_behind_a_long_queue() -> None:
+    assert Throttle().may_start(0, queued=1000) == 0

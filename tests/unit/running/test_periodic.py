@@ -3,11 +3,9 @@
 import asyncio
 from itertools import pairwise
 from types import SimpleNamespace
-from unittest.mock import AsyncMock
 
 import pytest
 
-from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.running import periodic
 
 PHASE_S = 0.375
@@ -67,22 +65,3 @@ async def test_long_interval_varies_within_the_spread() -> None:
 
 async def test_interval_below_a_tick_is_not_aligned() -> None:
     assert _gaps(await _starts(0.25, work_s=0)) == {0.25}
-
-
-async def test_tasks_that_wake_together_share_a_successful_check() -> None:
-    outage = StoreUnavailableError("down")
-    results = AsyncMock(side_effect=[False, True, outage, False])
-
-    async def check() -> bool:
-        await asyncio.sleep(0)
-        return await results()
-
-    condition = periodic.SharedCondition(check)
-
-    async def tick() -> list[int | BaseException]:
-        runs = (condition.run_if_met(AsyncMock(return_value=n), asyncio.Event()) for n in (1, 2))
-        return await asyncio.gather(*runs, return_exceptions=True)
-
-    assert await tick() == [0, 0]
-    assert await tick() == [1, 2]
-    assert await tick() == [outage, 0]

@@ -127,7 +127,7 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     deleted_by_job: int | None = Field(None, exclude_if=lambda job_id: job_id is None)
     hidden_by_job: int | None = Field(None, exclude_if=lambda job_id: job_id is None)
     undone_claim: Claim | None = None  # the claim of that job, if no further term limits the undo
-    waits_for: int | None = None  # see ``must_follow``
+    waits_for: int | None = None  # see ``jobs/order.py``
     # `recover` has paused the job, so even its active photos wait until the operator resumes it.
     from_backup: bool = False
     # The job drops its rejection when it ends, because erasing the photo does not clear this copy.
@@ -188,10 +188,9 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
         """Return whether this job must wait while the job *other* is at work.
 
         No job overtakes an earlier opposite one, but ``hide`` and ``delete`` are too urgent to
-        wait. Two restores of one photo would both reserve its quota, and could fail for that.
+        wait.
         """
-        are_restores = self.action is other.action is JobAction.RESTORE
-        return other.id < self.id and (are_restores or other.action is OPPOSITES.get(self.action))
+        return other.id < self.id and other.action is OPPOSITES.get(self.action)
 
     def stops(self, other: "StoredJob") -> bool:
         """Return whether this undo must stop the unfinished job *other*.

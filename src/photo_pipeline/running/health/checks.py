@@ -30,6 +30,11 @@ class FailedCheck(BaseModel):
     processes: list[str] = Field(description="The host name and process id of each process.")
 
 
+def service_check(stage: str) -> str:
+    """Return the name of the check that fails while *stage* waits for its service."""
+    return f"{stage} service"
+
+
 class _Fallback(NamedTuple):
     name: str
     check: Check
