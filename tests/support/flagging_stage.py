@@ -24,10 +24,10 @@ STAGE = Stage(
 )
 
 
-def install(folder: Path) -> None:
-    """Install this module in *folder*, as pip would."""
-    about = folder / "photo_inspect-1.0.dist-info"
+def install(folder: Path, stage: str = "inspect", source: str = __file__) -> None:
+    """Install this module, or another *source*, in *folder*, as pip would."""
+    about = folder / f"photo_{stage}-1.0.dist-info"
     about.mkdir(parents=True)
-    (about / "METADATA").write_text("Metadata-Version: 2.4\nName: photo-inspect\nVersion: 1.0\n")
-    (about / "entry_points.txt").write_text("[photo_pipeline.stages]\ninspect = photo_inspect\n")
-    shutil.copy(__file__, folder / "photo_inspect.py")
+    (about / "METADATA").write_text(f"Metadata-Version: 2.4\nName: photo-{stage}\nVersion: 1.0\n")
+    (about / "entry_points.txt").write_text(f"[photo_pipeline.stages]\n{stage} = photo_{stage}\n")
+    shutil.copy(source, folder / f"photo_{stage}.py")

@@ -35,7 +35,7 @@ HEARTBEAT_S: Final = 5
 """Detects a frozen node within 20 s. RabbitMQ's manual advises against shorter intervals."""
 CONNECT_TIMEOUT_S: Final = 10.0
 NODE_CONNECT_TIMEOUT_S: Final = 3.0  # in a cluster, give up on a frozen node early
-SET_UP_TIMEOUT_S: Final = 30.0  # a loaded RabbitMQ takes long to declare the whole topology
+SET_UP_TIMEOUT_S: Final = 30.0  # for a step of a few requests; `declare` has limits of its own
 CLOSE_TIMEOUT_S: Final = 3.0
 FIRST_PAUSE_S: Final = 0.2
 MAX_PAUSE_S: Final = 5.0
@@ -96,6 +96,22 @@ async def connect(url: str, timeout_s: float = 5.0) -> AbstractConnection:
             if not hosts:
                 raise
     raise AssertionError("a URL has a host")
+
+
+@asynccontextmanager
+async def connected(url: str) -> AsyncIterator[AbstractConnection]:
+    """Yield a connection as ``connect`` does, and close it even if RabbitMQ has frozen."""
+    connection = await connect(url)
+    try:
+        yield connection
+    finally:
+        await _close(connection)
+
+
+async def _close(connection: AbstractConnection) -> None:
+    with suppress(*AMQP_ERRORS):
+        async with asyncio.timeout(CLOSE_TIMEOUT_S):
+            await connection.close()
 
 
 OnUp = Callable[["Link", AbstractChannel], Awaitable[None]]
@@ -251,10 +267,10 @@ class Link:
         reason = ""
         try:
             with amqp_errors():
-                async with asyncio.timeout(SET_UP_TIMEOUT_S):
-                    self._channel = await self._set_up(connection)
-                    self._unconfirmed_channel = self._channel
-                    if self._confirms:
+                self._channel = await self._set_up(connection)
+                self._unconfirmed_channel = self._channel
+                if self._confirms:
+                    async with asyncio.timeout(SET_UP_TIMEOUT_S):
                         self._unconfirmed_channel = await connection.channel(
                             publisher_confirms=False
                         )
@@ -277,9 +293,7 @@ class Link:
             self._unconfirmed_channel = None
             self._renewed_channels = deque()
             self._connection = None
-            with suppress(*AMQP_ERRORS):
-                async with asyncio.timeout(CLOSE_TIMEOUT_S):
-                    await connection.close()
+            await _close(connection)
         log_at_level = log.debug if self._quietly else log.warning
         log_at_level("broker.connection_lost", connection=self._name, reason=reason)
         return True
@@ -290,14 +304,16 @@ class Link:
         )
 
     async def _set_up(self, connection: AbstractConnection) -> AbstractChannel:
-        channel = await self._open_channel(connection)
+        async with asyncio.timeout(SET_UP_TIMEOUT_S):
+            channel = await self._open_channel(connection)
         await declare(channel, self._topology)
         # RabbitMQ cancels a consumer when its queue is deleted or loses its quorum. Without a new
         # connection the consumer would never receive anything again.
         underlay = await channel.get_underlay_channel()
         underlay.on_consumer_cancel_callbacks.add(lambda _: self.rebuild())
         if self._on_up is not None:
-            await self._on_up(self, channel)
+            async with asyncio.timeout(SET_UP_TIMEOUT_S):
+                await self._on_up(self, channel)
         return channel
 
     async def _wait_for_end(self, *close_events: Awaitable[object]) -> str:

@@ -7,7 +7,7 @@ from typing import Final
 import structlog
 from aio_pika.abc import AbstractChannel
 
-from photo_pipeline.broker.connection import amqp_errors, connect
+from photo_pipeline.broker.connection import amqp_errors, connected
 from photo_pipeline.broker.topology import Names
 from photo_pipeline.domain.dead_letters.case_file import case_id
 
@@ -17,7 +17,7 @@ MAX_MESSAGES: Final = 5000
 """A removal scans at most this many messages, so that the user does not wait too long. Later
 messages stay in the queue, and can be found once the messages before them are removed."""
 
-TIMEOUT_S: Final = 15.0  # for one scan; RabbitMQ then requeues the unacknowledged messages
+TIMEOUT_S: Final = 15.0  # for each request, because a repeated scan starts from the beginning
 
 
 class DeadLetterQueues:
@@ -37,11 +37,9 @@ class DeadLetterQueues:
         """
         async with self._lock:
             with amqp_errors():
-                async with (
-                    asyncio.timeout(TIMEOUT_S),
-                    await connect(self._url) as connection,
-                ):
-                    channel = await connection.channel(publisher_confirms=False)
+                async with connected(self._url) as connection:
+                    async with asyncio.timeout(TIMEOUT_S):
+                        channel = await connection.channel(publisher_confirms=False)
                     removed_count = await self._remove(channel, key, set(ids))
         log.info("dead_letters.taken_out", key=key, wanted=len(ids), found=removed_count)
         return removed_count
@@ -52,7 +50,7 @@ class DeadLetterQueues:
         for _ in range(MAX_MESSAGES):
             if not remaining_ids:
                 break
-            message = await queue.get(fail=False)
+            message = await queue.get(fail=False, timeout=TIMEOUT_S)
             if message is None:
                 break
             id_ = case_id(key, message.message_id, message.body)

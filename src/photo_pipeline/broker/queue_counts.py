@@ -5,15 +5,13 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from aio_pika.abc import AbstractConnection
+from aio_pika.abc import AbstractChannel, AbstractConnection
 from aio_pika.exceptions import ChannelNotFoundEntity
 
-from photo_pipeline.broker.connection import Link, amqp_errors, connect
+from photo_pipeline.broker.connection import Link, amqp_errors, connected
 from photo_pipeline.broker.topology import Names, Topology
 
-TIMEOUT_S: Final = 5.0
-
-STRANDED_TIMEOUT_S: Final = 15.0  # limits how long the count can delay a shutdown
+TIMEOUT_S: Final = 5.0  # for each request, so that any number of queues can be counted
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,23 +35,15 @@ async def count_messages(link: Link, queues: Iterable[str]) -> dict[str, QueueCo
     memory alarm. A missing queue closes the link's channel, and the link then declares the
     topology again. Raises BrokerUnavailableError.
     """
-    counts = {}
     with amqp_errors():
         channel = await link.channel(timeout_s=0)
-        async with asyncio.timeout(TIMEOUT_S):
-            for name in queues:
-                queue = await channel.declare_queue(name, passive=True)
-                result = queue.declaration_result
-                counts[name] = QueueCount(
-                    ready=result.message_count or 0, consumers=result.consumer_count or 0
-                )
-    return counts
+        return {name: await _count(channel, name) for name in queues}
 
 
 async def count_existing(url: str, queues: Iterable[str]) -> dict[str, QueueCount]:
     """Connect to *url*, and count those *queues* that exist. Raises BrokerUnavailableError."""
     with amqp_errors():
-        async with await connect(url) as connection, asyncio.timeout(TIMEOUT_S):
+        async with connected(url) as connection:
             return await _count_existing(connection, queues)
 
 
@@ -67,7 +57,7 @@ async def count_stranded(
     """
     stranded_counts: dict[str, dict[str, int]] = {}
     with amqp_errors():
-        async with asyncio.timeout(STRANDED_TIMEOUT_S), await connect(url) as connection:
+        async with connected(url) as connection:
             for prefix in prefixes:
                 names = Names(prefix)
                 subscriber_queues = [names.subscriber_queue(each) for each in topology.subscribers]
@@ -84,14 +74,19 @@ async def _count_existing(
 ) -> dict[str, QueueCount]:
     counts = {}
     for name in queues:
-        channel = await connection.channel()
+        async with asyncio.timeout(TIMEOUT_S):
+            channel = await connection.channel()
         try:
-            queue = await channel.declare_queue(name, passive=True)
+            counts[name] = await _count(channel, name)
         except ChannelNotFoundEntity:
             continue  # RabbitMQ has closed the channel
-        result = queue.declaration_result
-        counts[name] = QueueCount(
-            ready=result.message_count or 0, consumers=result.consumer_count or 0
-        )
-        await channel.close()
+        async with asyncio.timeout(TIMEOUT_S):
+            await channel.close()
     return counts
+
+
+async def _count(channel: AbstractChannel, name: str) -> QueueCount:
+    async with asyncio.timeout(TIMEOUT_S):
+        queue = await channel.declare_queue(name, passive=True)
+    result = queue.declaration_result
+    return QueueCount(ready=result.message_count or 0, consumers=result.consumer_count or 0)

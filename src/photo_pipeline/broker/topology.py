@@ -43,7 +43,9 @@ _MAX_WAITING_REQUESTS: Final = 1000  # beyond this, the oldest requests are drop
 SEARCH_TIMEOUT_S: Final = 10.0
 """How long a client waits for the ``search`` role; then the request expires."""
 
-_DECLARE_TIMEOUT_S: Final = 20.0  # a loaded RabbitMQ takes seconds for the first quorum queue
+_DECLARE_TIMEOUT_S: Final = 20.0
+"""The limit for each request; a loaded RabbitMQ takes seconds for the first quorum queue. With one
+limit for all requests, a slow RabbitMQ would get them again and again, and never be connected."""
 
 _QUORUM: Final[Mapping[str, Any]] = {"x-queue-type": "quorum"}
 _UNLIMITED: Final[Mapping[str, Any]] = {**_QUORUM, "x-delivery-limit": NO_DELIVERY_LIMIT}
@@ -288,12 +290,14 @@ async def declare(channel: AbstractChannel, topology: Topology) -> None:
     declare the same new quorum queue at once, RabbitMQ 3.10 may respond with an internal error; the
     caller then reconnects and tries again.
     """
-    async with asyncio.timeout(_DECLARE_TIMEOUT_S):
-        for exchange in topology.exchanges:
+    for exchange in topology.exchanges:
+        async with asyncio.timeout(_DECLARE_TIMEOUT_S):
             await channel.declare_exchange(exchange.name, ExchangeType(exchange.kind), durable=True)
-        for spec in topology.queues:
+    for spec in topology.queues:
+        async with asyncio.timeout(_DECLARE_TIMEOUT_S):
             queue = await channel.declare_queue(
                 spec.name, durable=True, arguments=dict(spec.arguments)
             )
-            for binding in spec.bindings:
+        for binding in spec.bindings:
+            async with asyncio.timeout(_DECLARE_TIMEOUT_S):
                 await queue.bind(binding.exchange, binding.key)

@@ -4,30 +4,31 @@ The events are not moved: this database may be a copy, and the original may stil
 """
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import Callable, Coroutine, Iterable, Mapping
 from typing import Final
 
 import structlog
 
+from photo_pipeline.running.lifecycle import run_until
 from photo_pipeline.storage.mongo.installation.state import MongoTopologyPrefixes
 
 log = structlog.get_logger()
 
 INTERVAL_S: Final = 3600.0
 
-CountStranded = Callable[[Iterable[str]], Awaitable[Mapping[str, Mapping[str, int]]]]
+CountStranded = Callable[[Iterable[str]], Coroutine[None, None, Mapping[str, Mapping[str, int]]]]
 """Return how many messages wait without a consumer, by prefix and queue."""
 
 
 async def warn_of_stranded_events(
-    prefix: str, prefixes: MongoTopologyPrefixes, count_stranded: CountStranded, _: asyncio.Event
+    prefix: str, prefixes: MongoTopologyPrefixes, count_stranded: CountStranded, stop: asyncio.Event
 ) -> int:
     """Log the queues of earlier prefixes that still have events; repair nothing.
 
     Raises BrokerUnavailableError or StoreUnavailableError.
     """
     if others := await prefixes.others(prefix):
-        stranded = await count_stranded(others)
+        stranded = await run_until(stop, count_stranded(others)) or {}
         for other, queues in stranded.items():
             log.warning(
                 "events.left_behind",

@@ -67,7 +67,7 @@ async def test_a_frozen_rabbitmq_does_not_delay_a_stop(
     async def never(_: aio_pika.Connection) -> None:
         await asyncio.Event().wait()
 
-    monkeypatch.setattr(queue_counts, "STRANDED_TIMEOUT_S", 0.5)
+    monkeypatch.setattr(queue_counts, "TIMEOUT_S", 0.5)
     monkeypatch.setattr(aio_pika.Connection, "channel", never)
     topology = build_topology(Names(), stages=(), subscribers=("one",), retry_delays_s=())
     async with asyncio.timeout(20):
