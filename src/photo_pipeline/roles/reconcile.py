@@ -57,6 +57,7 @@ from photo_pipeline.storage.mongo.installation.state import (
 )
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources, MongoTombstones
+from photo_pipeline.workflows import refused_events
 from photo_pipeline.workflows.outbox import Outbox, erase_dead_letters
 
 LINK_TIMEOUT_S: Final = 5.0  # ample for connecting, and short enough not to delay a stop
@@ -101,8 +102,12 @@ async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
         ]
         group.create_task(run_periodic_tasks(tasks, stop, create_indexes=[indexes.create]))
         try:
-            # The check is optional, so that a refused index does not stop a rolling upgrade.
-            with resources.health.watching("indexes", indexes.check, optional=True):
+            # The checks are optional, so that a refusal does not stop a rolling upgrade.
+            watching = partial(resources.health.watching, optional=True)
+            with (
+                watching("indexes", indexes.check),
+                watching("listeners", resources.refused_events.check),
+            ):
                 yield
         finally:
             stop.set()
@@ -282,6 +287,7 @@ def _periodic_tasks(
     )
     return (
         PeriodicTask("outbox", outbox.INTERVAL_S, flush_outbox),
+        PeriodicTask("refused events", refused_events.INTERVAL_S, resources.refused_events.find),
         PeriodicTask("background uploads", feeder.INTERVAL_S, uploads.run),
         PeriodicTask("announcement of turns", deferred_uploads.ANNOUNCE_INTERVAL_S, turns.announce),
         PeriodicTask("jobs", jobs.INTERVAL_S, runner.run),

@@ -36,6 +36,7 @@ from photo_pipeline.storage.mongo.deferred_uploads import MongoDeferredUploads
 from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.events.deliveries import MongoDeliveryLog, MongoRetries
 from photo_pipeline.storage.mongo.events.purges import MongoPurges
+from photo_pipeline.storage.mongo.events.refused import MongoRefusedEvents
 from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
 from photo_pipeline.storage.mongo.installation.search_progress import MongoSearchProgress
 from photo_pipeline.storage.mongo.jobs import MongoJobs
@@ -47,6 +48,7 @@ from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.text.user_input import parse_word
 from photo_pipeline.urls.public_url import PublicUrl
+from photo_pipeline.workflows.refused_events import RefusedEvents
 from photo_pipeline.workflows.takedowns import record_takedowns_of
 
 
@@ -60,6 +62,7 @@ class Resources:
     stores: Stores
     blobs: ConfirmedBlobs
     publisher: Publisher
+    refused_events: RefusedEvents
     search: SearchClient
     public_url: PublicUrl
     names: Names
@@ -188,6 +191,15 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
         await stack.enter_async_context(_probes(settings, defaults, health, metrics))
         stores = mongo_stores(database)
         stores.photos.on_takedown(partial(record_takedowns_of, blobs=blobs))
+        refused_events = RefusedEvents(
+            store=MongoRefusedEvents(database),
+            photos=stores.photos,
+            publisher=publisher,
+            exchange=names.outcomes,
+            process=worker,
+        )
+        publisher.on_refused_event(refused_events.keep)
+        await stack.enter_async_context(run_in_background(refused_events.run()))
         yield Resources(
             settings=settings,
             database=database,
@@ -195,6 +207,7 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
             stores=stores,
             blobs=blobs,
             publisher=publisher,
+            refused_events=refused_events,
             search=search,
             public_url=public_url,
             names=names,

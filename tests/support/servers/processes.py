@@ -264,6 +264,7 @@ class Fleet:
                 checks = (await response.json())["checks"]
             others = {"start-up", "mongodb", "storage", "uploads", "subscribers", "backup"}
             others |= {"models", "fallback model", "keys file", "presets file", "indexes"}
+            others |= {"listeners"}
             found = {result == "ok" for name, result in checks.items() if name not in others}
             return found == {connected}
 

@@ -4,6 +4,7 @@ import asyncio
 from collections import deque
 from dataclasses import dataclass, field
 from typing import Any, cast
+from unittest.mock import AsyncMock
 
 import pytest
 from aio_pika.exceptions import ChannelInvalidStateError, DeliveryError, PublishError
@@ -16,7 +17,8 @@ from photo_pipeline.broker.publisher import FIRST_PAUSE_S, MAX_RETRY_S, Publishe
 from photo_pipeline.broker.topology import Names
 from photo_pipeline.domain.messages import first_message
 from photo_pipeline.domain.trace_context import Trace
-from photo_pipeline.errors import BrokerUnavailableError, UnroutableError
+from photo_pipeline.errors import BrokerUnavailableError, StoreUnavailableError, UnroutableError
+from support.archived import Service
 from support.pipeline import TRACE, make_photo
 
 UNAVAILABLE = BrokerUnavailableError("not connected")
@@ -167,3 +169,16 @@ async def test_a_cancelled_publish_is_not_tried_again() -> None:
     with pytest.raises(asyncio.CancelledError):
         await publishing_
     assert len(broker.at) == 1
+
+
+async def test_refused_event_is_published_once_and_succeeds_only_if_it_is_kept() -> None:
+    photo, event = await Service().finish()
+    broker = Broker(always_raises=NACK)
+    publisher = Publisher(cast("Link", broker), Names())
+    keep = AsyncMock(side_effect=[None, StoreUnavailableError()])
+    publisher.on_refused_event(keep)
+    await publisher.outcome(event, trace=photo.trace)
+    keep.assert_awaited_once_with(event)
+    assert len(broker.at) == 1
+    with pytest.raises(StoreUnavailableError):
+        await publisher.outcome(event, trace=photo.trace)

@@ -66,6 +66,12 @@ PUBLISHES: Mapping[str, tuple[Send, str, str, bool]] = {
     ),
     # A fanout and a topic exchange, which may have no queue.
     "outcome": (lambda p: p.outcome(make_outcome(), trace=Trace(TRACE)), NAMES.outcomes, "", False),
+    "offer_outcome": (
+        lambda p: p.offer_outcome(make_outcome(), trace=Trace(TRACE)),
+        NAMES.outcomes,
+        "",
+        False,
+    ),
     "status": (
         lambda p: p.status(latest_event(make_photo(id="x")), trace=Trace(TRACE)),
         NAMES.status,
@@ -73,7 +79,7 @@ PUBLISHES: Mapping[str, tuple[Send, str, str, bool]] = {
         False,
     ),
 }
-NOT_PUBLISHING = {"check", "connected", "writable"}
+NOT_PUBLISHING = {"check", "connected", "writable", "on_refused_event"}
 """Methods of the publisher that publish nothing."""
 
 BEST_EFFORT = {"reply", "size", "flush"}

@@ -1,8 +1,8 @@
 """Erase photos and owners from every collection of MongoDB.
 
 A tombstone is the status document of a deleted photo. Some collections need no erasure:
-``deliveries``, ``retries``, ``job_photos``, ``sessions``, ``revocations``, ``installation`` and
-``size_uses`` have only ids and hashes.
+``deliveries``, ``retries``, ``job_photos``, ``sessions``, ``revocations``, ``installation``,
+``refused_events`` and ``size_uses`` have only ids and hashes.
 """
 
 import json
