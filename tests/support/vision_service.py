@@ -35,6 +35,11 @@ class VisionService:
         authorization = request.headers["Authorization"]
         if authorization != f"Bearer {self.key}":
             return web.Response(status=401, text=f"Incorrect API key: {authorization}")
+        # Large providers refuse these two.
+        if request.headers["User-Agent"].startswith("Python-urllib"):
+            return web.Response(status=403)
+        if "temperature" in await request.json():
+            return web.Response(status=400)
         if self.hangs:
             await asyncio.Event().wait()  # until the client disconnects
         return web.Response(status=self.status, headers=self.headers, text=self.body)

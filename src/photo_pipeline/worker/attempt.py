@@ -34,6 +34,7 @@ class Attempt:
     worker: str
     detection: PendingDetection
     is_replacement: bool = False  # the run processes a candidate to replace the original
+    owner: str | None = None  # known once the status document was read
     current: WorkMessage = field(init=False)
     began: float = field(init=False)  # monotonic start of the latest stage, for the metrics
     result: AttemptResult = AttemptResult.REPEATED

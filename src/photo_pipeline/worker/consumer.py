@@ -91,9 +91,13 @@ class StageConsumer:
                 result = await self._advance(attempt)
             except Exception as error:  # noqa: BLE001  # failures.handle decides
                 if isinstance(error, errors.ServiceUnavailableError):
-                    max_retry_s = max(self.failures.retry_delays_s)
-                    stage = attempt.current.stage
-                    self.pauses.outages.record(stage, error, max_retry_s=max_retry_s)
+                    self.pauses.outages.record(
+                        attempt.current.stage,
+                        error,
+                        photo_id=attempt.message.photo_id,
+                        owner=attempt.owner,
+                        max_retry_s=max(self.failures.retry_delays_s),
+                    )
                 result = await self.failures.handle(attempt, error)
             if result is AttemptResult.OBSOLETE:
                 result = await self._end_obsolete(attempt)
@@ -147,6 +151,7 @@ class StageConsumer:
         """
         attempt.start()
         photo = await self.recorder.read(attempt)
+        attempt.owner = photo.owner
         if not attempt.redelivered:
             return photo
         photo = await self._save(attempt)
@@ -169,7 +174,7 @@ class StageConsumer:
                 with self.metrics.stage_running.labels(stage).track_inprogress():
                     results = await self._next(run, attempt, last=is_last)
                 if not results.reused:
-                    self.pauses.outages.end(stage)
+                    self.pauses.outages.end(stage, photo.id)
                 attempt.result = AttemptResult.REUSED if results.reused else AttemptResult.DONE
                 if not is_last:  # __call__ counts the last stage
                     self._count(attempt, attempt.result)

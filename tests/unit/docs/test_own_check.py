@@ -9,7 +9,7 @@ from types import ModuleType
 
 import pytest
 
-from photo_pipeline.sdk import Output, PermanentError, ServiceUnavailableError
+from photo_pipeline.sdk import Output, ServiceUnavailableError
 from support.manual import blocks, page, section
 from support.paths import SAMPLES
 from support.vision_service import KEY, VisionService, completion, serving_vision
@@ -111,8 +111,15 @@ async def test_rate_limit_sets_the_wait(
     assert raised.value.wait_s == wait_s
 
 
-@pytest.mark.parametrize("status", [400, 413])
-async def test_refused_picture_fails(service: VisionService, status: int) -> None:
+@pytest.mark.parametrize("status", [400, 413, 415, 422])
+async def test_refused_picture_is_held(service: VisionService, status: int) -> None:
     service.status = status
-    with pytest.raises(PermanentError, match=str(status)):
+    output = await _ask()
+    assert output.flags == (f"refused with {status}",)
+
+
+async def test_server_error_rests_the_stage_only_briefly(service: VisionService) -> None:
+    service.status = 500
+    with pytest.raises(ServiceUnavailableError) as raised:
         await _ask()
+    assert raised.value.wait_s == 1

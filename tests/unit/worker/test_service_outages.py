@@ -7,6 +7,7 @@ import pytest
 
 from photo_pipeline.api.access.end_users.permissions import EndUser
 from photo_pipeline.api.access.end_users.visible_fields import visible
+from photo_pipeline.domain.photo import new_photo_id
 from photo_pipeline.domain.status import PhotoStatus, StageStatus
 from photo_pipeline.errors import RefusedByStageError, ServiceUnavailableError
 from photo_pipeline.worker import service_outages
@@ -38,8 +39,12 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
     return clock
 
 
-def _fail(outages: ServiceOutages, wait_s: float = 5) -> None:
-    outages.record("vision", ServiceUnavailableError("429", wait_s), max_retry_s=MAX_RETRY_S)
+def _fail(
+    outages: ServiceOutages, wait_s: float = 5, owner: str | None = None, photo_id: str = ""
+) -> None:
+    error = ServiceUnavailableError("429", wait_s)
+    photo_id = photo_id or new_photo_id()
+    outages.record("vision", error, photo_id=photo_id, owner=owner, max_retry_s=MAX_RETRY_S)
 
 
 @pytest.mark.parametrize(
@@ -69,12 +74,38 @@ async def test_success_ends_the_outage_but_not_the_rest(clock: Clock) -> None:
     _fail(outages, 20)
     with pytest.raises(ServiceUnavailableError, match="429"):
         await outages.check("vision")
-    outages.end("vision")
+    outages.end("vision", "good")
     await outages.check("vision")
     await outages.rest("vision")
     _fail(outages, 5)
     await outages.rest("vision")
     assert clock.sleeps == [20, 5]
+
+
+async def test_rest_grows_only_if_several_owners_fail(clock: Clock) -> None:
+    world = World()
+    for owner in ("ada", "ada", "ada", "bob", "ada", "ada"):
+        world.failures["first"].append(ServiceUnavailableError("500"))
+        await world.accept(make_photo(owner=owner))
+        await world.deliver("first", world.publisher.queues["first"].pop())
+    assert clock.sleeps == [5, 5, 5, 10, 20]
+
+
+async def test_photo_that_fails_while_others_pass_rests_nothing(clock: Clock) -> None:
+    outages = ServiceOutages()
+    _fail(outages, owner="ada", photo_id="bad")
+    await outages.rest("vision")
+    outages.end("vision", "good")
+    for _ in range(3):
+        _fail(outages, owner="ada", photo_id="bad")
+        await outages.rest("vision")
+        await outages.check("vision")
+    assert clock.sleeps == [5]
+
+    for owner, photo_id in (("bob", "b"), ("eve", "e"), ("ada", "bad")):  # a real outage
+        _fail(outages, owner=owner, photo_id=photo_id)
+        await outages.rest("vision")
+    assert clock.sleeps == [5, 5, 10, 20]
 
 
 def test_outage_expires_if_no_photo_returns(clock: Clock) -> None:
