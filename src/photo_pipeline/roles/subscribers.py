@@ -30,6 +30,7 @@ from photo_pipeline.worker.events.subscriber import EventDistributor, Subscriber
 if TYPE_CHECKING:
     from photo_pipeline.subscribers.archive import Archive
 
+MIN_ARCHIVE_PREFETCH: Final = 8  # a copy mostly waits for the storages
 DISTRIBUTION_PREFETCH: Final = 100  # high, because distributing only waits for publisher confirms
 HEARTBEAT_INTERVAL_S: Final = 60.0
 
@@ -92,6 +93,8 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
             handlers = {EVERY_RECEIVER: without_setting}
         consumers = _make_consumers(name, subscriber, handlers, resources)
         prefetch = subscriber.prefetch or settings.work.concurrency
+        if name == "archive":
+            prefetch = max(prefetch, MIN_ARCHIVE_PREFETCH)
         consuming = _consuming_events(resources, name, consumers, require_usable, prefetch)
         await stack.enter_async_context(consuming)
         yield

@@ -154,8 +154,8 @@ class HttpSettings(Section):
     """The `max_per_day` of owners who have none of their own: how many uploads, replacements and
     edits of pictures each may start in a day. Without it, there is no limit."""
     owner_max_queued: int = Field(0, ge=0, le=10_000)
-    """How many uploads of one owner are in the pipeline at a time while the workers are busy, such
-    as 10. The others wait, so that [owners take turns](owners.md#taking-turns). With 0, uploads are
+    """How many uploads of one owner wait in the queues while the workers are busy, such as 10. The
+    others wait in MongoDB, so that [owners take turns](owners.md#taking-turns). With 0, uploads are
     processed in the order of their arrival. Give `api` and `reconcile` the same value."""
     min_upload_bytes_per_s: Bytes = Field(1000, ge=0)
     """The minimum average speed of an upload.
@@ -238,7 +238,8 @@ class WorkSettings(Section):
 
     concurrency: int = Field(1, ge=1, le=256)
     """The number of photos that a stage processes at once, each in a child process. It is also the
-    number of concurrent events for subscribers that set no limit of their own."""
+    number of concurrent events for subscribers that set no limit of their own. `archive` takes at
+    least 8."""
     max_pixels: Pixels = Field(110_000_000, ge=1)
     """The largest accepted image, in pixels. The default admits photos from 108-megapixel phones.
     """

@@ -11,10 +11,11 @@ Each outcome gets an entry of its own, which later outcomes do not touch::
 Every step can be repeated: files that exist and have the right checksum are not written again.
 """
 
+import asyncio
 import hashlib
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterator, Sequence
-from contextlib import aclosing, asynccontextmanager, contextmanager
-from dataclasses import dataclass
+from contextlib import AsyncExitStack, aclosing, asynccontextmanager, contextmanager
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import PurePosixPath
 from typing import Final, Literal
@@ -27,7 +28,8 @@ from photo_pipeline.domain.photo import OriginalFile, Photo
 from photo_pipeline.domain.status import HIDING_EVENTS, OUTBOX_EVENTS, EventType, PhotoStatus
 from photo_pipeline.errors import ArchiveCorruptError, BlobUnavailableError, MissingBlobError
 from photo_pipeline.metrics import Metrics
-from photo_pipeline.settings import Settings
+from photo_pipeline.running.lifecycle import finish_all
+from photo_pipeline.settings import MIB, Settings
 from photo_pipeline.storage.blobs import Blobs, archived_folder, archived_original_key
 from photo_pipeline.storage.identity.purpose import ARCHIVE
 from photo_pipeline.storage.photos import Photos
@@ -37,6 +39,10 @@ from photo_pipeline.workflows.file_removal import may_remove_files
 log = structlog.get_logger()
 
 _REVISION_DIGITS: Final = 4  # so that folder listings sort by revision
+
+MAX_COPYING_MIB: Final = 12
+"""Limits the files that are copied at a time, and so the memory and the temporary files. A larger
+file takes the whole budget, and a file of less than 1 MiB takes nothing."""
 
 Bytes = AsyncGenerator[bytes, None]
 
@@ -50,6 +56,23 @@ class File:
     bytes: int
     sha256: str
     read: Callable[[], Bytes]
+
+
+class CopyBudget:
+    """Lets copies share MAX_COPYING_MIB, in the order of their requests."""
+
+    def __init__(self) -> None:
+        self._free_mib = asyncio.Semaphore(MAX_COPYING_MIB)
+        self._reserving = asyncio.Lock()  # two partial reservations could block each other
+
+    @asynccontextmanager
+    async def reserve(self, file: File) -> AsyncIterator[None]:
+        async with AsyncExitStack() as reserved:
+            if mib := min(file.bytes // MIB, MAX_COPYING_MIB):
+                async with self._reserving:
+                    for _ in range(mib):
+                        await reserved.enter_async_context(self._free_mib)
+            yield
 
 
 def missing_setting(settings: Settings) -> str | None:
@@ -88,6 +111,7 @@ class Archive:
     blobs: Blobs
     metrics: Metrics
     erases: bool = False
+    _budget: CopyBudget = field(default_factory=CopyBudget)
 
     async def __call__(self, event: OutcomeEvent) -> None:
         """Copy all files of the outcome that the archive does not have yet.
@@ -134,6 +158,7 @@ class Archive:
             read=partial(self.blobs.stream, former.original),
         )
         with _naming(file):
+            await self.archive.size(file.key)  # raises if this is the wrong storage
             await self._keep(file)
         current = await self.photos.get(photo.id)
         await self.erase_if_due(current)
@@ -152,31 +177,43 @@ class Archive:
 
     async def _keep_all(self, event: OutcomeEvent, photo: Photo) -> int:
         """Copy the files that the archive does not have; return how many."""
-        copied = 0
-        for file in _files(event, photo, self.blobs):
-            with _naming(file):
-                copied += await self._keep(file)
-        return copied
+        original, *renditions, status = _files(event, photo, self.blobs)
+        with _naming(original):
+            # Unlike ``_has``, this also raises if the file is missing because the storage is wrong.
+            is_complete = await self.archive.size(status.key) is not None
+            if is_complete and event.photo.revision > event.revision:
+                return 0  # a late repeat has a newer document, which must not replace the entry
+            copied = [await self._keep(original)]
+        # Wait for all copies, or a late one could recreate a file after its erasure.
+        copied += await finish_all(map(self._keep_rendition, renditions))
+        with _naming(status):
+            copied.append(await self._keep(status))
+        return sum(copied)
+
+    async def _keep_rendition(self, file: File) -> bool:
+        with _naming(file):
+            return await self._keep(file)
 
     async def _keep(self, file: File) -> bool:
         """Copy *file* unless the archive has it; return whether it was copied."""
-        if await self._has(file):
-            return False
-        async with self.archive.upload() as upload:
-            async with aclosing(file.read()) as chunks:
-                async for chunk in chunks:
-                    await upload.write(chunk)
-            written = await upload.written()
-            if (written.size, written.sha256) != (file.bytes, file.sha256):
-                raise ArchiveCorruptError(
-                    f"{file.kind} {PurePosixPath(file.key).name} has {written.size} bytes with "
-                    f"SHA-256 {written.sha256}; the status document says {file.bytes} bytes "
-                    f"with {file.sha256}"
-                )
-            await upload.commit(file.key)
-        if not await self._has(file):
-            await self.archive.delete(file.key)
-            raise BlobUnavailableError("the archive returns other bytes than were written")
+        async with self._budget.reserve(file):
+            if await self._has(file):
+                return False
+            async with self.archive.upload() as upload:
+                async with aclosing(file.read()) as chunks:
+                    async for chunk in chunks:
+                        await upload.write(chunk)
+                written = await upload.written()
+                if (written.size, written.sha256) != (file.bytes, file.sha256):
+                    raise ArchiveCorruptError(
+                        f"{file.kind} {PurePosixPath(file.key).name} has {written.size} bytes "
+                        f"with SHA-256 {written.sha256}; the status document says {file.bytes} "
+                        f"bytes with {file.sha256}"
+                    )
+                await upload.commit(file.key)
+            if not await self._has(file):
+                await self.archive.delete(file.key)
+                raise BlobUnavailableError("the archive returns other bytes than were written")
         self.metrics.archived_files.labels(file.kind).inc()
         self.metrics.archived_bytes.labels(file.kind).inc(file.bytes)
         return True
@@ -185,8 +222,8 @@ class Archive:
         digest = hashlib.sha256()
         size = 0
         try:
-            async with aclosing(self.archive.stream(file.key)) as chunks:
-                async for chunk in chunks:
+            async with aclosing(self.archive.fetch(file.key)) as chunks:
+                async for chunk, _ in chunks:
                     digest.update(chunk)
                     size += len(chunk)
         except MissingBlobError:

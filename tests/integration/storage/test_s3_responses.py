@@ -204,3 +204,25 @@ async def test_server_without_tls_is_not_called_unreachable(serve: Serve) -> Non
     endpoint = (await serve(response)).replace("http:", "https:")
     with pytest.raises(StorageDownError, match="no TLS on this port"):
         await open_blobs(f"s3://photos?endpoint={endpoint}").check()
+
+
+async def test_check_lists_only_after_its_object_has_disappeared(serve: Serve) -> None:
+    methods = []
+    exists = False
+
+    async def response(request: web.Request) -> web.Response:
+        nonlocal exists
+        methods.append(request.method)
+        exists |= request.method == "PUT"
+        if request.method == "GET":
+            return web.Response(text="<ListBucketResult></ListBucketResult>")
+        headers = {"Last-Modified": "Thu, 24 Dec 2026 00:00:00 GMT", "ETag": "1"}
+        return web.Response(status=200 if exists else 404, headers=headers, body=b"x")
+
+    blobs = open_blobs(f"s3://photos?endpoint={await serve(response)}")
+    for _ in range(2):
+        await blobs.check()
+    exists = False
+    for _ in range(3):
+        await blobs.check()
+    assert methods == ["PUT", "HEAD", "HEAD", "HEAD", "GET", "PUT", "HEAD", "HEAD"]

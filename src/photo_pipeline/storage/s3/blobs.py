@@ -16,6 +16,7 @@ import structlog
 from obstore.exceptions import BaseError
 
 from photo_pipeline.errors import BlobUnavailableError, MissingBlobError, StorageDownError
+from photo_pipeline.running.lifecycle import finish_all
 from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.storage.blobs import (
     CHUNK_BYTES,
@@ -186,9 +187,7 @@ class S3Blobs:
     async def write_all(self, blobs: Mapping[str, bytes]) -> None:
         writes = (self.write(key, data) for key, data in blobs.items())
         # Wait for all writes, or a late write could recreate a blob after its deletion.
-        for result in await asyncio.gather(*writes, return_exceptions=True):
-            if isinstance(result, BaseException):
-                raise result
+        await finish_all(writes)
 
     async def size(self, key: str) -> int | None:
         try:
@@ -253,6 +252,10 @@ class S3Blobs:
         if not self._writable:  # writes cost money, so test only at first and after a failure
             await self._put(CHECKED, b"", is_probe=True)
             self._writable = True
+        with suppress(MissingBlobError), self._writing("the bucket"):
+            await obstore.head_async(self._check_store, CHECKED)  # a list is priced like a write
+            return
+        self._writable = False  # a lifecycle rule may have removed the object, so write it again
         with s3_errors("the bucket"):
             # A missing bucket looks like a missing blob, unless its keys are listed.
             async for _ in obstore.list(self._check_store, CHECKED):

@@ -16,6 +16,7 @@ from photo_pipeline.domain.presets.stored import checks_text, review_stages
 from photo_pipeline.domain.stage import ORIGINAL, Output, Picture, Stage
 from photo_pipeline.domain.texts.fields import EMBEDDED
 from photo_pipeline.errors import CheckNotRepeatedError, UnexpectedError
+from photo_pipeline.running.lifecycle import finish_all
 from photo_pipeline.storage.blobs import Blobs, rendition_key
 from photo_pipeline.storage.edit_files import edit_files
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
@@ -122,12 +123,12 @@ class StageRunner:
         photo, plan = await self._plan(photo, presets, may_retry=may_retry)
         sources = {name: source(photo, name) for each in plan.values() for name in each.inputs}
         with ExitStack() as files:
-            inputs: dict[str, Input] = {}
-            for input_name, file in sources.items():
-                if data := unstored.get(file.key):
-                    inputs[input_name] = data
-                else:
-                    inputs[input_name] = files.enter_context(await self.blobs.open(file.key))
+
+            async def load(key: str) -> Input:
+                return unstored.get(key) or files.enter_context(await self.blobs.open(key))
+
+            loaded = await finish_all(load(file.key) for file in sources.values())
+            inputs = dict(zip(sources, loaded, strict=True))
             steps = [each.for_sandbox for each in plan.values()]
             async with aclosing(self.executor.run_all(inputs, steps)) as outputs:
                 for name in presets:
