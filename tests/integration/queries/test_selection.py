@@ -257,3 +257,15 @@ async def test_selection_fails_if_keys_become_outdated_meanwhile(library: Librar
     await library.index_as_before("folder")
     with pytest.raises(StoreUnavailableError, match="try again"):
         await anext(ids)
+
+
+async def test_many_folders_need_few_queries(library: Library) -> None:
+    folders = [f"album {number}" for number in range(300)]
+    photos = [await library.add(name, folder=name) for name in ("album 1/scans", "Album 299")]
+    await library.database.command("profile", 2)
+    try:
+        ids = await library.to_delete({"folder": folders})
+    finally:
+        await library.database.command("profile", 0)
+    assert sorted(ids) == [photo.id for photo in photos]
+    assert await library.database["system.profile"].count_documents({}) < 50

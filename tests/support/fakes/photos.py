@@ -255,6 +255,9 @@ class FakePhotos:
     async def similar_ids(self, photo: Photo) -> list[str]:
         return [each.id for each in await self.near_duplicates(photo, len(self._documents))]
 
+    async def folders(self, selection: Selection) -> AsyncIterator[list[str]]:
+        yield [photo.folder or "" for photo in await self.page(selection, len(self._documents))]
+
     async def runs(self, photo_ids: Sequence[str]) -> Mapping[str, tuple[int, PhotoStatus]]:
         return {photo.id: (photo.run, photo.status) for photo in await self.get_all(photo_ids)}
 
