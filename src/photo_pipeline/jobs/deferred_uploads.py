@@ -15,7 +15,7 @@ from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.photo import RESIZE, Position
 from photo_pipeline.domain.status import StageStatus
 from photo_pipeline.jobs.stage_queues import Workload
-from photo_pipeline.jobs.throttle import MAX_ACTIVE
+from photo_pipeline.jobs.throttle import MAX_ACTIVE, MAX_GROWTH
 from photo_pipeline.storage.mongo.deferred_uploads import MongoDeferredUploads
 from photo_pipeline.storage.photos import Photos
 from photo_pipeline.workflows.outbox import start_background
@@ -77,12 +77,19 @@ class OwnerTurns:
             active = active_counts[owner] or await self._adopt(owner, workload.moving_stages)
             # A quick stage does not record its start, so only the queues show what still waits.
             waiting = min(active, workload.queued + retrying_counts[owner])
-            room = self._share + MAX_ACTIVE - active
-            free = min(self._share - waiting, room, MAX_STARTS)
+            free = self._free(active, waiting)
             if free > 0:
                 started += await self._start_oldest(owner, free)
         self._adjust_pause(workload.queued, started)
         return started
+
+    def _free(self, active: int, waiting: int) -> int:
+        """Return how many photos an owner may start, if *waiting* of the *active* ones wait."""
+        free = self._share - waiting
+        if not waiting:  # many workers take more than one share between two rounds
+            free += min(self._share, int(active * MAX_GROWTH))
+        room = self._share + MAX_ACTIVE - active
+        return min(free, room, MAX_STARTS)
 
     def _adjust_pause(self, queued: int, started: int) -> None:
         """Plan the next round for when the workers have taken half of what waits for them."""

@@ -289,7 +289,7 @@ async def test_one_owner_fills_idle_workers(site: Site) -> None:
     site.stopped_stages = {"detect"}  # its long queue does not count
     turns = site.turns()
     started = [photo_id for _ in range(3) for photo_id in await site.round(turns)]
-    assert started == ids[: 3 * LIMIT]
+    assert started == ids[: 3 * LIMIT + 1]  # the last round adds a quarter of the active photos
     site.queue_length = LIMIT
     assert await site.round(turns) == []
 
