@@ -13,6 +13,7 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 
+from photo_pipeline.storage.mongo.client import Database
 from support.paths import ROOT, SAMPLES
 from support.servers.processes import Fleet, RoleProcess
 from support.waiting import until
@@ -171,6 +172,44 @@ async def test_photos_wait_during_a_rate_limit_and_then_finish(
     assert {stage["name"]: stage["attempts"] for stage in refused["stages"]}["vision"] == 1
     assert not await _is_served(fleet, api, refused["id"])
     assert KEY not in json.dumps(documents) + workers[-1].log.read_text()
+
+
+async def test_outage_holds_only_the_photos_that_need_the_stage(
+    fleet: Fleet, service: Service, environment: dict[str, str], database: Database, tmp_path: Path
+) -> None:
+    presets = (
+        '[default.detect]\ndetectors = []\n[asked]\nvision = true\n[signed]\nserve = "signed"\n'
+    )
+    (tmp_path / "presets.toml").write_text(presets)
+    (tmp_path / "photo_vision.py").write_text(STAGE.replace('"160"', '"320"'))
+    environment |= {
+        "PHOTO_OWNER_MAX_QUEUED": "10",
+        "PHOTO_SIGNING_SECRETS": "a-secret-for-signed-urls",
+    }
+    api = await fleet.start_api("api,reconcile", environment=environment)
+    await fleet.start("workers,reconcile", environment=environment)
+    public = await fleet.upload(api, PHOTO)
+    await fleet.outcome(api, public)
+
+    service.status = 429
+    service.retry_after_s = 20
+    waiting = [
+        await fleet.upload(api, PHOTO, preset="asked", **fields)
+        for fields in ({"owner": "ada"}, {"background": "true"})
+        for _ in range(40)
+    ]
+    others = [
+        await fleet.upload(api, PHOTO, owner="ada"),
+        await fleet.upload(api, PHOTO, background="true"),
+    ]
+    job = {"action": "reprocess", "to": "signed", "photos": {"ids": [public]}}
+    async with fleet.http.post(f"{api.url}/jobs", json=job) as response:
+        assert response.ok, await response.text()
+    assert {each["status"] for each in await fleet.outcomes(api, others)} == {"done"}
+    await until(lambda: database["jobs"].find_one({"state": "done", "done": 1}))
+
+    service.status = 200
+    assert {each["status"] for each in await fleet.outcomes(api, waiting)} == {"done"}
 
 
 async def _is_served(fleet: Fleet, api: RoleProcess, photo_id: str) -> bool:
