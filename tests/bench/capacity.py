@@ -27,6 +27,16 @@ MINIMUM: Final = {"resize": 3, "watermark": 2, "detect": 2, "api": 2}
 OTHERS: Final = 7  # 2 notify, 2 archive, 1 monitor and 2 reconcile
 MEMORY_MIB: Final = {"resize": 151, "watermark": 159, "detect": 466, "api": 87, "others": 65}
 """The PSS of a process and its child after the sample photos; 154 MiB of detect are its model."""
+S3_REQUESTS: Final = {
+    "`resize` per photo": 2,
+    "`resize` per size": 5,
+    "`watermark` per photo": 2,
+    "`detect` per photo": 1,
+}
+"""The requests in series, during which a slot is idle."""
+ARCHIVE_REQUESTS: Final = 13  # in series, for a photo
+ARCHIVE_SLOTS: Final = 8
+MIN_ARCHIVES: Final = 2
 TARGET_WAIT_S: Final = 10.0
 """The autoscaler adds a replica for as many waiting photos as one processes in this time."""
 WITH_VNNI: Final = "with VNNI"
@@ -95,18 +105,36 @@ def needs(given: Figures, uploads_per_day: float) -> Figures:
     views = uploads * given["Views per upload"] * (1 - given["Cache hit rate"] / 100)
     rates = {"photo": uploads, "size": uploads * given["Sizes per upload"], "view": views}
 
-    def cores(name: str) -> float:
-        busy_ms = sum(rate * given.get(f"{name} per {work}", 0) for work, rate in rates.items())
-        return busy_ms / 1000 / (given["Utilization"] / 100)
+    utilization = given["Utilization"] / 100
+    s3_ms = given["S3 latency"]
+    s3_times = {work: given[work] + requests * s3_ms for work, requests in S3_REQUESTS.items()}
+    archive_slot_ms = given["`archive` per photo"] + ARCHIVE_REQUESTS * s3_ms
+    s3_times["`archive` per photo"] = max(
+        given["`archive` per photo"], archive_slot_ms / ARCHIVE_SLOTS
+    )
 
-    processes = {role: max(least, ceil(cores(f"`{role}`"))) for role, least in MINIMUM.items()}
+    def cores(name: str, times: Figures = given) -> float:
+        busy_ms = sum(rate * times.get(f"{name} per {work}", 0) for work, rate in rates.items())
+        return busy_ms / 1000 / utilization
+
+    hint_share = cores("Hints in each `api`")  # every process reads the hints of all photos
+    if hint_share >= 1:
+        raise SystemExit("status hints alone would fill every api process")
+    role_cores = {role: cores(f"`{role}`") for role in MINIMUM}
+    role_cores["api"] /= 1 - hint_share
+    processes = {role: max(least, ceil(role_cores[role])) for role, least in MINIMUM.items()}
+    with_s3 = {
+        role: max(MINIMUM.get(role, MIN_ARCHIVES), ceil(cores(f"`{role}`", s3_times)))
+        for role in (*STAGES, "archive")
+    }
     memory = sum(n * MEMORY_MIB[role] for role, n in {**processes, "others": OTHERS}.items())
     stored_kb = given["Status document"] + given["Indexes"] + given["Vector"]
     return {
         "Uploads per second": uploads,
         "Uncached views per second": views,
         **{f"`{role}` processes": number for role, number in processes.items()},
-        "Cores for the roles": sum(cores(f"`{role}`") for role in MINIMUM),
+        **{f"`{role}` processes with S3": number for role, number in with_s3.items()},
+        "Cores for the roles": sum(role_cores.values()),
         "Memory for the roles, GiB": memory / 1024,
         "RabbitMQ cores": cores("RabbitMQ"),
         "MongoDB cores": cores("MongoDB"),

@@ -5,7 +5,9 @@ and detection has no models, so the cost of taking turns shows most. Run by ``ma
 
 - Overtaking: how many photos of the burst finish while another owner's photo waits. That owner
   sends a photo right after the burst, and then one after another. The worst count is reported.
-- Duration: the time from the first start of a stage to the last outcome, with and without turns.
+- Duration, with and without turns: the time for the uploads, plus that from the first start of a
+  stage to the last outcome. Both sides thus include the publishing of each photo's first message,
+  which without turns is part of the upload.
 - Cost: the CPU time of ``reconcile`` and MongoDB for each photo, while all owners have deferred
   photos. The number of photos is the same for few and for many owners.
 """
@@ -15,6 +17,7 @@ import asyncio
 import io
 import statistics
 import sys
+import time
 from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
@@ -58,7 +61,12 @@ class Burst:
     """The result of one burst."""
 
     overtaking: int
-    seconds: float
+    upload_s: float
+    work_s: float
+
+    @property
+    def seconds(self) -> float:
+        return self.upload_s + self.work_s
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -173,16 +181,18 @@ class Bench:
                 environment=environment,
                 database=open_database(environment["PHOTO_MONGO_URL"]),
                 http=self.http,
-                picture=_small_picture(),
+                picture=small_picture(),
             )
 
     async def burst(self, name: str, photos: int, limit: int) -> Burst:
         async with self.site(name, limit) as site:
+            begin = time.monotonic()
             await site.upload_burst(photos)
+            upload_s = time.monotonic() - begin
             first_id = await site.upload(OTHER_OWNER)
             async with site.working():
                 overtaking = await site.overtaking(first_id)
-                burst = Burst(overtaking, await site.duration_s())
+                burst = Burst(overtaking, upload_s, await site.duration_s())
         print(f"{photos} photos, limit {limit}: {burst}", flush=True)
         return burst
 
@@ -229,7 +239,7 @@ class Bench:
         return found
 
 
-def _small_picture() -> bytes:
+def small_picture() -> bytes:
     output = io.BytesIO()
     with Image.open(SAMPLES / "astronaut.jpg") as image:
         image.resize(PICTURE_SIZE).save(output, "JPEG")
@@ -259,7 +269,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--photos", type=int, default=500, help="a tenth of the large burst")
     parser.add_argument("--owners", type=int, default=200, help="compared with a tenth of them")
-    parser.add_argument("--rounds", type=int, default=1)
+    parser.add_argument("--rounds", type=int, default=3)
     run_command(parser, measure)
 
 

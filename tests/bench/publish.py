@@ -1,4 +1,4 @@
-"""Write the results of ``make bench`` into results.json, the manual, its plot and the README.
+"""Write the results of ``make bench`` into results.json, the manual, its plots and the README.
 
 A part without new results keeps its published ones. The README's figures for detection are copied
 from docs/internals/detection-quality.md.
@@ -12,7 +12,7 @@ from typing import Final
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
-from bench.plot import plot
+from bench.plot import plot, plot_scaling
 from bench.run import FOLDER, PARTS
 from bench.table import PAGES, RESULTS, ROOT, with_results
 
@@ -35,6 +35,7 @@ def main() -> None:
         print(f"{part:12}{file if file.exists() else 'NOT MEASURED, the earlier results stay'}")
     pages = {page: with_results(page.read_text(encoding="utf-8"), results) for page in PAGES}
     plot(results, PLOT)
+    plot_scaling(results["scaling"], PLOT.with_name("scaling.svg"))
     RESULTS.write_text(json.dumps(results, indent=1) + "\n", encoding="utf-8")
     for page, text in pages.items():
         page.write_text(text, encoding="utf-8")

@@ -36,7 +36,8 @@ PARTS: Final = {
     "messages": ("system.py messages", _FEW),
     "formats": ("formats.py", "--photos 1 --widths 640"),
     "s3": ("system.py s3", _FEW),
-    "owners": ("owners.py", "--photos 50 --owners 20"),
+    "owners": ("owners.py", "--photos 50 --owners 20 --rounds 1"),
+    "scaling": ("scaling.py", "--slots 4 --distant 4 --sleep 0.5"),
     "start": ("starting.py", "--rounds 1"),
 }
 """The command of each part, and its arguments for ``--quick``."""

@@ -28,6 +28,13 @@ OTHERS: Final = {
     "floor": "Our stages without a queue",
 }
 
+ARRIVALS: Final = {
+    "queue": "A full queue",
+    "burst": "One owner's burst",
+    "import": "An import",
+    "job": "A job",
+}
+
 Results = Mapping[str, Any]
 
 
@@ -246,6 +253,19 @@ def _owners(results: Results) -> str:
     return _with_note(_table(("With `PHOTO_OWNER_MAX_QUEUED=10`", "Result"), rows), part)
 
 
+def _scaling(results: Results) -> str:
+    cases = [case for case in ARRIVALS if case != "queue"]
+    rows = []
+    for run in results["scaling"]["runs"]:
+        slots = str(run["slots"])
+        if run["delay_s"]:
+            slots += f", MongoDB {run['delay_s'] * 1000:.0f} ms away"
+        full = run["busy"]["queue"]
+        rows.append((slots, f"{full:.1f}", *(f"{run['busy'][case] / full:.2f}" for case in cases)))
+    heads = ("Slots", "Busy with a full queue", *(ARRIVALS[case] for case in cases))
+    return _with_note(_table(heads, rows), results["scaling"])
+
+
 def _headlines(results: Results) -> str:
     ways = results["models"]["ways"]
 
@@ -318,6 +338,7 @@ BLOCKS: Final[Mapping[str, Callable[[Results], str]]] = {
     "s3": _s3,
     "stages": _stages,
     "owners": _owners,
+    "scaling": _scaling,
     "start": _start,
     "headlines": _headlines,
     "quality": lambda _: quality_headlines(DETECTION.read_text(encoding="utf-8")),

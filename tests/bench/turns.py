@@ -11,8 +11,8 @@ import asyncio
 import os
 import signal
 import time
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
@@ -92,8 +92,7 @@ class Workers:
     async def __call__(self, photos: Sequence[Path]) -> Turn:
         """Measure one turn with *photos*; the CPU time includes broker and database."""
         pids = [pid for root in self.pids for pid in family(root)]
-        _send(signal.SIGSTOP, pids)
-        try:
+        with suspended(pids):
             before_upload = self._server_times()
             ids = await self.fill(photos)
             uploading = self._server_times().since(before_upload)
@@ -101,8 +100,6 @@ class Workers:
             workers_before_ms = cpu_ms(pids)
             before_work = self._server_times()
             start = datetime.now(UTC)
-        finally:
-            _send(signal.SIGCONT, pids)
         await self._ended(ids)
         workers_ms = cpu_ms(pids) - workers_before_ms
         working = self._server_times().since(before_work)
@@ -157,6 +154,16 @@ class Workers:
         status: Mapping[str, Any] = await self.database.command("serverStatus")
         commands = status["metrics"]["commands"]
         return sum(int(commands.get(name, {}).get("total", 0)) for name in WRITES)
+
+
+@contextmanager
+def suspended(pids: Sequence[int]) -> Iterator[None]:
+    """Suspend the processes *pids* while the block runs."""
+    _send(signal.SIGSTOP, pids)
+    try:
+        yield
+    finally:
+        _send(signal.SIGCONT, pids)
 
 
 def _send(number: signal.Signals, pids: Iterable[int]) -> None:

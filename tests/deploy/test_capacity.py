@@ -71,6 +71,15 @@ def test_first_views_need_resize_processes() -> None:
     assert processes == [20, 100]
 
 
+def test_slots_wait_for_s3_and_every_api_reads_all_hints() -> None:
+    given = GIVEN | {"Peak factor": 1, "Utilization": 100, "Views per upload": 0}
+    given |= {"`watermark` per photo": 20, "S3 latency": 30}
+    given |= {"`api` per photo": 30, "Hints in each `api` per photo": 5}
+    needs = capacity.needs(given, 100 * capacity.DAY_S)
+    assert (needs["`watermark` processes"], needs["`watermark` processes with S3"]) == (2, 8)
+    assert needs["`api` processes"] == 6
+
+
 def test_only_uncached_views_cost_anything() -> None:
     given = GIVEN | {"Peak factor": 2, "Utilization": 50, "Views per upload": 1000}
     given |= {"MongoDB per photo": 10, "MongoDB per view": 0.5}
