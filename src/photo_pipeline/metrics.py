@@ -75,6 +75,11 @@ class Metrics:
         self.broker_connected = gauge(
             "photo_broker_connected", "1 if this process is connected to RabbitMQ, else 0."
         )
+        self.check_failed = gauge(
+            "photo_check_failed",
+            "1 while a health check of this process keeps failing, else 0.",
+            ["check"],
+        )
         self.storage_free = gauge(
             "photo_storage_free_bytes",
             "Free disk space by storage: photos, as seen by the API, or archive. S3 has no value.",

@@ -28,3 +28,18 @@ tests:
       - {series: 'photo_stage_paused{stage="detect", pod="reconcile-1"}', values: 1x20}
     alert_rule_test:
       - {eval_time: 20m, alertname: PhotoWaitsLong, exp_alerts: []}
+  - name: the backup is overdue, and the keys file was unreadable for a moment
+    interval: 1m
+    input_series:
+      - {series: 'photo_check_failed{check="backup", pod="reconcile-1"}', values: 1x14 0x5}
+      - {series: 'photo_check_failed{check="keys file", pod="api-1"}', values: 1x2 0x17}
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: PhotoCheckFails
+        exp_alerts:
+          - exp_labels: {check: backup, severity: warning}
+            exp_annotations:
+              summary: The health check backup fails
+              description: The service may look healthy all the same, for example without a recent backup, or while a revoked key still works.
+              action: Operations in the web UI, or photo-pipeline check, gives the reason. See docs/operations/monitoring.md.
+      - {eval_time: 16m, alertname: PhotoCheckFails, exp_alerts: []}

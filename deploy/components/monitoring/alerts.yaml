@@ -215,6 +215,14 @@ spec:
             summary: The role search cannot serve some requests
             description: Searches get 503, and photos whose rules cannot be checked wait for review.
             action: The /readyz of a pod of deployment/search says why, such as a missing text model.
+        - alert: PhotoCheckFails
+          expr: max by (check) (photo_check_failed) > 0
+          for: 10m
+          labels: {severity: warning}
+          annotations:
+            summary: "The health check {{ $labels.check }} fails"
+            description: The service may look healthy all the same, for example without a recent backup, or while a revoked key still works.
+            action: Operations in the web UI, or photo-pipeline check, gives the reason. See docs/operations/monitoring.md.
         - alert: PhotoRoleNotReady
           expr: |
             sum by (role, pod) (rate(photo_http_requests_total{route="/readyz", status="503"}[5m])) > 0

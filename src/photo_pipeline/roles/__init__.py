@@ -141,7 +141,12 @@ async def run_roles(
         open_resources(settings) as resources,
         run_in_background(report_legacy_defaults(settings, roles, resources.defaults)),
         run_in_background(
-            report_health(resources.health, resources.stores.health_reports, resources.worker)
+            report_health(
+                resources.health,
+                resources.stores.health_reports,
+                resources.worker,
+                resources.metrics,
+            )
         ),
     ):
         results = await asyncio.gather(

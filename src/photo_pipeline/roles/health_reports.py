@@ -16,8 +16,10 @@ INTERVAL_S: Final = 10.0  # a third of a report's lifetime
 CONFIRM_INTERVAL_S: Final = 2.0
 
 
-async def report_health(health: Health, reports: MongoHealthReports, process: str) -> Never:
-    """Run the checks of ``/readyz`` periodically, and store those that fail twice in a row.
+async def report_health(
+    health: Health, reports: MongoHealthReports, process: str, metrics: Metrics
+) -> Never:
+    """Run the checks of ``/readyz`` periodically, and report those that fail twice in a row.
 
     A single failure is normal while a connection opens.
     """
@@ -30,6 +32,9 @@ async def report_health(health: Health, reports: MongoHealthReports, process: st
             repeated_failures = {
                 name: reason for name, reason in failures.items() if name in previous_failures
             }
+            metrics.check_failed.clear()  # a check may have ended
+            for name in health.names:
+                metrics.check_failed.labels(name).set(name in repeated_failures)
             await store({} if "mongodb" in failures else repeated_failures)
             is_settled = repeated_failures == failures and "start-up" not in failures
             delay_s = INTERVAL_S if is_settled else CONFIRM_INTERVAL_S

@@ -5,6 +5,7 @@ from datetime import timedelta
 
 import pytest
 
+from photo_pipeline.metrics import Metrics
 from photo_pipeline.roles import health_reports as reporting
 from photo_pipeline.running.health.checks import FailedCheck, Health
 from photo_pipeline.running.lifecycle import run_in_background
@@ -47,13 +48,17 @@ async def test_only_repeated_failures_are_reported(
 
     health = Health()
     health.started()
+    metrics = Metrics()
     counts = []
+    gauges = []
     with health.watching("storage", check):
-        async with run_in_background(reporting.report_health(health, reports, "a-1")):
+        async with run_in_background(reporting.report_health(health, reports, "a-1", metrics)):
             current = await rounds.get()
             for passes in (False, True, False, False, True, False, False):
                 current.set_result(passes)
                 current = await rounds.get()
                 counts.append(len(await reports.failed_checks()))
-    assert counts == [0, 0, 0, 1, 0, 0, 1]
+                labels = {"check": "storage"}
+                gauges.append(metrics.registry.get_sample_value("photo_check_failed", labels))
+    assert counts == gauges == [0, 0, 0, 1, 0, 0, 1]
     assert await reports.failed_checks() == []  # a process removes its report when it stops

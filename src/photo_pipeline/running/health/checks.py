@@ -51,6 +51,10 @@ class Health:
         self.serves_api = False  # a process that serves the API is ready without RabbitMQ
         self.expiries: dict[str, str] = {}
 
+    @property
+    def names(self) -> list[str]:
+        return list(self._checks)
+
     def started(self) -> None:
         """Record that all roles have started; until then the process is not ready."""
         self._checks.pop("start-up", None)
