@@ -91,6 +91,7 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
         self.jobs = Jobs(self.library)
         self.check_jobs = JobChecks(self.check, self.jobs)
         self.erasing: set[str] = set()  # the words of unfinished erasures
+        self.recovery_output = ""  # of the latest ``recover``
         self.fixed: set[str] = set()  # the owners whose tokens fix the creator
         self.confined: set[str] = set()  # the owners whose tokens fix ``private``
         self.has_stale_message = False  # of a replaced run; it waits for ``detect``
@@ -329,6 +330,7 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
             for name, text in texts.items():
                 setattr(photo, name, text)
             photo.copyright_cleared |= remove
+            photo.copyright_was_cleared |= remove
         self.check.photo(photo)
         assert not accepted or photo.revision <= revision + 1, "a repeated change was recorded"
 
@@ -964,7 +966,10 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
             self.sign_in(owner)
         self.library.restore(preset)
         self.jobs.restore()
+        self.recovery_output = output
         for photo in self.library.photos:
+            if self.service.has_blank_copyright(photo.id):
+                photo.keep_copyright_cleared()
             if photo not in withdrawn and f"{photo.id}: made private" in output:
                 may_be_hidden = preset and photo.gated and photo.id not in self.library.backup
                 assert may_be_hidden, f"{output!r} hides {photo}"

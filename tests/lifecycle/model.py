@@ -108,6 +108,7 @@ class Photo:
     folder: str | None = None
     copyright: str | None = None  # from the latest file that had one
     copyright_cleared: bool = False  # by an edit, which overrides every file
+    copyright_was_cleared: bool = field(default=False, compare=False)  # a restore may forget it
     drawn: str | None = None  # the creator that the watermark shows
     embedded: Credits | None = None  # in the metadata of the renditions; None if unknown
     edit: str = "none"
@@ -135,6 +136,7 @@ class Photo:
     deferred: bool = False  # its run waits for its owner's turn; it is ``running`` too
     run_replaces: bool = field(default=False, compare=False)  # its latest run has a new file
     takedowns: int = 0
+    new_pictures: int = field(default=0, compare=False)  # its edits and replacements
     presets: frozenset[Preset] = frozenset()  # those that it has had since its latest takedown
     moderated: bool = False  # it was held or judged at some time
     released_whole: bool = False  # it was released at some time without a crop
@@ -411,6 +413,7 @@ class Photo:
 
     def _judge_again(self) -> None:
         self._take_down()
+        self.new_pictures += 1
         self.exempt = False
         if self.verdict == "approved":
             self.verdict = "review"
@@ -693,11 +696,18 @@ class Photo:
         else:  # the storage may still have a former file
             self.allow(copyright={None, *(file.copyright for file in self.former_files)})
 
+    def keep_copyright_cleared(self) -> None:
+        """Note that ``recover`` has kept a removal of the notice that the backup lacks."""
+        assert self.copyright_was_cleared, f"nobody has removed the notice of {self}"
+        self.copyright_cleared = True
+        if not self.gone and not self.erased:
+            self.allow(copyright={None})
+
     def _verdicts_after_restore(self, saved: "Photo | None") -> set[str | None]:
         """A held photo stays held. A released one may be held if its approval is lost."""
         may_be_held = self.moderated or self.is_held or saved is None or saved.is_held
-        if saved and saved.rules.gate and self.takedowns != saved.takedowns:
-            # It has left the backup's gate, which may not have passed its latest picture.
+        if saved and saved.rules.gate and self.new_pictures != saved.new_pictures:
+            # It has left the backup's gate, which has not passed its latest picture.
             may_be_held |= any(preset.gate is None for preset in self.possible("rules"))
         verdicts = self._held_as if may_be_held else set()
         return verdicts | RELEASED if self.possible("verdict") & RELEASED else verdicts

@@ -335,6 +335,12 @@ class Service:
             if photo_id in name and not name.endswith(".json"):
                 (self.storage / name).unlink()
 
+    def has_blank_copyright(self, photo_id: str) -> bool:
+        """Return whether ``recover`` hides the notice of any file, which no response shows."""
+        path = "text_layers.sidecar.copyright"
+        is_blank = [{path: ""}, {f"trash.fields.{path}": ""}]
+        return bool(self._database.photos.find_one({"_id": photo_id, "$or": is_blank}))
+
     def job_has_begun(self, job_id: str) -> bool:
         return bool(self._database.jobs.find_one({"_id": int(job_id)})["active"])
 

@@ -821,3 +821,12 @@ def test_a_new_picture_that_has_left_the_gate_of_the_backup_is_held(life):
     life.replace(number=0, caller="owner", kind="new")
     life.restore()
     assert (life.pick(0).preset, life.pick(0).verdict) == ("signed", "review")
+    assert f"{life.pick(0).id}: held, because" in life.recovery_output
+
+
+def test_a_notice_that_was_removed_after_the_backup_stays_out_of_a_new_file(life):
+    life.back_up(delete=True)
+    life.change_texts(number=0, caller="owner", remove=True)
+    life.replace(number=0, caller="owner", kind="new")
+    life.restore()
+    assert life.pick(0).copyright_cleared

@@ -227,7 +227,7 @@ def stage_done(
             if only_lacks_check(moderation):
                 # An API of release 0.5.0 does not record the hold of a new report in this verdict.
                 expects["report_count"] = reports.count or {"$in": [None, 0]}
-            if verdicts.detection_takes_down(moderation, new_moderation, first_run=first_run):
+            if verdicts.detection_takes_down(moderation, new_moderation):
                 purge = PurgeCause.TAKEDOWN
     if next_stage is None:  # keep a position, because the worker may crash before ``photo_done``
         sets |= _position(stage, StageStatus.DONE, at)

@@ -307,18 +307,15 @@ def begins_to_hold(before: Moderation | None, after: Moderation | None) -> bool:
     return was_served and after is not None and not after.released
 
 
-def detection_takes_down(
-    before: Moderation | None, after: Moderation | None, *, first_run: bool
-) -> bool:
-    """Return whether the verdict from ``on_detection`` holds a photo that may have been served.
+def detection_takes_down(before: Moderation | None, after: Moderation | None) -> bool:
+    """Return whether the verdict from ``on_detection`` begins a hold that needs a recovery record.
 
-    Such a change is a takedown. Its recovery record keeps the photo held even if the database is
-    replaced by an older backup.
+    The record keeps the photo held even if the database is replaced by an older backup. A first run
+    needs it too, because a check may give another result when it is repeated.
     """
     if begins_to_hold(before, after):
         return True
-    # The verdict may be `pending` during this run, although an earlier run has served the photo.
-    return not first_run and _has_own_hold(after) and not _has_own_hold(before)
+    return _has_own_hold(after) and not _has_own_hold(before)
 
 
 def _has_own_hold(moderation: Moderation | None) -> bool:

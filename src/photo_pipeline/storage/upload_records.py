@@ -2,7 +2,8 @@
 
 After a loss of the database, ``recover`` would otherwise have to guess both. The record goes with
 the photo's other files. It leaves out the metadata, because an outdated ``state=draft`` could get a
-confirmed photo deleted.
+confirmed photo deleted. Of the texts it has only the names, so that ``recover`` does not publish
+the texts of the file that they have overridden.
 """
 
 from datetime import datetime
@@ -10,9 +11,13 @@ from typing import Final
 
 from pydantic import BaseModel
 
-from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.photo import WITH_FILES, Photo, utc_now
+from photo_pipeline.domain.removal.trash import undeleted
+from photo_pipeline.domain.runs.replacing import with_candidate
+from photo_pipeline.domain.texts.fields import CREATOR
 from photo_pipeline.errors import MissingBlobError
 from photo_pipeline.storage.blobs import Blobs, photo_prefixes
+from photo_pipeline.storage.photos import Photos
 
 UPLOAD_RECORD: Final = "upload.json"
 
@@ -24,7 +29,15 @@ class UploadRecord(BaseModel, frozen=True, extra="ignore"):
     preset: str
     preset_version: str
     private: bool = False
+    texts: tuple[str, ...] | None = None  # None in the records of release 0.7.0
     at: datetime
+
+    @property
+    def overridden_texts(self) -> tuple[str, ...]:
+        """The recorded names. If they are unknown, an owner's token may have fixed the creator."""
+        if self.texts is not None:
+            return self.texts
+        return (CREATOR,) if self.owner else ()
 
 
 def upload_record_key(photo_id: str) -> str:
@@ -39,9 +52,31 @@ async def write_upload_record(photo: Photo, blobs: Blobs) -> None:
         preset=preset.name,
         preset_version=preset.version,
         private=photo.private,
+        texts=photo.layers.overridden_names,
         at=utc_now(),
     )
     await blobs.write(upload_record_key(photo.id), record.model_dump_json().encode())
+
+
+async def update_upload_record(photo_id: str, photos: Photos, blobs: Blobs) -> None:
+    """Give a photo's record, if it has one, the current owner and the current names of texts.
+
+    The storage has no conditional write. So each writer compares again after its write, which may
+    have undone that of a concurrent edit or deletion.
+    """
+    key = upload_record_key(photo_id)
+    while record := await read_upload_record(photo_id, blobs):
+        photo = await photos.get(photo_id)
+        if photo.removal not in WITH_FILES:
+            await blobs.delete(key)
+            return
+        layers = with_candidate(undeleted(photo)).layers  # a new file may come with fixed texts
+        current = record.model_copy(update={"texts": layers.overridden_names})
+        if photo.owner != record.owner:
+            current = current.model_copy(update={"owner": photo.owner, "at": utc_now()})
+        if current == record:
+            return
+        await blobs.write(key, current.model_dump_json().encode())
 
 
 async def change_recorded_owner(photo_id: str, owner: str | None, blobs: Blobs) -> None:

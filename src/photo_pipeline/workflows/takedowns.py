@@ -20,6 +20,7 @@ from photo_pipeline.errors import RetryableError
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.storage.takedown_files import write_takedown
+from photo_pipeline.storage.upload_records import update_upload_record
 
 log = structlog.get_logger()
 
@@ -59,6 +60,12 @@ async def try_to_record(records: Iterable[Takedown], blobs: Blobs) -> None:
 async def record_takedowns_of(photo: Photo, blobs: Blobs) -> None:
     """Write the recovery records of *photo*, as the callback of ``Photos.on_takedown``."""
     await try_to_record(takedowns_of(photo), blobs)
+
+
+async def record_text_names(photo_id: str, stores: Stores, blobs: Blobs) -> None:
+    """Try to record which texts of its file a photo overrides. ``reconcile`` never does this."""
+    async with unless_unavailable("texts.not_recorded"):
+        await update_upload_record(photo_id, stores.photos, blobs)
 
 
 async def record_ban(owner: str, stores: Stores, blobs: Blobs, *, lifted: bool) -> None:

@@ -257,7 +257,7 @@ def test_recovery_repeats_a_finding_that_has_followed_the_hold_of_a_report(facts
         saved, Verdict.REVIEW, None, beyond_reports=beyond_reports, reason="held", at=NOW
     )
 
-    assert verdicts.detection_takes_down(saved, later, first_run=False) == (facts is DOUBTFUL)
+    assert verdicts.detection_takes_down(saved, later) == (facts is DOUBTFUL)
     assert verdicts.on_dismissal(photo_with(recovered), NOW).released == (facts is CLEAN)
 
 
@@ -340,5 +340,5 @@ def test_finding_is_a_takedown_but_a_missing_check_is_not():
     unchecked = detection(PENDING, RULE_UNCHECKED)
     found = detection(unchecked, RULE_MET)
 
-    assert not verdicts.detection_takes_down(PENDING, unchecked, first_run=False)
-    assert verdicts.detection_takes_down(unchecked, found, first_run=False)
+    assert not verdicts.detection_takes_down(PENDING, unchecked)
+    assert verdicts.detection_takes_down(unchecked, found)

@@ -1,19 +1,29 @@
 """A photo that a backup lacks returns with its owner, and no more public than it was."""
 
+import json
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from random import Random
 from unittest.mock import AsyncMock
 
+import aiohttp
 import pytest
 
-from photo_pipeline.domain.moderation import Verdict
+from photo_pipeline.domain.changes import stage_done
+from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry
-from photo_pipeline.domain.removal.takedowns import Takedown, TakedownDetails, TakedownKind
+from photo_pipeline.domain.removal.erasure import NO_FILE
+from photo_pipeline.domain.removal.takedowns import (
+    Takedown,
+    TakedownDetails,
+    TakedownKind,
+    takedowns_of,
+)
+from photo_pipeline.domain.runs.new_photo import new_photo
 from photo_pipeline.domain.runs.restoring import becomes_public
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.storage import inventory
@@ -21,6 +31,7 @@ from photo_pipeline.storage.blobs import replacement_key
 from photo_pipeline.storage.upload_records import (
     UploadRecord,
     read_upload_record,
+    update_upload_record,
     upload_record_key,
     write_upload_record,
 )
@@ -38,6 +49,7 @@ CHANGED = make_presets({"signed": {"serve": "signed", "on_demand": False}}, STAG
 REMOVED = make_presets({"removed": {}}, STAGES).named("removed")
 PICTURE = small_photo(Random(1))  # noqa: S311
 LEFT, RIGHT = PhotoEdit(crop=(0, 0, 0.5, 1)), PhotoEdit(crop=(0.5, 0, 0.5, 1))
+IN_FILE = {"creator": "Real Name", "caption": "At home", "title": "Cat", "taken_at": "2020-01-01"}
 
 
 @dataclass
@@ -226,3 +238,144 @@ async def test_lost_replacement_is_private_when_it_leaves_the_trash(backup: Back
     assert (await backup.repeat()).status is PhotoStatus.DELETED
     assert await backup.site.restore(backup.site.operator) == 202
     assert (await backup.site.json("GET", "/status/{}"))["private"]
+
+
+def texts_after_run(photo: Photo) -> dict[str, str]:
+    return photo.model_copy(update={"embedded": IN_FILE}).layers.resolved
+
+
+async def lose_document(backup: Backup, photo_id: str) -> Photo:
+    """Return the photo that ``recover`` makes from its files."""
+    await backup.site.services.background.drain(60)
+    photos = backup.takedowns.stores.photos
+    photo = await photos.get(photo_id)
+    await photos.remove(photo_id)
+    return await backup.recreate(photo)
+
+
+@pytest.mark.parametrize("fixed", ["user17", ""])
+async def test_creator_that_a_token_has_replaced_stays_hidden(backup: Backup, fixed: str) -> None:
+    user = await backup.site.operator.token("ada", creator=fixed)
+    _, accepted = await user.upload(PICTURE)
+
+    photo = await lose_document(backup, accepted["id"])
+
+    assert texts_after_run(photo).keys() == IN_FILE.keys() - {"creator"}
+    assert b"user17" not in await backup.takedowns.blobs.read(upload_record_key(photo.id))
+
+
+@pytest.mark.parametrize(
+    ("path", "body", "hidden"),
+    [
+        ("", {"caption": None}, "caption"),
+        ("", {"taken_at": None, "owner": "bob"}, "taken_at"),
+        ("/upload", {"creator": "Pen Name"}, "creator"),
+        ("/upload", {"sidecar": {"creator": "Pen Name"}}, "creator"),
+    ],
+)
+async def test_text_that_was_changed_later_stays_hidden(backup: Backup, path, body, hidden) -> None:
+    site = backup.site
+    _, accepted = await site.owner.upload(PICTURE)
+    await site.json("PATCH", f"/photos/{accepted['id']}{path}", json=body)
+
+    photo = await lose_document(backup, accepted["id"])
+    await site.json("PATCH", f"/photos/{photo.id}/upload", json={"sidecar": {}})
+
+    photo = await site.world.photos.get(photo.id)
+    assert texts_after_run(photo).keys() == IN_FILE.keys() - {hidden}
+
+
+async def test_lost_sidecar_removes_no_ai_label(backup: Backup) -> None:
+    sidecar = {"ai_system": "Painter", "title": "Dog"}
+    _, accepted = await backup.site.operator.upload(PICTURE, sidecar=json.dumps(sidecar))
+
+    assert (await lose_document(backup, accepted["id"])).layers.sidecar == {"title": ""}
+
+
+@pytest.mark.parametrize("owner", ["ada", None])
+async def test_record_without_names_hides_the_creator_of_an_owner(backup: Backup, owner) -> None:
+    upload = await backup.later_upload(CHANGED)
+    record = {"owner": owner, "preset": "default", "preset_version": "1", "at": str(utc_now())}
+    await backup.takedowns.blobs.write(upload_record_key(upload.id), json.dumps(record).encode())
+
+    assert ("creator" in texts_after_run(await backup.recreate(upload))) is (owner is None)
+
+
+async def test_token_that_replaces_a_file_records_its_fixed_texts(site: FakeSite) -> None:
+    await write_upload_record(site.photo, site.world.blobs)
+    user = await site.operator.token("ada", creator="user17")
+    form = aiohttp.FormData()
+    form.add_field("file", PICTURE, filename="new.jpg")
+
+    assert await site.send(user, "PUT", "/photos/{}/original", data=form) == 202
+
+    assert (await read_upload_record(site.photo.id, site.world.blobs)).texts == ("creator",)
+
+
+@pytest.mark.parametrize("change", ["replacement", "publication"])
+async def test_repeated_change_reveals_no_overridden_text(backup: Backup, change: str) -> None:
+    site = backup.site
+    await site.json("PATCH", "/photos/{}", json={"title": "Saved", "private": True})
+    later = site.photo.layers.adding(edits={"creator": "", "title": "Later"})
+    await write_upload_record(
+        site.photo.model_copy(update={"text_layers": later}), site.world.blobs
+    )
+    if change == "replacement":
+        await backup.replace(lost=False)
+    else:
+        backup.seconds = 101  # after the hiding
+        version = site.photo.preset.version
+        await backup.record(TakedownKind.RESTRICTED, preset_version=version, private=False)
+
+    texts = texts_after_run(await backup.repeat())
+
+    assert (texts.get("creator"), texts["title"]) == (None, "Saved")
+
+
+async def test_late_write_of_text_names_undoes_no_transfer(site: FakeSite, monkeypatch) -> None:
+    blobs = site.world.blobs
+    await site.json("PATCH", "/photos/{}", json={"caption": None})
+    await write_upload_record(site.photo, blobs)
+    write = blobs.write
+
+    async def write_after_transfer(key: str, data: bytes) -> None:
+        monkeypatch.setattr(blobs, "write", write)
+        await site.json("PATCH", "/photos/{}", json={"owner": "bob"})
+        await write(key, data)
+
+    monkeypatch.setattr(blobs, "write", write_after_transfer)
+    await update_upload_record(site.photo.id, site.world.photos, blobs)
+
+    record = await read_upload_record(site.photo.id, blobs)
+    assert (record.owner, record.texts) == ("bob", ("caption",))
+
+
+@pytest.mark.parametrize(("band", "is_held"), [("review", True), ("ok", False)])
+async def test_hold_of_a_first_run_is_repeated(backup: Backup, band, is_held, capsys) -> None:
+    upload = await backup.later_upload(PLANS.presets.named("default"))
+    detected = stage_done(
+        "detect",
+        recipe="1",
+        renditions=(),
+        facts={"detectors": {"unsafe": {"status": "run"}}, "unsafe": {"score": 0.5, "band": band}},
+        next_stage=None,
+        moderation=Moderation(gate=Gate.HOLD),
+        first_run=True,
+        attempt=1,
+        worker="test",
+        at=utc_now(),
+    )
+    judged = Photo(**vars(upload) | detected.all_sets(upload))
+    await record_takedowns(takedowns_of(judged), backup.takedowns.blobs)
+
+    assert (await backup.recreate(upload)).held is is_held
+    assert capsys.readouterr().out.count(f"{upload.id}: held, because") == is_held
+
+
+async def test_blocked_upload_stays_held_without_its_blocklist_entry(backup: Backup) -> None:
+    upload = await backup.later_upload(PLANS.presets.named("default"))
+    plan = {"preset": upload.preset, "pipeline": upload.pipeline, "trace": upload.trace}
+    blocked = new_photo(id=upload.id, **NO_FILE, **plan, blocklist_label="imported")
+    await record_takedowns(takedowns_of(blocked), backup.takedowns.blobs)
+
+    assert (await backup.recreate(upload)).moderation.verdict is Verdict.BLOCKED

@@ -5,6 +5,7 @@ from typing import Any
 
 from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.claims import Claim, only
+from photo_pipeline.domain.moderation import needs_moderator
 from photo_pipeline.domain.photo import Photo, Position, StageSlot, TimelineEntry, utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.stage import ALT_TEXT
@@ -40,6 +41,7 @@ def new_photo(
     if not background:
         stages[pipeline[0]] = StageSlot(queued_at=now)
     position = Position(stage=pipeline[0], status=StageStatus.PENDING, since=now)
+    moderation = verdicts.on_upload(preset, blocklist_label, now)
     return Photo(
         **(layers.stored | layers.shown | upload),
         **trace.headers(),
@@ -47,12 +49,12 @@ def new_photo(
         pipeline=pipeline,
         created_at=now,
         updated_at=now,
-        moderation=verdicts.on_upload(preset, blocklist_label, now),
+        moderation=moderation,
         private=private,
         private_by_owner=private_by_owner,
         hidden_by=only(Claim(at=now, by_owner=private_by_owner), now) if private else None,
-        # The recovery record keeps the photo private if `recover` has to recreate its document.
-        taken_down_at=now if private else None,
+        # The recovery record keeps the photo private or held if `recover` recreates its document.
+        taken_down_at=now if private or needs_moderator(moderation) else None,
         background=background,
         position=None if background else position,
         stages=stages,

@@ -79,7 +79,7 @@ def with_candidate(photo: Photo, candidate: Candidate | None = None) -> Photo:
     layers = _layers_of_file(photo)
     layers = layers.with_new_file(candidate.filename, embedded, keep=candidate.keep_texts)
     # A token's fixed texts override both files, but the token cannot change what others have sent.
-    sent_names = layers.sidecar.keys() | layers.upload.keys()
+    sent_names = {name for name, text in layers.sidecar.items() if text} | layers.upload.keys()
     token_texts = {
         name: text for name, text in candidate.fixed_texts.items() if name not in sent_names
     }

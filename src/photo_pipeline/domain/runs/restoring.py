@@ -17,6 +17,7 @@ from photo_pipeline.domain.changes import (
 from photo_pipeline.domain.moderation import (
     Verdict,
     blocklist_label_of,
+    needs_moderator,
 )
 from photo_pipeline.domain.photo import Candidate, OriginalFile, Photo, Trash, created_at, utc_now
 from photo_pipeline.domain.pipeline import PIPELINE
@@ -39,7 +40,7 @@ from photo_pipeline.domain.removal.takedowns import (
     keeps_in_trash,
     lacks_text_removal,
 )
-from photo_pipeline.domain.removal.trash import photo_restored, photo_trashed
+from photo_pipeline.domain.removal.trash import as_if_restored, photo_restored, photo_trashed
 from photo_pipeline.domain.review_changes import decision_withdrawn, photo_judged
 from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_new_picture
 from photo_pipeline.domain.runs.new_photo import new_photo
@@ -76,6 +77,15 @@ def becomes_public(photo: Photo) -> bool:
         return False
     moderation = photo.moderation
     return moderation is None or moderation.released or moderation.verdict is Verdict.PENDING
+
+
+def hold_reason(photo: Photo) -> str | None:
+    """Return why *photo* waits for a moderator, also in the trash; None if it does not."""
+    photo = as_if_restored(photo)
+    moderation = photo.moderation
+    if photo.status is PhotoStatus.DELETED or moderation is None or not needs_moderator(moderation):
+        return None
+    return moderation.reason or HELD
 
 
 def repeated_verdict(photo: Photo, record: Takedown, blocklist_label: str | None) -> Change:

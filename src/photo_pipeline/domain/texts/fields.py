@@ -64,6 +64,10 @@ GROUPS: Final[Mapping[str, Group]] = {
     **dict.fromkeys((TAKEN_AT, DIGITIZED_AT), Group.CAPTURE_TIME),
 }
 """The groups of the texts that renditions can keep."""
+_LABELS: Final = frozenset(
+    {SOURCE_TYPE, TOLD_BY, AI_SYSTEM, AI_SYSTEM_VERSION, DATA_MINING, "constraints"}
+)
+"""A file's AI label and its opt-out of data mining name nobody, and must survive a recovery."""
 
 
 class TextLayers(BaseModel, frozen=True, extra="ignore"):
@@ -74,7 +78,7 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
     inherited: Texts = Field(default_factory=dict, exclude_if=lambda texts: not texts)
     # The file's metadata. ``imaging/metadata/file_metadata.py`` ranks XMP, EXIF and IPTC.
     embedded: Texts = Field(default_factory=dict, exclude=True)
-    sidecar: Texts = Field(default_factory=dict)  # from the sidecar file
+    sidecar: Texts = Field(default_factory=dict)  # from the sidecar file; see also ``with_blanks``
     upload: Texts = Field(default_factory=dict)  # the form fields
     edits: Texts = Field(default_factory=dict)  # later changes; "" removes a text
     # True if an earlier release has stored the fields of the sidecar in ``upload``.
@@ -86,7 +90,7 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         embedded = _completed(self.embedded, self.inherited)
         sidecar = self.sidecar
         texts = {**embedded, **sidecar}
-        if TAKEN_AT in embedded and TAKEN_AT in sidecar:
+        if TAKEN_AT in embedded and sidecar.get(TAKEN_AT):
             texts[TAKEN_AT] = refine(sidecar[TAKEN_AT], embedded[TAKEN_AT])
         if embedded.get(SOURCE_TYPE) in AI_SOURCE_TYPES:
             texts[SOURCE_TYPE] = embedded[SOURCE_TYPE]
@@ -154,6 +158,20 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         is_empty = not (self.inherited or self.sidecar or self.upload or self.edits)
         return {"text_layers": None if is_empty else self.model_dump(), "texts": self.legacy_texts}
 
+    @property
+    def overridden_names(self) -> tuple[str, ...]:
+        """The names of the texts with which clients override those of the file."""
+        return tuple(sorted({*self.sidecar, *self.given}))
+
+    def with_blanks(self, lost_names: Collection[str]) -> "TextLayers":
+        """Return these layers with "" for each lost text that the file would otherwise supply.
+
+        The blanks go into the sidecar's layer, so that whatever a client sends later replaces them.
+        """
+        kept = {*self.overridden_names, *_LABELS}
+        blanks = {name: "" for name in lost_names if name not in kept}
+        return self.model_copy(update={"sidecar": {**self.sidecar, **blanks}})
+
     def adding(self, *, upload: Texts | None = None, edits: Texts | None = None) -> "TextLayers":
         upload = {**self.upload, **(upload or {})}
         edits = {**self.edits, **(edits or {})}
@@ -204,6 +222,7 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         """
         new_sidecar = {name: text for name, text in (sidecar or {}).items() if name not in fixed}
         fixed_sidecar = {name: text for name, text in self.sidecar.items() if name in fixed}
+        blanks = {name: text for name, text in self.sidecar.items() if not text}
         replaced_names = set(upload)
         if self.mixed:  # the earlier sidecar's fields are in `self.upload`
             replaced_names.update(new_sidecar)
@@ -213,7 +232,7 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         }
         update = {
             "upload": remaining_upload | {name: text for name, text in upload.items() if text},
-            "sidecar": self.sidecar if sidecar is None else new_sidecar | fixed_sidecar,
+            "sidecar": self.sidecar if sidecar is None else blanks | new_sidecar | fixed_sidecar,
             "mixed": self.mixed and not new_sidecar,
         }
         return self.model_copy(update=update)

@@ -149,6 +149,9 @@ class DocumentRecovery:
             blocklist_label=label,
             trace=trace_of({}),
         )
+        if record:
+            layers = photo.layers.with_blanks(record.overridden_texts)
+            photo = Photo(**vars(photo) | layers.stored | layers.shown)
         # After a replacement, the stored edit is that of another file. The records have both.
         history = await takedowns.missing.history(photo_id)
         was_replaced = latest(history, TakedownKind.REPLACED) is not None
@@ -180,4 +183,5 @@ class DocumentRecovery:
         if doubt and latest(records, TakedownKind.RESTRICTED) is None:
             takedowns.report_private(photo.id, doubt)
         await takedowns.report_if_public(photo.id)
+        await takedowns.report_if_held(photo.id)
         return is_new

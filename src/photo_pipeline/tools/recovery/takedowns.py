@@ -6,13 +6,14 @@ sends the purges, and ``archive`` removes its copies. Every step is idempotent.
 
 import sys
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Sequence
+from contextlib import asynccontextmanager
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import groupby
 from typing import Final
 
-from photo_pipeline.domain.changes import Change, photo_edited
+from photo_pipeline.domain.changes import Change, photo_edited, texts_replaced
 from photo_pipeline.domain.claims import JobRef
 from photo_pipeline.domain.photo import (
     Erasure,
@@ -40,7 +41,8 @@ from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 from photo_pipeline.storage.photos import Selection, find_photo, update_even_in_trash, update_photo
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.storage.takedown_files import list_takedowns, with_details
-from photo_pipeline.storage.upload_records import change_recorded_owner
+from photo_pipeline.storage.upload_records import change_recorded_owner, read_upload_record
+from photo_pipeline.text.user_input import printable
 from photo_pipeline.tools.recovery.replacements import ReplacementFiles
 from photo_pipeline.workflows.blocklist_matching import find_label, label_to_hold
 from photo_pipeline.workflows.file_removal import empty_trash
@@ -57,8 +59,9 @@ class TakedownRecovery:
     """Applies recovery records. With *had_archive*, an archive may have copies of erased photos.
 
     ``unknown_presets`` collects the photos that are held because *plans* lack their preset.
-    ``published`` collects those that visitors get only because of the recovery, and
-    ``made_private`` those that might otherwise be more public than they were.
+    ``published`` collects those that visitors get only because of the recovery, ``made_private``
+    those that might otherwise be more public than they were, and ``held`` those that have begun to
+    wait for a moderator.
     """
 
     missing: MissingTakedowns
@@ -73,6 +76,7 @@ class TakedownRecovery:
     unknown_presets: dict[str, str | None] = field(default_factory=dict)
     published: set[str] = field(default_factory=set)
     made_private: set[str] = field(default_factory=set)
+    held: set[str] = field(default_factory=set)
 
     @property
     def _files(self) -> ReplacementFiles:
@@ -136,7 +140,8 @@ class TakedownRecovery:
     async def change_owner(self, photo_id: str, old: str | None, new: str | None) -> bool:
         """Transfer a photo whatever the quota, unless it has left the *old* owner meanwhile."""
         decide = partial(self._transfer_changes, old, new)
-        return (await update_photo(self.stores.photos, photo_id, decide)).applied
+        async with self._reporting(photo_id):
+            return (await update_photo(self.stores.photos, photo_id, decide)).applied
 
     async def _transfer_changes(
         self, old: str | None, new: str | None, photo: Photo
@@ -194,12 +199,8 @@ class TakedownRecovery:
             await self.stores.erasures.erase_job_terms(erased_ids)
         records = [each for each in records if not await self._awaits_document(each)]
         for photo_id, of_photo in groupby(records, key=lambda record: record.subject):
-            was_public = await self._is_public(photo_id)
-            try:
+            async with self._reporting(photo_id):
                 await self._repeat_for_photo(list(of_photo))
-            finally:  # after an error, the next recovery would find the photo public already
-                if not was_public:
-                    await self.report_if_public(photo_id)
         return len(records)
 
     async def _repeat_for_photo(self, records: Sequence[Takedown]) -> None:
@@ -240,6 +241,8 @@ class TakedownRecovery:
     async def _repeat_one(self, stored: Takedown) -> None:
         photos = self.stores.photos
         record = await self._without_reused_ids(stored)
+        if record.kind in (TakedownKind.REPLACED, TakedownKind.RESTRICTED):
+            await update_photo(photos, record.subject, partial(self._blanking_changes, record))
         if record.kind in takedowns.REMOVALS:
             await self._remove(record)
         elif record.kind is TakedownKind.DELETED_AGAIN:
@@ -258,9 +261,40 @@ class TakedownRecovery:
             update = update_even_in_trash if record.kind in takedowns.VERDICTS else update_photo
             await update(photos, record.subject, partial(self._changes, record))
 
-    async def _is_public(self, photo_id: str) -> bool:
+    async def _blanking_changes(self, record: Takedown, photo: Photo) -> list[Change]:
+        """Hide the file's texts that clients have overridden, if *record* could publish them."""
+        may_publish = record.kind is TakedownKind.REPLACED or not restoring.becomes_public(photo)
+        if photo.status is PhotoStatus.DELETED or not may_publish:
+            return []
+        upload = await read_upload_record(photo.id, self.blobs)
+        if upload is None or upload.texts is None:
+            return []
+        layers = photo.layers.with_blanks(upload.texts)
+        if layers == photo.layers:
+            return []
+        return [texts_replaced(photo, layers, by=restoring.MODERATOR, at=utc_now())]
+
+    @asynccontextmanager
+    async def _reporting(self, photo_id: str) -> AsyncIterator[None]:
+        """Print the photo if the block publishes or holds it."""
+        before = await find_photo(self.stores.photos, photo_id)
+        try:
+            yield
+        finally:  # after an error, the next recovery would find the photo changed already
+            if before is None or not restoring.becomes_public(before):
+                await self.report_if_public(photo_id)
+            if before is None or restoring.hold_reason(before) is None:
+                await self.report_if_held(photo_id)
+
+    async def report_if_held(self, photo_id: str) -> None:
+        if photo_id in self.held or photo_id in self.unknown_presets:  # these get their own line
+            return
         photo = await find_photo(self.stores.photos, photo_id)
-        return photo is not None and restoring.becomes_public(photo)
+        if photo is None:
+            return
+        if reason := restoring.hold_reason(photo):
+            self.held.add(photo_id)
+            print(f"{photo_id}: held, because it needs a review: {printable(reason)}")  # noqa: T201
 
     async def report_if_public(self, photo_id: str) -> None:
         """Print a photo that was not public before. Its texts may be older than its publication."""

@@ -43,13 +43,13 @@ from photo_pipeline.domain.privacy import (
     with_hiding_event,
 )
 from photo_pipeline.domain.removal.takedowns import decision_time
-from photo_pipeline.domain.texts.fields import EDITABLE_DETAILS, PLAIN
+from photo_pipeline.domain.texts.fields import EDITABLE, EDITABLE_DETAILS, PLAIN
 from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.imaging.metadata.items import unique_keywords
 from photo_pipeline.storage.sizes import remove_sizes
-from photo_pipeline.storage.upload_records import change_recorded_owner
-from photo_pipeline.workflows.takedowns import unless_unavailable
+from photo_pipeline.storage.upload_records import update_upload_record
+from photo_pipeline.workflows.takedowns import record_text_names, unless_unavailable
 
 log = structlog.get_logger()
 
@@ -221,13 +221,19 @@ async def edit_photo(request: web.Request) -> web.Response:
             services.publish(photo)
         else:
             _publish_edit(photo, services)
-        if "owner" in body.model_fields_set:
-            async with unless_unavailable("transfer.not_recorded"):
-                await change_recorded_owner(photo.id, photo.owner, services.blobs)
+        await _record_for_recovery(photo, body, services)
     response = changed_response(request, photo)
     if ignored := _ignored_names(sent_body, unwritable, photo):
         response.headers[_IGNORED] = ", ".join(ignored)
     return response
+
+
+async def _record_for_recovery(photo: Photo, body: Edits, services: Services) -> None:
+    if "owner" in body.model_fields_set:
+        async with unless_unavailable("transfer.not_recorded"):
+            await update_upload_record(photo.id, services.all_stores.photos, services.blobs)
+    elif not body.model_fields_set.isdisjoint(EDITABLE):
+        await record_text_names(photo.id, services.all_stores, services.blobs)
 
 
 def _publish_edit(photo: Photo, services: Services) -> None:

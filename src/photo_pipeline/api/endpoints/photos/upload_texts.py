@@ -33,6 +33,7 @@ from photo_pipeline.domain.stage import ALT_TEXT
 from photo_pipeline.domain.texts.fields import GROUPS, TOLD_BY, TextLayers, Texts
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_body, read_query
+from photo_pipeline.workflows.takedowns import record_text_names
 
 log = structlog.get_logger()
 
@@ -129,6 +130,7 @@ async def correct_upload(request: web.Request) -> web.Response:
         log.info("photo.edited", photo_id=photo.id, fields=changed_names)
         publishing = services.publisher.status(latest_event(photo), trace=photo.trace)
         services.background.spawn(f"edit {photo.id}", publishing)
+        await record_text_names(photo.id, services.all_stores, services.blobs)
     sent_names = {*texts, *(sidecar or ())}
     document = UploadTextsResult(
         changed=changed_names,

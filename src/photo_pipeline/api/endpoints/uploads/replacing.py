@@ -38,6 +38,7 @@ from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Candidate, Photo
 from photo_pipeline.domain.runs import replacing, reprocessing
 from photo_pipeline.storage.blobs import replacement_key
+from photo_pipeline.workflows.takedowns import record_text_names
 
 _FILE_REFUSALS: Final = (
     errors.BodyTooLargeError,
@@ -68,6 +69,8 @@ async def replace_original(request: web.Request) -> web.Response:
         await services.all_stores.photos.note_refusal(photo, replacing.refusal(error))
         raise
     services.publish(photo)
+    if candidate.fixed_texts:
+        await record_text_names(photo.id, services.all_stores, services.blobs)
     new = replacing.with_candidate(photo)
     inherited = new.layers.inherited_fields
     return runs.accepted_response(request, new, _ignored(form), inherited_texts=inherited)
