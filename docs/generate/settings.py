@@ -23,7 +23,8 @@ their settings. A line may begin with `export`, and a value may have quotes. `#`
 the start of a line, or after a space. Nothing is expanded, and relative paths start from the
 working directory. The file may also set other variables, such as `AWS_ACCESS_KEY_ID`. A variable
 of the environment overrides the file, unless it is empty. A missing file or an invalid line is an
-error.
+error. Compose reads such a file differently, so there put a value with `$` in single quotes, and
+comments on their own lines.
 
 | Kind of value | How you can write it |
 | --- | --- |

@@ -1,4 +1,4 @@
-"""Measure time and peak memory of a first backup, a second one and a restore.
+"""Measure time and peak memory of a first backup, a second one, and both kinds of restore.
 
 The library has copies of one processed photo: its status document, and files of the same sizes with
 random bytes, so that restic can neither compress nor share them. The second backup follows 1 % of
@@ -97,7 +97,8 @@ async def timed(title: str, arguments: str, environment: dict[str, str], log: Pa
     last_lines = log.read_text().splitlines()
     assert command.returncode == 0, last_lines[-20:]
     seconds = time.monotonic() - start
-    print(f"  {title:14} {seconds:6.1f} s {peak_bytes / 2**20:5.0f} MiB  {last_lines[-1]}")
+    result = next(line for line in reversed(last_lines) if "snapshot " in line)
+    print(f"  {title:14} {seconds:6.1f} s {peak_bytes / 2**20:5.0f} MiB  {result}")
 
 
 async def measure_commands(servers: EmbeddedServers, folder: Path, count: int) -> None:
@@ -112,6 +113,9 @@ async def measure_commands(servers: EmbeddedServers, folder: Path, count: int) -
         await add_copies(database, storage, photo_id, count // 100)
         await timed("second backup", "backup", old, log)
     await timed("restore", "recover --from-backup latest", new, log)
+    without_database = new | {"PHOTO_MONGO_URL": new["PHOTO_MONGO_URL"].replace("/new", "/empty")}
+    only_database = "recover --from-backup latest --database-only"
+    await timed("database only", only_database, without_database, log)
 
 
 async def measure_record(servers: EmbeddedServers, folder: Path) -> None:

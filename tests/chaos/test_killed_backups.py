@@ -2,6 +2,7 @@
 
 import signal
 from pathlib import Path
+from uuid import uuid4
 
 import pytest
 
@@ -9,14 +10,22 @@ from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.backups import ROLES, Library
 from support.owners import OPERATOR, Caller, http_session
 from support.servers.processes import Fleet
-from support.snapshots import POLL_S, RESTORE, Server
+from support.servers.s3 import S3Server
+from support.snapshots import DATA_BACKUP, POLL_S, RESTORE, Server
 from support.waiting import until
 
 
 @pytest.mark.long
-async def test_killed_commands_can_be_repeated(servers: EmbeddedServers, tmp_path: Path) -> None:
+@pytest.mark.parametrize("storage", ["folder", "s3"])
+async def test_killed_commands_can_be_repeated(
+    servers: EmbeddedServers, s3: S3Server, storage: str, tmp_path: Path
+) -> None:
     repository = tmp_path / "repository"
     old, new = (Server.new(servers, tmp_path / name, repository) for name in ("old", "new"))
+    if storage == "s3":
+        prefix = uuid4().hex
+        old = old.with_photos_in(s3, prefix)
+        new = new.with_photos_in(s3, prefix)
     async with Fleet(old.space) as old_fleet, Fleet(new.space) as fleet, http_session() as http:
         service = await old_fleet.start_api(ROLES)
         photos = Library(Caller(http, service.url, OPERATOR), {})
@@ -28,6 +37,7 @@ async def test_killed_commands_can_be_repeated(servers: EmbeddedServers, tmp_pat
         await kill_each_step_of_the_backup(old, repository)
         await old.run("backup")
         assert not list(repository.glob("locks/*"))
+        assert await service.terminate() == 0
 
         restore = (*RESTORE[:-1], first)
         await kill_each_step_of_the_restore(new, restore, fleet, photos)
@@ -37,21 +47,21 @@ async def test_killed_commands_can_be_repeated(servers: EmbeddedServers, tmp_pat
 
 
 async def kill_each_step_of_the_backup(server: Server, repository: Path) -> None:
-    dump = server.space.storage / "database.archive"
-    for program in (("restic", "snapshots"), ("mongodump",)):
+    for program in (("restic", "snapshots"), ("mongodump",), ("restic", "check")):
         async with server.running("backup") as backup:
             await backup.program(*program)
             await backup.kill()
-    for command in ("backup", "forget"):  # each leaves its lock in the repository
+    site_backup = ("restic", "backup", "--host=photo-pipeline-site")
+    for program in (site_backup, DATA_BACKUP, ("restic", "forget")):  # each leaves its lock
         async with server.running("backup") as backup:
-            await backup.program("restic", command)
+            await backup.program(*program)
             await until(lambda: list(repository.glob(f"locks/{'?' * 64}")), interval_s=POLL_S)
             await backup.kill()
     async with server.running("backup") as backup:
-        await backup.program("restic", "backup")
+        await backup.program(*DATA_BACKUP)
         backup.process.send_signal(signal.SIGTERM)
         assert await backup.process.wait() == 128 + signal.SIGTERM
-        assert not dump.exists()
+        assert not list(server.folder.rglob("database.archive"))
 
 
 async def kill_each_step_of_the_restore(

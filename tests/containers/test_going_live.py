@@ -29,10 +29,11 @@ from support.servers.s3 import s3_server
 from support.waiting import until
 
 HOST = "photos.example.org"
-*SET_UP, CHECK, ADD_KEY, JOBS, AFTER_A_LOSS = blocks("sh", page("start/going-live"))
+*SET_UP, CHECK, ADD_KEY, JOBS, RESTORE_SITE, RESTORE_DATA = blocks("sh", page("start/going-live"))
 WITHOUT_ADMINISTRATION = """
 sudo() { case $1 in apt-get | systemctl) ;; *) "$@" ;; esac; }
 crontab() { [ "$1" = -l ] || cat >../crontab; }
+curl() { touch ../heartbeat; }
 """
 CADDY_OPTIONS = """\
 {{
@@ -146,11 +147,12 @@ async def test_site_goes_live_and_returns_after_a_loss(tmp_path: Path) -> None:
                 before = {name: await photos.status(name) for name in photos.ids}
                 nightly = (tmp_path / "crontab").read_text().removeprefix("17 3 * * * ")
                 show(await shell(nightly))
+                assert (tmp_path / "heartbeat").exists()
 
                 await shell("docker compose down --volumes")
-                shutil.copytree(checkout / "site", tmp_path / "second" / "site")
+                await shell("install -D site/backup.env ../second/site/backup.env")
                 checkout = clone(tmp_path / "second")
-                show(await shell(AFTER_A_LOSS))
+                show(await shell(RESTORE_SITE + RESTORE_DATA))
 
                 for name, document in before.items():
                     after = await photos.status(name)

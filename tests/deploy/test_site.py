@@ -1,5 +1,6 @@
 """site.yml runs the site that the first commands of "Go live" write."""
 
+import shutil
 import stat
 from pathlib import Path
 from typing import Any
@@ -8,7 +9,7 @@ import pytest
 
 from photo_pipeline.settings import read_settings
 from support.deployment.containers import read_compose, role_services
-from support.deployment.site import WRITE_FILES, go_live
+from support.deployment.site import WRITE_FILES, go_live, run_commands
 from support.manual import PAGES, blocks
 from support.paths import ROOT
 
@@ -54,6 +55,26 @@ def test_only_the_backup_gets_its_secrets(checkout: Path) -> None:
     assert backup["environment"]["RESTIC_PASSWORD"] not in str(services)
     assert "YOUR_SECRET" not in str(services)
     assert "docker compose run --rm -T backup" in (checkout / "crontab").read_text()
+
+
+@pytest.mark.parametrize("status", [0, 1])
+def test_only_a_successful_backup_sends_the_heartbeat(checkout: Path, status: int) -> None:
+    nightly = (checkout / "crontab").read_text().removeprefix("17 3 * * * ")
+    programs = f'docker() {{ return {status}; }}; curl() {{ echo "$@"; }}; '
+
+    ended = run_commands(checkout, programs + nightly)
+
+    assert ("YOUR_HEARTBEAT_URL" in ended.stdout) is (status == 0)
+
+
+def test_settings_file_can_have_purges_and_a_second_key(checkout: Path, tmp_path: Path) -> None:
+    own = {"PHOTO_PURGE_URLS": "https://cdn.example", "PHOTO_S3_ACCESS_KEY_ID": "photos"}
+    copy = shutil.copytree(checkout, tmp_path / "copy")
+    with (copy / "site/settings.env").open("a") as file:
+        file.writelines(f"{name}={value}\n" for name, value in own.items())
+
+    for service in services_of(copy).values():
+        assert own.items() <= service["environment"].items()
 
 
 def test_passwords_stay_out_of_reach(checkout: Path) -> None:

@@ -1,6 +1,7 @@
 """Run ``backup`` and ``recover --from-backup`` with the real programs, and stop them halfway."""
 
 import asyncio
+import json
 import os
 import signal
 import tempfile
@@ -21,10 +22,12 @@ from support.owners import KEYS
 from support.programs import mongodump
 from support.servers.commands import NO_UNDERSTANDING, Ended, run_command
 from support.servers.processes import Space, new_space
+from support.servers.s3 import S3Server
 from support.servers.template import ForkedProcess, fork_command
 from support.waiting import until
 
 RESTORE = ("recover", "--from-backup", "latest")
+DATA_BACKUP = ("restic", "backup", "--host=photo-pipeline")  # not that of the site's files
 POLL_S = 0.005  # a program may run for only some tens of milliseconds
 
 
@@ -75,22 +78,32 @@ class Server:
 
     @classmethod
     def new(cls, servers: EmbeddedServers, folder: Path, repository: Path) -> "Server":
-        folder.mkdir(exist_ok=True)
-        (folder / "presets.toml").write_text(PRESETS)
+        site = folder / "site"
+        site.mkdir(parents=True)
+        (site / "presets.toml").write_text(PRESETS)
         space = new_space(servers, folder)
         settings = {
             "PHOTO_API_KEYS": KEYS,
             "PHOTO_SIGNING_SECRETS": SIGNING_SECRET,
-            "PHOTO_PRESETS_FILE": str(folder / "presets.toml"),
+            "PHOTO_PRESETS_FILE": str(site / "presets.toml"),
             "PHOTO_TRASH_S": "1d",
-            "PHOTO_SETTINGS_FILE": str(folder / "settings.env"),
+            "PHOTO_SETTINGS_FILE": str(site / "settings.env"),
         }
-        (folder / "settings.env").touch()
-        (folder / "backup.env").write_text(
+        (site / "settings.env").touch()
+        (site / "backup.env").write_text(
             f"RESTIC_REPOSITORY={repository}\nRESTIC_PASSWORD=a-word\n"
-            f"RESTIC_CACHE_DIR={folder}/cache\n"
+            f"RESTIC_CACHE_DIR='{folder}/cache'\n"
         )
         return cls(replace(space, environment={**space.environment, **settings}))
+
+    def with_photos_in(self, s3: S3Server, prefix: str) -> "Server":
+        settings = {"PHOTO_STORAGE_URL": s3.url(prefix), "TMPDIR": str(self.folder)}
+        environment = {**self.space.environment, **s3.environment, **settings}
+        return Server(replace(self.space, environment=environment, objects=s3.store(prefix)))
+
+    @property
+    def folder(self) -> Path:
+        return self.space.storage.parent
 
     @property
     def environment(self) -> dict[str, str]:
@@ -101,6 +114,24 @@ class Server:
         ended = await run_command(*arguments, environment=self.environment | variables)
         assert ended.status == status, ended.output + ended.errors
         return ended
+
+    async def shell(self, commands: str) -> str:
+        """Run *commands* beside the folder ``site``, and return their output."""
+        shell = await asyncio.create_subprocess_exec(
+            *("bash", "-euo", "pipefail", "-c", commands),
+            cwd=self.folder,
+            env={"PATH": os.environ["PATH"], "HOME": str(self.folder)},
+            stdout=asyncio.subprocess.PIPE,
+        )
+        output, _ = await asyncio.wait_for(shell.communicate(), 120)
+        assert shell.returncode == 0, output
+        return output.decode()
+
+    async def backup_finding(self) -> dict[str, str]:
+        """Return what ``check`` says of the backup."""
+        public = {"PHOTO_PUBLIC_URL": "https://photos.example"}
+        ended = await self.run("check", "--role", "api", "--json", **public)
+        return json.loads(ended.output)["checks"]["backup"]
 
     @asynccontextmanager
     async def running(self, *arguments: str) -> AsyncIterator[Running]:

@@ -64,11 +64,12 @@ def init(
 
 
 def backup(*, keep: str = "14d") -> int:
-    """Back up the database and the photos with mongodump and restic, while the roles run.
+    """Back up the database, the photos and the site's files with restic, while the roles run.
 
     RESTIC_REPOSITORY, RESTIC_PASSWORD and restic's other variables come from the environment, or
     else from backup.env beside the file that PHOTO_SETTINGS_FILE names. The first backup creates
-    the repository. The exit status is 0 only if the snapshot is complete.
+    the repository. The exit status is 0 only if the snapshot is complete, the repository has
+    passed its check, and the old snapshots are removed.
 
     Parameters
     ----------
@@ -77,8 +78,8 @@ def backup(*, keep: str = "14d") -> int:
 
     Notes
     -----
-    The backup has neither the archive nor your settings, presets and keys. To restore it, run
-    `recover --from-backup`. See docs/operations/backup.md.
+    The backup has neither the archive nor photos in S3. To restore it, run `recover --from-backup`.
+    See docs/operations/backup.md.
     """
     from photo_pipeline.errors import reading_setting
     from photo_pipeline.text.user_input import parse_seconds
@@ -92,6 +93,7 @@ def backup(*, keep: str = "14d") -> int:
 def recover(
     *,
     from_backup: str | None = None,
+    database_only: Flag = False,
     preset: str | None = None,
     yes: bool = False,
     dry_run: bool = False,
@@ -111,6 +113,8 @@ def recover(
     ----------
     from_backup
         First restore this snapshot of the command "backup": an id, or latest.
+    database_only
+        With --from-backup, restore no photo's file, because the photo storage is intact.
     preset
         Preset for the recreated status documents, instead of the one that each photo had.
     yes
@@ -132,10 +136,13 @@ def recover(
     `recover` lists the originals that it cannot find. Copy each to the path that it prints, or
     delete the photo and upload it again. See docs/operations/backup.md.
     """
+    from photo_pipeline.errors import SettingsError
     from photo_pipeline.tools.backup.restore import list_snapshots, restore
     from photo_pipeline.tools.recovery.run import recover as recover_photos
     from photo_pipeline.tools.recovery.skipping import parse_period
 
+    if database_only and from_backup is None:
+        raise SettingsError("--database-only needs --from-backup")
     period = None if skip_deletions is None else parse_period(skip_deletions)
     settings = set_up(quiet=True)
     recovery = partial(
@@ -146,4 +153,7 @@ def recover(
     if dry_run:
         return run_async(list_snapshots())
     after_restore = partial(recovery, from_backup=True)
-    return run_interruptible(restore(settings, from_backup, after_restore, preset=preset, yes=yes))
+    restoring = restore(
+        settings, from_backup, after_restore, preset=preset, yes=yes, database_only=database_only
+    )
+    return run_interruptible(restoring)

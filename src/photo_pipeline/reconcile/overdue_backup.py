@@ -19,7 +19,7 @@ class OverdueBackup:
         self._latest: LatestBackup | None = None
 
     async def check(self) -> None:
-        if self._latest and self._latest.is_overdue:
+        if self._latest and self._latest.needs_attention:
             raise RetryableError(f"{self._latest}; run photo-pipeline backup, and read its errors")
 
     async def watch(self) -> Never:

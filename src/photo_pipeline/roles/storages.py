@@ -30,7 +30,7 @@ def storage_identity(url: str, purpose: Purpose, database: Database) -> StorageI
         host=socket.gethostname(),
         database=database.name,
         takedowns=TakedownCount(blobs, database) if purpose is PHOTOS else None,
-        can_be_restored=purpose is PHOTOS and local_folder(url) is not None,
+        can_be_restored=purpose is PHOTOS,
     )
 
 

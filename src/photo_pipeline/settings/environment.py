@@ -25,6 +25,7 @@ from photo_pipeline.text.validation import validation_message
 PREFIX: Final = "PHOTO_"
 FILE_SUFFIX: Final = "_FILE"
 SETTINGS_FILE: Final = f"{PREFIX}SETTINGS_FILE"
+S3_KEY_PREFIX: Final = f"{PREFIX}S3_"
 
 # Kubernetes sets such variables for every Service in the namespace. For a Service called "photo" or
 # "photo-http", they look like settings.
@@ -94,17 +95,37 @@ def with_settings_file(environment: Environment) -> dict[str, str]:
     return {**environment, **_from_settings_file(environment)}
 
 
-def _from_settings_file(environment: Environment) -> dict[str, str]:
-    """Return the variables of the settings file that *environment* does not override."""
+def with_storage_key(environment: Environment) -> Environment:
+    """Return *environment* with the storages' own access key, if any, in the variables of AWS."""
+    variables = with_settings_file(environment).items()
+    key_settings = {name: value for name, value in variables if name.startswith(S3_KEY_PREFIX)}
+    store = read_settings(key_settings).store
+    if not store.s3_access_key_id or not store.s3_secret_access_key:
+        return environment
+    return {
+        **environment,
+        "AWS_ACCESS_KEY_ID": store.s3_access_key_id,
+        "AWS_SECRET_ACCESS_KEY": store.s3_secret_access_key.get_secret_value(),
+        "AWS_SESSION_TOKEN": "",  # it belongs to the other key
+    }
+
+
+def read_settings_file(environment: Environment) -> dict[str, str]:
+    """Return all variables of the settings file that *environment* names."""
     path = clean(environment.get(SETTINGS_FILE, ""))
     if not path:
         return {}
     try:
-        variables = parse_settings_file(_read_text(path))
+        return parse_settings_file(_read_text(path))
     except OSError as error:
         raise SettingsError(f"{SETTINGS_FILE}: cannot read {path}: {error.strerror}") from None
     except ValueError as error:
         raise SettingsError(f"{SETTINGS_FILE}: {path}: {error}") from None
+
+
+def _from_settings_file(environment: Environment) -> dict[str, str]:
+    """Return the variables of the settings file that *environment* does not override."""
+    variables = read_settings_file(environment)
     # PHOTO_X and PHOTO_X_FILE are one setting, so each overrides the other.
     overridden = {each.name.removesuffix(FILE_SUFFIX) for each in _variables(environment)}
     return {

@@ -88,9 +88,22 @@ class StoreSettings(Section):
     storage_url: FolderUrl = Field(default_factory=lambda: Path("data/photos").resolve().as_uri())
     """The folder for originals and renditions, which all roles share: `file:///absolute/folder` or
     `s3://bucket/folder`. See docs/operations/storage.md. Default: `./data/photos`."""
+    s3_access_key_id: str | None = None
+    """The access key for the photo storage and the archive in S3. It overrides all other
+    credentials, so that `AWS_ACCESS_KEY_ID` can be the key of the backups."""
+    s3_secret_access_key: SecretStr | None = None
+    """The secret of `PHOTO_S3_ACCESS_KEY_ID`."""
     trash_s: Seconds = Field(0, ge=0, le=365 * 86_400)
     """How long a deleted photo can be restored, such as `7d`. With 0, deletions are final. Only the
     API reads it. See docs/guides/deletion.md."""
+
+    @model_validator(mode="after")
+    def _require_whole_access_key(self) -> Self:
+        if bool(self.s3_access_key_id) != bool(self.s3_secret_access_key):
+            raise ValueError(
+                "PHOTO_S3_ACCESS_KEY_ID and PHOTO_S3_SECRET_ACCESS_KEY: set both or neither"
+            )
+        return self
 
 
 class HttpSettings(Section):

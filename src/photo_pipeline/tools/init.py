@@ -17,7 +17,7 @@ from photo_pipeline.domain.views.visitor import VISITOR
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import read_settings
-from photo_pipeline.settings.restic import BACKUP_FILE, absolute_repository
+from photo_pipeline.settings.restic import BACKUP_FILE, absolute_repository, looks_like_host
 from photo_pipeline.urls.public_url import PublicUrl
 
 SETTINGS_FILE: Final = "settings.env"
@@ -77,6 +77,11 @@ def init_site(
     """Write the files into *folder*, print the keys, and return the exit status."""
     if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
         raise SettingsError(f"{folder} exists and is not an empty folder; choose another")
+    if repository and looks_like_host(repository):
+        raise SettingsError(
+            "--backup looks like a server, but would be a folder on this machine; begin it with "
+            "s3: for a bucket, with sftp: for SSH, or with ./ for a folder"
+        )
     folder = folder.absolute()
     public_url, allowed_origins = _parse_urls(url, origins)
     keys = {name: make_key() for name in ("website", "visitor", "moderator", "admin")}
@@ -228,5 +233,5 @@ Save these API keys now. They are shown only this once:
 
 Doubtful photos and animations wait for a moderator at {url.http("/#/review")}.
 
-Check the repository and its access key in {BACKUP_FILE}. Then copy the folder to another machine.
+Check the repository and its access key in {BACKUP_FILE}. Then copy that file to another machine.
 Without {BACKUP_FILE}, nobody can read your backups."""

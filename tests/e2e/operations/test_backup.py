@@ -2,7 +2,9 @@
 
 import json
 import os
+import shutil
 import stat
+import tarfile
 from collections.abc import AsyncIterator, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -12,13 +14,15 @@ import pytest
 
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.backups import ROLES, Library
+from support.manual import blocks, page
 from support.owners import OPERATOR, Caller, http_session
 from support.servers.processes import Fleet
-from support.snapshots import POLL_S, RESTORE, Server
+from support.snapshots import DATA_BACKUP, POLL_S, RESTORE, Server
 from support.waiting import until
 
 CHANGES = ("replaced", "transferred", "hidden", "deleted", "untouched")
 MOMENTS = ("dump", "originals")  # the changes happen after the backup has copied this
+RESTIC = "set -a; . site/backup.env; restic"
 PADDING_BYTES = 60_000_000
 
 
@@ -89,7 +93,7 @@ async def test_backup_of_a_busy_site_is_restored_on_empty_servers(
     padding = add_padding(old.space.storage / "padding")  # between originals and renditions
 
     async with old.running("backup") as backup:
-        restic = await backup.program("restic", "backup")
+        restic = await backup.program(*DATA_BACKUP)
         with suspended(restic):
             assert stat.S_IMODE((old.space.storage / "database.archive").stat().st_mode) == 0o600
             assert "another backup" in (await old.run("backup", status=1)).errors
@@ -136,7 +140,7 @@ async def test_first_takedowns_of_a_site_may_come_during_its_backup(
     add_padding(old.space.storage / "early padding")  # before the originals
 
     async with old.running("backup") as backup:
-        restic = await backup.program("restic", "backup")
+        restic = await backup.program(*DATA_BACKUP)
         await until(lambda: reads_padding(restic), interval_s=POLL_S)
         with suspended(restic):
             await photos.replace("replaced", 200)
@@ -192,6 +196,8 @@ async def test_failures_are_named_and_destroy_nothing(
     assert "nothing to back up" in (await old.run("backup", status=1)).errors
     photos = photos.at((await old_fleet.start_api(ROLES)).url)
     await photos.upload("kept")
+    stray = await old.run("backup", status=2, RESTIC_PASSWORD="another")  # noqa: S106
+    assert "backup.env would not open" in stray.errors
     await old.run("backup")
     assert (old.space.storage / "takedowns").is_dir()  # for a first takedown during the backup
     stored = {path: path.read_bytes() for path in repository.rglob("*") if path.is_file()}
@@ -203,8 +209,6 @@ async def test_failures_are_named_and_destroy_nothing(
         assert "restic is not installed" in missing.errors
     without_unit = await old.run("backup", "--keep", "30", status=2)
     assert "such as 14d" in without_unit.errors
-    in_s3 = await old.run("backup", status=2, PHOTO_STORAGE_URL="s3://photos")
-    assert "backup.md#other-backup-tools" in in_s3.errors
     unmounted = await old.run("backup", status=1, PHOTO_STORAGE_URL=(tmp_path / "empty").as_uri())
     assert "mount the missing volume" in unmounted.errors
     repository.rename(tmp_path / "elsewhere")
@@ -219,20 +223,88 @@ async def test_failures_are_named_and_destroy_nothing(
 
 
 async def test_overdue_backup_is_reported(old: Server, old_fleet: Fleet) -> None:
-    async def finding() -> dict[str, str]:
-        public = {"PHOTO_PUBLIC_URL": "https://photos.example"}
-        ended = await old.run("check", "--role", "api", "--json", **public)
-        return json.loads(ended.output)["checks"]["backup"]
-
     first = await old_fleet.start("reconcile")
-    assert "cannot see other backup tools" in (await finding())["remedy"]
+    assert "cannot see other backup tools" in (await old.backup_finding())["remedy"]
     await old.run("backup")
-    assert (await finding())["verdict"] == "ok"
+    assert (await old.backup_finding())["verdict"] == "ok"
     assert await first.terminate() == 0
 
     await old.set_time("backup", "at")
 
-    assert (await finding())["verdict"] == "warning"
+    assert (await old.backup_finding())["verdict"] == "warning"
     second = await old_fleet.start("reconcile")  # it is ready all the same
     async with old_fleet.http.get(f"{second.url}/readyz") as response:
         assert "is from 2020-01-01" in (await response.json())["checks"]["backup"]
+
+
+def restic_recipe(word: str) -> str:
+    """Return the manual's command of restic with this *word*, for a machine without Compose."""
+    (block,) = (each for each in blocks("sh", page("operations/backup")) if f" {word} " in each)
+    return RESTIC + block.partition("--entrypoint restic backup")[2]
+
+
+async def test_small_losses_need_no_full_restore_and_damage_is_noticed(
+    old: Server, old_fleet: Fleet, photos: Library, repository: Path
+) -> None:
+    service = await old_fleet.start_api(ROLES)
+    photos = photos.at(service.url)
+    await photos.upload("kept", "lost")
+    backup = await old.run("backup")
+    assert f"repository: {repository}\n" in backup.output
+    assert "is on the same disk" in backup.errors
+    (lost,) = old.space.storage.glob("originals/*/*/lost.jpg")
+
+    recipe = restic_recipe("dump").replace("SNAPSHOT", "latest")
+    await old.shell(f"ID={photos.ids['lost']}; {recipe}")
+    with tarfile.open(old.folder / "photo.tar") as archive:
+        assert archive.extractfile(archive.getmembers()[-1]).read() == lost.read_bytes()
+
+    assert await service.terminate() == 0
+    await old.forget_stopped_roles()
+    lost.unlink()
+    inodes = {path: path.stat().st_ino for path in old.space.files()}
+    restored = await old.run(*RESTORE, "--yes", "--database-only", status=1)
+    assert "lost.jpg is missing" in restored.errors
+    assert {path: path.stat().st_ino for path in old.space.files()} == inodes
+
+    max(repository.glob("data/*/*"), key=lambda pack: pack.stat().st_size).unlink()
+    damaged = await old.run("backup", status=1)
+    assert "may not be restorable" in damaged.errors
+    assert (await old.backup_finding())["verdict"] == "warning"
+
+
+@pytest.mark.long
+async def test_old_snapshots_of_data_and_site_expire(old: Server, old_fleet: Fleet) -> None:
+    await old_fleet.start("reconcile")
+    await old.run("backup")
+    hosts = ["photo-pipeline", "photo-pipeline-site", "stranger"]
+    for host in hosts:
+        await old.shell(f"{RESTIC} backup --host {host} --time '2020-01-01 00:00:00' site")
+
+    await old.run("backup")
+
+    snapshots = json.loads(await old.shell(f"{RESTIC} snapshots --json"))
+    assert [each["hostname"] for each in snapshots if each["time"] < "2021"] == ["stranger"]
+    await old.shell(restic_recipe("forget") + restic_recipe("check"))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("step", "verdict"),
+    [("forget", "ok"), ("backup --json --host=photo-pipeline-site", "warning")],
+)
+async def test_snapshot_counts_although_another_step_fails(
+    old: Server, old_fleet: Fleet, new: Server, step: str, verdict: str
+) -> None:
+    restic = old.folder / "restic"
+    refusal = f'case "$*" in "{step}"*) echo access denied >&2; exit 1; esac'
+    restic.write_text(f'#!/bin/sh\n{refusal}\nexec {shutil.which("restic")} "$@"')
+    restic.chmod(0o755)
+    await old_fleet.start("reconcile")
+
+    backup = await old.run("backup", status=1, PATH=f"{old.folder}:{old.environment['PATH']}")
+
+    assert backup.output.startswith("snapshot ")
+    assert "failed: access denied" in backup.errors
+    assert (await old.backup_finding())["verdict"] == verdict
+    await new.run(*RESTORE)

@@ -24,6 +24,9 @@ if TYPE_CHECKING:  # benchmarks run without what it imports
 
 START_TIMEOUT_S = 150  # alone it takes 15
 REGION = "us-east-1"
+BACKUP_BUCKET = "backups"
+BACKUP_KEY = {"AWS_ACCESS_KEY_ID": "backups", "AWS_SECRET_ACCESS_KEY": "only-for-backups"}
+"""A second access key, which reaches only BACKUP_BUCKET."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,10 +58,10 @@ class S3Server:
         """Return the URL of a folder that no other test uses."""
         return self.url(uuid4().hex)
 
-    def store(self, prefix: str = "") -> S3Store:
+    def store(self, prefix: str = "", bucket: str = BUCKET) -> S3Store:
         """Return a separate client, to inspect what the pipeline has stored."""
         return S3Store(
-            BUCKET,
+            bucket,
             prefix=prefix or None,
             endpoint=self.endpoint,
             region=REGION,
@@ -84,14 +87,23 @@ class S3Server:
         configuration.write_text(json.dumps(content))
         await self.server.start()
 
-    async def writable(self) -> bool:
+    async def writable(self, bucket: str = BUCKET) -> bool:
         """Return whether the server accepts writes, which it does 15 s after its start."""
         try:
             for name in ("first", "second"):  # the server accepts the very first one at once
-                await obstore.put_async(self.store("started"), name, b"byte")
+                await obstore.put_async(self.store("started", bucket), name, b"byte")
         except BaseError:
             return False
         return True
+
+
+def _add_backup_key(configuration: Path) -> None:
+    key, secret = BACKUP_KEY.values()
+    credentials = [{"accessKey": key, "secretKey": secret}]
+    identity = {"name": key, "credentials": credentials, "actions": [f"Admin:{BACKUP_BUCKET}"]}
+    content = json.loads(configuration.read_text())
+    content["identities"].append(identity)
+    configuration.write_text(json.dumps(content))
 
 
 @asynccontextmanager
@@ -106,6 +118,7 @@ async def s3_server(folder: Path, **more: str) -> AsyncIterator[S3Server]:
 
     def plan(ports: Sequence[int]) -> Launch:
         launch = seaweedfs.plan(binary, folder, ports)
+        _add_backup_key(folder / "s3.json")
         return replace(launch, command=[*launch.command, *options])
 
     server = await start_on_free_ports(Server, seaweedfs.PORTS, plan)

@@ -320,3 +320,21 @@ async def test_pod_agent_may_have_any_host(
     monkeypatch.setattr(is_loopback, lambda *_: False)  # the mock stands in for a sidecar
     source = open_picture_links("s3://photos").folder.credentials
     assert (await source.get()).key_id.startswith("pod")
+
+
+async def test_own_key_of_the_storage_overrides_all_kinds(
+    aws: FakeAws, configure: Configure, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    configure(*KINDS)
+    monkeypatch.setenv("AWS_SESSION_TOKEN", "of-the-other-key")
+    (tmp_path / "settings.env").write_text("PHOTO_S3_ACCESS_KEY_ID=own-1")
+    monkeypatch.setenv("PHOTO_SETTINGS_FILE", str(tmp_path / "settings.env"))
+    with pytest.raises(SettingsError, match="set both or neither"):
+        await _open()
+    monkeypatch.setenv("PHOTO_S3_SECRET_ACCESS_KEY_FILE", str(tmp_path / "token"))
+
+    await (await _open()).write(KEY, b"bytes")
+
+    assert set(aws.used_keys) == {"own-1"}
+    signing = await open_picture_links("s3://photos").folder.credentials.get()
+    assert (signing.key_id, signing.secret, signing.token) == ("own-1", TOKEN, None)

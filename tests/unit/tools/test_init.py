@@ -177,3 +177,20 @@ def test_missing_repository_is_named(tmp_path: Path) -> None:
 
     with pytest.raises(SettingsError, match=r"RESTIC_REPOSITORY is not set.*backup\.env"):
         restic_environment(environment_of(tmp_path))
+
+
+@pytest.mark.parametrize(
+    "name", ["u1@box.example.net:/backups", "s3.example.net/backups", "nas.lan:/b", "192.0.2.1/b"]
+)
+def test_repository_that_looks_like_a_server_is_refused(tmp_path: Path, name: str) -> None:
+    with pytest.raises(SettingsError, match=r"s3: .* sftp: .* \./"):
+        init(tmp_path, repository=name)
+
+    assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize(
+    "name", ["./nas.lan:/b", "../b", "/mnt/a.net/b", "~/b", "b.old", "local:a.net/b", "sftp:u@a:/b"]
+)
+def test_folders_and_back_ends_are_accepted(tmp_path: Path, name: str) -> None:
+    init(tmp_path, repository=name)

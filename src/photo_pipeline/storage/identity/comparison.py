@@ -87,7 +87,7 @@ class StorageIdentity:
     host: str
     database: str = ""
     takedowns: TakedownCount | None = None  # only the photo storage has recovery records
-    can_be_restored: bool = False  # by ``recover --from-backup``, which needs a folder
+    can_be_restored: bool = False  # by ``recover --from-backup``, which leaves the archive alone
     _new_id: str = field(default_factory=lambda: uuid4().hex)
     _lock: asyncio.Lock = field(default_factory=asyncio.Lock)
     _compared_at: float = float("-inf")

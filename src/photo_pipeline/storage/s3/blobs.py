@@ -17,6 +17,7 @@ from obstore.exceptions import BaseError
 
 from photo_pipeline.errors import BlobUnavailableError, MissingBlobError, StorageDownError
 from photo_pipeline.running.lifecycle import finish_all
+from photo_pipeline.settings.environment import with_storage_key
 from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.storage.blobs import (
     CHUNK_BYTES,
@@ -73,7 +74,7 @@ class S3Blobs:
     """
 
     def __init__(self, url: S3Url) -> None:
-        self._folder = S3Folder.find(url)
+        self._folder = S3Folder.find(url, with_storage_key(os.environ))
         self._connect(checksums=False)
         self._commits = asyncio.Semaphore(CONCURRENT_COMMITS)
         self._deletions = asyncio.Semaphore(CONCURRENT_DELETIONS)

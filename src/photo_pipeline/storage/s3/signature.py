@@ -15,6 +15,7 @@ from functools import reduce
 from typing import Final, Self
 from urllib.parse import quote, urlencode, urlsplit
 
+from photo_pipeline.settings.environment import with_storage_key
 from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.storage.blobs import LINK_VALID_S, PresignedUrl
 from photo_pipeline.storage.s3.connection import S3Folder
@@ -84,7 +85,7 @@ class S3Links:
     @classmethod
     def find(cls, url: S3Url, environment: Mapping[str, str] = os.environ) -> Self:
         """Raises SettingsError without credentials."""
-        return cls(folder=S3Folder.find(url, environment))
+        return cls(folder=S3Folder.find(url, with_storage_key(environment)))
 
     @property
     def origin(self) -> str:

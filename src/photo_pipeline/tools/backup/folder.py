@@ -1,14 +1,17 @@
-"""The storage's folder, as a backup and a restore use it."""
+"""The folder in which a backup and a restore work."""
 
 import fcntl
+import hashlib
 import os
 import shutil
+import stat
+import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final, TextIO
 
-from photo_pipeline.errors import BackupError, SettingsError
+from photo_pipeline.errors import BackupError
 from photo_pipeline.storage.backends import local_folder
 from photo_pipeline.storage.blobs import TAKEDOWNS
 from photo_pipeline.storage.local.durable import TEMPORARY, sync_folder
@@ -21,15 +24,21 @@ STAGING: Final = "restored"  # a restore writes its files here first
 NOT_BACKED_UP: Final = (TEMPORARY, LOCK, STAGING, "lost+found")
 
 
-def storage_folder(storage_url: str) -> Path:
-    """Return the folder of the photo storage; raise SettingsError for S3."""
-    folder = local_folder(storage_url)
-    if folder is None:
-        raise SettingsError(
-            "PHOTO_STORAGE_URL is in S3, and restic handles only a folder; "
-            "see docs/operations/backup.md#other-backup-tools"
-        )
-    return folder.resolve()
+def working_folder(storage_url: str) -> Path:
+    """Return the folder for the lock and the dump: the storage's, or a private one for S3."""
+    if storage := local_folder(storage_url):
+        return storage.resolve()
+    # The name is fixed, so that the next command finds the lock, and what a killed one has left.
+    url_hash = hashlib.sha256(storage_url.encode()).hexdigest()[:16]
+    user_id = os.geteuid()
+    folder = Path(tempfile.gettempdir()).resolve() / f"photo-backup-{user_id}-{url_hash}"
+    with suppress(FileExistsError):
+        folder.mkdir(mode=0o700)
+    found = folder.lstat()
+    is_private = found.st_uid == user_id and not found.st_mode & (stat.S_IRWXG | stat.S_IRWXO)
+    if not stat.S_ISDIR(found.st_mode) or not is_private:
+        raise BackupError(f"{folder} is not a private folder; remove it, or set TMPDIR")
+    return folder
 
 
 @contextmanager

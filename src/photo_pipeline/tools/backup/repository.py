@@ -8,6 +8,7 @@ import hashlib
 import json
 import math
 import os
+import re
 import shutil
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -17,8 +18,14 @@ from typing import Any, Final
 
 from pydantic import BaseModel, TypeAdapter
 
-from photo_pipeline.errors import BackupError, MissingProgramError, MissingRepositoryError
-from photo_pipeline.settings.restic import REPOSITORY, restic_environment
+from photo_pipeline.errors import (
+    BackupError,
+    MissingProgramError,
+    MissingRepositoryError,
+    reading_setting,
+)
+from photo_pipeline.settings.restic import REPOSITORY, absolute_repository, restic_environment
+from photo_pipeline.text.user_input import read_text
 from photo_pipeline.tools.backup.programs import (
     PROGRESS_INTERVAL_S,
     ProgramResult,
@@ -28,11 +35,20 @@ from photo_pipeline.tools.backup.programs import (
 )
 
 HOST: Final = "photo-pipeline"  # fixed, because each container has another name
+SITE_HOST: Final = "photo-pipeline-site"  # of the snapshots with the site's own files
 LATEST: Final = "latest"
 OPEN_TIMEOUT_S: Final = 120.0  # restic would try to reach an unavailable server for 15 minutes
 UNREAD_FILES: Final = 3  # the exit status of a backup that could not read some files
+CHECKED_SAMPLE: Final = "200M"
+"""How much data a check reads. restic turns this into a number of random files, whose sizes differ,
+so it is well below the limit of 500 MB."""
 
 _STORAGE_TAG: Final = "storage="
+_NO_PHOTOS_TAG: Final = "photos=none"
+_NOT_REMOVED: Final = "unable to remove"  # restic may print this, and end with status 0
+_RETRY: Final = "retrying after"
+_STACK_FRAME: Final = re.compile(r"^.+\n\s*\S+\.(go|s):\d+$", re.MULTILINE)  # function, and file
+_CREDENTIALS: Final = re.compile(r"(?<=://).*@|[,?].*")  # in a URL, or in the options of rclone
 _NO_REPOSITORY: Final = "Is there a repository at the following location?"
 _WRONG_PASSWORD: Final = "wrong password"  # noqa: S105  # a part of restic's message
 
@@ -50,6 +66,10 @@ class BackupSnapshot(BaseModel, frozen=True):
         """The id of the installation that made this backup."""
         tags = (tag for tag in self.tags if tag.startswith(_STORAGE_TAG))
         return next((tag.removeprefix(_STORAGE_TAG) for tag in tags), None)
+
+    @property
+    def has_photos(self) -> bool:
+        return _NO_PHOTOS_TAG not in self.tags
 
     def __str__(self) -> str:
         return f"{self.short_id} from {self.time.astimezone(UTC):%F %T} UTC"
@@ -87,6 +107,24 @@ class Repository:
         return self.environment.get(REPOSITORY) or self.environment[f"{REPOSITORY}_FILE"]
 
     @property
+    def folder(self) -> Path | None:
+        """The repository's folder, if it is on this machine."""
+        url = self._url
+        return Path(url).resolve() if url.startswith("/") else None
+
+    @property
+    def name(self) -> str:
+        """Names the repository for people, without any password."""
+        return self._url if self.folder else _CREDENTIALS.sub("", self._url)
+
+    @property
+    def _url(self) -> str:
+        if REPOSITORY in self.environment:
+            return self.location
+        with reading_setting(f"{REPOSITORY}_FILE"):
+            return absolute_repository(read_text(Path(self.location)).strip())
+
+    @property
     def location_hash(self) -> str:
         """Identifies the repository without its URL, which may contain a password."""
         return hashlib.sha256(self.location.rstrip("/").encode()).hexdigest()
@@ -120,7 +158,13 @@ class Repository:
         await self._run("unlock", *(["--remove-all"] if was_another_container else []))
 
     async def back_up(
-        self, folder: Path, *, excluded: Sequence[str], database: str, storage_id: str
+        self,
+        folder: Path,
+        *,
+        excluded: Sequence[str],
+        database: str,
+        storage_id: str,
+        has_photos: bool = True,
     ) -> BackupSummary:
         """Make a snapshot of *folder*, without the files and folders with the *excluded* names.
 
@@ -128,7 +172,18 @@ class Repository:
         and the recovery records last.
         """
         options = [f"--host={HOST}", f"--tag={database}", f"--tag={_STORAGE_TAG}{storage_id}"]
-        options += [f"--exclude={_escaped(folder / name)}" for name in excluded]
+        if not has_photos:
+            options.append(f"--tag={_NO_PHOTOS_TAG}")
+        return await self._back_up(folder, options, [folder / name for name in excluded])
+
+    async def back_up_site(self, folder: Path, *, excluded: Sequence[Path]) -> BackupSummary:
+        """Make a snapshot of the site's *folder*, which ``snapshots`` does not list."""
+        return await self._back_up(folder, [f"--host={SITE_HOST}", "--exclude-caches"], excluded)
+
+    async def _back_up(
+        self, folder: Path, options: Sequence[str], excluded: Sequence[Path]
+    ) -> BackupSummary:
+        exclusions = [f"--exclude={_escaped(path)}" for path in excluded]
         summary: dict[str, Any] = {}
 
         def on_output(line: str) -> None:
@@ -139,7 +194,7 @@ class Repository:
                 done = format_size(message.get("bytes_done", 0))
                 show(f"  {done} of {format_size(message.get('total_bytes', 0))}")
 
-        command = [self.program, "backup", "--json", *options, "."]
+        command = [self.program, "backup", "--json", *options, *exclusions, "."]
         environment = {**self.environment, "PWD": str(folder)}
         result = await run_program(
             command, environment=environment, folder=folder, on_output=on_output
@@ -155,12 +210,17 @@ class Repository:
             added_bytes=summary["data_added"],
         )
 
-    async def forget(self, keep_s: float) -> None:
-        """Remove the snapshots that are *keep_s* older than the latest, and all their data."""
+    async def check(self) -> None:
+        """Check the structure, and a sample of the data. A backup alone trusts restic's index."""
+        sample = f"--read-data-subset={CHECKED_SAMPLE}"
+        await self._run("check", "--no-lock", "--with-cache", sample)
+
+    async def forget(self, keep_s: float, hosts: Sequence[str]) -> None:
+        """Remove each host's snapshots that are *keep_s* older than its latest, and their data."""
         hours = math.ceil(keep_s / 3600)
         await self._run(
             "forget",
-            f"--host={HOST}",
+            *(f"--host={host}" for host in hosts),
             "--group-by=host",  # otherwise the snapshots of a former folder would stay for ever
             f"--keep-within={hours}h",
             "--prune",
@@ -170,6 +230,11 @@ class Repository:
     async def restored_bytes(self, snapshot: BackupSnapshot) -> int:
         lines = await self._run("stats", "--no-lock", "--json", snapshot.id)
         return int(json.loads(lines[-1])["total_size"])
+
+    async def file_bytes(self, snapshot: BackupSnapshot, name: str) -> int:
+        """Return the size of a file at the top of *snapshot*; 0 if it has no such file."""
+        lines = await self._run("ls", "--no-lock", "--json", snapshot.id, "/")
+        return sum(node.get("size", 0) for node in map(_parse, lines) if node.get("name") == name)
 
     async def restore(self, snapshot: BackupSnapshot, target: Path, filters: Sequence[str]) -> None:
         """Write the files of *snapshot* that pass restic's *filters* into *target*."""
@@ -185,13 +250,13 @@ class Repository:
             on_output=lines.append,
             on_error=_show_retry,
         )
-        if result.status:
+        if result.status or any(_NOT_REMOVED in line for line in result.errors):
             raise _failure(command, result)
         return lines
 
 
 def _show_retry(line: str) -> None:
-    if "retrying after" in line:
+    if _RETRY in line:
         show(f"  {line}")
 
 
@@ -209,7 +274,9 @@ def _escaped(path: Path) -> str:
 
 
 def _failure(command: str, result: ProgramResult) -> BackupError:
-    errors = [_parse(line).get("message", line) for line in result.errors]
+    text = "\n".join(_parse(line).get("message", line) for line in result.errors)
+    lines = _STACK_FRAME.sub("", text).splitlines()
+    errors = [line for line in lines if line and _RETRY not in line]
     reason = ProgramResult(result.status, errors).reason
     if _WRONG_PASSWORD in reason:
         return BackupError("RESTIC_PASSWORD is not the password of the repository")
@@ -227,7 +294,8 @@ def _require_only_vanished_files(result: ProgramResult, folder: Path) -> None:
     if unreadable := [item for item in unread if not _has_vanished(folder / item)]:
         raise BackupError(
             f"the backup is incomplete: restic cannot read {folder / unreadable[0]} "
-            f"({len(set(unreadable))} in all); run the command as the user of the roles"
+            f"({len(set(unreadable))} in all); run the command as the user of the roles, "
+            "and let that user read every file"
         )
 
 

@@ -17,8 +17,8 @@ from photo_pipeline.errors import BackupError
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.settings import Settings
-from photo_pipeline.storage.backends import open_blobs
-from photo_pipeline.storage.blobs import ORIGINALS
+from photo_pipeline.storage.backends import local_folder, open_blobs
+from photo_pipeline.storage.blobs import ORIGINALS, Blobs
 from photo_pipeline.storage.identity import comparison
 from photo_pipeline.storage.identity.notes import key_of
 from photo_pipeline.storage.mongo.client import Database, open_database
@@ -30,6 +30,7 @@ from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.server_time import synchronize_clock
 from photo_pipeline.storage.photos import Selection
+from photo_pipeline.tools.backup.bucket import fill_bucket
 from photo_pipeline.tools.backup.database_dump import find_mongo_tool, load_database
 from photo_pipeline.tools.backup.folder import (
     DUMP,
@@ -37,7 +38,7 @@ from photo_pipeline.tools.backup.folder import (
     move_into,
     only_command,
     require_space,
-    storage_folder,
+    working_folder,
 )
 from photo_pipeline.tools.backup.programs import PROGRESS_INTERVAL_S, format_size, show
 from photo_pipeline.tools.backup.repository import LATEST, BackupSnapshot, Repository
@@ -59,9 +60,14 @@ _ROOM_FOR_A_PART: Final = 1 / 8  # of the snapshot's size; twice the usual size 
 
 async def list_snapshots() -> int:
     snapshots = await Repository.from_environment().snapshots()
-    lines = [f"snapshot {each}" for each in snapshots] or ["the repository has no snapshot"]
+    lines = [_describe(each) for each in snapshots] or ["the repository has no snapshot"]
     print("\n".join([*lines, "nothing was changed"]))  # noqa: T201  # the result
     return 0
+
+
+def _describe(snapshot: BackupSnapshot) -> str:
+    note = "" if snapshot.has_photos else ", without photos"
+    return f"snapshot {snapshot}{note}"
 
 
 async def restore(
@@ -71,15 +77,20 @@ async def restore(
     *,
     preset: str | None,
     yes: bool,
+    database_only: bool = False,
 ) -> int:
     """Restore the snapshot, call *recover*, verify the result, and return the exit status."""
     store = settings.store
-    folder = storage_folder(store.storage_url)
+    folder = working_folder(store.storage_url)
     read_plans(settings).presets.named(preset or DEFAULT_PRESET)  # fail before anything changes
     repository = Repository.from_environment()
     mongorestore = await find_mongo_tool("mongorestore")
     snapshot = _choose(await repository.snapshots(), snapshot_id)
     blobs = open_blobs(store.storage_url)
+    bucket = None if local_folder(store.storage_url) else blobs
+    restores_photos = snapshot.has_photos and not database_only
+    if not restores_photos:
+        await _require_own_storage(snapshot, blobs, store.storage_url)
     folder.mkdir(parents=True, exist_ok=True)
     async with open_database(store.mongo_url) as database:
         with only_command(folder):
@@ -88,10 +99,15 @@ async def restore(
                 await _require_replaceable(database, yes=yes)
             await blobs.write(comparison.RESTORING, _MARKER_TEXT)
             try:
-                await _restore_files(repository, snapshot, folder)
+                shutil.rmtree(folder / STAGING, ignore_errors=True)  # of a killed restore
+                if restores_photos:
+                    await _restore_files(repository, snapshot, folder, bucket)
+                else:
+                    await _restore_dump(repository, snapshot, folder)
+                _require_dump(snapshot, folder)
             except BaseException:
                 if not is_repetition:  # the database is as it was, so the roles may use it
-                    (folder / comparison.RESTORING).unlink()
+                    await blobs.delete(comparison.RESTORING)
                 raise
 
             show("loading the database")
@@ -100,7 +116,9 @@ async def restore(
                 await blobs.delete(key_of(replaced.id))  # or the storage would count as shared
             await drop_collections(database)
             await load_database(mongorestore, store.mongo_url, database.name, folder / DUMP)
-            await record_backup(database, snapshot.time, repository.location_hash)
+            await record_backup(
+                database, snapshot.time, repository.location_hash, has_photos=snapshot.has_photos
+            )
 
             show("repeating the changes since the dump")
             has_problems = await recover() != 0
@@ -128,6 +146,23 @@ def _choose(snapshots: Sequence[BackupSnapshot], snapshot_id: str) -> BackupSnap
     return matches[0]
 
 
+async def _require_own_storage(snapshot: BackupSnapshot, blobs: Blobs, url: str) -> None:
+    """Raise BackupError unless *blobs* is the storage that belongs to the snapshot's database."""
+    marker = key_of(snapshot.storage_id or "unknown")
+    if await blobs.size(marker) is not None:
+        return
+    if snapshot.has_photos:
+        cause = "--database-only restores no photos"
+        remedy = "leave out that option"
+    else:
+        cause = f"snapshot {snapshot} has no photos"
+        remedy = "first restore your copy of the bucket"
+    raise BackupError(
+        f"{cause}, and {url} is not the snapshot's storage: it lacks {marker}. "
+        f"Correct PHOTO_STORAGE_URL, or {remedy}; nothing was changed"
+    )
+
+
 async def _require_replaceable(database: Database, *, yes: bool) -> None:
     """Raise BackupError if the database has photos that nobody has given up, or roles use it."""
     any_photo = await MongoPhotos(database).page(Selection(statuses=tuple(PhotoStatus)), 1)
@@ -147,19 +182,29 @@ async def _require_replaceable(database: Database, *, yes: bool) -> None:
             raise BackupError(f"a role is running on {latest.host}; stop all roles first")
 
 
-async def _restore_files(repository: Repository, snapshot: BackupSnapshot, folder: Path) -> None:
-    """Add the files of *snapshot* to *folder*, and delete none.
+async def _restore_dump(repository: Repository, snapshot: BackupSnapshot, folder: Path) -> None:
+    dump_bytes = await repository.file_bytes(snapshot, DUMP)
+    require_space(folder, dump_bytes, "the restore")
+    show(f"restoring {format_size(dump_bytes)} of snapshot {snapshot}: only the database")
+    async with run_in_background(_show_progress(folder)):
+        await repository.restore(snapshot, folder, [f"--include=/{DUMP}"])
+
+
+async def _restore_files(
+    repository: Repository, snapshot: BackupSnapshot, folder: Path, bucket: Blobs | None = None
+) -> None:
+    """Add the files of *snapshot* to *folder*, and delete none. A *bucket* gets all but the dump.
 
     restic writes into a separate folder, because an interruption or a full disk would otherwise
     damage the files that the storage still has. If the disk has no room for a second copy of these,
     the files are restored in parts.
     """
     staging = folder / STAGING
-    shutil.rmtree(staging, ignore_errors=True)  # of a killed restore
     total_bytes = await repository.restored_bytes(snapshot)
     parts: Sequence[Sequence[str]] = [()]
     needed_bytes = total_bytes
-    if (folder / ORIGINALS).exists() and shutil.disk_usage(folder).free < 2 * total_bytes:
+    is_second_copy = bucket is not None or (folder / ORIGINALS).exists()
+    if is_second_copy and shutil.disk_usage(folder).free < 2 * total_bytes:
         parts = _PARTS
         needed_bytes = round(total_bytes * _ROOM_FOR_A_PART)
     require_space(folder, needed_bytes, "the restore")
@@ -171,12 +216,25 @@ async def _restore_files(repository: Repository, snapshot: BackupSnapshot, folde
                 show(f"  part {number} of {len(parts)}")
             async with run_in_background(_show_progress(folder)):
                 await repository.restore(snapshot, staging, filters)
-            await asyncio.to_thread(os.sync)  # restic does not, and good files are replaced next
-            await asyncio.to_thread(move_into, staging, folder)
+            await _put_in_place(staging, folder, bucket)
             shutil.rmtree(staging)
     finally:
         shutil.rmtree(staging, ignore_errors=True)
     await asyncio.to_thread(os.sync)
+
+
+async def _put_in_place(staging: Path, folder: Path, bucket: Blobs | None) -> None:
+    if bucket is None:
+        await asyncio.to_thread(os.sync)  # restic does not, and good files are replaced next
+        await asyncio.to_thread(move_into, staging, folder)
+        return
+    show("  copying the files that the bucket lacks")
+    await fill_bucket(staging, bucket)
+    if (staging / DUMP).exists():
+        (staging / DUMP).replace(folder / DUMP)
+
+
+def _require_dump(snapshot: BackupSnapshot, folder: Path) -> None:
     if not (folder / DUMP).exists():
         raise BackupError(f"snapshot {snapshot} has no dump of the database; choose another")
 

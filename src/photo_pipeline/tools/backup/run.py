@@ -1,6 +1,7 @@
 """Back up the database and then the photos, while the roles run: ``photo-pipeline backup``."""
 
 import os
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Final, TextIO
 
@@ -8,12 +9,20 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import BackupError, MissingRepositoryError, SettingsError
 from photo_pipeline.roles.storages import storage_identity
 from photo_pipeline.settings import Settings
+from photo_pipeline.settings.restic import (
+    BACKUP_FILE,
+    overrides_saved_password,
+    unexpanded_variables,
+)
+from photo_pipeline.storage.backends import local_folder
 from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.installation.backups import (
+    WITHOUT_PHOTOS,
     data_bytes,
     latest_backup,
     record_backup,
+    record_problem,
 )
 from photo_pipeline.tools.backup.database_dump import dump_database, find_mongo_tool
 from photo_pipeline.tools.backup.folder import (
@@ -22,22 +31,25 @@ from photo_pipeline.tools.backup.folder import (
     create_takedowns_folder,
     only_command,
     require_space,
-    storage_folder,
+    working_folder,
 )
 from photo_pipeline.tools.backup.programs import format_size, show
-from photo_pipeline.tools.backup.repository import Repository
+from photo_pipeline.tools.backup.repository import HOST, SITE_HOST, BackupSummary, Repository
+from photo_pipeline.tools.backup.site_files import SiteBackup, back_up_site
 
 MIN_KEEP_S: Final = 3600  # restic counts in hours
+TROUBLESHOOTING: Final = "https://restic.readthedocs.io/en/stable/077_troubleshooting.html"
 
 
 async def back_up(settings: Settings, *, keep_s: float) -> int:
-    """Make a snapshot, remove those that are *keep_s* older, and return the exit status."""
+    """Make and check a snapshot, remove those that are *keep_s* older; return the exit status."""
     if keep_s < MIN_KEEP_S:  # "30" and "6m" may mean days and months, but would remove the history
         raise SettingsError("--keep must be at least 1h; write days with their unit, such as 14d")
     store = settings.store
-    folder = storage_folder(store.storage_url)
+    has_photos = local_folder(store.storage_url) is not None
+    folder = working_folder(store.storage_url)
     repository = Repository.from_environment()
-    if repository.location.startswith("/") and folder in _lineage(repository.location):
+    if repository.folder and repository.folder.is_relative_to(folder):
         raise SettingsError("RESTIC_REPOSITORY is in the photo storage; choose another place")
     mongodump = await find_mongo_tool("mongodump")
     async with open_database(store.mongo_url) as database:
@@ -46,34 +58,94 @@ async def back_up(settings: Settings, *, keep_s: float) -> int:
             show("opening the repository")
             await _open_repository(repository, database, storage_id)
             await _unlock_repository(repository, lock)
+            for warning in _warnings(repository, folder):
+                show(f"warning: {warning}")
             began_at = utc_now()
+
+            # This comes first, so that restic's own "latest" is the snapshot with the database.
+            show("copying the site's files")
+            site = await back_up_site(settings, repository)
 
             show("dumping the database")
             require_space(folder, await data_bytes(database), "the dump of the database")
             (folder / DUMP).touch(mode=0o600)
             await dump_database(mongodump, store.mongo_url, folder / DUMP)
 
-            show("copying the dump and the photos")
-            create_takedowns_folder(folder)
+            show("copying the dump and the photos" if has_photos else "copying the dump")
+            if has_photos:
+                create_takedowns_folder(folder)
             summary = await repository.back_up(
-                folder, excluded=NOT_BACKED_UP, database=database.name, storage_id=storage_id
+                folder,
+                excluded=NOT_BACKED_UP,
+                database=database.name,
+                storage_id=storage_id,
+                has_photos=has_photos,
             )
             (folder / DUMP).unlink()
 
+            show("checking the repository")
+            await _check_repository(repository, database)
+            await record_backup(database, began_at, repository.location_hash, has_photos=has_photos)
+            _print_result(summary, repository, site, has_photos=has_photos)
+            if site.error:
+                show(site.error)
+                await record_problem(database, "it lacks some of the site's files")
+
             show("removing old snapshots")
-            await repository.forget(keep_s)
-            await record_backup(database, began_at, repository.location_hash)
-    print(  # noqa: T201  # the result
-        f"snapshot {summary.snapshot_id}: {summary.files:,} files, "
-        f"{format_size(summary.total_bytes)}, of which {format_size(summary.added_bytes)} are new"
-    )
-    return 0
+            # An incomplete snapshot of the site must not make the whole ones expire.
+            hosts = [HOST] if site.error else [HOST, SITE_HOST]
+            await _remove_old_snapshots(repository, keep_s, hosts)
+    return 1 if site.error else 0
 
 
-def _lineage(location: str) -> tuple[Path, ...]:
-    """Return the folder at *location*, and all folders that contain it."""
-    path = Path(location).resolve()
-    return (path, *path.parents)
+def _warnings(repository: Repository, folder: Path) -> Iterator[str]:
+    """Yield the reasons why the backups of *folder* may not help after a loss."""
+    if repository.folder and repository.folder.stat().st_dev == folder.stat().st_dev:
+        yield (
+            f"the repository {repository.name} is on the same disk as {folder}, and would be lost "
+            "with it; the name of a remote repository begins with s3: or sftp:"
+        )
+    if overrides_saved_password(os.environ):
+        yield f"the environment overrides RESTIC_PASSWORD, so {BACKUP_FILE} may not open the backup"
+    for name in unexpanded_variables(os.environ):
+        yield f"{name} begins with $(, but no command is run: restic gets that text as it is"
+
+
+def _print_result(
+    summary: BackupSummary, repository: Repository, site: SiteBackup, *, has_photos: bool
+) -> None:
+    total = format_size(summary.total_bytes)
+    added = format_size(summary.added_bytes)
+    content = f"{summary.files:,} files, {total}, of which {added} are new"
+    lines = [
+        f"snapshot {summary.snapshot_id}: {content}",
+        f"repository: {repository.name}",
+        f"site: {site.description}",
+    ]
+    if not has_photos:
+        lines.append(WITHOUT_PHOTOS)
+    print("\n".join(lines), flush=True)  # noqa: T201  # the result
+
+
+async def _check_repository(repository: Repository, database: Database) -> None:
+    try:
+        await repository.check()
+    except BackupError as error:
+        await record_problem(database, "the repository has failed its check since")
+        raise BackupError(
+            f"{error.message}\nThe snapshots in {repository.name} may not be restorable. "
+            f"Name a new repository, or repair this one: {TROUBLESHOOTING}"
+        ) from None
+
+
+async def _remove_old_snapshots(repository: Repository, keep_s: float, hosts: list[str]) -> None:
+    try:
+        await repository.forget(keep_s, hosts)
+    except BackupError as error:
+        raise BackupError(
+            f"{error.message}\nThe new snapshot is complete, but old snapshots or their data "
+            "remain, which may have erased photos; see docs/operations/backup.md#old-snapshots"
+        ) from None
 
 
 async def _verified_storage_id(url: str, database: Database) -> str:
@@ -100,6 +172,11 @@ async def _open_repository(repository: Repository, database: Database, storage_i
             raise BackupError(
                 f"{error.message}\nIt has had backups. Mount its disk, or correct its access key. "
                 "If it is lost, name another in RESTIC_REPOSITORY, or run restic init"
+            ) from None
+        if overrides_saved_password(os.environ):
+            raise SettingsError(
+                f"{BACKUP_FILE} would not open the new repository, because the environment has "
+                "another RESTIC_PASSWORD; remove one of the two passwords"
             ) from None
         show("creating the repository")
         await repository.create()

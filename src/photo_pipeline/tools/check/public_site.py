@@ -95,6 +95,8 @@ async def check_backup(store: StoreSettings) -> Finding:
         return warning("unknown, because MongoDB is unavailable", "")
     if latest is None:
         return warning("photo-pipeline backup has never succeeded", remedy)
+    if latest.problem:
+        return warning(str(latest), "run photo-pipeline backup, and read its errors")
     if latest.is_overdue:
         return warning(str(latest), remedy)
     return ok(str(latest))

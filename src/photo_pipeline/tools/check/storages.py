@@ -150,6 +150,6 @@ def _remedy(variable: str, url: str, error: BlobUnavailableError) -> str:
             return remedy.format(variable=variable)
     return (
         f"correct {variable} or the credentials in AWS_ACCESS_KEY_ID and "
-        "AWS_SECRET_ACCESS_KEY, or give the key or IAM role the permissions in "
-        "docs/operations/storage.md"
+        "AWS_SECRET_ACCESS_KEY (or in PHOTO_S3_ACCESS_KEY_ID, which overrides them), "
+        "or give the key or IAM role the permissions in docs/operations/storage.md"
     )

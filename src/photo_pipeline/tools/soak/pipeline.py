@@ -26,6 +26,7 @@ from photo_pipeline.domain.messages import OutcomeEvent
 from photo_pipeline.errors import EmbeddedServerError, MalformedMessageError, RetryableError
 from photo_pipeline.extensions import stage_names
 from photo_pipeline.settings import BrokerSettings, read_settings
+from photo_pipeline.settings.environment import S3_KEY_PREFIX
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo.client import open_database
@@ -171,9 +172,12 @@ async def _start_servers(
     storage_url = (folder / "storage").as_uri()
     if s3:
         # Remove variables meant for another S3 server, such as a session token.
-        for name in [name for name in os.environ if name.startswith(AWS_VARIABLE_PREFIX)]:
+        prefixes = (AWS_VARIABLE_PREFIX, S3_KEY_PREFIX)
+        for name in [name for name in os.environ if name.startswith(prefixes)]:
             del os.environ[name]
         os.environ.update(CREDENTIALS)  # for this process and its children
+        for name, value in CREDENTIALS.items():  # these override the key in a settings file
+            os.environ[name.replace(AWS_VARIABLE_PREFIX, S3_KEY_PREFIX)] = value
         os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
         servers[S3] = await start_seaweedfs(folder / "s3")
         stack.push_async_callback(servers[S3].kill)

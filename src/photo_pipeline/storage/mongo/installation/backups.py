@@ -13,6 +13,11 @@ from photo_pipeline.storage.mongo.client import Database, find_one, mongo_errors
 OVERDUE: Final = timedelta(hours=48)  # a daily backup may fail once
 DROP_TIMEOUT_S: Final = 600.0  # for a collection with millions of photos
 
+WITHOUT_PHOTOS: Final = (
+    "the photos are in S3, and not in this snapshot; "
+    "to copy the bucket, see docs/operations/backup.md#other-backup-tools"
+)
+
 _ID: Final = "backup"
 
 
@@ -22,23 +27,52 @@ class LatestBackup:
 
     at: datetime
     repositories: Sequence[str]
+    has_photos: bool = True
+    problem: str | None = None  # why it may not restore the whole site
 
     @property
     def is_overdue(self) -> bool:
         return utc_now() - self.at > OVERDUE
 
+    @property
+    def needs_attention(self) -> bool:
+        return self.is_overdue or self.problem is not None
+
     def __str__(self) -> str:
-        return f"the latest backup is from {self.at:%F %H:%M} UTC"
+        text = f"the latest backup is from {self.at:%F %H:%M} UTC"
+        if self.problem:
+            text += f", but {self.problem}"
+        if not self.has_photos:
+            text += f"; {WITHOUT_PHOTOS}"
+        return text
 
 
 async def latest_backup(database: Database) -> LatestBackup | None:
     found = await find_one(database["installation"], {"_id": _ID})
-    return LatestBackup(found["at"], found["repositories"]) if found else None
+    if found is None:
+        return None
+    return LatestBackup(
+        at=found["at"],
+        repositories=found["repositories"],
+        has_photos=found.get("has_photos", True),
+        problem=found.get("problem"),
+    )
 
 
-async def record_backup(database: Database, at: datetime, repository_hash: str) -> None:
-    update = {"$set": {"at": at}, "$addToSet": {"repositories": repository_hash}}
+async def record_backup(
+    database: Database, at: datetime, repository_hash: str, *, has_photos: bool = True
+) -> None:
+    update = {
+        "$set": {"at": at, "has_photos": has_photos, "problem": None},
+        "$addToSet": {"repositories": repository_hash},
+    }
     await upsert(database["installation"], _ID, update)
+
+
+async def record_problem(database: Database, problem: str) -> None:
+    """Note a *problem* of the latest backup, if there is one, until the next backup succeeds."""
+    with mongo_errors():
+        await database["installation"].update_one({"_id": _ID}, {"$set": {"problem": problem}})
 
 
 async def data_bytes(database: Database) -> int:
