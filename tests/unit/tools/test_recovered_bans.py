@@ -34,7 +34,7 @@ async def set_limits(site: FakeSite, *limits: int | None) -> None:
         assert owner["max_per_day"] == limit
 
 
-async def restore(site: FakeSite, limit=None, *, known="bob", shared=False, dry_run=False):
+async def restore(site: FakeSite, limit=None, *, known="bob", shared=False, **options):
     """Recover from a backup in which the owner *known* has *limit*; return bob's, and the lines."""
     stores = site.services.all_stores
     stores.owners.owners.clear()
@@ -42,7 +42,7 @@ async def restore(site: FakeSite, limit=None, *, known="bob", shared=False, dry_
     sources = AsyncMock()
     sources.owners_by_hash.return_value = {owner_hash(known): known}
     missing = MissingTakedowns(stores, site.world.blobs, shared=shared)
-    lines = await repeat_bans(missing, sources, dry_run=dry_run)
+    lines = await repeat_bans(missing, sources, **options)
     return await stores.owners.max_per_day("bob"), lines
 
 
@@ -69,10 +69,11 @@ async def test_only_the_ban_is_recorded_and_names_no_owner(site: FakeSite) -> No
     assert "bob" not in str(record)
 
 
-async def test_repeated_ban_revokes_the_tokens_of_the_backup(site: FakeSite) -> None:
+@pytest.mark.parametrize(("safeguards", "revoked"), [(True, ["bob"]), (False, [])])
+async def test_repeated_ban_revokes_tokens_with_safeguards(site, safeguards, revoked) -> None:
     await set_limits(site, 0)
-    await restore(site)
-    assert site.services.all_stores.owners.revoked == ["bob"]
+    await restore(site, safeguards=safeguards)
+    assert site.services.all_stores.owners.revoked == revoked
 
 
 async def test_dry_run_bans_nobody(site: FakeSite) -> None:

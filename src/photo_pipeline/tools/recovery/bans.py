@@ -10,7 +10,11 @@ from photo_pipeline.storage.takedown_files import BANS, list_takedowns, with_det
 
 
 async def repeat_bans(
-    missing: MissingTakedowns, sources: MongoTakedownSources, *, dry_run: bool = False
+    missing: MissingTakedowns,
+    sources: MongoTakedownSources,
+    *,
+    dry_run: bool = False,
+    safeguards: bool = False,
 ) -> list[str]:
     """Ban owners again; return a line for each owner whose limit differed from their record."""
     owners = missing.stores.owners
@@ -30,7 +34,8 @@ async def repeat_bans(
         elif dry_run:
             lines.append(f"owner {owner!r}: would be banned again")
         else:
-            await owners.revoke(owner)  # the backup may have tokens that the ban has ended
+            if safeguards:  # the backup may have tokens that the ban has revoked
+                await owners.revoke(owner)
             await owners.put(owner, {"max_per_day": 0})
             lines.append(f"owner {owner!r}: banned again, with max_per_day 0")
     return lines

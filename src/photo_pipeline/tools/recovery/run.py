@@ -95,7 +95,12 @@ async def recover(
             takedowns=takedowns, usage=OwnerUsage(database), preset=preset, from_backup=from_backup
         )
         return await _repair(
-            database, documents, other_dbs, skipped=len(photo_ids), halted_jobs=halted_jobs
+            database,
+            documents,
+            other_dbs,
+            skipped=len(photo_ids),
+            halted_jobs=halted_jobs,
+            safeguards=settings.access.safeguards,
         )
 
 
@@ -126,6 +131,7 @@ async def _repair(
     *,
     skipped: int,
     halted_jobs: Sequence[str],
+    safeguards: bool,
 ) -> int:
     """Run the repairs, print their results, and return the exit status.
 
@@ -165,7 +171,7 @@ async def _repair(
     else:
         recreated = await documents.create_all()
     # Repeat the bans only now, because the database knows some owners only from later uploads.
-    bans = await repeat_bans(takedowns.missing, takedowns.sources)
+    bans = await repeat_bans(takedowns.missing, takedowns.sources, safeguards=safeguards)
     # Recount usage: a dump reads collections one by one, so its counts may be inconsistent.
     await documents.usage.invalidate()
     # Note that the database has all recorded changes. Do this last: the roles then resume work.
