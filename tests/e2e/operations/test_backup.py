@@ -72,7 +72,11 @@ def add_padding(folder: Path) -> Path:
 
 
 def reads_padding(restic: psutil.Process) -> bool:
-    return any(file.path.endswith(("padding/a", "padding/b")) for file in restic.open_files())
+    """Return whether restic reads the padding, and has finished the photos before it."""
+    paths = [file.path for file in restic.open_files()]
+    if any("/originals/" in path and "/padding" not in path for path in paths):
+        return False
+    return any(path.endswith(("padding/a", "padding/b")) for path in paths)
 
 
 async def change_photos(photos: Library, moment: str) -> None:
@@ -129,6 +133,31 @@ async def test_backup_of_a_busy_site_is_restored_on_empty_servers(
             assert await photos.api.status(f"/photos/{photo_id}/original") == 200
         await new.run("verify")
         assert len(list((new.space.storage / "storage-ids").iterdir())) == 1
+
+
+@pytest.mark.long
+async def test_original_that_is_replaced_before_restic_reads_it_is_restored(
+    old: Server, old_fleet: Fleet, new: Server, photos: Library
+) -> None:
+    photos = photos.at((await old_fleet.start_api(ROLES)).url)
+    await photos.upload("replaced")
+    (original,) = old.space.storage.glob("originals/*/*/*")
+    padding = add_padding(original.with_name("padding"))
+
+    async with old.running("backup") as backup:
+        restic = await backup.program(*DATA_BACKUP)
+        await until(lambda: reads_padding(restic), interval_s=POLL_S)
+        with suspended(restic):
+            shutil.rmtree(padding)
+            await photos.replace("replaced", 200)
+            await until(lambda: not original.exists())
+        assert await backup.process.wait() == 0, backup.printed()
+
+    await new.run(*RESTORE)
+
+    async with Fleet(new.space) as fleet:
+        photos = photos.at((await fleet.start_api(ROLES)).url)
+        assert await photos.seen_by_visitors() == {"replaced": (200, 200)}
 
 
 @pytest.mark.long

@@ -22,7 +22,7 @@ from photo_pipeline.tools.backup import repository, restore
 from photo_pipeline.tools.backup.bucket import fill_bucket
 from photo_pipeline.tools.backup.folder import working_folder
 from photo_pipeline.tools.backup.programs import ProgramResult
-from photo_pipeline.tools.backup.repository import BackupSnapshot, Repository
+from photo_pipeline.tools.backup.repository import BackupSnapshot, BackupSummary, Repository
 from photo_pipeline.workflows.takedowns import record_takedowns
 
 SAVED = {"RESTIC_REPOSITORY": "/saved", "RESTIC_PASSWORD": "saved", "AWS_ACCESS_KEY_ID": "backups"}
@@ -87,6 +87,26 @@ async def test_failed_removal_is_reported_without_a_stack_trace(monkeypatch, sta
 
     with pytest.raises(BackupError, match=f"^restic forget failed: {reason}$"):
         await Repository("restic", {}).forget(3600, ["host"])
+
+
+@pytest.mark.parametrize(
+    ("vanished", "snapshot_id"),
+    [
+        ("originals/ab/replaced/old.jpg", "second"),
+        ("originals/ab/deleted/old.jpg", "first"),
+        ("renditions/ab/replaced/640.jpg", "first"),
+    ],
+)
+async def test_missed_original_needs_another_pass(tmp_path, monkeypatch, vanished, snapshot_id):
+    await FileBlobs(tmp_path).write("originals/ab/replaced/new/photo.jpg", b"photo")
+    first = BackupSummary("first", 1, 1, 1, vanished=[tmp_path / vanished])
+    second = BackupSummary("second", 1, 1, 1, vanished=[])
+    monkeypatch.setattr(Repository, "_back_up", AsyncMock(side_effect=[first, second]))
+
+    restic = Repository("restic", {})
+    summary = await restic.back_up(tmp_path, excluded=(), database="photos", storage_id="own")
+
+    assert summary.snapshot_id == snapshot_id
 
 
 def test_dump_for_a_bucket_goes_only_into_a_private_folder(tmp_path: Path, monkeypatch) -> None:

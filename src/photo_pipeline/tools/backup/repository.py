@@ -25,6 +25,7 @@ from photo_pipeline.errors import (
     reading_setting,
 )
 from photo_pipeline.settings.restic import REPOSITORY, absolute_repository, restic_environment
+from photo_pipeline.storage.blobs import ORIGINALS
 from photo_pipeline.text.user_input import read_text
 from photo_pipeline.tools.backup.programs import (
     PROGRESS_INTERVAL_S,
@@ -39,6 +40,7 @@ SITE_HOST: Final = "photo-pipeline-site"  # of the snapshots with the site's own
 LATEST: Final = "latest"
 OPEN_TIMEOUT_S: Final = 120.0  # restic would try to reach an unavailable server for 15 minutes
 UNREAD_FILES: Final = 3  # the exit status of a backup that could not read some files
+MAX_PASSES: Final = 3  # of a backup that keeps missing an original
 CHECKED_SAMPLE: Final = "200M"
 """How much data a check reads. restic turns this into a number of random files, whose sizes differ,
 so it is well below the limit of 500 MB."""
@@ -83,6 +85,7 @@ class BackupSummary:
     files: int
     total_bytes: int
     added_bytes: int
+    vanished: Sequence[Path]  # removed after restic had listed them
 
 
 @dataclass(frozen=True, slots=True)
@@ -174,7 +177,13 @@ class Repository:
         options = [f"--host={HOST}", f"--tag={database}", f"--tag={_STORAGE_TAG}{storage_id}"]
         if not has_photos:
             options.append(f"--tag={_NO_PHOTOS_TAG}")
-        return await self._back_up(folder, options, [folder / name for name in excluded])
+        for _ in range(MAX_PASSES):
+            summary = await self._back_up(folder, options, [folder / name for name in excluded])
+            if not any(_is_replaced_original(path, folder) for path in summary.vanished):
+                return summary
+            # restic has listed the photo's folder too early, and may have neither of its files.
+            show("  an original was replaced meanwhile; copying what has changed")
+        raise BackupError("the backup is incomplete, because originals kept changing; repeat it")
 
     async def back_up_site(self, folder: Path, *, excluded: Sequence[Path]) -> BackupSummary:
         """Make a snapshot of the site's *folder*, which ``snapshots`` does not list."""
@@ -199,8 +208,9 @@ class Repository:
         result = await run_program(
             command, environment=environment, folder=folder, on_output=on_output
         )
+        vanished = []
         if result.status == UNREAD_FILES:
-            _require_only_vanished_files(result, folder)
+            vanished = _vanished_files(result, folder)
         elif result.status:
             raise _failure("backup", result)
         return BackupSummary(
@@ -208,6 +218,7 @@ class Repository:
             files=summary["total_files_processed"],
             total_bytes=summary["total_bytes_processed"],
             added_bytes=summary["data_added"],
+            vanished=vanished,
         )
 
     async def check(self) -> None:
@@ -285,8 +296,8 @@ def _failure(command: str, result: ProgramResult) -> BackupError:
     return BackupError(f"restic {command} failed: {reason}")
 
 
-def _require_only_vanished_files(result: ProgramResult, folder: Path) -> None:
-    """Raise BackupError unless the roles have deleted every file that restic could not read."""
+def _vanished_files(result: ProgramResult, folder: Path) -> list[Path]:
+    """Return the files that restic could not read; raise BackupError if one still exists."""
     messages = map(_parse, result.errors)
     unread = [each["item"] for each in messages if each.get("message_type") == "error"]
     if not unread:
@@ -297,6 +308,15 @@ def _require_only_vanished_files(result: ProgramResult, folder: Path) -> None:
             f"({len(set(unreadable))} in all); run the command as the user of the roles, "
             "and let that user read every file"
         )
+    return [folder / item for item in unread]
+
+
+def _is_replaced_original(vanished: Path, folder: Path) -> bool:
+    """Return whether *vanished* was an original of a photo that still has one."""
+    for parent in vanished.parents:
+        if parent.parent.parent == folder / ORIGINALS:  # originals/<shard>/<photo id>
+            return any(names for _, _, names in os.walk(parent))
+    return False
 
 
 def _has_vanished(path: Path) -> bool:
