@@ -17,6 +17,7 @@ from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.errors import (
     BlobUnavailableError,
+    MissingBlobError,
     RecoveryNeededError,
     RetryableError,
     StorageDownError,
@@ -229,9 +230,14 @@ class StorageIdentity:
                 await self._write_note(record.id)
 
     async def find_unfinished_restore(self) -> Mismatch | None:
-        if self.can_be_restored and await self.blobs.size(RESTORING) is not None:
-            return UNFINISHED_RESTORE
-        return None
+        if not self.can_be_restored:
+            return None
+        try:
+            # Not `size`: this is the first request, and S3 gives no reason when it refuses a HEAD.
+            await self.blobs.read(RESTORING)
+        except MissingBlobError:
+            return None
+        return UNFINISHED_RESTORE
 
     async def find_restore(self) -> Mismatch | None:
         """Return RESTORED if this storage has recovery records that are newer than the database."""
