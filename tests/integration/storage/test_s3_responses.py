@@ -111,8 +111,10 @@ def _refusing_versions(status: int, code: str):
     async def response(request: web.Request) -> web.Response:
         if "versions" in request.query:
             return _error(status, code)
-        if request.method == "GET":
+        if "list-type" in request.query:
             return web.Response(text="<ListBucketResult></ListBucketResult>")
+        if request.method == "GET":
+            return _error(404, "NoSuchKey")
         if request.method == "HEAD":
             return web.Response(status=404)
         return web.Response(headers={"ETag": "1", "x-amz-version-id": "2"})
