@@ -109,19 +109,33 @@ async def test_added_keyword_publishes_no_name_of_a_blurred_face(space: Space, p
     with Image.open(SAMPLES / "astronaut.jpg") as portrait:
         portrait.save(file, "JPEG", xmp=FACE_TAG)
     async with Fleet(space) as fleet, aiohttp.ClientSession() as http:
-        api = await fleet.start_api("api,workers,reconcile")
+        api = await fleet.start_api(ROLES)
         key = Caller(http, api.url, OPERATOR)
-        for fields in ({}, {"keywords": "typed"}):
-            _, photo = await key.upload(file.getvalue(), preset="blurred", **fields)
-            await key.json(f"/status/{photo['id']}?wait=60")
         await page.request.post(f"{api.url}/session", headers=key.headers)
-        await page.goto(api.url)
-        await expect(page.locator(".tile.ready")).to_have_count(2)
 
-        await page.keyboard.press("Control+a")
-        await page.keyboard.press("k")
-        await page.get_by_label("Add keywords").fill("space")
-        await page.get_by_role("button", name="Save").click()
+        async def add_keyword(photo_count: int) -> None:
+            await page.goto("about:blank")
+            await page.goto(api.url)
+            await expect(page.locator("a.tile:visible")).to_have_count(photo_count)
+            await page.keyboard.press("Control+a")
+            await page.keyboard.press("k")
+            await page.get_by_label("Add keywords").fill("space")
+            await page.get_by_role("button", name="Save").click()
+
+        _, tagged = await key.upload(file.getvalue(), preset="blurred")
+
+        async def is_resized() -> bool:
+            return (await key.json(f"/status/{tagged['id']}"))["stages"][0]["status"] == "done"
+
+        await until(is_resized)
+        await add_keyword(1)
+        await expect(page.locator("#toast")).to_contain_text("1 photo could not be updated")
+
+        await fleet.start("detect")
+        _, typed = await key.upload(file.getvalue(), preset="blurred", keywords="typed")
+        for photo in (tagged, typed):
+            await key.json(f"/status/{photo['id']}?wait=60")
+        await add_keyword(2)
 
         await expect(page.locator("#toast")).to_contain_text("whose faces are blurred")
         items = (await key.json("/photos?view=visitor"))["items"]
