@@ -234,7 +234,7 @@ API_DOCS[put_owner] = EndpointDoc(
     "request. A quota below the current usage deletes nothing, but refuses further photos.\n\n"
     "To ban or suspend a user, set `max_per_day` to 0. That limit does not apply to your key, "
     "so also forward no more uploads of the user, and issue no more tokens. With "
-    "`PHOTO_SAFEGUARDS`, that request also revokes the owner's tokens, sessions and upload URLs. "
+    "`PHOTO_SAFEGUARDS`, the limit 0 also revokes the owner's tokens, sessions and upload URLs. "
     "Then create the job `hide` with the term `owner`, and keep its id. To lift the ban, set "
     "`null`, and create the job `unhide` with that id in `hidden_by_job`.",
     parameters=(_OWNER,),

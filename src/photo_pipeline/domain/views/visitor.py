@@ -99,15 +99,14 @@ def visitor_photo(photo: Photo, public_url: PublicUrl, *, safeguards: bool = Fal
 
 def visitor_texts(photo: Photo, *, safeguards: bool) -> dict[str, Any]:
     """Return the texts that visitors may read. ``queries/visitor_texts.py`` does so in a search."""
-    texts = {}
-    for name in PUBLISHED_TEXTS:
-        text = getattr(photo, name)
-        if not text:
-            continue
-        may_be_from_file = _shows_text_of_file(name, photo.preset.stages, safeguards=safeguards)
-        if may_be_from_file or name in photo.layers.given:
-            texts[name] = text
-    return texts
+    stages = photo.preset.stages
+    texts = {name: text for name in PUBLISHED_TEXTS if (text := getattr(photo, name))}
+    hidden = {
+        name for name in texts if not _shows_text_of_file(name, stages, safeguards=safeguards)
+    }
+    if hidden:  # each use of `layers` builds them anew
+        hidden.difference_update(photo.layers.given)
+    return {name: text for name, text in texts.items() if name not in hidden}
 
 
 def _shows_text_of_file(name: str, stages: StoredStages, *, safeguards: bool) -> bool:
