@@ -52,6 +52,11 @@ async def _unused(database: Database) -> None:
     )
 
 
+async def _used_by_bucket(database: Database) -> None:
+    fields = {"url": "s3://photos", "used_at": utc_now()}
+    await database["installation"].update_one({"storage": {"$exists": True}}, {"$set": fields})
+
+
 def _ids(folder: Path) -> list[Path]:
     return list((folder / "storage-ids").glob("*"))
 
@@ -271,3 +276,39 @@ async def test_folders_in_s3_are_distinguished(
     await storage_identity(first, PHOTOS, database).refresh()
     with pytest.raises(WrongStorageError):
         await storage_identity(second, PHOTOS, database).refresh()
+
+
+@pytest.mark.parametrize("with_id", [True, False])
+async def test_old_folder_is_refused_after_a_move_to_a_bucket(
+    database: Database, tmp_path: Path, *, with_id: bool
+) -> None:
+    await _photo(database, tmp_path)
+    await _role(database, tmp_path).refresh()
+    if not with_id:
+        shutil.rmtree(tmp_path / "storage-ids")
+    await _used_by_bucket(database)
+    worker = _role(database, tmp_path)
+
+    with pytest.raises(WrongStorageError):  # not MissingBlobError, which would fail the photo
+        await ConfirmedBlobs(worker.blobs, worker).read("originals/00/new")
+    with pytest.raises(WrongStorageError, match="other roles use: s3://photos"):
+        await worker.raise_if_unconfirmed()
+    await _unused(database)  # the other roles have renewed the record, and then fallen silent
+    with pytest.raises(WrongStorageError):
+        await worker.refresh()
+
+
+async def test_moved_storage_is_accepted_once_the_old_one_is_unused(
+    database: Database, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await _photo(database, tmp_path)
+    await _role(database, tmp_path).refresh()
+    await _used_by_bucket(database)
+    role = _role(database, tmp_path)
+    with pytest.raises(WrongStorageError):
+        await role.refresh()
+
+    monkeypatch.setattr(comparison, "utc_now", lambda: utc_now() + comparison.UNUSED)
+
+    await role.refresh()
+    assert (await role.records.find()).url == tmp_path.as_uri()

@@ -7,7 +7,7 @@ import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import KW_ONLY, dataclass, field
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Final, Never
 from uuid import uuid4
 
@@ -24,6 +24,7 @@ from photo_pipeline.errors import (
     WrongStorageError,
 )
 from photo_pipeline.running.periodic import align_to_tick
+from photo_pipeline.storage.backends import local_folder
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.notes import key_of, lacks_database_name, note_for
 from photo_pipeline.storage.identity.purpose import Purpose
@@ -33,7 +34,7 @@ from photo_pipeline.storage.photos import Photos, Selection
 
 log = structlog.get_logger()
 
-CHECK_INTERVAL_S: Final = 5.0  # a check is cheap: one query and one file lookup
+CHECK_INTERVAL_S: Final = 5.0  # a check is cheap: a few queries and file lookups
 
 FIRST_COMPARISON_TIMEOUT_S: Final = 2.0  # far more than a comparison normally takes
 
@@ -93,6 +94,7 @@ class StorageIdentity:
     _lock: asyncio.Lock = field(default_factory=asyncio.Lock)
     _compared_at: float = float("-inf")
     _last_error: RetryableError | None = None  # why the last comparison has no result
+    _other_used_at: datetime | None = None  # of the first record with another kind of storage
     _has_result: bool = False  # whether any comparison has succeeded
     _problem: Mismatch | None = None  # the result of the last successful comparison
 
@@ -184,7 +186,25 @@ class StorageIdentity:
         # This comes first, so that no role claims the storage for a half-restored database.
         if unfinished := await self.find_unfinished_restore():
             return unfinished
+        if other_kind := await self._find_other_kind():
+            return other_kind
         return await self.find_problem(may_claim=may_claim) or await self.find_restore()
+
+    async def _find_other_kind(self) -> Mismatch | None:
+        """Refuse a folder while other roles use a bucket, and the other way round.
+
+        Both have the marker after a move, but only one gets the new photos. Once this role has seen
+        the others at work, it never takes over: their silence may be an outage or a restart.
+        """
+        record = await self.records.find()
+        if record is None or _is_folder(record.url) == _is_folder(self.url):
+            self._other_used_at = None
+            return None
+        self._other_used_at = self._other_used_at or record.used_at
+        was_renewed = record.used_at != self._other_used_at
+        if was_renewed or utc_now() - record.used_at < UNUSED:
+            return self._describe_other(record)
+        return None
 
     async def find_problem(self, *, may_claim: bool = True) -> Mismatch | None:
         """Return why this is not the right storage, or None if it is.
@@ -294,6 +314,10 @@ class StorageIdentity:
             log.error("storage.wrong", reason=problem.reason, remedy=problem.remedy)
         elif problem is None and self._problem is not None:
             log.info("storage.right", url=self.url)
+
+
+def _is_folder(url: str) -> bool:
+    return local_folder(url) is not None
 
 
 def _describe(record: StorageRecord) -> str:

@@ -16,7 +16,7 @@ from photo_pipeline.text.connection_errors import ConnectionProblem, connection_
 from photo_pipeline.tools.check.finding import Finding, failed, ok, warning
 from photo_pipeline.tools.check.settings_list import hosts_of
 
-# The oldest versions that their makers still support.
+# The oldest versions that we support. docs/internals/development.md says when their makers stop.
 SUPPORTED_RABBITMQ: Final = (4, 2)
 SUPPORTED_MONGODB: Final = (7, 0)
 
