@@ -22,7 +22,8 @@
 # For three containers and other options, see docs/operations/containers.md#options.
 # For a public site, see docs/start/going-live.md.
 #
-# Scale a stage with: docker compose up --detach --scale resize=5
+# Scale a stage until the next `up` with: docker compose up --detach --scale resize=5
+# To keep the number, or to add a machine, see docs/operations/growing.md.
 # Stop with: docker compose down (with --volumes it also deletes all data)
 #
 # Passwords: the defaults below are public. No other machine can reach the servers, but programs and web
@@ -30,8 +31,8 @@
 # ignores.
 #
 # You can change MONGO_PASSWORD at any `up`. The servers read the others only while their volumes are
-# new: to change them later, also change them in the servers, or start again with
-# `docker compose down --volumes`. They become part of URLs, so use letters, digits and hyphens.
+# new: to change them later, see docs/operations/containers.md#passwords.
+# They become part of URLs, so use letters, digits and hyphens.
 
 name: photo-pipeline
 
@@ -47,9 +48,13 @@ x-container: &container
   # At most one CPU each, so that no container starves the others on a small machine.
   cpus: 1.0
 
+x-server: &server
+  <<: *container
+  attach: false # its log would bury that of the roles; `docker compose logs` still has it
+
 x-role: &role
   <<: *container
-  # PIPELINE_IMAGE overrides the image, such as for a package of your own: docs/reference/extending.md#in-containers.
+  # PIPELINE_IMAGE overrides the image, such as with one from your registry.
   extends: {file: deploy/base/image.yml, service: image}
   user: "10001:10001"
   tmpfs: ["/tmp:size=64m,mode=1777"]
@@ -103,7 +108,7 @@ services:
       dockerfile: Containerfile
       args:
         PHOTO_UNSAFE_MODEL: ${PHOTO_UNSAFE_MODEL:-} # `detect` cannot reach the hub
-      tags: ["${PIPELINE_IMAGE:-localhost/photo-pipeline:latest}"] # the base of images with your own package
+      tags: ["${PIPELINE_IMAGE:-localhost/photo-pipeline:latest}"] # a fixed name for images that build on this one
     command: [--role, api]
     env_file:
       - *common-settings
@@ -118,19 +123,19 @@ services:
 
   resize:
     <<: *stage
-    command: [--role, resize]
-    deploy: {replicas: 3}
+    command: [--role, "resize${OWN_STAGES:+,$OWN_STAGES}"] # docs/reference/extending.md#in-containers
+    deploy: {replicas: "${RESIZE_REPLICAS:-3}"}
 
   watermark:
     <<: *stage
     command: [--role, watermark]
-    deploy: {replicas: 2}
+    deploy: {replicas: "${WATERMARK_REPLICAS:-2}"}
 
   detect:
     <<: *stage
     command: [--role, detect]
     mem_limit: ${DETECT_MEMORY:-2560m} # add 1.5 times the size of PHOTO_UNSAFE_MODEL
-    deploy: {replicas: 2}
+    deploy: {replicas: "${DETECT_REPLICAS:-2}"}
 
   notify:
     <<: *role
@@ -149,7 +154,7 @@ services:
 
   monitor:
     <<: *role
-    command: [--role, monitor]
+    command: [--role, "monitor${OWN_SUBSCRIBERS:+,$OWN_SUBSCRIBERS}"]
     env_file: [*common-settings, deploy/compose/settings/monitor.env, *own-settings]
 
   reconcile:
@@ -162,7 +167,7 @@ services:
     mem_limit: 1792m
 
   rabbitmq:
-    <<: *container
+    <<: *server
     # Data of an older version: docs/operations/containers.md#upgrade-rabbitmq.
     image: docker.io/library/rabbitmq:${RABBITMQ_VERSION:-4.3}-management
     user: rabbitmq
@@ -193,7 +198,7 @@ services:
   # A replica set of one, because change streams and transactions need one, as in production.
   # Members of a set authenticate with a key file; with a single member it can be new at each start.
   mongo:
-    <<: *container
+    <<: *server
     image: docker.io/library/mongo:8.0
     user: mongodb
     entrypoint:
@@ -244,7 +249,7 @@ services:
 
   # Only with COMPOSE_PROFILES=s3. Creates its bucket and its user when it starts.
   s3:
-    <<: *container
+    <<: *server
     profiles: [s3]
     image: docker.io/chrislusf/seaweedfs:4.47
     user: "1000:1000"

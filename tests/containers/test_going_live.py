@@ -18,6 +18,7 @@ from uuid import uuid4
 import aiohttp
 import pytest
 
+from support.deployment.machines import WITHOUT_ADMINISTRATION, reachable_at
 from photo_pipeline.tools.embedded.ports import LOOPBACK, free_ports
 from photo_pipeline.tools.embedded.seaweedfs import BUCKET
 from support.backups import Library
@@ -30,11 +31,6 @@ from support.waiting import until
 
 HOST = "photos.example.org"
 *SET_UP, CHECK, ADD_KEY, JOBS, RESTORE_SITE, RESTORE_DATA = blocks("sh", page("start/going-live"))
-WITHOUT_ADMINISTRATION = """
-sudo() { case $1 in apt-get | systemctl) ;; *) "$@" ;; esac; }
-crontab() { [ "$1" = -l ] || cat >../crontab; }
-curl() { touch ../heartbeat; }
-"""
 CADDY_OPTIONS = """\
 {{
 	admin off
@@ -56,25 +52,11 @@ def clone(folder: Path) -> Path:
     return folder
 
 
-@asynccontextmanager
-async def reachable_from_containers(port: int) -> AsyncIterator[str]:
-    """Forward a port of Docker's bridge to *port* on loopback; yield its address."""
-
-    async def copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        with closing(writer), suppress(ConnectionError):
-            while data := await reader.read(2**16):
-                writer.write(data)
-                await writer.drain()
-
-    async def forward(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        server_reader, server_writer = await asyncio.open_connection(LOOPBACK, port)
-        await asyncio.gather(copy(reader, server_writer), copy(server_reader, writer))
-
+def bridge_address() -> str:
+    """Return an address of this machine that containers reach."""
     (bridge,) = json.loads(run("docker", "network", "inspect", "bridge"))
     subnet = bridge["IPAM"]["Config"][0]["Subnet"]
-    gateway = re.sub(r"\d+/\d+$", "1", subnet)
-    async with await asyncio.start_server(forward, gateway) as server:
-        yield f"{gateway}:{server.sockets[0].getsockname()[1]}"
+    return re.sub(r"\d+/\d+$", "1", subnet)
 
 
 @asynccontextmanager
@@ -123,7 +105,7 @@ async def test_site_goes_live_and_returns_after_a_loss(tmp_path: Path) -> None:
 
     async with (
         s3_server(tmp_path / "s3") as s3,
-        reachable_from_containers(int(s3.endpoint.rpartition(":")[2])) as address,
+        reachable_at(bridge_address(), s3.endpoint) as address,
     ):
         own_values["s3.example.net/photo-backups"] = f"http://{address}/{BUCKET}/backups"
         own_values["YOUR_KEY_ID"], own_values["YOUR_SECRET"] = s3.environment.values()

@@ -3,11 +3,13 @@
 import json
 import re
 import subprocess
+import sys
 import tomllib
 from pathlib import Path
 from typing import Any
 
 from photo_pipeline import __version__
+from photo_pipeline.detectors.models import IMAGE_MODEL, LABEL_MODEL
 from photo_pipeline.roles import expand_roles
 from support.deployment.containers import CONTAINERFILE, TOOLS
 from support.paths import ROOT
@@ -34,11 +36,13 @@ def test_the_base_is_a_supported_python() -> None:
     (version,) = re.findall(r"^ARG PYTHON_VERSION=(\S+)$", CONTAINERFILE, flags=re.MULTILINE)
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
     assert f"Programming Language :: Python :: {version}" in project["classifiers"]
-    assert set(re.findall(r"^FROM (\S+)", CONTAINERFILE, flags=re.MULTILINE)) == {"${BASE}"}
+    bases = set(re.findall(r"^FROM (\S+)", CONTAINERFILE, flags=re.MULTILINE))
+    assert bases == {"${BASE}", "dependencies"}
 
 
 def test_image_installs_only_hashed_runtime_dependencies() -> None:
-    installs = re.findall(r"pip .*? install((?:.*\\\n)*.*)", CONTAINERFILE)
+    *installs, own_packages = re.findall(r"pip .*? install((?:.*\\\n)*.*)", CONTAINERFILE)
+    assert "$package" in own_packages
     locks = [re.findall(r"-r (\S+)", i) for i in installs if "-r" in i]
     assert locks == [["build.lock"], ["rattler.lock"], ["runtime.lock"]]
     assert all("--require-hashes" in i or "--no-index" in i for i in installs)
@@ -60,7 +64,7 @@ def test_image_label_has_the_version() -> None:
 def test_copied_files_are_not_ignored() -> None:
     ignore = (ROOT / ".dockerignore").read_text().split()
     for sources in re.findall(r"^COPY (?!--from)(.*) \S+$", CONTAINERFILE, flags=re.MULTILINE):
-        for source in sources.split():
+        for source in set(sources.split()) - {"sit[e]"}:
             assert (ROOT / source).exists()
             kept = (f"!{p}" for p in (Path(source), *Path(source).parents))
             assert any(pattern in ignore for pattern in kept), source
@@ -71,3 +75,35 @@ def test_by_default_the_image_runs_roles_that_exist() -> None:
     option, role = _instruction("CMD")
     assert option == "--role"
     assert expand_roles(role)
+
+
+def test_build_sees_no_secrets_of_the_site() -> None:
+    patterns = (ROOT / ".dockerignore").read_text().splitlines()
+    assert "*" in patterns
+    assert [each for each in patterns if each.startswith("!site")] == ["!site/packages"]
+
+
+def test_download_of_models_precedes_the_source() -> None:
+    _, dependencies, _, build, _ = CONTAINERFILE.split("\nFROM ")
+    before_download, _ = build.split("python fetch_hub_files.py")
+    assert "COPY src" not in dependencies + before_download
+    assert "photo_pipeline" not in (ROOT / "deploy/container/fetch_hub_files.py").read_text()
+
+
+def test_offline_build_stops_at_a_large_model(tmp_path: Path) -> None:
+    environment = {"HOME": str(tmp_path), "PHOTO_UNDERSTANDING": "search", "HF_HUB_OFFLINE": "1"}
+
+    def run(script: str, text: str = "") -> subprocess.CompletedProcess[str]:
+        call = [sys.executable, ROOT / "deploy/container" / script]
+        return subprocess.run(
+            call, input=text, env=environment, check=False, capture_output=True, text=True
+        )
+
+    listed = run("list_hub_files.py").stdout
+    fetched = run("fetch_hub_files.py", listed)
+
+    is_required = {repository: required for repository, _, _, required in json.loads(listed)}
+    assert not is_required[LABEL_MODEL.repository]
+    assert IMAGE_MODEL.repository in fetched.stdout.splitlines()[-1]
+    assert fetched.returncode == 1
+    assert "deploy/models/README.md" in fetched.stderr

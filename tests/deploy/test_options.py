@@ -16,6 +16,7 @@ from support.paths import ROOT
 
 OPTION = "deploy/compose/option"
 OVERRIDE = "compose.override.yml"
+OWN_FILE = "site/vision.yml"
 FILES = {path.name for path in (ROOT / "deploy/compose").glob("*.yml")}
 RELEASED = "compose.yml:deploy/compose/small.yml:deploy/compose/site.yml"
 """The list that "Go live" of 0.7.0 wrote."""
@@ -42,7 +43,7 @@ def _texts() -> dict[str, str]:
 def _commands(section: str) -> list[str]:
     """Return the commands that make the changes of *section* to .env and the override file."""
     commands = [
-        f"cat >{OVERRIDE} <<'END'\n{block}END"
+        f"cat >{OWN_FILE} <<'END'\n{block}END"
         for block in blocks("yaml", section)
         if re.search("^services:", block, re.MULTILINE)
     ]
@@ -79,8 +80,7 @@ def site(original: Path, tmp_path: Path) -> Path:
 
 def assert_intact(site: Path) -> set[str]:
     """Check the keys, gate, settings and backup of *site*, and return the names of its services."""
-    own_values = {"VISION_URL": "https://vision.example", "VISION_KEY": "key"}
-    services = read_compose(folder=site, COMPOSE_PROFILES="tools,s3", **own_values)["services"]
+    services = read_compose(folder=site, COMPOSE_PROFILES="tools,s3")["services"]
     api = read_settings(services["api"]["environment"])
     mounts = {each["target"]: each["source"] for each in services["api"]["volumes"]}
 
@@ -107,8 +107,8 @@ def test_no_page_replaces_the_list_of_files() -> None:
 
 def test_every_file_has_a_command_and_a_row() -> None:
     added = re.findall(rf"{OPTION} add (.*)", "\n".join(OPTIONS.values()))
-    assert set(" ".join(added).split()) == {*FILES, OVERRIDE}
-    assert set(first_cells(page("operations/containers"), "File")) == {*FILES, OVERRIDE}
+    assert set(" ".join(added).split()) == {*FILES, OWN_FILE} - {"worker.yml"}
+    assert set(first_cells(page("operations/containers"), "File")) == {*FILES, OWN_FILE}
 
 
 @pytest.mark.parametrize("name", OPTIONS)
@@ -190,6 +190,7 @@ def test_repeated_command_changes_nothing(site: Path) -> None:
         (f"{OPTION} add presets.yml", "site/presets.toml"),
         (f"{OPTION} add pgvector.yml", "remove small.yml"),
         (f"{OPTION} add varnish.yml typo.yml", "typo.yml does not exist"),
+        (f"{OPTION} add worker.yml", "pack-worker"),
         (f"{OPTION} remove compose.yml", "needs compose.yml"),
         (f"{OPTION} varnish.yml", "usage"),
         (f"COMPOSE_FILE=compose.yml {OPTION} add varnish.yml", "overrides .env"),

@@ -1,4 +1,4 @@
-"""In docs/guides/own-check.md, only the vision stage gets the key and a way out of the network."""
+"""In docs/guides/own-check.md, only the vision stage gets a way out of the network."""
 
 import os
 from pathlib import Path
@@ -24,26 +24,27 @@ OVERRIDE, COMPONENT, RESOURCES, OVERLAY = blocks("yaml", page("guides/own-check"
 SERVICE = address("203.0.113.7")
 
 
-def test_compose_gives_only_vision_the_key_and_a_way_out(tmp_path: Path) -> None:
+def test_compose_gives_only_vision_a_way_out(tmp_path: Path) -> None:
     copy_deployment(tmp_path)
-    (tmp_path / "compose.override.yml").write_text(OVERRIDE)
-    (tmp_path / ".env").write_text("VISION_URL=https://vision.example/v1\nVISION_KEY=your-key\n")
-    compose = read_compose(tmp_path / "compose.yml", tmp_path / "compose.override.yml")
+    (tmp_path / "site").mkdir()
+    (tmp_path / "site/vision.yml").write_text(OVERRIDE)
+    (tmp_path / "site/settings.env").write_text("VISION_KEY=your-key\n")
+    compose = read_compose(tmp_path / "compose.yml", tmp_path / "site/vision.yml")
     services = compose["services"]
     networks = compose["networks"]
 
     assert networks["inside"]["internal"]
-    for decoder in ("resize", "watermark", "detect", "classifier"):
+    for decoder in ("resize", "watermark", "detect"):
         assert set(services[decoder]["networks"]) == {"inside"}
     assert not networks["vision"].get("internal")
     assert [name for name in services if "vision" in services[name]["networks"]] == ["vision"]
-    assert [name for name in services if "your-key" in strings(services[name])] == ["vision"]
 
     vision = services["vision"]
     assert set(vision["networks"]) == {"inside", "vision"}
     assert vision["command"] == ["--role", "vision"]
     assert vision["image"] == services["api"]["image"]
     assert vision["volumes"] == services["resize"]["volumes"]
+    assert vision["environment"]["VISION_KEY"] == "your-key"
     assert vision["read_only"]
     assert "secrets" not in vision
 

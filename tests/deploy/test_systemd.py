@@ -60,7 +60,7 @@ def test_recipe_writes_settings_that_suit_the_unit(tmp_path: Path) -> None:
 
 
 def test_settings_for_several_machines_are_valid() -> None:
-    (block,) = blocks("sh", section(PAGE, "Several machines"))
+    (block,) = blocks("sh", section(page("operations/growing"), "Without Compose"))
     settings = read_settings(dict(line.split("=", 1) for line in block.splitlines()))
     assert settings.store.storage_url.startswith("s3://")
 

@@ -7,7 +7,7 @@ spec:
     spec:
       containers:
         - name: photo-pipeline
-          # As for the API: docs/operations/kubernetes.md#turns.
+          # As for the API: docs/start/install.md#what-each-way-to-start-gives-you.
           envFrom:
             - configMapRef: {name: photo-turns, optional: true}
             - configMapRef: {name: photo-pipeline}

@@ -21,7 +21,7 @@ crontab() { [ "$1" = -l ] || cat >crontab; }
 
 def run_commands(checkout: Path, commands: str) -> subprocess.CompletedProcess[str]:
     variables = {
-        "PATH": os.environ["PATH"],
+        "PATH": f"{checkout}/programs:{os.environ['PATH']}",
         "PYTHON": sys.executable,
         "PYTHONPATH": str(ROOT / "src"),
         "DOCKER_HOST": "unix:///nonexistent",  # so make-env sets a key, as on older Docker
@@ -39,9 +39,18 @@ def follow(checkout: Path, commands: str) -> str:
     return process.stdout
 
 
+def add_program(checkout: Path, name: str, script: str) -> None:
+    """Let the commands in *checkout*, and the scripts that they call, run *script* as *name*."""
+    path = checkout / "programs" / name
+    path.parent.mkdir(exist_ok=True)
+    path.write_text(f"#!/bin/sh\n{script}\n")
+    path.chmod(0o755)
+
+
 def go_live(checkout: Path) -> None:
     """Write the site of "Go live" into the empty folder *checkout*."""
     copy_deployment(checkout)
+    add_program(checkout, "hostname", "echo 10.0.0.1")  # the manual's example
     printed = follow(checkout, WRITE_FILES)
     assert all(line in printed for line in START.splitlines()), "init prints other commands"
     follow(checkout, START)

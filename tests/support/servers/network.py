@@ -100,12 +100,20 @@ async def open_network(names: Sequence[str]) -> AsyncIterator[dict[str, Host]]:
 
 
 @asynccontextmanager
-async def _open_host(name: str, address: str) -> AsyncIterator[Host]:
+async def unconnected_host(name: str, address: str) -> AsyncIterator[Host]:
     keeper = await asyncio.create_subprocess_exec(*NEW_NAMESPACE, "cat", stdin=PIPE, stdout=PIPE)
     try:
         keeper.stdin.write(b"\n")
         await keeper.stdout.readexactly(1)  # cat runs, so the namespace exists
-        host = Host(name, address, keeper.pid)
+        yield Host(name, address, keeper.pid)
+    finally:
+        keeper.stdin.close()
+        await keeper.wait()
+
+
+@asynccontextmanager
+async def _open_host(name: str, address: str) -> AsyncIterator[Host]:
+    async with unconnected_host(name, address) as host:
         _configure(
             f"link add name {name} type veth peer name eth0 netns {host.pid}",
             f"link set {name} master {BRIDGE} up",
@@ -114,9 +122,6 @@ async def _open_host(name: str, address: str) -> AsyncIterator[Host]:
             "link set lo up", f"address add {address}/24 dev eth0", "link set eth0 up", on=host
         )
         yield host
-    finally:
-        keeper.stdin.close()
-        await keeper.wait()
 
 
 @contextmanager
