@@ -11,17 +11,17 @@ import shlex
 import shutil
 import ssl
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, closing, suppress
+from contextlib import asynccontextmanager
 from pathlib import Path
 from uuid import uuid4
 
 import aiohttp
 import pytest
 
-from support.deployment.machines import WITHOUT_ADMINISTRATION, reachable_at
 from photo_pipeline.tools.embedded.ports import LOOPBACK, free_ports
 from photo_pipeline.tools.embedded.seaweedfs import BUCKET
 from support.backups import Library
+from support.deployment.machines import WITHOUT_ADMINISTRATION, reachable_at
 from support.manual import blocks, page
 from support.owners import Caller
 from support.paths import ROOT

@@ -2,34 +2,15 @@
 
 from pathlib import Path
 
-import numpy as np
 from PIL import Image
 
-from photo_pipeline.detectors.inference.conversion import onnx
 from support.custom_packages import PackageReader
 from support.manual import page
 from support.paths import SAMPLES
+from support.redness_model import redness_model
 from support.servers.processes import Fleet, RoleProcess
 from support.vision_service import KEY, completion, serving_vision
 from support.waiting import until
-
-TABBY_CAT = 281
-
-
-def _redness_model() -> bytes:
-    """Return a model that takes every reddish picture, such as the sample, for a cat."""
-    weights = np.zeros((3, 1000), np.float32)
-    weights[:, TABBY_CAT] = (100, 0, -100)
-    return onnx.model(
-        name="redness",
-        nodes=[
-            onnx.node("ReduceMean", ["pixels"], "means", axes=(2, 3), keepdims=0),
-            onnx.node("MatMul", ["means", "weights"], "logits"),
-        ],
-        tensors=[onnx.tensor("weights", weights)],
-        inputs=[onnx.value("pixels", [1, 3, 224, 224])],
-        outputs=[onnx.value("logits", [1, 1000])],
-    )
 
 
 async def _is_served(fleet: Fleet, api: RoleProcess, photo_id: str) -> bool:
@@ -54,7 +35,7 @@ async def test_both_checks_publish_only_what_they_pass(tmp_path: Path, fleet: Fl
         reader = PackageReader(guide, folder, fleet)
         await reader.follow("Create the package")
         await reader.follow("A classifier in the sandbox")
-        (folder / "checks/photo_checks/classifier.onnx").write_bytes(_redness_model())
+        (folder / "checks/photo_checks/classifier.onnx").write_bytes(redness_model())
         await reader.follow("A vision model behind an API")
         await reader.follow("Try the checks")
         api = reader.service
