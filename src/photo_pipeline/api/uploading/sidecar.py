@@ -12,7 +12,7 @@ from photo_pipeline.domain.texts.capture_time import parse_capture_time
 from photo_pipeline.domain.texts.fields import DIGITIZED_AT, SEPARATOR, TAKEN_AT
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.imaging.metadata import xmp
-from photo_pipeline.imaging.metadata.camera_defaults import is_camera_default
+from photo_pipeline.imaging.metadata.camera_defaults import has_grok_signature, is_camera_default
 from photo_pipeline.imaging.metadata.items import as_field
 from photo_pipeline.imaging.metadata.sidecar import FIELDS
 
@@ -35,7 +35,7 @@ def load_sidecar(text: str) -> Mapping[str, Any]:
 
 def parse_sidecar(fields: Mapping[str, Any]) -> tuple[dict[str, str], dict[str, str]]:
     """Return the usable *fields* as texts, and the reason why each other field is ignored."""
-    usable_fields = {}
+    texts = {}
     reasons_by_field = {}
     for name, value in fields.items():
         items = value if isinstance(value, list) else [value or ""]
@@ -46,12 +46,16 @@ def parse_sidecar(fields: Mapping[str, Any]) -> tuple[dict[str, str], dict[str, 
         if not all(isinstance(each, str) for each in items):
             reasons_by_field[full_name] = "must be text or a list of texts"
             continue
-        text = as_field(name, SEPARATOR.join(items))
-        if not text or is_camera_default(name, text):
+        texts[name] = as_field(name, SEPARATOR.join(items))
+
+    from_grok = has_grok_signature(texts.values())
+    usable_fields = {}
+    for name, text in texts.items():
+        if not text or is_camera_default(name, text, from_grok=from_grok):
             continue
         parse = _READERS.get(name, str)  # most fields take any text
         if parsed := parse(text):
             usable_fields[name] = parsed
         else:
-            reasons_by_field[full_name] = "not a valid value for this field"
+            reasons_by_field[f"{SIDECAR}.{name}"] = "not a valid value for this field"
     return usable_fields, dict(islice(reasons_by_field.items(), MAX_IGNORED))

@@ -20,7 +20,7 @@ from photo_pipeline.imaging.containers.blocks import Block, BlockKind, tolerant
 from photo_pipeline.imaging.containers.isobmff import heif_blocks, jp2_blocks
 from photo_pipeline.imaging.containers.jpeg import jpeg_blocks
 from photo_pipeline.imaging.containers.jpeg_xl import jxl_blocks
-from photo_pipeline.imaging.metadata.camera_defaults import is_camera_default
+from photo_pipeline.imaging.metadata.camera_defaults import has_grok_signature, is_camera_default
 from photo_pipeline.imaging.metadata.exif import exif_items, make_exif
 from photo_pipeline.imaging.metadata.iptc import iptc_items, resource_blocks
 from photo_pipeline.imaging.metadata.items import Item, as_field, decoded, join_keywords, one_line
@@ -134,19 +134,22 @@ def read_blocks(blocks: Iterable[Block], *, verbatim: bool = False) -> Metadata:
 
 def _collect(blocks: Iterable[Block], *, verbatim: bool) -> tuple[_ValuesByField, set[Group]]:
     """Return the values in *blocks* by field and rank, and the groups of all their metadata."""
-    values_by_field: _ValuesByField = {}
     groups: set[Group] = set()
+    found: list[tuple[str, _Rank, str]] = []
     for block in blocks:
         for standard, item in block_items(block):
             groups.add(item.group)
             name = item.field or item.read_as
-            if not name or not item.value:
-                continue
-            if not verbatim and is_camera_default(name, item.value):
-                continue
-            rank = _Rank(is_substitute=not item.field, standard=_STANDARDS.index(standard))
+            if name and item.value:
+                rank = _Rank(is_substitute=not item.field, standard=_STANDARDS.index(standard))
+                found.append((name, rank, item.value))
+
+    from_grok = has_grok_signature(value for _, _, value in found)
+    values_by_field: _ValuesByField = {}
+    for name, rank, value in found:
+        if verbatim or not is_camera_default(name, value, from_grok=from_grok):
             values = values_by_field.setdefault(name, {})
-            values.setdefault(rank, item.value)  # of values with equal rank, the first wins
+            values.setdefault(rank, value)  # of values with equal rank, the first wins
     return values_by_field, groups
 
 

@@ -7,6 +7,7 @@ import pytest
 from PIL import ExifTags, Image
 from PIL.PngImagePlugin import PngInfo
 
+from photo_pipeline.api.uploading.sidecar import parse_sidecar
 from photo_pipeline.content_credentials.embedding import inserted, removed, wrapped
 from photo_pipeline.content_credentials.jumbf import superbox
 from photo_pipeline.domain.texts.camera import describe_camera
@@ -23,6 +24,8 @@ Tag = ExifTags.Base
 PICTURE = Image.new("RGB", (40, 30), "teal")
 JPEG = save(PICTURE, "JPEG")
 IPTC_CREATOR = b"\x1c\2\x50\0\3Ada"
+GROK_SIGNATURE = "Signature: " + "q7Lm/2Zx+Ab9" * 25 + "=="
+UUID = "0b6f3c52-7d1e-4a98-b2c4-5e8f9a1d3c70"
 KEEP_CAMERA = ResizeParameters.model_validate({"sizes": [16], "metadata": {"keep": ["camera"]}})
 
 
@@ -89,9 +92,9 @@ def test_iso_speed_is_the_real_one(tags: dict[int, int], properties: str, iso: i
 @pytest.mark.parametrize(
     ("field", "text", "is_kept"),
     [
-        ("caption", "Signature: " + "q7Lm/2Zx+Ab9" * 25 + "==", False),
+        ("caption", GROK_SIGNATURE, False),
         ("caption", "Signature: Rembrandt", True),
-        ("creator", "0b6f3c52-7d1e-4a98-b2c4-5e8f9a1d3c70", False),
+        ("creator", UUID, True),
         ("lens_model", "----", False),
         ("lens_model", "18-55", True),
     ],
@@ -99,6 +102,22 @@ def test_iso_speed_is_the_real_one(tags: dict[int, int], properties: str, iso: i
 def test_machine_written_text_is_ignored(field: str, text: str, is_kept: bool) -> None:
     data = save(PICTURE, "JPEG", exif=b"Exif\0\0" + make_exif({field: text}))
     assert read_upload(data).embedded == ({field: text} if is_kept else {})
+
+
+@pytest.mark.parametrize("caption", ["Harbour", GROK_SIGNATURE], ids=["photo", "grok"])
+def test_uuid_is_ignored_only_beside_the_signature_of_grok(caption: str) -> None:
+    fields = {"creator": UUID, "caption": caption}
+    expected = fields if caption == "Harbour" else {}
+    data = save(PICTURE, "JPEG", exif=b"Exif\0\0" + make_exif(fields))
+    assert read_upload(data).embedded == expected
+    assert parse_sidecar(fields) == (expected, {})
+
+
+def test_uuid_of_the_upload_reaches_a_size_made_from_a_rendition() -> None:
+    uploaded = {"sizes": [32], "metadata": {"texts": {"creator": UUID}}}
+    (rendition,) = resize({"original": JPEG}, ResizeParameters.model_validate(uploaded)).pictures
+    (size,) = resize({"original": rendition.data}, ResizeParameters(sizes=(16,))).pictures
+    assert read_metadata(size.data).fields == {"creator": UUID}
 
 
 @pytest.mark.parametrize("encoding", ["utf-16-be", "utf-16-le"])
