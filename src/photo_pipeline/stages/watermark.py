@@ -305,9 +305,9 @@ def _ingredients(parameters: WatermarkParameters) -> dict[str, str]:
     # Bump "original" if only copies of originals change: changed renditions are new inputs anyway.
     ingredients = {"original": "2"} if ORIGINAL in _reads(parameters) else {}
     if parameters.owner_logo_data:  # Only the sandbox may decode it, and see if it is coloured.
-        ingredients["owner_logo"] = "2"
+        ingredients["owner_logo"] = "3"
     if _has_coloured_logo(parameters):
-        ingredients["outline"] = "1"  # Older results have a wide halo.
+        ingredients["outline"] = "2"  # Older results have a wide halo, or are opaque.
     templates = _templates(parameters)
     if any(is_long(text, parameters.fonts) for text in templates if not placeholders(text)):
         ingredients["wrapping"] = "1"  # Older results have one line.

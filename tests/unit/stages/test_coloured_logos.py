@@ -2,10 +2,11 @@
 
 import io
 from base64 import b64encode
+from itertools import groupby
 from typing import Any
 
 import pytest
-from PIL import Image, ImageChops, ImageDraw
+from PIL import Image, ImageChops, ImageDraw, ImageFilter
 
 from photo_pipeline.stages.watermark import STAGE
 from support.pictures import save
@@ -47,7 +48,7 @@ def outline(logo: Image.Image, background: tuple[int, ...], **options: Any) -> I
     """Return how much an opaque logo differs from the same logo without any adjustment (L)."""
     before = Image.new("RGB", SIZE, background)
     adjusted, _ = draw(logo, before, opacity=1, **options)
-    plain, _ = draw(logo, before, opacity=1, contrast=1)
+    plain, _ = draw(logo, before, opacity=1, **options | {"contrast": 1})
     return ImageChops.difference(adjusted, plain).convert("L")
 
 
@@ -78,7 +79,8 @@ def test_only_the_dark_lettering_gets_a_light_outline(background: tuple[int, ...
 
 def test_tiny_lettering_gets_a_whole_outline() -> None:
     changes = outline(with_lettering(), BLACK, scale=0.15)
-    lettering = changes.crop(changes.getbbox())
+    left, top, right, bottom = changes.getbbox()
+    lettering = changes.crop((left + 1, top, right - 1, bottom))  # without the soft ends
     columns = (lettering.crop((x, 0, x + 2, lettering.height)) for x in range(lettering.width - 1))
     assert lettering.width > 40
     assert all(column.getextrema()[1] > 150 for column in columns)
@@ -103,12 +105,59 @@ def test_translucent_panel_gets_no_outline() -> None:
     assert outline(logo, BLACK).getbbox() is None
 
 
-def test_opacity_is_raised_only_until_the_colours_are_clear() -> None:
+@pytest.mark.parametrize("tile", [False, True])
+def test_round_panel_gets_no_outline_between_its_letters(tile: bool) -> None:
+    logo = Image.new("RGBA", (400, 100))
+    pen = ImageDraw.Draw(logo)
+    pen.rounded_rectangle((0, 0, 399, 99), 40, (*NAVY, 130))
+    pen.text((200, 50), "HOLIDAY", YELLOW, anchor="mm", font_size=80, stroke_width=3)
+    assert outline(logo, NAVY, tile=tile).getbbox() is None
+
+
+@pytest.mark.parametrize("options", [{}, {"contrast": 21}])
+def test_shadow_gets_no_light_outline(options: dict[str, Any]) -> None:
+    logo = Image.new("RGBA", (400, 140))
+    font = {"anchor": "mm", "font_size": 80, "stroke_width": 2}
+    ImageDraw.Draw(logo).text((207, 77), "HOLIDAY", (0, 0, 0, 180), **font)
+    logo = logo.filter(ImageFilter.GaussianBlur(4))
+    ImageDraw.Draw(logo).text((200, 70), "HOLIDAY", YELLOW, **font)
+    changes = outline(logo, BLACK, scale=1, **options)
+    assert sum(changes.histogram()[60:]) < 200, "a few pixels at most"
+
+
+@pytest.mark.parametrize("alpha", [80, 155])
+@pytest.mark.parametrize("options", [{}, {"contrast": 4.5}])
+def test_translucent_lettering_gets_an_outline(alpha: int, options: dict[str, Any]) -> None:
+    grey = (128, 128, 128)
+    logo = Image.new("RGBA", (300, 100))
+    logo.paste(BLUE, (0, 0, 100, 100))
+    for left in range(106, 300, 36):  # six bold stems, the first close to the emblem
+        logo.paste((*grey, alpha), (left, 10, left + 14, 90))
+    picture, _ = draw(logo, Image.new("RGB", SIZE, grey), scale=0.684, **options)
+    across_stems = picture.convert("L").crop((193, 240, 480, 241)).tobytes()
+    runs = groupby(abs(level - 128) > 40 for level in across_stems)
+    assert sum(is_outline for is_outline, _ in runs) == 12
+
+
+@pytest.mark.parametrize("background", [GREEN, NAVY, YELLOW, WHITE], ids=str)
+@pytest.mark.parametrize("opacity", [0.5, 0.8])
+def test_visible_logo_keeps_its_opacity(background: tuple[int, ...], opacity: float) -> None:
+    before = Image.new("RGB", SIZE, background)
+    picture, facts = draw(with_lettering(), before, opacity=opacity)
+    blend = Image.blend(before, Image.new("RGB", SIZE, YELLOW), opacity)
+    assert facts["opacity"] == opacity
+    assert picture.getpixel((240, 240)) == pytest.approx(blend.getpixel((240, 240)), abs=2)
+    changes = ImageChops.difference(picture, before)
+    for block_or_lettering in ((0, 0, 480, 310), (0, 310, 480, 480)):
+        assert max(changes.crop(block_or_lettering).tobytes()) > 50
+
+
+def test_opacity_is_raised_only_until_the_logo_is_visible() -> None:
     def opacity(background: tuple[int, ...], **options: Any) -> float:
         before = Image.new("RGB", SIZE, background)
         return draw(square(YELLOW), before, opacity=0.2, **options)[1]["opacity"]
 
-    assert 0.2 < opacity(BLACK) < opacity(GREEN)
+    assert 0.2 < opacity(BLACK) < opacity(GREEN) <= 0.5
     assert opacity(GREEN, contrast=1) == 0.2
 
 
@@ -133,3 +182,9 @@ def test_reprocessing_redraws_only_coloured_logos() -> None:
     assert STAGE.ingredients(STAGE.typed({"image": white})) == {}
     assert STAGE.ingredients(STAGE.typed({"image": coloured})) != {}
     assert STAGE.ingredients(STAGE.typed({"renditions": [{"name": "x", "image": coloured}]})) != {}
+
+
+def test_opaque_logos_of_0_7_0_are_not_reused() -> None:
+    logo = as_logo(square(YELLOW))
+    assert STAGE.ingredients(STAGE.typed({"image": logo})) != {"outline": "1"}
+    assert STAGE.ingredients(STAGE.typed({"owner_logo_data": logo})) != {"owner_logo": "2"}

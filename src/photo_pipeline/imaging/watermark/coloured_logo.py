@@ -9,6 +9,7 @@ lettering that it surrounds.
 """
 
 from collections.abc import Collection, Sequence
+from math import prod, sqrt
 from typing import Final, Literal, NamedTuple
 
 import numpy as np
@@ -38,7 +39,13 @@ MAX_TINY_SIDE_PX: Final = 100
 OUTLINE_GAIN: Final = 4  # makes the blurred edge dense, also beside a thin stroke
 MIN_OUTLINE_ALPHA: Final = 20  # reached beside every visible pixel of the logo
 MIN_STROKE_ALPHA: Final = 96  # in a small logo, thin strokes are never opaque
-MIN_PANEL_SHARE: Final = 0.05  # of the logo's box; tiny lettering blurs into smaller areas
+MIN_AREA_SHARE: Final = 0.05  # of the logo's box; tiny lettering blurs into smaller areas
+MIN_LETTERING_ALPHA: Final = 64  # a fainter area is a shadow or a tint
+PANEL_RADIUS_SHARE: Final = 0.07
+"""A square with this radius fits into a panel, but not into the stroke of a bold letter. It is a
+share of the geometric mean of the logo's sides, so it suits banners and square logos alike."""
+MIN_SOLID_ALPHA: Final = 240  # resampling never raises translucent lettering this far
+MIN_SHADOW_SHARE: Final = 0.9  # of a shadow lies within that radius of the solid parts
 MEDIUM_LEVELS: Final = range(30, 68)
 """These luminances, of 255, have a contrast of at least 3 to both black and white."""
 
@@ -52,9 +59,9 @@ MIN_BORDER_COVERAGE: Final = 0.1
 """If the other tone covers this much of a pixel's neighbourhood, the logo has its own border."""
 
 VISIBLE_DISTANCE: Final = 24
-"""In CIELAB. A part that is closer to its background, although it is opaque, needs an outline."""
-CLEAR_DISTANCE: Final = 60
-"""In CIELAB. Below it, a translucent logo looks pale or takes on the colour of its background."""
+"""In CIELAB. A part that is closer to its background needs an outline, or more opacity."""
+OUTLINE_DISTANCE: Final = 30
+"""In CIELAB, between a part and its outline. A thin line needs more to show on a busy picture."""
 MAX_VANISHED_SHARE: Final = 0.1  # of the logo's edge, for the dark and for the light parts
 MAX_EDGE_SAMPLES: Final = 1024  # about
 
@@ -87,20 +94,50 @@ def outline_width(size: tuple[int, int]) -> int:
     return max(2, round(OUTLINE_WIDTH_SHARE * max(size)))
 
 
-def without_panels(alpha: Image.Image) -> Image.Image:
-    """Return a logo's mask without its translucent areas, such as a panel behind the lettering.
+def stroke_mask(alpha: Image.Image, straight: tuple[int, int]) -> Image.Image:
+    """Return the mask (L) of those parts of a logo that may get an outline.
 
-    These areas are meant to be faint, and get no outline. Thin strokes stay, even faint ones.
+    A translucent panel or a shadow is meant to be faint, so the mask omits it. Translucent
+    lettering is opaque in the mask, so that its outline does not show through it. *straight* is the
+    logo's size before rotation.
     """
-    three_pixels = ImageFilter.BoxBlur(1)
-    opaque_or_clear = alpha.point(
-        lambda value: 0 if MAX_CLEAR_ALPHA < value < MIN_CORE_ALPHA else 255
-    )
-    insides = opaque_or_clear.filter(three_pixels).point(lambda value: 0 if value else 255)
-    if insides.histogram()[255] < MIN_PANEL_SHARE * alpha.width * alpha.height:
+    translucent = alpha.point(lambda value: 255 if MAX_CLEAR_ALPHA < value < MIN_CORE_ALPHA else 0)
+    insides = _eroded(translucent, 1)  # without thin strokes and smoothed edges
+    if _count(insides) < MIN_AREA_SHARE * alpha.width * alpha.height:
         return alpha
-    panels = insides.filter(three_pixels).point(lambda value: 255 if value else 0)
-    return ImageChops.subtract(alpha, panels)
+    areas = _dilated(insides, 1)
+    radius = max(1, round(PANEL_RADIUS_SHARE * sqrt(prod(straight))))
+    lettering = _translucent_lettering(alpha, areas, radius)
+    without_haze = alpha.point(lambda value: value if value > MAX_CLEAR_ALPHA else 0)
+    return Image.composite(lettering, without_haze, areas)
+
+
+def _translucent_lettering(alpha: Image.Image, areas: Image.Image, radius: int) -> Image.Image:
+    """Return the mask (L) of those translucent *areas* that are neither a panel nor a shadow."""
+    # Include the opaque parts, because a panel is narrow between its letters.
+    dense = alpha.point(lambda value: 255 if value >= MIN_LETTERING_ALPHA else 0)
+    centres = _eroded(dense, radius)
+    centres = ImageChops.darker(centres, _dilated(areas, radius))  # not those of an opaque emblem
+    broad = _dilated(centres, 2 * radius)  # twice as far, to reach round corners
+    narrow = ImageChops.darker(areas, ImageChops.subtract(dense, broad))
+
+    solid = alpha.point(lambda value: 255 if value >= MIN_SOLID_ALPHA else 0)
+    beside_solid = ImageChops.darker(narrow, _dilated(solid, radius))
+    is_shadow = _count(beside_solid) > MIN_SHADOW_SHARE * _count(narrow)
+    return Image.new("L", alpha.size) if is_shadow else narrow
+
+
+def _count(mask: Image.Image) -> int:
+    return mask.histogram()[255]
+
+
+def _eroded(mask: Image.Image, radius: int) -> Image.Image:
+    return ImageChops.invert(_dilated(ImageChops.invert(mask), radius))
+
+
+def _dilated(mask: Image.Image, radius: int) -> Image.Image:
+    """Widen a black and white *mask* (L). Pillow's MaxFilter is too slow for a large *radius*."""
+    return mask.filter(ImageFilter.BoxBlur(radius)).point(lambda value: 255 if value else 0)
 
 
 def outline_mask(alpha: Image.Image) -> Image.Image:
@@ -122,16 +159,18 @@ def edge_zones(alpha: Image.Image, outline: Image.Image) -> Zones:
     return zones(alpha, opaque(outline), reach=2 * outline_width(alpha.size))
 
 
-def find_parts(alpha: Image.Image, colours: Image.Image, outline: Image.Image) -> LogoParts:
-    """Divide a logo into dark and light parts, and sample its edge."""
-    dark = _dark_alpha(alpha, colours)
-    light = ImageChops.subtract(alpha, dark)
+def find_parts(
+    alpha: Image.Image, strokes: Image.Image, colours: Image.Image, outline: Image.Image
+) -> LogoParts:
+    """Divide the *strokes* of a logo into dark and light parts, and sample their edge."""
+    dark = _dark_alpha(strokes, colours)
+    light = ImageChops.subtract(strokes, dark)
     adjacent = ImageFilter.BoxBlur(outline_width(alpha.size))
     dark_excess = ImageChops.subtract(dark.filter(adjacent), light.filter(adjacent))
     near_dark = dark_excess.point(lambda excess: 255 if excess else 0)
 
     is_near_outline = np.asarray(outline.filter(adjacent)) > 0
-    is_stroke = np.asarray(alpha) >= MIN_STROKE_ALPHA
+    is_stroke = np.asarray(strokes) >= MIN_STROKE_ALPHA
     indices = np.flatnonzero(is_near_outline & is_stroke)
     step = 2 * (indices.size // (2 * MAX_EDGE_SAMPLES)) + 1  # an even step could miss a pattern
     return LogoParts(outline, near_dark, _edge(indices[::step], alpha, colours, dark, light))
@@ -191,12 +230,11 @@ class LogoVisibility:
         pages = (on_background(crop, PAGE_COLOUR) for crop in crops)
         self._edge = edge
         self._behind = np.stack([_colours(page, edge.indices) for page in pages])
-        self._behind_lab = to_lab(self._behind.reshape(-1, 3))
 
-    def needed_outlines(self) -> tuple[OutlineTone, ...]:
-        """Return the tones of the outlines without which even an opaque logo would vanish."""
+    def needed_outlines(self, opacity: float) -> tuple[OutlineTone, ...]:
+        """Return the tones of the outlines without which the logo would vanish at *opacity*."""
         edge = self._edge
-        vanished = (self._distances(opacity=1) < VISIBLE_DISTANCE) & ~edge.has_border
+        vanished = (self._distances(opacity, self._behind) < VISIBLE_DISTANCE) & ~edge.has_border
         allowed = MAX_VANISHED_SHARE * vanished.size
         counts = {
             "light": (vanished & edge.is_dark).sum(),
@@ -204,16 +242,22 @@ class LogoVisibility:
         }
         return tuple(tone for tone in OUTLINE_TONES if counts[tone] > allowed)
 
-    def is_clear(self, opacity: float) -> bool:
-        """Return whether most of the edge stands out from the picture at *opacity*."""
-        clear = self._distances(opacity) >= CLEAR_DISTANCE
-        return bool(clear.sum() > LEGIBLE_SHARE * clear.size)
+    def is_visible(self, opacity: float) -> bool:
+        """Return whether most of the edge stands out, from the picture or else from an outline.
 
-    def _distances(self, opacity: float) -> NDArray[np.float64]:
-        """Return how much the logo changes each pixel of its edge, with a row for each crop."""
+        A logo's own border counts as an outline.
+        """
+        outline_colours = np.where(self._edge.is_dark, 255, 0)[:, np.newaxis]
+        outline = np.rint(opacity * outline_colours + (1 - opacity) * self._behind).astype(np.uint8)
+        visible = self._distances(opacity, self._behind) >= VISIBLE_DISTANCE
+        visible |= self._distances(opacity, outline) >= OUTLINE_DISTANCE
+        return bool(visible.sum() > LEGIBLE_SHARE * visible.size)
+
+    def _distances(self, opacity: float, beside: NDArray[np.uint8]) -> NDArray[np.float64]:
+        """Return how far each pixel of the edge is from the colour *beside* it, for each crop."""
         share = opacity * self._edge.alpha[:, np.newaxis]
         drawn = np.rint(share * self._edge.colours + (1 - share) * self._behind).astype(np.uint8)
-        change = to_lab(drawn.reshape(-1, 3)) - self._behind_lab
+        change = to_lab(drawn.reshape(-1, 3)) - to_lab(beside.reshape(-1, 3))
         lightness, a, b = np.moveaxis(change.reshape(drawn.shape), -1, 0)
         hue = self._edge.hue_weight * np.hypot(a, b)
         return np.asarray(np.hypot(lightness, hue))

@@ -145,7 +145,7 @@ def lay(
     turns off the halo and the raised opacity.
 
     With the default *contrast*, a coloured logo may stand out by its hue instead. It gets a thin
-    outline only around the parts that would vanish even if it were opaque.
+    outline only around the parts that would vanish, and more opacity only if that is not enough.
     """
     crops = _samples(picture, shape, places)
     chosen_tone = _choose_tone(shape, crops, tone)
@@ -162,9 +162,9 @@ def lay(
 
     if hue_counts:
         visibility = coloured_logo.LogoVisibility(_parts(shape).edge, crops)
-        halos = halos or visibility.needed_outlines()
-        while opacity < 1 and not visibility.is_clear(opacity):
+        while opacity < 1 and not visibility.is_visible(opacity):
             opacity = _raised(opacity)
+        halos = halos or visibility.needed_outlines(opacity)
         layer, measured_contrast = draw(halos, opacity)
     else:
         layer, measured_contrast = draw(halos, opacity)
@@ -241,7 +241,7 @@ def _shape(drawn: Image.Image, halo: float, box: Point, angle: float, *, coloure
         padded = padded.rotate(angle, Image.Resampling.BICUBIC, expand=True)
     core = padded.getchannel("A")
     if coloured:
-        strokes = coloured_logo.without_panels(core)
+        strokes = coloured_logo.stroke_mask(core, unrotated_size)
         outline = coloured_logo.outline_mask(strokes)
         zones = coloured_logo.edge_zones(strokes, outline)
         return Shape(unrotated_size, core, outline, padded.convert("RGB"), zones)
@@ -255,8 +255,8 @@ def _shape(drawn: Image.Image, halo: float, box: Point, angle: float, *, coloure
 def _parts(shape: Shape) -> coloured_logo.LogoParts:
     if shape.colours is None:
         raise ValueError("only a coloured logo has parts")
-    strokes = coloured_logo.without_panels(shape.core)
-    return coloured_logo.find_parts(strokes, shape.colours, shape.halo)
+    strokes = coloured_logo.stroke_mask(shape.core, shape.straight)
+    return coloured_logo.find_parts(shape.core, strokes, shape.colours, shape.halo)
 
 
 @lru_cache(maxsize=CACHED_MARKS)
