@@ -46,6 +46,7 @@ from photo_pipeline.imaging.watermark.style import (
     opacity_warnings,
     placeholder_warnings,
 )
+from photo_pipeline.text.direction import LTR_MARK
 
 RENDITIONS: Final = ("2048", "1280")
 MAX_SHORT_WORD: Final = 12  # in characters; it fits into a line of any usual rendition
@@ -323,6 +324,8 @@ def _ingredients(parameters: WatermarkParameters) -> dict[str, str]:
     all_text = " ".join([*templates, inserted_text])
     if inserted_text and max(map(len, all_text.split())) > MAX_SHORT_WORD:
         ingredients["words"] = "1"  # Older results may have a line break inside such a word.
+    if LTR_MARK in all_text:
+        ingredients["numbers"] = "1"  # Older results may have a line break inside a marked number.
     if dependencies := system_dependencies(all_text):
         ingredients["lettering"] = " ".join(dependencies)
     return ingredients

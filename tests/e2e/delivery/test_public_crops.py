@@ -1,7 +1,9 @@
 """Public crops, made by a worker that runs only the stage ``resize``."""
 
 from base64 import b64encode
+from functools import partial
 from io import BytesIO
+from itertools import groupby
 from pathlib import Path
 from typing import Any
 
@@ -11,7 +13,7 @@ from PIL import Image
 
 from support.hdr_photos import phone_photo, stored_gain_map
 from support.pictures import gaussian_noise, save
-from support.servers.processes import Fleet
+from support.servers.processes import Fleet, RoleProcess
 
 PRESETS = "".join(
     f"""
@@ -52,6 +54,16 @@ def has_one_whole_logo(data: bytes) -> bool:
     return width / height == pytest.approx(4, rel=0.15)
 
 
+async def fetch_crop(fleet: Fleet, api: RoleProcess, photo_id: str, name: str) -> bytes:
+    version = (await fleet.outcome(api, photo_id))["picture_version"]
+    while True:  # a busy machine may need longer than the API waits
+        async with fleet.http.get(f"{api.url}/photos/{photo_id}/{name}?v={version}") as got:
+            if "no-store" not in got.headers["Cache-Control"]:  # a stand-in, or 503
+                assert "immutable" in got.headers["Cache-Control"], await got.text()
+                return await got.read()
+            assert got.status in {200, 503}, await got.text()
+
+
 async def test_crops_follow_the_focal_point_and_show_a_whole_watermark(
     fleet: Fleet, tmp_path: Path
 ) -> None:
@@ -64,14 +76,7 @@ async def test_crops_follow_the_focal_point_and_show_a_whole_watermark(
         async with fleet.http.request(method, api.url + path, json=body) as response:
             assert response.ok, await response.text()
 
-    async def crop(photo_id: str, name: str) -> bytes:
-        version = (await fleet.outcome(api, photo_id))["picture_version"]
-        while True:  # a busy machine may need longer than the API waits
-            async with fleet.http.get(f"{api.url}/photos/{photo_id}/{name}?v={version}") as got:
-                if "no-store" not in got.headers["Cache-Control"]:  # a stand-in, or 503
-                    assert "immutable" in got.headers["Cache-Control"], await got.text()
-                    return await got.read()
-                assert got.status in {200, 503}, await got.text()
+    crop = partial(fetch_crop, fleet, api)
 
     # The red patch is at the left edge, and the blue one lies hidden under the watermark.
     picture = gaussian_noise((900, 600), 10).convert("RGB")
@@ -113,3 +118,34 @@ async def test_crops_follow_the_focal_point_and_show_a_whole_watermark(
     (path := tmp_path / "hdr.jpg").write_bytes(phone_photo())
     photo_id = await fleet.upload(api, path, preset="withheld", focal_point="0.5,0")
     assert stored_gain_map(await crop(photo_id, "w640-16x9"))
+
+
+async def test_crop_keeps_the_lines_of_a_text_with_a_phone_number(
+    fleet: Fleet, tmp_path: Path
+) -> None:
+    (tmp_path / "presets.toml").write_text(
+        r"""
+        [default]
+        resize.sizes = [900]
+        detect = false
+        watermark = {text = "SHOP\n{creator}\n{owner}", opacity = 1}
+        """
+    )
+    environment = {"PHOTO_PRESETS_FILE": str(tmp_path / "presets.toml")}
+    api = await fleet.start_api("api,resize,watermark", environment=environment)
+    name = "רכב \u202a03 555\u202c"
+    marked = "רכב \u200e03 555"
+    async with fleet.http.put(f"{api.url}/owners/shop", json={"name": name}) as response:
+        assert response.ok
+    Image.new("RGB", (900, 600)).save(path := tmp_path / "black.jpg")
+    photo_id = await fleet.upload(api, path, owner="shop", creator=name, focal_point="0,0")
+    document = await fleet.outcome(api, photo_id)
+    assert document["facts"]["watermark"]["text"] == f"SHOP\n{marked}\n{marked}"
+
+    for creator in (name, marked):
+        async with fleet.http.get(f"{api.url}/photos", params={"creator": creator}) as response:
+            assert photo_id in await response.text()
+
+    data = await fetch_crop(fleet, api, photo_id, "w480-1x1")
+    has_ink = np.asarray(Image.open(BytesIO(data)).convert("L")).max(axis=1) > 128
+    assert sum(is_line for is_line, _ in groupby(has_ink)) == 3

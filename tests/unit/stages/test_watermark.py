@@ -447,7 +447,8 @@ def test_pictures_without_watermark_can_be_withheld() -> None:
         {"renditions": ("",)},
         {"text": ""},
         {"text": "   "},
-        {"text": "two\nlines"},
+        {"text": "two\tcolumns"},
+        {"text": "\n"},
         {"text": "x" * 201},
         {"text": "\u13e3\u13b3"},  # Cherokee is in no font: would be empty boxes
         {"text": "\u200c\u200f"},
@@ -494,8 +495,8 @@ def test_every_kind_of_space_separates_words(space: str) -> None:
 
 
 def test_errors_name_the_missing_characters() -> None:
-    with pytest.raises(ValidationError, match=r"control characters: U\+000A, U\+200B"):
-        WatermarkParameters(text="a\nb\u200b")
+    with pytest.raises(ValidationError, match=r"control characters: U\+0009, U\+200B"):
+        WatermarkParameters(text="a\tb\u200b")
     with pytest.raises(ValidationError, match="no font can draw: \u13e3"):
         WatermarkParameters(text="a\u13e3b")
 

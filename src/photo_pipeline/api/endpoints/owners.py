@@ -18,12 +18,12 @@ from photo_pipeline.api.http import paging
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.erasure import start_owner_erasure
 from photo_pipeline.api.services.job_document import JobDocument
+from photo_pipeline.api.uploading.fields import parse_credit
 from photo_pipeline.domain.owners import MAX_NAME_LENGTH, OwnerId, StoredOwner, parse_owner
 from photo_pipeline.domain.search.name_patterns import MAX_QUERY_LENGTH
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import MAX_VALUES, read_body, read_query
 from photo_pipeline.imaging.decode.probe import probe
-from photo_pipeline.imaging.metadata.items import one_line
 from photo_pipeline.imaging.watermark.logo import MAX_LOGO_BYTES, MAX_LOGO_PIXELS
 from photo_pipeline.settings import MIB
 from photo_pipeline.settings.field_types import Bytes
@@ -57,7 +57,7 @@ def _parse_logo(text: Any) -> bytes:
 
 
 _Name = Annotated[
-    str, Field(max_length=MAX_NAME_LENGTH), AfterValidator(lambda name: one_line(name) or None)
+    str, Field(max_length=MAX_NAME_LENGTH), AfterValidator(lambda name: parse_credit(name) or None)
 ]
 _Logo = Annotated[bytes, BeforeValidator(_parse_logo), WithJsonSchema({"type": "string"})]
 

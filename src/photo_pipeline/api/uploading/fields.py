@@ -17,6 +17,7 @@ from photo_pipeline.domain.uploads.automatic_fields import AUTOMATIC_FIELDS
 from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH, plain_folder
 from photo_pipeline.errors import FieldTooLargeError, InvalidRequestError
 from photo_pipeline.imaging.metadata.items import join_keywords, one_line
+from photo_pipeline.text.direction import has_right_to_left, mark_numbers
 from photo_pipeline.text.user_input import clean, find_similar, parse_boolean, split_list
 
 FIELD_BYTES: Final = 16 * 1024  # the size limit of one field; enough for metadata
@@ -63,6 +64,15 @@ def parse_text(name: str, value: str) -> str:
         if taken_at := capture_time.parse_capture_time(clean(value)):
             return taken_at
         raise InvalidRequestError(f"{TAKEN_AT} {capture_time.EXPECTED}")
+    if name in ("creator", "copyright"):
+        return parse_credit(value)
+    return one_line(value)
+
+
+def parse_credit(value: str) -> str:
+    """Normalize a text that a watermark may show, so that a phone number in it keeps its order."""
+    if has_right_to_left(value):
+        value = mark_numbers(value)  # ``one_line`` keeps marks, but no other direction controls
     return one_line(value)
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from photo_pipeline.domain.stage import Attribution
+from photo_pipeline.text.direction import MARKED_NUMBER, mark_numbers
 
 MAX_VALUE_LENGTH: Final = 200
 """Longer values are cut, so that the watermark does not cover the photo."""
@@ -74,11 +75,19 @@ def _one_line(value: Any) -> str:
     if isinstance(value, bool) or not isinstance(value, str | int | float):
         return ""
     spaced = " ".join(_VARIATION_SELECTOR.sub("", str(value)).split())
-    visible = "".join(
-        c for c in spaced if c in _JOINERS or unicodedata.category(c) not in _INVISIBLE
-    )
+    visible = _without_invisible(mark_numbers(spaced))
     categories = (unicodedata.category(c)[0] for c in visible)
     is_readable = any(category in "LNS" for category in categories)  # letter, number, symbol
     if not is_readable:
         return ""
     return " ".join(visible.split()).strip(f" {_JOINERS}")
+
+
+def _without_invisible(text: str) -> str:
+    """Remove the invisible characters, except joiners and a left-to-right mark before a number."""
+    marks = {number.start() for number in MARKED_NUMBER.finditer(text)}
+    return "".join(
+        char
+        for index, char in enumerate(text)
+        if index in marks or char in _JOINERS or unicodedata.category(char) not in _INVISIBLE
+    )

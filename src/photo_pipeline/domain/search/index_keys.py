@@ -15,6 +15,7 @@ from typing import Any, Final
 from photo_pipeline.domain.search.folding import fold
 from photo_pipeline.domain.search.words import index_words
 from photo_pipeline.domain.texts.fields import SEARCHED_DETAILS, SEPARATOR
+from photo_pipeline.text.direction import LTR_MARK, MARKED_NUMBER
 
 SOURCES: Final = (
     *("filename", "folder", "preset", "headline", "caption", "keywords"),
@@ -86,7 +87,10 @@ def search_keys(source: str, value: Any, *, unlimited: bool = False) -> list[str
             text = " ".join(value)
             limit = MAX_KEYWORD_KEYS
         case "creator", _:  # may be a list of names; each name also gets a key
-            exact_keys = map(creator_key, (value, *value.split(SEPARATOR)))
+            names = [value, *value.split(SEPARATOR)]
+            # A query may lack the invisible mark before a phone number.
+            names += [name.replace(LTR_MARK, "") for name in names if MARKED_NUMBER.search(name)]
+            exact_keys = map(creator_key, names)
             text = value
         case "details", _:
             text = " ".join(value.get(name, "") for name in SEARCHED_DETAILS)

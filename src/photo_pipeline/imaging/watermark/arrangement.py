@@ -26,8 +26,9 @@ def arrange(size: tuple[int, int], style: WatermarkStyle) -> tuple[Shape, tuple[
     width = min(free_width, wanted_width)
     shape = _shape(style, (width, free_height))
     _, unrotated_height = shape.straight
-    if unrotated_height < LEGIBLE_PX:
-        legible_width = ceil(width * (LEGIBLE_PX + 1) / unrotated_height)
+    line_height = unrotated_height / _line_count(style)
+    if line_height < LEGIBLE_PX:
+        legible_width = ceil(width * (LEGIBLE_PX + 1) / line_height)
         width = min(free_width, legible_width)
         shape = _shape(style, (width, free_height))
     # Shrink a watermark that rotation has made larger than the picture, as happens on panoramas.
@@ -45,7 +46,13 @@ def arrange(size: tuple[int, int], style: WatermarkStyle) -> tuple[Shape, tuple[
 def is_legible(size: tuple[int, int], style: WatermarkStyle) -> bool:
     shape, _ = arrange(size, style)
     _, unrotated_height = shape.straight
-    return unrotated_height >= LEGIBLE_PX
+    return unrotated_height >= LEGIBLE_PX * _line_count(style)
+
+
+def _line_count(style: WatermarkStyle) -> int:
+    if style.image is not None:
+        return 1
+    return style.text.strip().count("\n") + 1
 
 
 def free_space(size: Point, style: WatermarkStyle) -> Point:

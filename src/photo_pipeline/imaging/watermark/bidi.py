@@ -5,14 +5,14 @@ the whole line. Raqm needs that library anyway, but Pillow does not expose it.
 """
 
 import ctypes
+import re
 import unicodedata
 from collections.abc import Sequence
 from ctypes.util import find_library
 from functools import cache
 from itertools import groupby
-from typing import Final
 
-RIGHT_TO_LEFT: Final = frozenset({"R", "AL"})  # UAX #9, table 4
+from photo_pipeline.text.direction import LTR_MARK, MARKED_NUMBER, RIGHT_TO_LEFT, RTL_MARK
 
 _PARAGRAPH_LTR, _PARAGRAPH_RTL = 0x110, 0x111  # <fribidi-bidi-types.h>
 
@@ -22,6 +22,29 @@ def is_right_to_left(text: str) -> bool:
     kinds = map(unicodedata.bidirectional, text)
     letters = (kind for kind in kinds if kind in {"L", *RIGHT_TO_LEFT})
     return next(letters, "L") in RIGHT_TO_LEFT
+
+
+def with_direction_of(paragraph: str, line: str) -> str:
+    """Return *line*, with a mark before it if it would not have the direction of *paragraph*."""
+    right_to_left = is_right_to_left(paragraph)
+    if is_right_to_left(line) == right_to_left:
+        return line
+    if right_to_left:
+        return RTL_MARK + line
+    # The separator keeps a number at the start of the line from becoming a marked number.
+    return LTR_MARK + "\N{ZERO WIDTH NON-JOINER}" + line
+
+
+def with_marked_groups(text: str) -> str:
+    """Put marks around each group of Arabic digits in the marked numbers of *text*.
+
+    These digits turn the spaces between them to right-to-left (rule N1), despite an earlier mark.
+    """
+
+    def mark_groups(number: re.Match[str]) -> str:
+        return re.sub("[\u0660-\u0669]+", rf"{LTR_MARK}\g<0>{LTR_MARK}", number[0])
+
+    return MARKED_NUMBER.sub(mark_groups, text)
 
 
 def embedding_levels(line: str, *, right_to_left: bool) -> list[int]:

@@ -23,6 +23,7 @@ from photo_pipeline.imaging.watermark.font_files import (
     font_stack,
     system_fonts,
 )
+from photo_pipeline.text.direction import RIGHT_TO_LEFT
 
 JOINERS: Final = "\u200c\u200d\u200e\u200f"
 """Joiners and direction marks (Unicode 23.2, 23.3). They are invisible, but Persian needs them."""
@@ -68,7 +69,8 @@ def simplified(text: str, fonts: Sequence[str] = ()) -> str:
             text = text.replace(char, plain)
         elif not is_letter:
             text = re.sub(f"\u200d?{re.escape(char)}\u200d?", " ", text)  # with an emoji's joiners
-    return " ".join(text.split())
+    lines = (" ".join(line.split()) for line in text.split("\n"))
+    return "\n".join(lines)
 
 
 def _is_missing_emoji(cluster: str, fonts: Sequence[str]) -> bool:
@@ -81,7 +83,7 @@ def _is_missing_emoji(cluster: str, fonts: Sequence[str]) -> bool:
 def needs_shaping(text: str) -> bool:
     """Return whether *text* has letters that join, stack or run from right to left."""
     return any(
-        unicodedata.bidirectional(char) in {*bidi.RIGHT_TO_LEFT, "AN"}  # AN: Arabic digits
+        unicodedata.bidirectional(char) in {*RIGHT_TO_LEFT, "AN"}  # AN: Arabic digits
         or unicodedata.category(char) in {"Mn", "Mc", "Me"}  # combining marks
         or char in JOINERS
         for char in _composed(text)
@@ -119,15 +121,15 @@ def reference_size(text: str, fonts: tuple[str, ...]) -> tuple[int, int]:
 
 
 @lru_cache(maxsize=CACHED_TEXTS)
-def is_long(line: str, fonts: tuple[str, ...] = ()) -> bool:
-    """Return whether *line* may need wrapping on a small picture."""
-    return advance(line, fonts) > MAX_SHORT_EM
+def is_long(text: str, fonts: tuple[str, ...] = ()) -> bool:
+    """Return whether a line of *text* may need wrapping on a small picture."""
+    return advance(text, fonts) > MAX_SHORT_EM
 
 
-def advance(line: str, fonts: Sequence[str] = ()) -> float:
-    """Return the width of *line* in em, with the spaces at its ends."""
-    (runs,) = _lines(line, REFERENCE_PX, fonts)
-    return sum(run.advance for run in runs) / REFERENCE_PX
+def advance(text: str, fonts: Sequence[str] = ()) -> float:
+    """Return the width in em of the longest line of *text*, with the spaces at its ends."""
+    lines = _lines(text, REFERENCE_PX, fonts)
+    return max(sum(run.advance for run in runs) for runs in lines) / REFERENCE_PX
 
 
 def letters(text: str, size: float, fonts: Sequence[str] = (), align: float = 0) -> Image.Image:
@@ -165,9 +167,8 @@ def _lines(text: str, size: float, fonts: Sequence[str]) -> Iterator[list[_Run]]
 
     Text that needs no shaping is drawn without Raqm, so that it looks the same on every system.
     """
-    text = _composed(text)
+    text = bidi.with_marked_groups(_composed(text))
     is_shaped = needs_shaping(text)
-    right_to_left = bidi.is_right_to_left(text)
     engine = Layout.RAQM if is_shaped else Layout.BASIC
     stack = font_stack(fonts)
     by_script = _script_fonts(text, stack)
@@ -175,7 +176,7 @@ def _lines(text: str, size: float, fonts: Sequence[str]) -> Iterator[list[_Run]]
         char_fonts = _choose_fonts(line, stack, by_script)
         levels = [0] * len(line)
         if is_shaped:
-            levels = bidi.embedding_levels(line, right_to_left=right_to_left)
+            levels = bidi.embedding_levels(line, right_to_left=bidi.is_right_to_left(line))
         # Join neighbouring characters with the same font and level into runs.
         runs = []
         run_levels = []
@@ -225,7 +226,7 @@ def _script(char: str) -> str:
 
 
 def _missing(text: str, stack: Sequence[Font]) -> str:
-    chars = dict.fromkeys(_composed(text))
+    chars = dict.fromkeys(_composed(text).replace("\n", ""))
     return "".join(char for char in chars if not any(char in font for font in stack))
 
 

@@ -3,7 +3,7 @@
 Names and logos come from users, so this code runs in the sandbox. A bad value causes a fallback.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from math import ceil
@@ -21,6 +21,7 @@ from photo_pipeline.imaging.watermark.arrangement import (
     full_width,
     is_legible,
 )
+from photo_pipeline.imaging.watermark.bidi import with_direction_of
 from photo_pipeline.imaging.watermark.lettering import (
     REFERENCE_PX,
     advance,
@@ -38,6 +39,7 @@ from photo_pipeline.imaging.watermark.style import (
     WatermarkStyle,
     check_drawable,
 )
+from photo_pipeline.text.direction import LTR_MARK, MARKED_NUMBER, has_right_to_left
 
 MAX_FILLED_TEXT: Final = 2 * MAX_TEXT  # room for the longest template and the values in it
 MAX_LINE_EM: Final = 24
@@ -89,7 +91,7 @@ def choose(
             return _fixed_text(style.model_copy(update={"text": template}), size, reasons)
         try:
             text = _filled(template, values, style.fonts)
-            user_texts = tuple(values[name] for name in placeholders(template) if name != "year")
+            user_texts = _user_texts(template, values)
             return Choice(_with_text(style, size, text), text, reasons, user_texts)
         except ValueError as error:
             reasons.append(str(error))
@@ -97,16 +99,27 @@ def choose(
     return Choice(style.model_copy(update={"text": text}), text, reasons)
 
 
+def _user_texts(template: str, values: Mapping[str, str]) -> tuple[str, ...]:
+    """Return the users' values in *template*, without marks, which need no new verdict."""
+    names = (name for name in placeholders(template) if name != "year")
+    return tuple(_without_marks(values[name]) for name in names)
+
+
+def _without_marks(value: str) -> str:
+    """Remove the left-to-right marks, and the second space around a mark that stood alone."""
+    return value.replace(f" {LTR_MARK} ", " ").replace(LTR_MARK, "").strip()
+
+
 def _fixed_text(style: WatermarkStyle, size: Point, reasons: list[str]) -> Choice:
-    """Keep a text without placeholders in one line, unless it would be tiny or omitted there.
+    """Keep the lines of a text without placeholders, unless it would be tiny or omitted.
 
     Such a text is wrapped. If the picture is too small even for that, its end is cut off.
     """
     text = style.text
-    one_line = Choice(style, text, reasons)
+    unchanged = Choice(style, text, reasons)
     free_width_px, _ = free_space(size, style)
     if not is_long(text, style.fonts) or free_width_px < MIN_WRAPPED_WIDTH_PX:
-        return one_line
+        return unchanged
     is_omitted = not is_legible(size, style)
     is_tiny = advance(text, style.fonts) > MAX_LINE_EM and _font_px(style, size) < LEGIBLE_PX
     if is_omitted or is_tiny:
@@ -117,7 +130,7 @@ def _fixed_text(style: WatermarkStyle, size: Point, reasons: list[str]) -> Choic
         with suppress(ValueError):
             shortened = _with_few_lines(style, size, text)
             return Choice(shortened, text, [*reasons, "the text is too long"])
-    return one_line
+    return unchanged
 
 
 def _with_few_lines(style: WatermarkStyle, size: Point, text: str) -> WatermarkStyle:
@@ -158,8 +171,11 @@ def _filled(template: str, values: Mapping[str, str], fonts: tuple[str, ...]) ->
     """Return *template* with its values; raise ValueError if one is missing or cannot be drawn."""
     drawable_values = {}
     has_sign = COPYRIGHT_SIGN.search(template)
+    needs_marks = any(map(has_right_to_left, (template, *values.values())))
     for name in placeholders(template):
         value = values.get(name, "")
+        if not needs_marks:  # with a mark, even Latin text would need FriBiDi
+            value = _without_marks(value)
         text = COPYRIGHT_SIGN.sub("", value) if has_sign else value
         text = simplified(text, fonts)
         only_symbols_remain = text != value and not any(map(str.isalnum, text))
@@ -193,22 +209,26 @@ def _with_text(style: WatermarkStyle, size: Point, text: str) -> WatermarkStyle:
 @lru_cache(maxsize=8)  # most renditions have the same lines
 def _wrapped(text: str, line_em: float, fonts: tuple[str, ...]) -> tuple[str, float]:
     """Return *text* in lines of at most *line_em*, and their width with the halo in em."""
-    if advance(text, fonts) > line_em:
-        text = wrap(text, line_em, fonts)
+    paragraphs = text.split("\n")
+    text = "\n".join(
+        wrap(paragraph, line_em, fonts) if advance(paragraph, fonts) > line_em else paragraph
+        for paragraph in paragraphs
+    )
     width_px, _ = reference_size(text, fonts)
     return text, width_px / REFERENCE_PX + 2 * HALO_WIDTH_SHARE
 
 
 def wrap(text: str, width: float, fonts: Sequence[str] = ()) -> str:
-    """Return *text* with lines of about *width* em at most.
+    """Return the paragraph *text* in lines of about *width* em at most.
 
     Lines end where Unicode allows it (UAX #14). A word that is much longer than a line is broken
     between grapheme clusters.
     """
     lines = [""]
     line_em = 0.0
-    for word in LineBreaker(text, ""):
+    for word in _words(text):
         stays_whole = advance(word, fonts) <= MAX_WORD_EXCESS * width
+        stays_whole |= MARKED_NUMBER.search(word) is not None
         pieces = [word] if stays_whole else CharacterBreaker(word, "")
         for piece in pieces:
             piece_em = advance(piece, fonts)
@@ -217,4 +237,19 @@ def wrap(text: str, width: float, fonts: Sequence[str] = ()) -> str:
                 line_em = 0
             lines[-1] += piece
             line_em += piece_em
-    return "\n".join(filter(None, map(str.strip, lines)))
+    filled_lines = filter(None, map(str.strip, lines))
+    return "\n".join(with_direction_of(text, line) for line in filled_lines)
+
+
+def _words(text: str) -> Iterator[str]:
+    """Yield the pieces of *text* between which a line may end.
+
+    A marked number is one piece, because its mark has no effect on the next line.
+    """
+    numbers = [number.span() for number in MARKED_NUMBER.finditer(text)]
+    start = end = 0
+    for word in LineBreaker(text, ""):
+        end += len(word)
+        if not any(first < end < last for first, last in numbers):
+            yield text[start:end]
+            start = end

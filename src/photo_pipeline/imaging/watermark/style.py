@@ -42,7 +42,7 @@ def check_drawable(text: str, fonts: Sequence[str] = ()) -> None:
     """Raise ValueError unless *text* can be drawn with *fonts* and the built-in fonts."""
     hidden = [
         f"U+{ord(char):04X}"
-        for char in text
+        for char in text.replace("\n", "")
         if not (
             char.isprintable() or char in lettering.JOINERS or unicodedata.category(char) == "Zs"
         )
@@ -53,7 +53,7 @@ def check_drawable(text: str, fonts: Sequence[str] = ()) -> None:
         raise ValueError(f"no font can draw: {missing}; add one with font_files")
     if lettering.needs_shaping(text) and not lettering.can_shape():
         raise ValueError("text with joined or right-to-left letters needs the library FriBiDi")
-    if lettering.letters(text, lettering.REFERENCE_PX, fonts).getbbox() is None:
+    if text.isspace() or lettering.letters(text, lettering.REFERENCE_PX, fonts).getbbox() is None:
         raise ValueError("text must have visible characters")
 
 
@@ -187,8 +187,8 @@ class WatermarkStyle(Parameters):
     """TrueType or OpenType fonts in base64, up to 10 MiB each, which are tried before the built-in
     fonts. In a presets file, `font_files` takes their paths instead, relative to the file."""
     text: Text = WATERMARK_TEXT
-    """A text without line breaks; a long one is wrapped. It can contain the placeholders
-    `{creator}`, `{owner}`, `{copyright}`, `{year}` and `{metadata.KEY}`."""
+    """The text. A line break starts a new line, and a long line is wrapped. It can contain the
+    placeholders `{creator}`, `{owner}`, `{copyright}`, `{year}` and `{metadata.KEY}`."""
     fallback_text: Text = Field(DEFAULT_FALLBACK, exclude_if=lambda text: text == DEFAULT_FALLBACK)
     """Replaces a text whose placeholders have no value that can be drawn."""
     image: Annotated[Image64 | None, IMAGE_FILE] = None
