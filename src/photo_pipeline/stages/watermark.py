@@ -46,6 +46,7 @@ from photo_pipeline.imaging.watermark.style import (
     opacity_warnings,
     placeholder_warnings,
 )
+from photo_pipeline.text.direction import LTR_MARK
 
 RENDITIONS: Final = ("2048", "1280")
 MAX_SHORT_WORD: Final = 12  # in characters; it fits into a line of any usual rendition
@@ -305,9 +306,9 @@ def _ingredients(parameters: WatermarkParameters) -> dict[str, str]:
     # Bump "original" if only copies of originals change: changed renditions are new inputs anyway.
     ingredients = {"original": "2"} if ORIGINAL in _reads(parameters) else {}
     if parameters.owner_logo_data:  # Only the sandbox may decode it, and see if it is coloured.
-        ingredients["owner_logo"] = "2"
+        ingredients["owner_logo"] = "3"
     if _has_coloured_logo(parameters):
-        ingredients["outline"] = "1"  # Older results have a wide halo.
+        ingredients["outline"] = "2"  # Older results have a wide halo, or are opaque.
     templates = _templates(parameters)
     if any(is_long(text, parameters.fonts) for text in templates if not placeholders(text)):
         ingredients["wrapping"] = "1"  # Older results have one line.
@@ -323,6 +324,8 @@ def _ingredients(parameters: WatermarkParameters) -> dict[str, str]:
     all_text = " ".join([*templates, inserted_text])
     if inserted_text and max(map(len, all_text.split())) > MAX_SHORT_WORD:
         ingredients["words"] = "1"  # Older results may have a line break inside such a word.
+    if LTR_MARK in all_text:
+        ingredients["numbers"] = "1"  # Older results may have a line break inside a marked number.
     if dependencies := system_dependencies(all_text):
         ingredients["lettering"] = " ".join(dependencies)
     return ingredients
