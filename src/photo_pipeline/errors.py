@@ -97,7 +97,7 @@ class ServiceUnavailableError(RetryableError):
     ``wait_s`` is how long the service should get no calls. It may be the value of a Retry-After
     header; anything that is not a number of seconds, such as a date or None, means the default.
 
-    Remedy: Check that service; Operations shows the stage's reason. Photos wait for it, by default
+    Remedy: Check that service; the web UI shows the stage's reason. Photos wait for it, by default
     for a day. Replay those that have failed.
     """
 

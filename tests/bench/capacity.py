@@ -81,8 +81,8 @@ def measured(results: Mapping[str, Any]) -> dict[str, str]:
         "`watermark` per photo": round(mixed_ms(stages, "watermark") + messages),
         "`resize` per size": round(size),
         "`api` per photo": round(results["models"]["latency"][way]["upload_p50_ms"]),
-        "`api` per view": round(view["server_ms"], 2),
-        "MongoDB per view": round(view["database_ms"], 2),
+        "`api` per picture request": round(view["server_ms"], 2),
+        "MongoDB per picture request": round(view["database_ms"], 2),
     }
     cells = {name: f"{ms:g} ms" for name, ms in times.items()}
     cells["RabbitMQ per photo"] = _server_cell(photo, "broker_ms")
@@ -102,8 +102,12 @@ def _server_cell(photo: Figures, figure: str) -> str:
 def needs(given: Figures, uploads_per_day: float) -> Figures:
     """Return a column of the table, for one kind of processor."""
     uploads = uploads_per_day / DAY_S * given["Peak factor"]
-    views = uploads * given["Views per upload"] * (1 - given["Cache hit rate"] / 100)
-    rates = {"photo": uploads, "size": uploads * given["Sizes per upload"], "view": views}
+    views = uploads * given["Picture requests per upload"] * (1 - given["Cache hit rate"] / 100)
+    rates = {
+        "photo": uploads,
+        "size": uploads * given["Sizes per upload"],
+        "picture request": views,
+    }
 
     utilization = given["Utilization"] / 100
     s3_ms = given["S3 latency"]
@@ -131,7 +135,7 @@ def needs(given: Figures, uploads_per_day: float) -> Figures:
     stored_kb = given["Status document"] + given["Indexes"] + given["Vector"]
     return {
         "Uploads per second": uploads,
-        "Uncached views per second": views,
+        "Uncached picture requests per second": views,
         **{f"`{role}` processes": number for role, number in processes.items()},
         **{f"`{role}` processes with S3": number for role, number in with_s3.items()},
         "Cores for the roles": sum(role_cores.values()),
@@ -188,7 +192,9 @@ def main() -> None:
     """Update the page, or print a plan."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--uploads", type=float, help="photos a day")
-    parser.add_argument("--views", type=float, help="views a day, of all photos together")
+    parser.add_argument(
+        "--views", type=float, help="picture requests a day, of all photos together"
+    )
     parser.add_argument("--hit-rate", type=float, help="the percentage that caches serve")
     parser.add_argument("--sizes", type=float, help="on-demand sizes that are made of each photo")
     arguments, page = parser.parse_args(), PAGE.read_text(encoding="utf-8")
@@ -202,7 +208,7 @@ def main() -> None:
         return
     given = inputs(page)
     if arguments.views is not None:
-        given["Views per upload"] = arguments.views / arguments.uploads
+        given["Picture requests per upload"] = arguments.views / arguments.uploads
     if arguments.hit_rate is not None:
         given["Cache hit rate"] = arguments.hit_rate
     if arguments.sizes is not None:

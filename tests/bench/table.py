@@ -294,7 +294,7 @@ _QUALITY_TITLES: Final = {
     ),
     "the same 57 with `parts`": 'The same with `detect.rule_detail = "parts"`',
     "Text: contact details in 10 fonts": "Contact details written on a photo, if a preset asks",
-    "Blocklist: mirrored and cropped by 3 to 30 %": (
+    "mirrored and cropped by 3 to 30 %": (
         "Mirrored and cropped copies of blocked photographs, if not tilted"
     ),
 }

@@ -72,7 +72,7 @@ def test_first_views_need_resize_processes() -> None:
 
 
 def test_slots_wait_for_s3_and_every_api_reads_all_hints() -> None:
-    given = GIVEN | {"Peak factor": 1, "Utilization": 100, "Views per upload": 0}
+    given = GIVEN | {"Peak factor": 1, "Utilization": 100, "Picture requests per upload": 0}
     given |= {"`watermark` per photo": 20, "S3 latency": 30}
     given |= {"`api` per photo": 30, "Hints in each `api` per photo": 5}
     needs = capacity.needs(given, 100 * capacity.DAY_S)
@@ -81,8 +81,8 @@ def test_slots_wait_for_s3_and_every_api_reads_all_hints() -> None:
 
 
 def test_only_uncached_views_cost_anything() -> None:
-    given = GIVEN | {"Peak factor": 2, "Utilization": 50, "Views per upload": 1000}
-    given |= {"MongoDB per photo": 10, "MongoDB per view": 0.5}
+    given = GIVEN | {"Peak factor": 2, "Utilization": 50, "Picture requests per upload": 1000}
+    given |= {"MongoDB per photo": 10, "MongoDB per picture request": 0.5}
     cores = [
         capacity.needs(given | {"Cache hit rate": rate}, capacity.DAY_S)["MongoDB cores"]
         for rate in (0, 90, 100)
@@ -93,7 +93,7 @@ def test_only_uncached_views_cost_anything() -> None:
 def test_command_of_the_page_prints_a_plan() -> None:
     (command,) = re.findall(r"^python (.*)$", TEXT, flags=re.MULTILINE)
     plan = subprocess.check_output([sys.executable, *command.split()], cwd=ROOT, text=True)
-    assert "57.9  Uncached views per second" in plan
+    assert "57.9  Uncached picture requests per second" in plan
 
 
 def test_subscribers_and_minimum_match_the_manifests() -> None:

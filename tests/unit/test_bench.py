@@ -86,7 +86,7 @@ def test_quality_headlines_copy_recall_and_false_alarms() -> None:
         "| rules for 57 other things | 7 % of 70 | 8 % of 80 | |\n"
         "| the same 57 with `parts` | 1 % of 10 | 0.2 % of 2,000; at worst 9 % | 9 % of 90 |\n"
         "| Text: contact details in 10 fonts | 3 % of 30 | 4 % of 40 | small text |\n"
-        "| Blocklist: mirrored and cropped by 3 to 30 % | 5 % of 50 (1 blocked) | 6 % of 60 | |\n"
+        "| mirrored and cropped by 3 to 30 % | 5 % of 50 (1 blocked) | 6 % of 60 | |\n"
     )
     rows = quality_headlines(page).splitlines()[2:]
     assert [row.partition(" | ")[2] for row in rows] == [

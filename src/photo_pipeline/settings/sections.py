@@ -61,7 +61,7 @@ class BrokerSettings(Section):
     """RabbitMQ and its queues."""
 
     amqp_url: AmqpUrl = "amqp://guest:guest@127.0.0.1:5672/"
-    """The URL of RabbitMQ 3.10 or newer. For a cluster, list its nodes:
+    """The URL of RabbitMQ. For a cluster, list its nodes:
     `amqp://user:password@a:5672,b:5672,c:5672/`."""
     topology_prefix: TopologyPrefix = ""
     """A prefix for every queue and exchange, to separate pipelines that share a broker."""

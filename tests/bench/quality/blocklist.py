@@ -84,7 +84,7 @@ async def _changed(
     await _fill(blocklist, originals)
     labels = await _look_up(blocklist, copies)
     own = [label if label == str(number) else None for number, label in enumerate(labels)]
-    return Row(f"Blocklist: {name}", _held(own), await _among_themselves(blocklist, copies))
+    return Row(name, _held(own), await _among_themselves(blocklist, copies))
 
 
 async def _similar_pictures(photos: Path, blocklist: MongoBlocklist) -> AsyncIterator[Row]:
@@ -95,7 +95,7 @@ async def _similar_pictures(photos: Path, blocklist: MongoBlocklist) -> AsyncIte
         if pictures:
             false_alarms = await _among_themselves(blocklist, list(map(hashed, pictures)))
             smaller = await _look_up(blocklist, [hashed(each.reduce(2)) for each in pictures])
-            yield Row(f"Blocklist: {name}, half size", _held(smaller), false_alarms)
+            yield Row(f"{name}, half size", _held(smaller), false_alarms)
 
 
 async def _long_lists(photos: Path, blocklist: MongoBlocklist, pid: int) -> AsyncIterator[Row]:
@@ -113,7 +113,7 @@ async def _long_lists(photos: Path, blocklist: MongoBlocklist, pid: int) -> Asyn
         labels = await _look_up(blocklist, uploads)
         worker_ms = (time.process_time() - worker_before) * 1000 / len(uploads)
         server_ms = (_cpu_s(pid) - server_before) * 1000 / len(uploads)
-        name = f"Blocklist: {len(listed):,} unrelated entries"
+        name = f"{len(listed):,} unrelated entries"
         print(f"{name}: worker {worker_ms:.1f} ms, MongoDB {server_ms:.1f} ms", file=sys.stderr)
         yield Row(name, "", _held(labels))
 
@@ -153,7 +153,8 @@ async def _among_themselves(blocklist: MongoBlocklist, pictures: Sequence[Hashed
 def _held(labels: Labels) -> str:
     held = [label for label in labels if label is not None]
     blocked = sum(not isinstance(label, DoubtfulLabel) for label in held)
-    return f"{share(len(held), len(labels))} ({blocked} blocked)"
+    note = f" ({blocked} blocked)" if blocked else ""
+    return share(len(held), len(labels)) + note
 
 
 def _cpu_s(pid: int) -> float:

@@ -21,8 +21,8 @@ from support.waiting import until
 
 pytestmark = pytest.mark.usefixtures("photos_in_files")
 
-ROLLBACK = manual.section(manual.page("operations/upgrade"), "Roll back")
-(FORGET_CLAIMS,) = manual.blocks("js", ROLLBACK)
+STEPS = manual.section(manual.page("operations/upgrade-older"), "From 0.6.0")
+(FORGET_CLAIMS,) = manual.blocks("js", STEPS)
 
 
 @pytest.fixture

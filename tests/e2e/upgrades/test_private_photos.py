@@ -1,6 +1,6 @@
 """Release 0.5.0 publishes nothing that this one withholds: beside it, and after a rollback.
 
-It knows no private photos, dismissals or changes in the trash.
+It knows no private photos.
 """
 
 import asyncio
@@ -26,9 +26,8 @@ from support.waiting import until
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("photos_in_files")]
 
-ROLLBACK = manual.section(manual.page("operations/upgrade-older"), "Roll back")
-TO_0_5 = ROLLBACK.partition("\n### To 0.4.0")[0]
-CONVERT, DOWN, UP = manual.blocks("js", TO_0_5)
+DOWN = Path(__file__).with_name("to_0_5_0.js").read_text()
+(UP,) = manual.blocks("js", manual.section(manual.page("operations/upgrade-older"), "From 0.5.0"))
 ROLES = "api,resize,watermark,reconcile"
 PRESETS = """
 [default]
@@ -38,13 +37,6 @@ detect = false
 
 [other]
 resize = { sizes = [160], quality = 70 }
-watermark.renditions = ["160"]
-detect = false
-"""
-SIGNED_PRESET = """
-[signed]
-serve = "signed"
-resize.sizes = [160]
 watermark.renditions = ["160"]
 detect = false
 """
@@ -158,7 +150,7 @@ async def test_released_api_serves_no_private_photo(
     signed_url = (await new.status("draft"))["renditions"][0]["url"]
     assert await replace(old.api, secret="").status(signed_url) == 200
 
-    # The upgrade page warns of the following.
+    # The upgrade page demands a pause because of the following.
     assert await old.api.status("/jobs") == 500
     assert await old.api.status("/photos?public=true") == 400
     assert await old.api.status("/photos?deleted_by_job=1") == 400
@@ -247,81 +239,3 @@ async def _use_released_api(old: Library) -> None:
     await old.api.json(f"/photos/{old.ids['draft']}/reprocess", "POST", 202)
     await old.status("draft")
     await _run_job(old, "reprocess", photos={})
-
-
-async def test_rollback_keeps_dismissals_and_changes_in_trash(
-    fleet: Fleet, space: Space, database: Database, library: Library, released: Path
-) -> None:
-    Path(space.environment["PHOTO_PRESETS_FILE"]).write_text(PRESETS + SIGNED_PRESET)
-    signing = {"PHOTO_SIGNING_SECRETS": SIGNING_SECRET}
-    new_api, old_api = await asyncio.gather(
-        fleet.start_api(ROLES, environment=signing),
-        fleet.start_api(source=released, environment=signing),
-    )
-    new, old = library.at(new_api.url), library.at(old_api.url)
-    trashed = ("untouched", "rejected", "held", "stricter", "dismissed in the trash")
-    await new.upload("dismissed", "withdrawn", "appealed", "emptied", *trashed, owner="ada")
-    await _dismiss_reports(new)
-    assert await old.api.status(f"/status/{old.ids['dismissed']}") == 500  # the page warns of this
-
-    ids = [new.ids[name] for name in ("emptied", *trashed)]
-    deletion = await _run_job(new, "delete", photos={"ids": ids})
-    emptied = new.ids.pop("emptied")
-    await _run_job(new, "empty_trash", photos={"id": emptied, "deleted_by_job": deletion})
-    await new.judge("rejected", "reject")
-    await new.report("held", hold=True, reference="open")
-    await new.report("dismissed in the trash", hold=True)
-    await new.judge("dismissed in the trash", "dismiss")
-    await new.reprocess("stricter", "signed")
-
-    async def events_are_published() -> bool:
-        return await database["photos"].count_documents({"owed_since": {"$exists": True}}) == 0
-
-    await until(events_are_published)
-    await _stop(new_api, old_api)
-    await run_mongosh(database, CONVERT)
-    await run_mongosh(database, CONVERT, is_repeat=True)
-    old_api = await fleet.start_api(ROLES, source=released, environment=signing)
-    old = library.at(old_api.url)
-
-    assert [job["id"] for job in (await old.api.json("/jobs"))["items"]] == [deletion]
-    await old.api.json(f"/photos/{emptied}/restore", "POST", 410)
-    for name in trashed:
-        await old.restore(name)
-        assert (await old.status(name))["status"] == "done"
-    assert await _public(old) == {"dismissed", "withdrawn", "untouched", "dismissed in the trash"}
-    assert (await old.status("stricter"))["preset"] == "signed"
-    assert (await old.status("rejected"))["moderation"]["verdict"] == "rejected"
-    assert "a false report" not in str(await (await _as_owner(old)).status("dismissed"))
-
-    # With a timeline entry of a withdrawal, `recover` would undo the rejection and its blocking.
-    timeline = (await old.status("appealed"))["timeline"]
-    assert [entry["type"] for entry in timeline[-3:]] == [
-        "photo.rejected",
-        "photo.reported",
-        "photo.edited",
-    ]
-    await old.judge("appealed", "undecided")
-    await old.report("withdrawn", reference="open")
-    still_reported = ("dismissed", "withdrawn", "appealed", "held")
-    for name in still_reported:
-        reports = (await old.status(name))["reports"]
-        assert [report["reference"] for report in reports] == ["open"], name
-    queue = await old.api.json("/review")
-    assert {item["id"] for item in queue["items"]} == {old.ids[name] for name in still_reported}
-
-
-async def _dismiss_reports(library: Library) -> None:
-    """Dismiss reports and an appeal; those with the reference "open" are not among them."""
-    await library.report("dismissed", hold=True)
-    await library.judge("dismissed", "dismiss", reason="a false report")
-    await library.report("dismissed", reference="open")
-
-    await library.report("withdrawn", hold=True)
-    for verdict in ("approve", "undecided", "dismiss"):
-        await library.judge("withdrawn", verdict)
-
-    await library.report("appealed", reference="open")
-    await library.judge("appealed", "reject")
-    await library.report("appealed", kind="appeal")
-    await library.judge("appealed", "dismiss")
