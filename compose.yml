@@ -123,7 +123,7 @@ services:
 
   resize:
     <<: *stage
-    command: [--role, "resize${OWN_STAGES:+,$OWN_STAGES}"] # docs/reference/extending.md#in-containers
+    command: [--role, "resize${OWN_STAGES:+,}${OWN_STAGES:-}"] # docs/reference/extending.md#in-containers
     deploy: {replicas: "${RESIZE_REPLICAS:-3}"}
 
   watermark:
@@ -154,7 +154,7 @@ services:
 
   monitor:
     <<: *role
-    command: [--role, "monitor${OWN_SUBSCRIBERS:+,$OWN_SUBSCRIBERS}"]
+    command: [--role, "monitor${OWN_SUBSCRIBERS:+,}${OWN_SUBSCRIBERS:-}"]
     env_file: [*common-settings, deploy/compose/settings/monitor.env, *own-settings]
 
   reconcile:

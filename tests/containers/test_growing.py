@@ -236,6 +236,7 @@ async def test_site_is_upgraded_and_grows(tmp_path: Path) -> None:
         "API_PORT": str(api_port),
         "MANAGEMENT_PORT": str(management_port),
         "PHOTO_UNSAFE_MODEL": "",
+        "AWS_CA_BUNDLE": "",  # it makes rclone 1.60 fail, and a real sudo removes it
     }
     async with AsyncExitStack() as stack:
         host, engine = await stack.enter_async_context(second_machine())
