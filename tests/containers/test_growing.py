@@ -202,14 +202,14 @@ async def cut_off_in_mid_work(site: Site, host: Host, worker: str) -> None:
 async def grow(site: Site, second: Machine, host: Host) -> None:
     first = site.first
     async with site.step("upgrade"):
-        show((await first.shell(UPGRADE))[-3000:])
+        await first.shell(UPGRADE)
     async with site.step("own check and safeguards"):
         await add_own_check(first)
         await first.shell("echo PHOTO_SAFEGUARDS=true >>site/settings.env")
         await first.shell("docker compose up --detach --wait")
         site.has_own_check = True
     assert len((await first.shell("docker compose ps --quiet")).split()) == 3
-    assert '"stage":"classifier"' in await first.shell(LOOK)
+    assert '"stage":"resize"' in await first.shell("unset -f curl\n" + LOOK)
     async with site.step("more workers"):
         await first.shell(MORE_WORKERS)
     async with site.step("bucket"):
