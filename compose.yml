@@ -108,6 +108,7 @@ services:
       dockerfile: Containerfile
       args:
         PHOTO_UNSAFE_MODEL: ${PHOTO_UNSAFE_MODEL:-} # `detect` cannot reach the hub
+        PLATES: ${PLATES:-} # yes includes the model for licence plates
       tags: ["${PIPELINE_IMAGE:-localhost/photo-pipeline:latest}"] # a fixed name for images that build on this one
     command: [--role, api]
     env_file:

@@ -2,6 +2,7 @@
 
 import json
 import os
+import sys
 
 from photo_pipeline.detectors.inference import classifier_files
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
@@ -14,8 +15,12 @@ MIN_REQUIRED_BYTES = 100_000_000
 without the model. ``download-models`` tries the smaller ones again, and knows their fallbacks."""
 
 use_model_settings(read_settings(os.environ).work)
+models = [*download.all_models(), *download.ocr_models()]
+if "--plates" in sys.argv:
+    models += download.plate_models()
+
 files = []
-for model in (*download.all_models(), *download.ocr_models()):
+for model in models:
     if verification_problem(model):
         is_required = model.size >= MIN_REQUIRED_BYTES
         files.append((model.repository, model.revision, model.file, is_required))

@@ -20,7 +20,7 @@ sudo() { case $1 in apt-get | systemctl) ;; *) "$@" ;; esac; }
 crontab() { [ "$1" = -l ] || cat >../crontab; }
 curl() { touch ../heartbeat; }
 """
-DROP_FORWARDED = "table ip cut { chain all { type filter hook forward priority 0; policy drop; }; }"
+DROP_FORWARDED = "table ip cut { chain cut { type filter hook forward priority 0; policy drop; }; }"
 
 
 @asynccontextmanager
