@@ -105,3 +105,11 @@ async def test_cache_path_with_a_space_is_refused_before_the_download(tmp_path, 
     with pytest.raises(EmbeddedServerError, match=r"path has ' '\. Set XDG_CACHE_HOME"):
         await download_rabbitmq()
     assert list(tmp_path.iterdir()) == []
+
+
+@pytest.mark.parametrize(("system", "remedy"), [(None, "Install .* apt-get"), ("3.9.13", "Move")])
+async def test_package_is_the_first_remedy_only_without_rabbitmq(tmp_path, system, remedy):
+    kind = on_machine(RABBITMQ, system)
+    await start(kind, "3.10.8", tmp_path)
+    with pytest.raises(EmbeddedServerError, match=rf"not installed\. {remedy}"):
+        await choose_program(kind, tmp_path)

@@ -41,6 +41,8 @@ class ServerKind:
     logged_when_ready: str
     remedy: str
     """What to do if no program opens the data. It may contain ``{folder}`` and ``{series}``."""
+    remedy_without_server: str = ""
+    """What to try before ``remedy`` if the system has no such server at all."""
 
 
 def parse_series(text: str) -> Series | None:
@@ -101,6 +103,8 @@ async def recording_series(kind: ServerKind, program: Path, data: Path) -> Async
 def _explain_missing(kind: ServerKind, data: Path, series: Series) -> str:
     folder = data / kind.folder_name
     remedy = kind.remedy.format(folder=folder, series=series)
+    if kind.remedy_without_server and kind.find_on_system() is None:
+        remedy = f"{kind.remedy_without_server} {remedy}"
     return f"{folder} was written by {kind.name} {series}, which is not installed. {remedy}"
 
 

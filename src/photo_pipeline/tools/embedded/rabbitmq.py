@@ -107,6 +107,8 @@ RABBITMQ = ServerKind(
     logged_when_ready="started TCP listener",
     remedy="Move {folder} away, and start again. That loses no photo, and unfinished photos are "
     "queued again. It does lose dead letters and undelivered events, such as pending webhooks.",
+    remedy_without_server="Install the system's package, which loses nothing: "
+    "apt-get install rabbitmq-server. If that does not help, there is another way.",
 )
 
 
