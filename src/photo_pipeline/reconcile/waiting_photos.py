@@ -18,6 +18,8 @@ async def measure_waiting(
     pauses: MongoStagePauses,
     metrics: Metrics,
     _: asyncio.Event,
+    *,
+    own_roles: Collection[str] = (),
 ) -> int:
     """Set the gauges of waiting photos. May raise StoreUnavailableError."""
     paused_stages = await pauses.paused()
@@ -26,8 +28,10 @@ async def measure_waiting(
         now = utc_now()
         wait = now - (queued_at or now)
         metrics.queue_wait.labels(stage).set(max(wait.total_seconds(), 0))  # clocks may differ
-        # Workers set this gauge too, but a paused stage may have none. Its alert would then fire.
-        metrics.stage_paused.labels(stage).set(stage in paused_stages)
+        # A paused stage may have no worker to set this gauge, and its alert would then fire. But in
+        # a process that runs the stage, the gauge must show that the worker has noticed the pause.
+        if stage not in own_roles:
+            metrics.stage_paused.labels(stage).set(stage in paused_stages)
     backlog = await photos.background_backlog()
     metrics.background_photos.set(backlog.photos)
     return 0  # a periodic task returns how many photos it has repaired

@@ -138,7 +138,7 @@ async def run_roles(
             stop.set()
 
     async with (
-        open_resources(settings) as resources,
+        open_resources(settings, roles) as resources,
         run_in_background(report_legacy_defaults(settings, roles, resources.defaults)),
         run_in_background(
             report_health(

@@ -284,6 +284,7 @@ def _periodic_tasks(
         photos,
         MongoStagePauses(resources.database),
         metrics,
+        own_roles=resources.roles,
     )
     return (
         PeriodicTask("outbox", outbox.INTERVAL_S, flush_outbox),

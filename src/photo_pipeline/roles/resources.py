@@ -70,6 +70,7 @@ class Resources:
     health: Health
     metrics: Metrics
     worker: str
+    roles: tuple[str, ...] = ()
 
 
 def installed_subscribers(settings: BrokerSettings) -> tuple[str, ...]:
@@ -150,7 +151,9 @@ def mongo_stores(database: Database) -> Stores:
 
 
 @asynccontextmanager
-async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
+async def open_resources(
+    settings: Settings, roles: tuple[str, ...] = ()
+) -> AsyncIterator[Resources]:
     """Yield the shared resources, without waiting for any server to be available."""
     worker = f"{socket.gethostname()}-{os.getpid()}"
     names = Names(settings.broker.topology_prefix)
@@ -215,4 +218,5 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
             health=health,
             metrics=metrics,
             worker=worker,
+            roles=roles,
         )

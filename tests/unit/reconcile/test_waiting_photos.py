@@ -10,6 +10,7 @@ from photo_pipeline.domain.photo import Position, utc_now
 from photo_pipeline.domain.status import StageStatus
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.reconcile.waiting_photos import measure_waiting
+from photo_pipeline.worker.pauses import Pauses
 from support.fakes.photos import FakePhotos
 from support.fakes.stores import FakeStagePauses
 from support.pipeline import make_photo
@@ -39,3 +40,19 @@ async def test_gauges_follow_the_waiting_photos_of_every_stage() -> None:
     await measure_waiting(["first", "second"], photos, pauses, metrics, asyncio.Event())
     assert value("photo_queue_wait_seconds", {"stage": "second"}) == 0
     assert value("photo_background_photos") == 0
+
+
+async def test_only_the_worker_reports_the_pause_of_a_stage_in_its_process() -> None:
+    store: Any = FakeStagePauses()
+    metrics = Metrics()
+    value = metrics.registry.get_sample_value
+    await Pauses(store, metrics).require_running("first")
+    stages = ["first", "second"]
+    for stage in stages:
+        await store.pause(stage)
+
+    await measure_waiting(
+        stages, FakePhotos(), store, metrics, asyncio.Event(), own_roles=["first"]
+    )
+    assert value("photo_stage_paused", {"stage": "first"}) == 0
+    assert value("photo_stage_paused", {"stage": "second"}) == 1
