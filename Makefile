@@ -4,6 +4,7 @@ PYTHON ?= python3
 VENV   ?= .venv
 BIN    := $(VENV)/bin
 DATA   ?= data
+DATA_SETTINGS := $(DATA)/trash-seconds $(DATA)/owner-max-queued $(DATA)/signing-secret
 SAMPLES := $(filter-out %.json %.md,$(wildcard samples/*))
 LOCKS  := deploy/requirements
 TEST_PROCESSES ?= 3
@@ -20,31 +21,21 @@ WITH_NODE := env PATH="$(abspath $(BIN)):$(CURDIR)/node_modules/.bin:$$PATH"
 help: ## List the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 16
 
-demo: $(VENV)/.embedded $(DATA)/trash-seconds $(DATA)/owner-max-queued ## Install everything, start the pipeline and process the samples
+demo: $(VENV)/.embedded $(DATA_SETTINGS) ## Install everything, start the pipeline and process the samples
 	@$(RUN_DEMO) || { $(LACKS_RABBITMQ) && sh .ci/install-packages rabbitmq-server && $(RUN_DEMO); }
 
 # The demo installs RabbitMQ itself while the models download, so the fallback comes afterwards.
 RUN_DEMO = $(BIN)/photo-pipeline demo $(SAMPLES) --data $(DATA)
 LACKS_RABBITMQ = ! $(BIN)/python .ci/install-rabbitmq $(DATA) 2>/dev/null
 
-# The environment overrides PHOTO_SETTINGS_FILE, so "run" has defaults only for the settings that this file lacks.
-# tr removes a byte order mark, and the zero bytes of UTF-16.
-names_in_file = $(shell cat '$(PHOTO_SETTINGS_FILE)' 2>/dev/null | tr -d '\000\200-\377' | \
-	sed -nE 's/^\s*(export\s+)?(\w+)\s*=.*/\2/p')
-run_default = $(if $(filter $(1) $(1)_FILE,$(names_in_file)),,$(2))
-kept_secret = $(if $(PHOTO_SIGNING_SECRETS_FILE),,$(file <$(DATA)/signing-secret))
+SERVE = $(BIN)/python .ci/with-defaults PHOTO_UNDERSTANDING=search PHOTO_LOG_LEVEL=warning -- $(BIN)/photo-pipeline
 
-run: export PHOTO_UNDERSTANDING ?= $(call run_default,PHOTO_UNDERSTANDING,search)
-run: export PHOTO_TRASH_S ?= $(call run_default,PHOTO_TRASH_S,$(shell cat $(DATA)/trash-seconds 2>/dev/null))
-run: export PHOTO_OWNER_MAX_QUEUED ?= $(call run_default,PHOTO_OWNER_MAX_QUEUED,$(shell cat $(DATA)/owner-max-queued 2>/dev/null))
-run: export PHOTO_SIGNING_SECRETS ?= $(call run_default,PHOTO_SIGNING_SECRETS,$(kept_secret))
-run: installed $(DATA)/trash-seconds $(DATA)/owner-max-queued $(DATA)/signing-secret ## Serve on http://localhost:8000, at first with the samples
+run: installed $(DATA_SETTINGS) ## Serve on http://localhost:8000, at first with the samples
 	@if [ -d $(DATA)/photos/originals ] || [ -n "$$PHOTO_SETTINGS_FILE" ]; then \
 		echo "starting RabbitMQ, MongoDB and the pipeline with the photos in $(DATA)"; \
-		PHOTO_LOG_LEVEL=$${PHOTO_LOG_LEVEL:-$(call run_default,PHOTO_LOG_LEVEL,warning)} \
-			$(BIN)/photo-pipeline --role all --embedded --data $(DATA); \
+		$(SERVE) --role all --embedded --data $(DATA); \
 	else \
-		$(BIN)/photo-pipeline demo $(SAMPLES) --data $(DATA) --keep-serving; \
+		$(SERVE) demo $(SAMPLES) --data $(DATA) --keep-serving; \
 	fi
 
 example: $(VENV)/.example ## Serve the example application on http://localhost:3000

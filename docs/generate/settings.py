@@ -24,7 +24,8 @@ the start of a line, or after a space. Nothing is expanded, and relative paths s
 working directory. The file may also set other variables, such as `AWS_ACCESS_KEY_ID`. A variable
 of the environment overrides the file, unless it is empty. A missing file or an invalid line is an
 error. Compose reads such a file differently, so there put a value with `$` in single quotes, and
-comments on their own lines.
+comments on their own lines. With `--embedded`, the
+[data folder](command-line.md#running-roles) can keep defaults for three settings.
 
 | Kind of value | How you can write it |
 | --- | --- |

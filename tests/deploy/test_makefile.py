@@ -4,13 +4,22 @@ import os
 import shutil
 import subprocess
 import sys
+from contextlib import chdir
+from operator import attrgetter
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
+from photo_pipeline.settings import Settings, read_settings
+from photo_pipeline.settings.data_folder import read_settings_with_folder
+from photo_pipeline.settings.sections import SECTIONS
 from support.paths import ROOT
 
+MY_SECRET = "mine" * 8
 OLD_PYTHON = "echo 3.10"
+SKIP_DEFAULTS = 'while [ "$1" != -- ]; do shift; done; shift; exec "$@"'
+"""Replaces ``.ci/with-defaults`` where the defaults do not matter, because Python starts slowly."""
 
 
 @pytest.fixture
@@ -82,7 +91,8 @@ def fresh_machine(clone: Path) -> Path:
     An earlier installation of RabbitMQ was interrupted, so apt repeats it on any machine.
     """
     (clone / ".ci/make-venv").write_text("[ -e .venv/.python ] || touch .venv/.python")
-    python = """case $1 in
+    python = f"""case $1 in
+        *with-defaults) {SKIP_DEFAULTS} ;;
         *rabbitmq) [ ! -e offline ] ;;
         *) echo python >>steps ;;
     esac"""
@@ -199,48 +209,60 @@ def test_apt_leaves_no_service_and_no_file(needs_apt: Path, ending: str) -> None
     assert list(temporary.iterdir()) == []
 
 
-def _trash_of(clone: Path, target: str, *arguments: str) -> str:
-    return _setting_of(clone, "PHOTO_TRASH_S", target, *arguments)
-
-
-def _setting_of(clone: Path, name: str, target: str, *arguments: str) -> str:
-    """Run *target* without installing anything, and return the service's setting *name*."""
-    script = f'mkdir -p data/mongod data/photos/originals; printf %s "${name}" >seen'
+def _settings_of(clone: Path, target: str, *arguments: str) -> Settings:
+    """Run *target* without installing anything, and return the settings that the service reads."""
+    script = "mkdir -p data/mongod data/photos/originals; env >seen"
     _write_program(clone / ".venv/bin/photo-pipeline", script)
+    if not (clone / ".venv/bin/python").exists():
+        _write_program(clone / ".venv/bin/python", SKIP_DEFAULTS)
     result = _make(clone, "--old-file=installed", "--old-file=.venv/.embedded", target, *arguments)
     assert result.returncode == 0, result.stderr
-    return (clone / "seen").read_text()
+    variables = dict(line.split("=", 1) for line in (clone / "seen").read_text().splitlines())
+    with chdir(clone), patch.dict(os.environ, variables, clear=True):
+        return read_settings_with_folder(Path("data"))
+
+
+def _trash_of(clone: Path, target: str, *arguments: str) -> float:
+    return _settings_of(clone, target, *arguments).store.trash_s
+
+
+@pytest.fixture
+def real_python(clone: Path) -> None:
+    _write_program(clone / ".venv/bin/python", f'exec "{sys.executable}" "$@"')
 
 
 def test_new_data_folder_gets_and_keeps_the_trash(clone: Path) -> None:
-    assert _trash_of(clone, "run") == "604800"
-    assert _trash_of(clone, "run", "PHOTO_TRASH_S=0") == "0"
-    assert _trash_of(clone, "run") == "604800"
+    assert _trash_of(clone, "run") == 604800
+    assert _trash_of(clone, "run", "PHOTO_TRASH_S=0") == 0
+    assert _trash_of(clone, "run") == 604800
     assert (clone / "data").stat().st_mode & 0o777 == 0o700
 
 
 def test_data_folder_of_the_demo_gets_the_trash(clone: Path) -> None:
-    _trash_of(clone, "demo")
-    assert _trash_of(clone, "run") == "604800"
+    assert _trash_of(clone, "demo") == 604800
+    assert _trash_of(clone, "run") == 604800
+
+
+def test_data_folder_of_the_demo_gets_a_signing_secret(clone: Path) -> None:
+    assert _settings_of(clone, "demo").access.signing_secrets
 
 
 def test_existing_data_folder_gets_no_trash(clone: Path) -> None:
     (clone / "data/mongod").mkdir(parents=True)
-    assert _trash_of(clone, "run") == "0"
-    assert _trash_of(clone, "run", "PHOTO_TRASH_S=60") == "60"
+    assert _trash_of(clone, "run") == 0
+    assert _trash_of(clone, "run", "PHOTO_TRASH_S=60") == 60
 
 
 @pytest.mark.parametrize("first_target", ["run", "demo"])
 def test_owners_take_turns_in_a_new_data_folder(clone: Path, first_target: str) -> None:
-    name = "PHOTO_OWNER_MAX_QUEUED"
-    _setting_of(clone, name, first_target)
-    assert _setting_of(clone, name, "run") == "10"
-    assert _setting_of(clone, name, "run", f"{name}=0") == "0"
+    _settings_of(clone, first_target)
+    assert _settings_of(clone, "run").http.owner_max_queued == 10
+    assert _settings_of(clone, "run", "PHOTO_OWNER_MAX_QUEUED=0").http.owner_max_queued == 0
 
 
 def test_existing_data_folder_keeps_the_order_of_uploads(clone: Path) -> None:
     (clone / "data/mongod").mkdir(parents=True)
-    assert _setting_of(clone, "PHOTO_OWNER_MAX_QUEUED", "run") == "0"
+    assert _settings_of(clone, "run").http.owner_max_queued == 0
 
 
 def test_clean_keeps_the_photos(clone: Path) -> None:
@@ -252,21 +274,26 @@ def test_clean_keeps_the_photos(clone: Path) -> None:
 
 
 def test_run_keeps_a_signing_secret_unless_one_is_given(clone: Path) -> None:
-    name = "PHOTO_SIGNING_SECRETS"
-    secret = _setting_of(clone, name, "run")
-    assert len(secret) == 64
-    assert _setting_of(clone, name, "run") == secret
-    assert _setting_of(clone, name, "run", f"{name}=mine") == "mine"
-    assert _setting_of(clone, name, "run", f"{name}_FILE=mine") == ""
+    def secret_of(*arguments: str) -> str:
+        (secret,) = _settings_of(clone, "run", *arguments).access.signing_secrets
+        return secret.get_secret_value()
+
+    kept = secret_of()
+    assert len(kept) == 64
+    assert secret_of() == kept
+    (clone / "mine").write_text(MY_SECRET)
+    assert secret_of(f"PHOTO_SIGNING_SECRETS={MY_SECRET}") == MY_SECRET
+    assert secret_of("PHOTO_SIGNING_SECRETS_FILE=mine") == MY_SECRET
     assert (clone / "data/signing-secret").stat().st_mode & 0o777 == 0o600
 
 
+@pytest.mark.usefixtures("real_python")
 @pytest.mark.parametrize(
     ("name", "text", "encoding"),
     [
         ("PHOTO_UNDERSTANDING", "PHOTO_UNDERSTANDING=off\r\n", "utf-8-sig"),
         ("PHOTO_TRASH_S", "# A month.\n  export PHOTO_TRASH_S = 30d", "utf-8"),
-        ("PHOTO_SIGNING_SECRETS", "PHOTO_SIGNING_SECRETS='mine'\n", "utf-16"),
+        ("PHOTO_SIGNING_SECRETS", f"PHOTO_SIGNING_SECRETS='{MY_SECRET}'\n", "utf-16"),
         ("PHOTO_SIGNING_SECRETS", "PHOTO_SIGNING_SECRETS_FILE=mine\n", "utf-8"),
         ("PHOTO_OWNER_MAX_QUEUED", "PHOTO_OWNER_MAX_QUEUED=5\n", "utf-8"),
         ("PHOTO_LOG_LEVEL", "PHOTO_LOG_LEVEL=info\n", "utf-8"),
@@ -276,16 +303,26 @@ def test_run_does_not_override_the_settings_file(
     clone: Path, name: str, text: str, encoding: str
 ) -> None:
     (clone / "my settings.env").write_text(text, encoding=encoding)
-    assert _setting_of(clone, name, "run", "PHOTO_SETTINGS_FILE=my settings.env") == ""
+    (clone / "mine").write_text(MY_SECRET)
+    with chdir(clone):
+        of_file = read_settings({"PHOTO_SETTINGS_FILE": "my settings.env"})
+    of_run = _settings_of(clone, "run", "PHOTO_SETTINGS_FILE=my settings.env")
+    field = name.removeprefix("PHOTO_").lower()
+    (section,) = (each for each, model in SECTIONS.items() if field in model.model_fields)
+    value_in = attrgetter(f"{section}.{field}")
+    assert value_in(of_run) == value_in(of_file)
 
 
+@pytest.mark.usefixtures("real_python")
 def test_run_keeps_the_defaults_that_the_settings_file_lacks(clone: Path) -> None:
     (clone / "settings.env").write_text("# PHOTO_UNDERSTANDING=off\nPHOTO_TRASH_S=30d\n")
-    with_file = "PHOTO_SETTINGS_FILE=settings.env"
-    assert _setting_of(clone, "PHOTO_UNDERSTANDING", "run", with_file) == "search"
-    assert _trash_of(clone, "run", with_file, "PHOTO_TRASH_S=60") == "60"
+    settings = _settings_of(clone, "run", "PHOTO_SETTINGS_FILE=settings.env", "PHOTO_TRASH_S=60")
+    assert settings.work.understanding == "search"
+    assert settings.process.log_level == "warning"
+    assert settings.store.trash_s == 60
 
 
+@pytest.mark.usefixtures("real_python")
 def test_run_with_a_settings_file_submits_no_samples(clone: Path) -> None:
     """A site with API keys would refuse them."""
     _write_program(clone / ".venv/bin/photo-pipeline", 'echo "$@"')

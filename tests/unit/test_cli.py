@@ -201,3 +201,14 @@ def test_errors_are_printed_without_control_characters(
     ):
         assert run(monkeypatch, *arguments) == 2
         assert "a\N{REPLACEMENT CHARACTER}[2Jb" in capsys.readouterr().err
+
+
+def test_help_groups_the_commands(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert run(monkeypatch, "--help") == 0
+    panels = re.findall(r"╭─ ([\w ]+) ─(.*?)╰", capsys.readouterr().out, re.DOTALL)
+    groups = {title: re.findall(r"\n│ (\S+)", rows) for title, rows in panels}
+    assert groups["Deletion and trash"] == ["delete", "restore", "empty-trash"]
+    assert groups["Backups and storage"][:2] == ["backup", "recover"]
+    assert "Commands" not in groups, "a command has no group"

@@ -7,7 +7,7 @@ the pydantic models itself.
 
 import os
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -59,7 +59,7 @@ def read_settings(environment: Environment | None = None) -> Settings:
     ``PHOTO_X``. Raises SettingsError with one line per error.
     """
     if environment is None:
-        _export_other_variables()
+        export_other_variables()
         environment = os.environ
     environment = with_settings_file(environment)
     values, errors = _read_values(environment)
@@ -93,6 +93,12 @@ def setting_sources(environment: Environment) -> dict[str, str]:
 def with_settings_file(environment: Environment) -> dict[str, str]:
     """Return *environment* with the variables of its settings file; may raise SettingsError."""
     return {**environment, **_from_settings_file(environment)}
+
+
+def unset_variables(names: Iterable[str], environment: Environment) -> list[str]:
+    """Return the *names* that neither *environment* nor its settings file sets, in any form."""
+    already_set = {_variable(each.field) for each in _variables(with_settings_file(environment))}
+    return [name for name in names if name not in already_set]
 
 
 def with_storage_key(environment: Environment) -> Environment:
@@ -135,7 +141,7 @@ def _from_settings_file(environment: Environment) -> dict[str, str]:
     }
 
 
-def _export_other_variables() -> None:
+def export_other_variables() -> None:
     """Put variables such as AWS_ACCESS_KEY_ID where libraries and child processes find them."""
     variables = _from_settings_file(os.environ).items()
     os.environ.update({name: value for name, value in variables if not name.startswith(PREFIX)})
