@@ -51,7 +51,7 @@ test: $(VENV)/.dev ## Run linters, type checks, the quick tests, and the main jo
 	@$(MAKE) --no-print-directory --jobs=2 check small-models byte-code
 	@$(MAKE) --no-print-directory quick-and-smoke
 
-test-quick: $(VENV)/.dev $(NODE_TOOLS) ## Run the unit tests that need no server, browser or model; T=path runs a part
+test-quick: $(VENV)/.dev $(NODE_TOOLS) ## Run the unit tests that need no RabbitMQ, browser or large model; T=path runs a part
 	$(PYTEST) -q -m quick $(or $(T),--numprocesses=auto --dist=loadfile tests/unit)
 
 test-newest: $(VENV)/.dev ## Run the tests of "make test" on the newest supported Python; T=paths

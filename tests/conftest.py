@@ -15,6 +15,7 @@ from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.running.garbage import collect_seldom, keep_freed_memory
 from photo_pipeline.settings import WorkSettings
 from support.models import OPEN_NSFW, USUAL_NSFW_MODEL, change_model_settings, download_models
+from support.servers.shared_database import stop_shared_database
 from support.servers.template import end_templates
 from support.waiting import until
 
@@ -23,7 +24,7 @@ pytest_plugins = ["support.cost"]
 
 TESTS = Path(__file__).parent
 STORES = TESTS / "integration" / "stores"  # "make test" collects no other integration tests
-WITHOUT_SERVERS = {"unit", "released", "deploy"}
+WITHOUT_BROKER = {"unit", "released", "deploy"}
 MIDNIGHT_MARGIN = timedelta(minutes=3)  # longer than a test of daily limits takes
 NO_AWS_ACCOUNT = {
     "AWS_EC2_METADATA_DISABLED": "true",
@@ -78,7 +79,7 @@ def suite_of(item: pytest.Item) -> str:
         return "smoke"
     if item.path.parent == STORES and item.get_closest_marker("smoke"):
         return "smoke"
-    if folder in WITHOUT_SERVERS and not item.get_closest_marker("slow"):
+    if folder in WITHOUT_BROKER and not item.get_closest_marker("slow"):
         return "quick"
     return "system"
 
@@ -88,6 +89,7 @@ def no_process_left() -> Iterator[None]:
     """Fail the run if a child process outlives all tests and fixtures."""
     yield
     end_templates()
+    stop_shared_database()
     left = [child.as_dict(["pid", "name", "cmdline"]) for child in psutil.Process().children()]
     assert not left, f"tests have left child processes: {left}"
 

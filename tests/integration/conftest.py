@@ -25,10 +25,10 @@ def no_detectors(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(stored_photos, "PRESET", {**stored_photos.PRESET, "detect": detect})
 
 
-@pytest.fixture(params=["fake", "mongo"])
+@pytest.fixture
 def photos(request: pytest.FixtureRequest) -> Photos:
-    """Return the fake store of status documents, then the real one: both must behave alike."""
-    if request.param == "fake":
+    """Return the store of status documents, or its fake in a test with ``FAKE_AND_REAL``."""
+    if getattr(request, "param", None) == "fake":
         return FakePhotos()
     has_own = {"database", "settings", "space"} & {*request.fixturenames}
     return request.getfixturevalue("photos_in_own_database" if has_own else "emptied_photos")

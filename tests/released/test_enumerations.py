@@ -11,12 +11,17 @@ import sys
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from photo_pipeline.api.contract.openapi.document import openapi_document
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.domain.messages import OutcomeEvent, StatusEvent
 from released.releases import RELEASES, since, source_of
 from released.surface import model_lines
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
+
+pytestmark = pytest.mark.mongodb
+
 
 V0_5, V0_6 = "a18915e", "1336cac"
 ROOT_MODELS = ("StatusDocument", "PhotoSummary", "OutcomeEvent", "StatusEvent")

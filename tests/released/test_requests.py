@@ -1,9 +1,14 @@
 """Requests that any release accepted are accepted; those that all refused are refused."""
 
+import pytest
+
 from photo_pipeline.imaging.decode.opening import open_upright
 from released.releases import lines_of
 from released.request_cases import Upload, file_cases, other_cases, send
 from support.api import Client
+
+pytestmark = pytest.mark.mongodb
+
 
 CORRECTED = {"GET /photos?page=2"}
 """Lists refuse unknown parameters, because a filter without effect gave a wrong result."""

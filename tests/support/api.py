@@ -1,4 +1,4 @@
-"""Build the API with fake stores and a fake broker."""
+"""Build the API on the stores of a ``World``, with a fake broker."""
 
 from collections.abc import Iterable
 from functools import cache, partial
@@ -39,8 +39,6 @@ from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.urls.public_url import PublicUrl
 from support.fakes.dead_letters import FakeDeadLetters
-from support.fakes.jobs import FakeJobs
-from support.fakes.owners import FakeOwners, FakeTokens
 from support.fakes.picture_records import FakePictureRecords
 from support.fakes.stores import (
     FakeBatches,
@@ -118,8 +116,8 @@ def api_over(
             settings=settings or SETTINGS,
             all_stores=Stores(
                 photos=world.photos,
-                owners=FakeOwners(world.photos),
-                tokens=FakeTokens(),
+                owners=world.owners,
+                tokens=world.tokens,
                 deliveries=FakeDeliveries(),
                 idempotency=keys or FakeIdempotencyKeys(world.injector),
                 sessions=FakeSessions(),
@@ -129,7 +127,7 @@ def api_over(
                 size_uses=FakeSizeUses(),
                 batches=FakeBatches(),
                 dead_letters=FakeDeadLetters(),
-                jobs=FakeJobs(),
+                jobs=world.jobs,
                 blocklist=world.blocklist,
                 # These are tested with MongoDB only.
                 resumable_uploads=_stub(MongoResumableUploads),

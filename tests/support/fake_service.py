@@ -1,6 +1,6 @@
 """A fake of the service, which plays prepared histories of photos.
 
-New tests use the real API on fakes, ``api_over(World())``, unless they need scripted faults.
+New tests use the real API, ``api_over(World(mongodb=True))``, unless they need scripted faults.
 """
 
 import json

@@ -1,4 +1,4 @@
-"""The web UI over the real API with in-memory stores, and any number of photos."""
+"""The web UI over the real API and MongoDB, and any number of photos."""
 
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
@@ -11,7 +11,6 @@ from uuid import UUID
 from aiohttp.test_utils import TestServer
 
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.runs.job import JobState, StoredJob
 from support.api import api_over
@@ -22,28 +21,6 @@ from support.stored_photos import finished_photo, small_photo
 from support.waiting import until
 
 SIZES = ((3000, 2000), (2000, 3000), (2400, 2400), (3200, 1800))
-
-
-class _Photos(FakePhotos):
-    """Photos that are read from their documents once, because a list reads all of them."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self._read: dict[str, Photo] = {}
-
-    async def _all(self) -> list[Photo]:
-        for unread in self._documents.keys() - self._read.keys():
-            self._read[unread] = Photo.model_validate(self._documents[unread])
-        photos = [self._read[each] for each in self._documents]
-        return sorted(photos, key=lambda photo: photo.sort_key, reverse=True)
-
-    async def insert(self, photo: Photo) -> bool:
-        self._read.pop(photo.id, None)
-        return await super().insert(photo)
-
-    def _apply(self, photo_id: str, run: int, change: Change) -> bool:
-        self._read.pop(photo_id, None)
-        return super()._apply(photo_id, run, change)
 
 
 @dataclass(frozen=True)
@@ -110,8 +87,8 @@ async def gallery(
     changes: Mapping[int, Mapping[str, Any]] | None = None,
 ) -> AsyncIterator[Gallery]:
     """Serve photos ``IMG_0000.jpg`` (the newest) …; *changes* are fields of some by number."""
-    world = World()
-    world.photos, (example, world.blobs.data) = _Photos(), await example_photo()
+    world = World(mongodb=True)
+    example, world.blobs.data = await example_photo()
     now, ids = utc_now(), []
     for number in range(photos):
         at = now - apart * number

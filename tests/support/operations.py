@@ -72,8 +72,8 @@ class Operations:
 
 @asynccontextmanager
 async def operations() -> AsyncIterator[Operations]:
-    """Serve the web UI and the API with fake stores while the block runs."""
-    world = World()
+    """Serve the web UI and the API while the block runs."""
+    world = World(mongodb=True)
     app = api_over(world)
     running = Operations("", world, app[SERVICES])
     app[SERVICES] = replace(app[SERVICES], count_queues=running.count_queues)

@@ -1,7 +1,7 @@
-"""Run a tiny pipeline with fake stages, stores and broker."""
+"""Run a tiny pipeline with fake stages, files and broker."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, Never
 
 import pytest
 
@@ -18,6 +18,8 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.storage.blobs import original_key
+from photo_pipeline.storage.mongo.access.credentials import MongoTokens
+from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
 from photo_pipeline.worker.consumer import StageConsumer
 from photo_pipeline.worker.execution.stage_runner import StageRunner
 from photo_pipeline.worker.failures import Failures
@@ -30,6 +32,7 @@ from support.fakes.owners import FakeOwners
 from support.fakes.photos import FakePhotos
 from support.fakes.publisher import FakePublisher
 from support.fakes.stores import FakeBlocklist, FakeStagePauses
+from support.mongo_stores import RealJobs, RealPhotos
 
 WAYS = ("separate", "fused", "slow")
 """Run each stage in its own process, or all in one; there also so slowly that everything is
@@ -105,10 +108,20 @@ def make_outcome() -> OutcomeEvent:
     return outcome_event(photo.model_copy(update=done))
 
 
+class OnlyInMongoDB:
+    """A store that has no fake."""
+
+    def __getattr__(self, name: str) -> Never:
+        raise AttributeError(f"{name} needs World(mongodb=True), or the marker mongodb")
+
+
 class World:
     """Everything that survives a process: stores, queues and blobs.
 
     With *fused*, one process runs all stages, as with ``--role workers``; else each has its own.
+
+    With *mongodb*, photos, owners, jobs and tokens are in the real stores. Lists, jobs, the trash,
+    review and tokens need them. All such worlds share one database, which each new one empties.
     """
 
     def __init__(
@@ -117,12 +130,21 @@ class World:
         *,
         fused: bool | str = False,
         stages: Mapping[str, Stage[Any]] = STAGES,
+        mongodb: bool = False,
     ) -> None:
         self.stages = stages
         self.fused = bool(fused)
         self.slow = fused == "slow"
         self.injector = injector or FaultInjector()
-        self.photos = FakePhotos(self.injector)
+        if mongodb:
+            self.photos = RealPhotos(self.injector)
+            self.owners = MongoOwners(self.photos.database)
+            self.jobs = RealJobs(self.photos.database)
+            self.tokens = MongoTokens(self.photos.database)
+        else:
+            self.photos = FakePhotos(self.injector)
+            self.owners = FakeOwners()
+            self.jobs = self.tokens = OnlyInMongoDB()
         self.blobs = FakeBlobs(self.injector)
         self.publisher = FakePublisher(self.injector)
         self.executor = InlineExecutor(stages, injector=self.injector, slow=self.slow)
@@ -131,7 +153,6 @@ class World:
         self.metrics = Metrics()
         self.pauses = Pauses(FakeStagePauses(), self.metrics)
         self.blocklist = FakeBlocklist()
-        self.owners = FakeOwners(self.photos)
         self.has_archive = False
         self.cuts = 0
 
@@ -173,7 +194,7 @@ class World:
     async def accept(self, photo: Photo) -> None:
         """Do what an upload does, without faults, which have their own test."""
         self.blobs.data[photo.original] = b"photo"
-        await self._quiet().insert(photo)
+        await self.photos.without_faults().insert(photo)
         self._send(photo)
 
     async def reprocess(
@@ -210,11 +231,6 @@ class World:
         """Erase the files of a photo at any moment of a test, as a deletion does."""
         for key in [key for key in self.blobs.data if f"/{photo_id}/" in key]:
             del self.blobs.data[key]
-
-    def _quiet(self) -> FakePhotos:
-        quiet = FakePhotos()
-        quiet._documents = self.photos._documents
-        return quiet
 
     def _send(self, photo: Photo) -> None:
         message = first_message(photo)

@@ -1,6 +1,6 @@
 """A fake of the service for tests of uploads: it keeps the photos, and finishes them on demand.
 
-New tests use the real API on fakes, ``api_over(World())``, unless they need scripted faults.
+New tests use the real API, ``api_over(World(mongodb=True))``, unless they need scripted faults.
 """
 
 from collections.abc import AsyncIterator

@@ -53,7 +53,7 @@ class Gallery:
 
 @pytest.fixture
 async def gallery() -> AsyncIterator[Gallery]:
-    world = World()
+    world = World(mongodb=True)
     example, world.blobs.data = await example_photo()
     example = example.model_copy(update={"width": 240, "height": 160})
     async with TestServer(api_over(world)) as server:

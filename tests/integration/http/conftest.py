@@ -1,3 +1,3 @@
-"""Fixtures of tests with fake stores and a fake broker."""
+"""Fixtures of tests with a fake broker."""
 
 from support.fakes.fixtures import app, client, photo, world  # noqa: F401

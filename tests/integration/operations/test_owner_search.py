@@ -8,7 +8,6 @@ from photo_pipeline.domain.search.folding import fold
 from photo_pipeline.domain.search.name_patterns import MAX_QUERY_LENGTH
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
-from support.fakes.owners import FakeOwners
 
 NAMES = {
     "a": "Ada Lovelace",
@@ -35,9 +34,9 @@ FOUND = {
 }
 
 
-@pytest.fixture(params=["real", "fake"])
-async def owners(request: pytest.FixtureRequest, database: Database) -> MongoOwners | FakeOwners:
-    store = MongoOwners(database) if request.param == "real" else FakeOwners()
+@pytest.fixture
+async def owners(database: Database) -> MongoOwners:
+    store = MongoOwners(database)
     for owner, name in NAMES.items():
         await store.put(owner, {"name": name})
     return store

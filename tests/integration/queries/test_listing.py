@@ -1,4 +1,4 @@
-"""Listing and counting photos: one suite over the fake and the real store."""
+"""Listing and counting photos."""
 
 from datetime import UTC, datetime, timedelta
 from itertools import pairwise

@@ -1,4 +1,4 @@
-"""Searching photos by what detection has found: one suite over the fake and the real store."""
+"""Searching photos by what detection has found."""
 
 import random
 from typing import Any

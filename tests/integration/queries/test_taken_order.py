@@ -1,4 +1,4 @@
-"""Paging by date taken: one suite over the fake and the real store."""
+"""Paging by date taken."""
 
 from dataclasses import replace
 from typing import Any

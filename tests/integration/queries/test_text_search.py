@@ -1,4 +1,4 @@
-"""Finding photos by words and exact values: one suite over the fake and the real store."""
+"""Finding photos by words and exact values."""
 
 import json
 from datetime import UTC, datetime, timedelta

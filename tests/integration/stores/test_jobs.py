@@ -21,19 +21,14 @@ from photo_pipeline.errors import UnknownJobError
 from photo_pipeline.storage.mongo import jobs as mongo_jobs
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.jobs import MongoJobs
-from support.fakes.jobs import FakeJobs
 
 LOGO = "x" * 100_000  # stored outside of the job, as for photos
 PHOTOS = {"metadata.a\0.$b": 10**30}  # which MongoDB refuses as it is
 IDS = [f"photo-{n}" for n in range(7)]
 
 
-@pytest.fixture(params=["fake", "mongo"])
-async def jobs(
-    request: pytest.FixtureRequest, database: Database, monkeypatch: pytest.MonkeyPatch
-) -> MongoJobs:
-    if request.param == "fake":
-        return FakeJobs()
+@pytest.fixture
+async def jobs(database: Database, monkeypatch: pytest.MonkeyPatch) -> MongoJobs:
     monkeypatch.setattr(mongo_jobs, "PHOTOS_PER_LIST", 3)
     store = MongoJobs(database)
     await store.ensure_indexes()

@@ -1,4 +1,4 @@
-"""One suite over the fake and the real store of status documents."""
+"""The store of status documents, and the part of it that the fake has."""
 
 import asyncio
 from collections.abc import Callable
@@ -34,6 +34,7 @@ from photo_pipeline.storage.photos import (
     mark_deleted,
     update_even_in_trash,
 )
+from support.fakes.photos import FAKE_AND_REAL
 from support.pipeline import make_photo
 
 ERROR = StageError(code="c", message="m", retryable=True)
@@ -76,11 +77,13 @@ def _done(next_stage: str | None = "second") -> changes.Change:
     )
 
 
+@FAKE_AND_REAL
 async def test_a_stored_photo_is_returned_unchanged(photos: Photos, photo: Photo) -> None:
     kept = photo.model_copy(update={"owed_since": photo.created_at})
     assert await photos.get(photo.id) == kept
 
 
+@FAKE_AND_REAL
 async def test_an_insert_does_not_replace_a_photo(photos: Photos, photo: Photo) -> None:
     changed = await photos.apply(photo.id, photo.run, _start())
     assert await photos.insert(photo) is False
@@ -88,6 +91,7 @@ async def test_an_insert_does_not_replace_a_photo(photos: Photos, photo: Photo) 
     assert await photos.insert(make_photo()) is True
 
 
+@FAKE_AND_REAL
 async def test_an_unknown_photo_raises_an_error(photos: Photos) -> None:
     with pytest.raises(UnknownPhotoError):
         await photos.get("nothing")
@@ -95,6 +99,7 @@ async def test_an_unknown_photo_raises_an_error(photos: Photos) -> None:
         await photos.apply("nothing", 1, _start())
 
 
+@FAKE_AND_REAL
 async def test_a_change_adds_a_revision_and_a_timeline_entry(photos: Photos, photo: Photo) -> None:
     started = await photos.apply(photo.id, 1, _start())
     assert started.applied
@@ -108,6 +113,7 @@ async def test_a_change_adds_a_revision_and_a_timeline_entry(photos: Photos, pho
     ]
 
 
+@FAKE_AND_REAL
 async def test_results_are_stored_with_the_change(photos: Photos, photo: Photo) -> None:
     await photos.apply(photo.id, 1, _start())
     done = (await photos.apply(photo.id, 1, _done())).photo
@@ -116,6 +122,7 @@ async def test_results_are_stored_with_the_change(photos: Photos, photo: Photo) 
     assert done.stages["second"].queued_at == done.stages["first"].finished_at
 
 
+@FAKE_AND_REAL
 async def test_an_illegal_change_is_refused_and_returns_the_photo(
     photos: Photos, photo: Photo
 ) -> None:
@@ -125,6 +132,7 @@ async def test_an_illegal_change_is_refused_and_returns_the_photo(
     assert refused.photo == before == await photos.get(photo.id)
 
 
+@FAKE_AND_REAL
 async def test_done_is_final(photos: Photos, photo: Photo) -> None:
     await photos.apply(photo.id, 1, _start())
     await photos.apply(photo.id, 1, _done())
@@ -135,6 +143,7 @@ async def test_done_is_final(photos: Photos, photo: Photo) -> None:
         assert refused.photo.stages["first"].status is StageStatus.DONE
 
 
+@FAKE_AND_REAL
 async def test_several_changes_are_one_update_or_none(photos: Photos, photo: Photo) -> None:
     ended = changes.photo_done(at=utc_now())
     onward = changes.stage_started("second", attempt=1, worker="w", at=utc_now())
@@ -164,6 +173,7 @@ async def test_a_photo_that_skipped_the_queue_does_not_count_as_begun(
     assert await photos.begun("second") == []
 
 
+@FAKE_AND_REAL
 async def test_a_stage_may_start_and_end_in_one_update(photos: Photos, photo: Photo) -> None:
     onward = changes.stage_started("second", attempt=1, worker="w", at=utc_now())
     both = await photos.apply(photo.id, 1, _start(), _done(None), onward)
@@ -176,6 +186,7 @@ async def test_a_stage_may_start_and_end_in_one_update(photos: Photos, photo: Ph
     assert not (await photos.apply(photo.id, 1, _start(), _done())).applied
 
 
+@FAKE_AND_REAL
 async def test_a_redelivered_attempt_may_start_and_fail_in_one_update(
     photos: Photos, photo: Photo
 ) -> None:
@@ -188,6 +199,7 @@ async def test_a_redelivered_attempt_may_start_and_fail_in_one_update(
     assert not (await photos.apply(photo.id, 1, again, failed)).applied
 
 
+@FAKE_AND_REAL
 async def test_a_running_stage_may_start_again(photos: Photos, photo: Photo) -> None:
     retrying = changes.stage_retrying("first", error=ERROR, attempt=1, worker="w", at=utc_now())
     for change in (_start(), _start(), retrying, _start()):
@@ -197,6 +209,7 @@ async def test_a_running_stage_may_start_again(photos: Photos, photo: Photo) -> 
     assert now.stages["first"].error is None
 
 
+@FAKE_AND_REAL
 async def test_a_change_of_another_run_or_unknown_stage_is_refused(
     photos: Photos, photo: Photo
 ) -> None:
@@ -205,6 +218,7 @@ async def test_a_change_of_another_run_or_unknown_stage_is_refused(
     assert not (await photos.apply(photo.id, 1, other)).applied
 
 
+@FAKE_AND_REAL
 async def test_a_photo_ends_once(photos: Photos, photo: Photo) -> None:
     await photos.apply(photo.id, 1, _start())
     assert (await photos.apply(photo.id, 1, changes.photo_done(at=utc_now()))).applied
@@ -215,6 +229,7 @@ async def test_a_photo_ends_once(photos: Photos, photo: Photo) -> None:
     assert refused.photo.finished_at is not None
 
 
+@FAKE_AND_REAL
 async def test_one_concurrent_change_ends_the_stage_and_revisions_have_no_gap(
     photos: Photos, photo: Photo
 ) -> None:
@@ -226,6 +241,7 @@ async def test_one_concurrent_change_ends_the_stage_and_revisions_have_no_gap(
     assert final.revision == len(final.timeline) == 22
 
 
+@FAKE_AND_REAL
 async def test_the_outbox_is_pending_until_cleared(photos: Photos, photo: Photo) -> None:
     later = photo.created_at + timedelta(seconds=1)
     assert [p.id async for p in photos.pending_outbox(before=later)] == [photo.id]
@@ -249,6 +265,7 @@ def _hiding(photo: Photo) -> changes.Change:
     return with_hiding_event(photo, hiding, enabled=True)[0]
 
 
+@FAKE_AND_REAL
 @pytest.mark.parametrize("make_change", [_rejection, _hiding])
 async def test_outbox_stays_pending_for_an_unseen_event(
     photos: Photos, photo: Photo, make_change: Callable[[Photo], changes.Change]
@@ -260,6 +277,7 @@ async def test_outbox_stays_pending_for_an_unseen_event(
         assert ((await photos.get(photo.id)).owed_since is not None) is pending
 
 
+@FAKE_AND_REAL
 @pytest.mark.parametrize("moderation", [None, Moderation(gate=Gate.HOLD)])
 async def test_detection_does_not_overwrite_a_concurrent_rejection(
     photos: Photos, moderation: Moderation | None
@@ -283,6 +301,7 @@ async def _found(photos: Photos, status: StageStatus, *, seconds: float = 1) -> 
     return [p.id async for p in photos.waiting("first", status, before)]
 
 
+@FAKE_AND_REAL
 async def test_embedded_text_does_not_overwrite_an_edited_one(photos: Photos) -> None:
     photo = make_photo(["resize"])
     await photos.insert(photo)
@@ -366,6 +385,7 @@ async def test_a_waiting_photo_enters_the_outbox_again_once_and_only_if_unchange
     assert not await photos.add_to_outbox(photo, at=later), "it has moved on"
 
 
+@FAKE_AND_REAL
 async def test_a_pending_photo_is_queued_when_its_message_is(photos: Photos, photo: Photo) -> None:
     later = utc_now() + timedelta(minutes=1)
     await photos.queued_again(photo.id, run=2, at=later)
@@ -503,6 +523,7 @@ async def test_extension_never_shortens_a_preservation(database: Database) -> No
     assert (await store.get(photo.id)).preserve_until == now + timedelta(days=30)
 
 
+@FAKE_AND_REAL
 async def test_a_run_with_another_preset_stores_its_logos(photos: Photos, photo: Photo) -> None:
     await photos.apply(photo.id, 1, _start())
     await photos.apply(photo.id, 1, _done(next_stage=None), changes.photo_done(at=utc_now()))

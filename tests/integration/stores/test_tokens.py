@@ -7,15 +7,14 @@ import pytest
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.mongo.access.credentials import MongoTokens, StoredToken
 from photo_pipeline.storage.mongo.client import Database
-from support.fakes.owners import FakeTokens
 
 pytestmark = pytest.mark.smoke
 
 
-@pytest.fixture(params=["fake", "mongo"])
-def tokens(request: pytest.FixtureRequest, database: Database) -> MongoTokens:
+@pytest.fixture
+def tokens(database: Database) -> MongoTokens:
     """Return a store without indexes, so that MongoDB does not remove expired tokens."""
-    return FakeTokens() if request.param == "fake" else MongoTokens(database)
+    return MongoTokens(database)
 
 
 def _token(lifetime: timedelta) -> StoredToken:

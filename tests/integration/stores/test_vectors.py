@@ -7,6 +7,7 @@ from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.vectors import MongoVectors
 from photo_pipeline.storage.photos import Photos
 from photo_pipeline.storage.vectors import Vectors
+from support.fakes.photos import FAKE_AND_REAL
 from support.vectors import vector
 from support.waiting import until
 
@@ -15,6 +16,7 @@ async def _changes(vectors: Vectors, since: datetime | None) -> dict[str, dateti
     return {id_: at async for page in vectors.changes(since) for id_, at in page.items()}
 
 
+@FAKE_AND_REAL
 async def test_later_run_replaces_the_vector_and_earlier_run_does_not(photos: Photos) -> None:
     vectors = photos.vectors
     for run, cosine in ((1, 0.1), (3, 0.2), (3, 0.3), (2, 0.4)):
@@ -24,6 +26,7 @@ async def test_later_run_replaces_the_vector_and_earlier_run_does_not(photos: Ph
     assert await vectors.recipes(["a", "unknown"]) == {"a": "recipe 0.3"}
 
 
+@FAKE_AND_REAL
 async def test_deletion_wins_a_race_with_a_run(photos: Photos) -> None:
     vectors, ids = photos.vectors, [str(number) for number in range(30)]
     writes = [(vectors.put(id_, 1, vector(), recipe="r"), vectors.remove(id_, 2)) for id_ in ids]
@@ -31,6 +34,7 @@ async def test_deletion_wins_a_race_with_a_run(photos: Photos) -> None:
     assert await vectors.get_all(ids) == await vectors.recipes(ids) == {}
 
 
+@FAKE_AND_REAL
 async def test_changes_include_removals(photos: Photos) -> None:
     vectors = photos.vectors
     for photo_id in "ab":

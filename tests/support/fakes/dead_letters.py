@@ -17,7 +17,6 @@ from photo_pipeline.domain.messages import first_message
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import UnknownDeadLetterError
 from photo_pipeline.storage.mongo.events.dead_letters import MAX_GROUPS, CaseGroup, CaseSelection
-from support.fakes.photos import matches
 from support.pipeline import TRACE
 
 
@@ -46,10 +45,10 @@ class FakeDeadLetters:
         found = [
             case
             for case in self.cases.values()
-            if matches(selection.state, [case.state])
-            and matches(selection.stage, [case.stage])
-            and matches(selection.fingerprint, [case.fingerprint])
-            and matches(selection.photo_id, [case.photo_id])
+            if _matches(selection.state, case.state)
+            and _matches(selection.stage, case.stage)
+            and _matches(selection.fingerprint, case.fingerprint)
+            and _matches(selection.photo_id, case.photo_id)
             and (since is None or (case.erased_at is not None and case.erased_at >= since))
             and (before is None or (case.filed_at, case.id) < before)
         ]
@@ -152,3 +151,7 @@ def make_case(  # any message can become a dead letter
         photo=photo,
         at=at or utc_now(),
     )
+
+
+def _matches(wanted: object, value: object) -> bool:
+    return wanted is None or value in (wanted if isinstance(wanted, tuple) else (wanted,))

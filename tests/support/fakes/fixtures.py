@@ -1,4 +1,4 @@
-"""Fixtures for tests without servers. A ``conftest.py`` or a test module imports them."""
+"""Fixtures for tests with a fake broker. A ``conftest.py`` or a test module imports them."""
 
 from collections.abc import AsyncIterator
 
@@ -11,16 +11,20 @@ from support.api import Client, api_over
 from support.pipeline import WAYS, World, make_photo, resizable_photo
 
 
+def _needs_mongodb(request: pytest.FixtureRequest) -> bool:
+    return request.node.get_closest_marker("mongodb") is not None
+
+
 @pytest.fixture
-def world() -> World:
-    """Return a pipeline of small stages, with fake stores and a fake broker."""
-    return World()
+def world(request: pytest.FixtureRequest) -> World:
+    """Return a pipeline of small stages. The marker ``mongodb`` gives it real stores."""
+    return World(mongodb=_needs_mongodb(request))
 
 
 @pytest.fixture(name="world", params=[False, True, "slow"], ids=WAYS)
 def world_in_every_way(request: pytest.FixtureRequest) -> World:
     """Replace ``world``, and repeat each test for all WAYS."""
-    return World(fused=request.param)
+    return World(fused=request.param, mongodb=_needs_mongodb(request))
 
 
 @pytest.fixture

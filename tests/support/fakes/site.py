@@ -1,4 +1,4 @@
-"""An API with a trash and one photo, on fake stores."""
+"""An API with a trash and one photo, with fake files and broker. It needs the marker mongodb."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -114,8 +114,8 @@ class FakeSite:
         await empty_expired(self.services.all_stores, self.world.blobs, asyncio.Event())
 
     def end_time_in_trash(self) -> None:
-        trash = self.world.photos._documents[self.photo.id]["trash"]
-        trash["until"] = utc_now() - timedelta(seconds=1)
+        with self.world.photos.editing(self.photo.id) as document:
+            document["trash"]["until"] = utc_now() - timedelta(seconds=1)
 
     @property
     def has_original(self) -> bool:

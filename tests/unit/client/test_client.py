@@ -28,7 +28,7 @@ from support.pipeline import World
 
 @pytest.fixture
 async def client(aiohttp_server) -> Client:
-    server = await aiohttp_server(api_over(World()))
+    server = await aiohttp_server(api_over(World(mongodb=True)))
     return Client(str(server.make_url("")))
 
 
@@ -57,7 +57,7 @@ def test_api_knows_every_keyword_argument() -> None:
 
 
 async def test_token_fixes_fields(aiohttp_server) -> None:
-    url = str((await aiohttp_server(api_over(World()))).make_url(""))
+    url = str((await aiohttp_server(api_over(World(mongodb=True)))).make_url(""))
     token = await Client(url).create_token("ada", creator="Ada", metadata={"user": 7})
     user = Client(url, key=token.token)
     with pytest.warns(UserWarning, match="'creator' had no effect: the token decides"):

@@ -15,7 +15,7 @@ from support.pipeline import World
 
 @pytest.fixture
 async def url(aiohttp_server) -> str:
-    return str((await aiohttp_server(api_over(World()))).make_url(""))
+    return str((await aiohttp_server(api_over(World(mongodb=True)))).make_url(""))
 
 
 async def user_of(url: str, **fixed: Any) -> Client:

@@ -21,7 +21,7 @@ PROGRAM, ITERATING = blocks("python", section(PAGE, "Flask, Django and other syn
 @pytest.fixture
 async def url(aiohttp_server) -> AsyncIterator[str]:
     """The URL of a service that processes its uploads."""
-    world = World()
+    world = World(mongodb=True)
 
     async def work() -> None:
         while True:

@@ -23,7 +23,7 @@ PATHS = re.compile(r'(?<![\w.-])/(?:status|photos|ws|events|review|dead|docs|asy
 
 @pytest.fixture
 async def world() -> World:
-    world = World()
+    world = World(mongodb=True)
     for moderation in (None, Moderation(gate=Gate.HOLD, verdict=Verdict.REVIEW)):
         await world.accept(make_photo(moderation=moderation))
     await world.run()

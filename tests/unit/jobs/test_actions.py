@@ -12,25 +12,29 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.jobs.actions import MAX_PLANS, SKIPPED, Reprocess
 from photo_pipeline.jobs.claims import delete_photos
-from support.fakes.jobs import FakeJobs, no_gate_problem
+from photo_pipeline.storage.mongo.jobs import MongoJobs
+from support.fakes.jobs import no_gate_problem
 from support.fakes.outbox import outbox_of
 from support.pipeline import World, make_photo
+
+pytestmark = pytest.mark.mongodb
+
 
 FIRST_RUN_DONE = (1, PhotoStatus.DONE)
 
 
 @pytest.fixture
-def jobs() -> FakeJobs:
-    return FakeJobs()
+def jobs(world: World) -> MongoJobs:
+    return world.jobs
 
 
 @pytest.fixture
-def reprocess(world: World, jobs: FakeJobs) -> Reprocess:
+def reprocess(world: World, jobs: MongoJobs) -> Reprocess:
     return Reprocess(jobs, world.photos, world.blocklist, outbox_of(world), no_gate_problem)
 
 
 async def _job(
-    jobs: FakeJobs,
+    jobs: MongoJobs,
     photo: Photo,
     action: JobAction = JobAction.REPROCESS,
     *,
@@ -47,7 +51,7 @@ async def _job(
 
 
 async def test_preset_with_a_problem_fails_without_a_run(
-    world: World, photo: Photo, jobs: FakeJobs, reprocess: Reprocess
+    world: World, photo: Photo, jobs: MongoJobs, reprocess: Reprocess
 ) -> None:
     ended = await reprocess(*await _job(jobs, photo, problem="no logo"), FIRST_RUN_DONE)
     assert ended == PhotoResult(Result.FAILED, "no logo")
@@ -55,14 +59,14 @@ async def test_preset_with_a_problem_fails_without_a_run(
 
 
 async def test_photo_without_the_start_stage_is_skipped(
-    world: World, photo: Photo, jobs: FakeJobs, reprocess: Reprocess
+    world: World, photo: Photo, jobs: MongoJobs, reprocess: Reprocess
 ) -> None:
     assert await reprocess(*await _job(jobs, photo, from_stage="detect"), FIRST_RUN_DONE) == SKIPPED
     assert await world.photos.get(photo.id) == photo
 
 
 async def test_run_that_started_after_the_status_was_read_is_not_repeated(
-    world: World, photo: Photo, jobs: FakeJobs, reprocess: Reprocess
+    world: World, photo: Photo, jobs: MongoJobs, reprocess: Reprocess
 ) -> None:
     requeued = await world.reprocess(photo.id)
     assert await reprocess(*await _job(jobs, photo), FIRST_RUN_DONE) is None
@@ -71,7 +75,7 @@ async def test_run_that_started_after_the_status_was_read_is_not_repeated(
 
 
 async def test_run_of_somebody_else_does_not_count_for_the_job(
-    world: World, photo: Photo, jobs: FakeJobs, reprocess: Reprocess
+    world: World, photo: Photo, jobs: MongoJobs, reprocess: Reprocess
 ) -> None:
     step = await _job(jobs, photo)
     await world.reprocess(photo.id)
@@ -85,11 +89,12 @@ async def test_run_of_somebody_else_does_not_count_for_the_job(
 
 
 async def test_job_of_a_restored_database_does_not_get_the_plan_of_a_lost_job(
-    world: World, photo: Photo, jobs: FakeJobs, reprocess: Reprocess
+    world: World, photo: Photo, jobs: MongoJobs, reprocess: Reprocess
 ) -> None:
     lost, active = await _job(jobs, photo, problem="the lost plan")
     assert (await reprocess(lost, active, FIRST_RUN_DONE)).error == "the lost plan"
-    jobs.__init__()
+    for name in ("jobs", "job_photos", "job_state"):
+        await world.photos.database[name].delete_many({})
     job, active = await _job(jobs, photo)
     job = job.changed(created_at=lost.created_at + timedelta(hours=1))
     assert job.id == lost.id
@@ -100,7 +105,7 @@ async def test_job_of_a_restored_database_does_not_get_the_plan_of_a_lost_job(
 async def test_photo_deleted_just_before_the_update_gets_no_run(
     world: World,
     photo: Photo,
-    jobs: FakeJobs,
+    jobs: MongoJobs,
     reprocess: Reprocess,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -117,7 +122,7 @@ async def test_photo_deleted_just_before_the_update_gets_no_run(
 
 
 async def test_failed_run_is_reported_with_its_error(
-    world: World, photo: Photo, jobs: FakeJobs, reprocess: Reprocess
+    world: World, photo: Photo, jobs: MongoJobs, reprocess: Reprocess
 ) -> None:
     world.erase(photo.id)  # so that no result is reused
     world.blobs.data[photo.original] = b"photo"
@@ -131,14 +136,14 @@ async def test_failed_run_is_reported_with_its_error(
 
 
 async def test_jobs_keep_their_own_plan_when_the_cache_overflows(
-    photo: Photo, jobs: FakeJobs, reprocess: Reprocess
+    photo: Photo, jobs: MongoJobs, reprocess: Reprocess
 ) -> None:
     steps = {str(n): await _job(jobs, photo, problem=str(n)) for n in range(MAX_PLANS + 1)}
     for problem, step in [*steps.items()] * 2:
         assert await reprocess(*step, FIRST_RUN_DONE) == PhotoResult(Result.FAILED, problem)
 
 
-async def test_deletion_skips_an_unknown_photo(world: World, jobs: FakeJobs) -> None:
+async def test_deletion_skips_an_unknown_photo(world: World, jobs: MongoJobs) -> None:
     delete = delete_photos(world.photos, outbox_of(world))
     assert await delete(*await _job(jobs, make_photo(), JobAction.DELETE), None) == SKIPPED
     assert world.publisher.outcomes == []

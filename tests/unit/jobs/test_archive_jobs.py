@@ -14,11 +14,12 @@ from photo_pipeline.errors import BlobUnavailableError
 from photo_pipeline.jobs import runner as jobs
 from photo_pipeline.jobs.runner import JobRunner
 from photo_pipeline.roles.archive_jobs import archive_photos
+from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.urls.public_url import PublicUrl
 from support.archived import ORIGINAL, Service, folder
 from support.fakes.blobs import FakeBlobs
-from support.fakes.jobs import FakeJobs
 from support.pipeline import make_photo
+from support.servers.shared_database import empty_database
 
 
 async def _usable() -> None:
@@ -31,7 +32,7 @@ async def _archive(service: Service, photos: Sequence[Photo]) -> StoredJob:
     async def ids() -> AsyncIterator[Sequence[str]]:
         yield [photo.id for photo in photos]
 
-    store, now = FakeJobs(), utc_now()
+    store, now = MongoJobs(empty_database()), utc_now()
     action = archive_photos(service.subscriber(), service.photos, _usable, PublicUrl())
     runner = JobRunner(
         jobs=store, photos=service.photos, actions={JobAction.ARCHIVE: action}, process="one"

@@ -20,12 +20,15 @@ from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import FaultInjector, ProcessKilled
 from support.pipeline import STAGES, World, make_photo
 
+pytestmark = pytest.mark.mongodb
+
 
 async def _reconcile(world: World) -> int:
     """Flush old outboxes and publish lost messages, as hours later; return how many."""
-    for document in world.photos._documents.values():
-        if "owed_since" in document:
-            document["owed_since"] -= timedelta(seconds=MIN_AGE_S + 1)
+    for photo_id in world.photos._documents:
+        with world.photos.editing(photo_id) as document:
+            if "owed_since" in document:
+                document["owed_since"] -= timedelta(seconds=MIN_AGE_S + 1)
     publisher, stop = world.publisher, asyncio.Event()
     search = LostMessageSearch(
         queues={name: name for name in STAGES}, retry_s=0, stage_s=0, margin_s=-1, start_s=0
@@ -53,7 +56,7 @@ async def test_periodic_tasks_skip_a_background_photo(world: World) -> None:
 @pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
 @pytest.mark.parametrize("effect", [1, 2, 3])
 async def test_an_interrupted_start_loses_nothing(effect: int, after: bool) -> None:
-    world = World()
+    world = World(mongodb=True)
     photo = make_photo(background=True)
     world.blobs.data[photo.original] = b"photo"
     await world.photos.insert(photo)
@@ -92,7 +95,7 @@ async def test_stalled_stage_holds_only_the_photos_that_need_it(
 ) -> None:
     monkeypatch.setattr(background, "MAX_STALLED", 2)
     monkeypatch.setattr(background, "PAGE_SIZE", 2)
-    world = World()
+    world = World(mongodb=True)
     needy = [make_photo(background=True) for _ in range(7)]
     other = make_photo(("first",), background=True)
     for photo in (*needy, other):

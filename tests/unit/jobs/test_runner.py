@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
-from typing import Any, cast
+from typing import Any
 from unittest.mock import AsyncMock
 
 import pytest
@@ -24,22 +24,31 @@ from photo_pipeline.jobs.stage_queues import StageQueues
 from photo_pipeline.jobs.throttle import Throttle
 from photo_pipeline.reconcile.outbox import flush_outbox
 from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.workflows.outbox import Outbox
 from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import Death, FaultInjector, ProcessKilled
-from support.fakes.jobs import FakeJobs, no_gate_problem
+from support.fakes.jobs import no_gate_problem
 from support.pipeline import STAGES, World, make_photo
 from support.waiting import until
 
+pytestmark = pytest.mark.mongodb
+
+
 SLOTS = 2
 NEW = Preset(name="new", stages={name: {} for name in STAGES})
+
+
+@pytest.fixture(autouse=True)
+def short_lists(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("photo_pipeline.storage.mongo.jobs.PHOTOS_PER_LIST", 3)
 
 
 def _queues(count: CountQueues) -> StageQueues:
     return StageQueues({name: name for name in STAGES}, count, AsyncMock(return_value=[]))
 
 
-def _runner(world: World, jobs: FakeJobs, process: str = "one") -> JobRunner:
+def _runner(world: World, jobs: MongoJobs, process: str = "one") -> JobRunner:
     publisher = world.publisher
 
     async def count(queues: Any) -> dict[str, QueueCount]:
@@ -69,7 +78,11 @@ async def _photos(world: World, number: int) -> list[str]:
 
 
 async def _job(
-    jobs: FakeJobs, ids: Sequence[str], action: JobAction = JobAction.REPROCESS, **more: Any
+    jobs: MongoJobs,
+    ids: Sequence[str],
+    action: JobAction = JobAction.REPROCESS,
+    preset: Preset = NEW,
+    **more: Any,
 ) -> StoredJob:
     async def some() -> AsyncIterator[Sequence[str]]:
         yield ids
@@ -78,7 +91,7 @@ async def _job(
     job = StoredJob(
         id=0, action=action, photos={}, total=0, created_at=now, measured_at=now, **more
     )
-    planned = PlannedPreset(preset=NEW, pipeline=tuple(STAGES))
+    planned = PlannedPreset(preset=preset, pipeline=tuple(STAGES))
     return await jobs.add(job, some(), RerunPlan(to=planned))
 
 
@@ -107,11 +120,11 @@ async def _work(
 
 def _use(world: World, runner: JobRunner, injector: FaultInjector) -> None:
     world.use(injector)
-    cast("FakeJobs", runner.jobs).injector = injector
+    runner.jobs.injector = injector
 
 
 async def test_every_photo_gets_one_run_with_the_new_preset(world: World) -> None:
-    ids, jobs = await _photos(world, 7), FakeJobs()
+    ids, jobs = await _photos(world, 7), world.jobs
     job = await _work(world, _runner(world, jobs), (await _job(jobs, ids)).id)
     assert (job.state, _numbers(job)) == (JobState.DONE, (7, 0, 0, 0))
     photos = await world.photos.get_all(ids)
@@ -129,7 +142,8 @@ async def test_a_crash_at_any_step_loses_no_photo_and_counts_none_twice(
     cut, died = 0, True
     while died:
         cut += 1
-        world, jobs = World(), FakeJobs()
+        world = World(mongodb=True)
+        jobs = world.jobs
         ids = await _photos(world, 2)
         job = await _job(jobs, ids, action)
         death = Death(cut, after=after)
@@ -151,9 +165,10 @@ async def test_a_crash_at_any_step_loses_no_photo_and_counts_none_twice(
 
 async def _flush(world: World) -> None:
     """Run the periodic task that flushes pending outboxes, as if an hour had passed."""
-    for document in world.photos._documents.values():
-        if "owed_since" in document:
-            document["owed_since"] -= timedelta(hours=1)
+    for photo_id in world.photos._documents:
+        with world.photos.editing(photo_id) as document:
+            if "owed_since" in document:
+                document["owed_since"] -= timedelta(hours=1)
     publisher = world.publisher
     await flush_outbox(
         world.photos,
@@ -167,7 +182,7 @@ async def _flush(world: World) -> None:
 
 
 async def test_two_processes_at_once_count_each_photo_once(world: World) -> None:
-    ids, jobs = await _photos(world, 9), FakeJobs()
+    ids, jobs = await _photos(world, 9), world.jobs
     job = await _job(jobs, ids)
     one, two = _runner(world, jobs), _runner(world, jobs, "two")
     while job.needs_work:
@@ -179,7 +194,7 @@ async def test_two_processes_at_once_count_each_photo_once(world: World) -> None
 
 
 async def test_photos_that_are_deleted_or_processed_meanwhile_are_counted(world: World) -> None:
-    ids, jobs = await _photos(world, 6), FakeJobs()
+    ids, jobs = await _photos(world, 6), world.jobs
     job, runner = await _job(jobs, ids), _runner(world, jobs)
     world.entomb(ids[5])
     world.requeue(ids[4])
@@ -195,7 +210,7 @@ async def test_photos_that_are_deleted_or_processed_meanwhile_are_counted(world:
 
 
 async def test_a_photo_in_progress_ends_its_run_first(world: World) -> None:
-    jobs, photo = FakeJobs(), make_photo()
+    jobs, photo = world.jobs, make_photo()
     await world.accept(photo)
     job, runner = await _job(jobs, [photo.id]), _runner(world, jobs)
     await runner.advance(job, SLOTS)
@@ -205,7 +220,7 @@ async def test_a_photo_in_progress_ends_its_run_first(world: World) -> None:
 
 
 async def test_photos_wait_in_the_database_while_throttled(world: World) -> None:
-    ids, jobs = await _photos(world, 5), FakeJobs()
+    ids, jobs = await _photos(world, 5), world.jobs
     runner = _runner(world, jobs)
     job = await _job(jobs, ids)
     stop = asyncio.Event()
@@ -224,7 +239,7 @@ async def test_photos_wait_in_the_database_while_throttled(world: World) -> None
 
 
 async def test_skipped_photos_wait_for_no_worker(world: World) -> None:
-    ids, jobs = await _photos(world, 30), FakeJobs()
+    ids, jobs = await _photos(world, 30), world.jobs
     for photo_id in ids:
         world.entomb(photo_id)
     job, runner = await _job(jobs, ids), _runner(world, jobs)
@@ -242,14 +257,9 @@ async def test_skipped_photos_wait_for_no_worker(world: World) -> None:
 
 
 async def test_failing_preset_stops_the_job(world: World) -> None:
-    ids, jobs = await _photos(world, 30), FakeJobs()
-    job = await _job(jobs, ids, from_stage="second")
-    jobs._plans[job.id] = RerunPlan(
-        to=PlannedPreset(
-            preset=Preset(name="new", stages={**NEW.stages, "first": {"suffix": "x"}}),
-            pipeline=tuple(STAGES),
-        )
-    )
+    ids, jobs = await _photos(world, 30), world.jobs
+    preset = Preset(name="new", stages={**NEW.stages, "first": {"suffix": "x"}})
+    job = await _job(jobs, ids, preset=preset, from_stage="second")
     job = await _work(world, _runner(world, jobs), job.id)
     assert job.state is JobState.STOPPED
     assert 20 <= job.failed <= 20 + SLOTS
@@ -262,7 +272,7 @@ async def test_failing_preset_stops_the_job(world: World) -> None:
 
 
 async def test_delayed_deletion_starts_at_its_time(world: World) -> None:
-    ids, jobs = await _photos(world, 3), FakeJobs()
+    ids, jobs = await _photos(world, 3), world.jobs
     begins_at = utc_now() + timedelta(seconds=0.3)
     job = await _job(jobs, ids, JobAction.DELETE, begins_at=begins_at, waiting=True)
     runner = _runner(world, jobs)
@@ -273,7 +283,7 @@ async def test_delayed_deletion_starts_at_its_time(world: World) -> None:
 
 
 async def test_paused_job_starts_no_photo_but_counts_results(world: World) -> None:
-    ids, jobs = await _photos(world, 5), FakeJobs()
+    ids, jobs = await _photos(world, 5), world.jobs
     job, runner = await _job(jobs, ids), _runner(world, jobs)
     await runner.advance(job, SLOTS)
     paused = (await jobs.get(job.id)).change_state(JobState.PAUSED, utc_now())
@@ -285,7 +295,7 @@ async def test_paused_job_starts_no_photo_but_counts_results(world: World) -> No
 async def test_deletions_continue_without_rabbitmq(
     world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    ids, jobs = await _photos(world, 3), FakeJobs()
+    ids, jobs = await _photos(world, 3), world.jobs
     job, runner = await _job(jobs, ids, JobAction.DELETE), _runner(world, jobs)
 
     async def unavailable(*_: object, **__: object) -> None:
@@ -303,8 +313,8 @@ async def test_deletions_continue_without_rabbitmq(
 
 
 async def test_photos_at_a_stalled_stage_do_not_stop_a_job() -> None:
-    world = World()
-    ids, jobs = await _photos(world, 3), FakeJobs()
+    world = World(mongodb=True)
+    ids, jobs = await _photos(world, 3), world.jobs
     await _job(jobs, ids)
     waiting = world.publisher.queues
 
@@ -318,20 +328,20 @@ async def test_photos_at_a_stalled_stage_do_not_stop_a_job() -> None:
         await until(lambda: len(waiting["first"]) + len(waiting["second"]) == 3)
 
 
-async def test_throttle_is_not_asked_during_a_slow_step() -> None:
-    jobs = FakeJobs()
+async def test_throttle_is_not_asked_during_a_slow_step(world: World) -> None:
+    jobs = world.jobs
     await _job(jobs, ["a", "b"])
     jobs.to_do = AsyncMock(wraps=jobs.to_do)
     count = AsyncMock(return_value=dict.fromkeys(STAGES, QueueCount(0, 1)))
     actions = {JobAction.REPROCESS: lambda *_: asyncio.Event().wait()}
-    runner = replace(_runner(World(), jobs), queues=_queues(count), actions=actions)
+    runner = replace(_runner(world, jobs), queues=_queues(count), actions=actions)
     async with run_in_background(runner.run(asyncio.Event())):
         await until(lambda: jobs.to_do.await_count > 3)
     assert count.await_count == 1
 
 
-async def test_only_restores_of_the_same_photo_wait_for_each_other() -> None:
-    jobs = FakeJobs()
+async def test_only_restores_of_the_same_photo_wait_for_each_other(world: World) -> None:
+    jobs = world.jobs
     for ids in (["a", "b"], ["c"], ["b"], ["b", "d"], ["e"]):
         await _job(jobs, ids, JobAction.RESTORE)
     for name in ("to_do", "begin_due", "photo_ids"):
@@ -344,7 +354,7 @@ async def test_only_restores_of_the_same_photo_wait_for_each_other() -> None:
         await release.wait()
         return DONE
 
-    runner = replace(_runner(World(), jobs), actions={JobAction.RESTORE: restore})
+    runner = replace(_runner(world, jobs), actions={JobAction.RESTORE: restore})
     running = asyncio.create_task(runner.run(asyncio.Event()))
     await until(lambda: begun == {1, 2, 5})
     assert [(await jobs.get(job_id)).waits_for for job_id in (3, 4)] == [1, 3]
@@ -353,4 +363,4 @@ async def test_only_restores_of_the_same_photo_wait_for_each_other() -> None:
     assert begun == {1, 2, 3, 4, 5}
     assert jobs.photo_ids.await_count == 5
     rounds = jobs.begin_due.await_count
-    assert jobs.to_do.await_count == rounds + 1  # and once for ``has_work``
+    assert jobs.to_do.await_count == rounds

@@ -89,7 +89,7 @@ def test_queue_is_drained_until_now_or_the_newest_started_photo() -> None:
 
 @pytest.mark.slow
 async def test_messages_in_a_long_queue_are_never_duplicated() -> None:
-    world = World()
+    world = World(mongodb=True)
     for minutes in range(100):
         await _waiting(world, since=utc_now() - LONG_AGO + timedelta(minutes=minutes))
     for _ in range(3):
@@ -105,7 +105,7 @@ async def test_messages_in_a_long_queue_are_never_duplicated() -> None:
 
 async def test_a_fast_clock_duplicates_no_message() -> None:
     """A photo in progress was queued ten minutes in the future."""
-    world = World()
+    world = World(mongodb=True)
     for _ in range(5):
         await _waiting(world, since=utc_now() - timedelta(minutes=5))
     ahead = await _waiting(world, since=utc_now() + timedelta(minutes=10))
@@ -117,7 +117,7 @@ async def test_a_fast_clock_duplicates_no_message() -> None:
 
 
 async def test_a_lost_message_is_republished_once() -> None:
-    world = World()
+    world = World(mongodb=True)
     lost = [await _waiting(world, since=utc_now() - LONG_AGO) for _ in range(3)]
     world.publisher.queues["first"].clear()  # purged; then other photos arrived
     later = [await _waiting(world, since=utc_now() - LONG_AGO / 2) for _ in range(50)]
@@ -134,7 +134,7 @@ async def test_a_lost_message_is_republished_once() -> None:
 
 
 async def test_a_photo_that_has_just_left_its_queue_is_not_considered_lost() -> None:
-    world = World()
+    world = World(mongodb=True)
     photo = await _waiting(world, since=utc_now() - LONG_AGO)
     world.publisher.queues["first"].clear()  # delivered; its worker has not recorded it yet
     searching = asyncio.create_task(Broker(world).republish(replace(REAL, start_s=0.2)))
@@ -146,7 +146,7 @@ async def test_a_photo_that_has_just_left_its_queue_is_not_considered_lost() -> 
 
 
 async def test_a_recent_message_is_not_considered_lost() -> None:
-    world = World()
+    world = World(mongodb=True)
     await _waiting(world, since=utc_now() - timedelta(seconds=MARGIN_S / 2))
     world.publisher.queues["first"].clear()
     assert await Broker(world).republish(REAL) == 0
@@ -166,16 +166,17 @@ async def test_a_recent_message_is_not_considered_lost() -> None:
 async def test_a_message_may_be_with_a_worker_or_in_a_retry_queue(
     status: StageStatus, minutes: float, found: int
 ) -> None:
-    world = World()
+    world = World(mongodb=True)
     since = utc_now() - timedelta(minutes=minutes)
     photo = await _waiting(world, since=since, status=PhotoStatus.PROCESSING)
-    world.photos._documents[photo.id]["position"]["status"] = status
+    with world.photos.editing(photo.id) as document:
+        document["position"]["status"] = status
     world.publisher.queues["first"].clear()
     assert await Broker(world).republish(REAL) == found
 
 
 async def test_a_queue_without_a_leader_costs_one_duplicate() -> None:
-    world = World()
+    world = World(mongodb=True)
     for _ in range(MAX_NEW + 5):
         await _waiting(world, since=utc_now() - LONG_AGO)
     assert await Broker(world, 0).republish(REAL) == 1
@@ -185,7 +186,7 @@ async def test_a_queue_without_a_leader_costs_one_duplicate() -> None:
 
 
 async def test_concurrent_reconcilers_republish_a_message_once() -> None:
-    world = World()
+    world = World(mongodb=True)
     for _ in range(5):
         await _waiting(world, since=utc_now() - LONG_AGO)
     world.publisher.queues["first"].clear()
@@ -194,7 +195,7 @@ async def test_concurrent_reconcilers_republish_a_message_once() -> None:
 
 
 async def test_a_message_from_the_outbox_waits_since_it_was_published() -> None:
-    world = World()
+    world = World(mongodb=True)
     photo = make_photo(created_at=utc_now() - LONG_AGO)
     await world.photos.insert(photo)
     assert await Broker(world).republish(REAL) == 0, "not sent yet"
@@ -214,7 +215,7 @@ async def test_a_message_from_the_outbox_waits_since_it_was_published() -> None:
 async def test_a_lost_message_stays_in_the_outbox_while_the_broker_is_unavailable(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    world = World()
+    world = World(mongodb=True)
     photo = await _waiting(world, since=utc_now() - LONG_AGO)
     world.publisher.queues["first"].clear()
 
@@ -271,7 +272,7 @@ async def test_photo_finishes_after_any_crash_and_a_wiped_broker(
 
 
 async def _world(failing: str) -> tuple[World, Photo]:
-    world = World()
+    world = World(mongodb=True)
     world.failures["second"].extend(CASES[failing])
     photo = make_photo()
     await world.accept(photo)
@@ -296,3 +297,12 @@ async def _until_cut(world: World) -> None:
 
 def _everything() -> Selection:
     return Selection(statuses=tuple(PhotoStatus))
+
+
+async def test_slower_reconciler_does_not_repeat_a_republished_message() -> None:
+    world = World(mongodb=True)
+    photo = await _waiting(world, since=utc_now() - LONG_AGO)
+    world.publisher.queues["first"].clear()
+    read_before = await world.photos.get(photo.id)
+    assert await Broker(world).republish(REAL) == 1
+    assert not await world.photos.add_to_outbox(read_before, at=utc_now())

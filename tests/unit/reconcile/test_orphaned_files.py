@@ -22,8 +22,8 @@ from photo_pipeline.storage.local.files import FileBlobs
 from photo_pipeline.storage.upload_records import write_upload_record
 from support.fakes.blobs import FakeBlobs
 from support.fakes.bookmarks import FakeBookmark
-from support.fakes.photos import FakePhotos
 from support.fakes.stores import FakeSizeUses
+from support.mongo_stores import RealPhotos
 from support.pipeline import World, make_photo
 
 OLD = utc_now() - AGE - timedelta(hours=1)
@@ -35,7 +35,7 @@ def _id_of(age: timedelta) -> str:
     return str(UUID(int=int((utc_now() - age).timestamp() * 1000) << 80 | random))
 
 
-async def _sweep_all(photos: FakePhotos, blobs: FakeBlobs, uses: FakeSizeUses | None = None) -> int:
+async def _sweep_all(photos: RealPhotos, blobs: FakeBlobs, uses: FakeSizeUses | None = None) -> int:
     task = sweep_task(photos, blobs, Metrics(), FakeBookmark(), uses or FakeSizeUses())
     return sum([await task(asyncio.Event()) for _ in SHARDS])
 
@@ -49,7 +49,7 @@ async def _old(blobs: FakeBlobs, *keys: str) -> None:
 @pytest.fixture
 async def done() -> tuple[World, Photo]:
     """A photo that went through the pipeline long ago."""
-    world = World()
+    world = World(mongodb=True)
     photo = make_photo()
     await world.accept(photo)
     await world.run()
@@ -99,7 +99,7 @@ async def test_all_files_of_a_deleted_photo_are_deleted(done: tuple[World, Photo
 
 
 async def test_files_without_a_status_document_are_deleted_after_a_week() -> None:
-    photos, blobs = FakePhotos(), FakeBlobs()
+    photos, blobs = RealPhotos(), FakeBlobs()
     older = make_photo().model_copy(update={"id": _id_of(AGE_UNKNOWN * 3)})
     await photos.insert(older)
     forgotten, recent = _id_of(AGE_UNKNOWN * 2), _id_of(AGE_UNKNOWN / 2)
@@ -109,7 +109,7 @@ async def test_files_without_a_status_document_are_deleted_after_a_week() -> Non
 
 
 async def test_accepted_upload_that_a_restored_database_lacks_is_kept() -> None:
-    photos, blobs = FakePhotos(), FakeBlobs()
+    photos, blobs = RealPhotos(), FakeBlobs()
     await photos.insert(make_photo().model_copy(update={"id": _id_of(AGE_UNKNOWN * 3)}))
     accepted = make_photo().model_copy(update={"id": _id_of(AGE_UNKNOWN * 2)})
     original = original_key(accepted.id, "a.jpg")
@@ -122,7 +122,7 @@ async def test_accepted_upload_that_a_restored_database_lacks_is_kept() -> None:
 
 
 async def test_files_of_another_installation_are_kept() -> None:
-    photos, blobs = FakePhotos(), FakeBlobs()
+    photos, blobs = RealPhotos(), FakeBlobs()
     await photos.insert(make_photo().model_copy(update={"id": _id_of(AGE_UNKNOWN * 3)}))
     await _old(blobs, original_key(_id_of(AGE_UNKNOWN * 2), "a.jpg"))
     await blobs.write_all({f"{IDENTITIES}/{name}.txt": b"" for name in ("ours", "theirs")})
@@ -132,7 +132,7 @@ async def test_files_of_another_installation_are_kept() -> None:
 
 
 async def test_nothing_is_deleted_with_the_wrong_database() -> None:
-    photos, blobs = FakePhotos(), FakeBlobs()
+    photos, blobs = RealPhotos(), FakeBlobs()
     await photos.insert(make_photo())  # the first upload to the wrong database
     kept = [original_key(_id_of(AGE_UNKNOWN * n), "a.jpg") for n in range(2, 6)]
     await _old(blobs, *kept, "originals/ab/somebodys-own-file/a.jpg")
@@ -141,7 +141,7 @@ async def test_nothing_is_deleted_with_the_wrong_database() -> None:
 
 
 async def test_sweep_task_handles_one_shard_per_call() -> None:
-    photos, blobs = FakePhotos(), FakeBlobs()
+    photos, blobs = RealPhotos(), FakeBlobs()
     await photos.insert(make_photo().model_copy(update={"id": _id_of(AGE_UNKNOWN * 3)}))
     for shard in SHARDS:
         await _old(blobs, original_key(_id_of(AGE_UNKNOWN * 2)[:-2] + shard, "a.jpg"))
@@ -188,7 +188,7 @@ async def test_round_ends_at_its_budget_and_another_process_resumes(
 ) -> None:
     monkeypatch.setattr(inventory, "AGED_PAGE", 2)
     monkeypatch.setattr(orphaned_files, "PHOTOS_PER_ROUND", 4)
-    photos, blobs, bookmark = FakePhotos(), FakeBlobs(), FakeBookmark()
+    photos, blobs, bookmark = RealPhotos(), FakeBlobs(), FakeBookmark()
     await photos.insert(make_photo().model_copy(update={"id": _id_of(AGE_UNKNOWN * 3)}))
     ids = sorted(_id_of(AGE_UNKNOWN * 2)[:-2] + SHARDS[0] for _ in range(9))
     await _old(blobs, *(original_key(photo_id, "a.jpg") for photo_id in ids))
@@ -212,7 +212,7 @@ async def test_unreadable_folder_does_not_block_the_sweep(tmp_path: Path) -> Non
     shard_folder = tmp_path / "originals" / SHARDS[0]
     shard_folder.symlink_to(shard_folder)  # unlike permissions, a loop also stops root
     bookmark = FakeBookmark()
-    task = sweep_task(FakePhotos(), FileBlobs(tmp_path), Metrics(), bookmark, FakeSizeUses())
+    task = sweep_task(RealPhotos(), FileBlobs(tmp_path), Metrics(), bookmark, FakeSizeUses())
     with pytest.raises(BlobUnavailableError):
         await task(asyncio.Event())
     assert await task(asyncio.Event()) == 0

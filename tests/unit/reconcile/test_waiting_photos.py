@@ -11,13 +11,13 @@ from photo_pipeline.domain.status import StageStatus
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.reconcile.waiting_photos import measure_waiting
 from photo_pipeline.worker.pauses import Pauses
-from support.fakes.photos import FakePhotos
 from support.fakes.stores import FakeStagePauses
+from support.mongo_stores import RealPhotos
 from support.pipeline import make_photo
 
 
 async def test_gauges_follow_the_waiting_photos_of_every_stage() -> None:
-    photos = FakePhotos()
+    photos = RealPhotos()
     pauses: Any = FakeStagePauses()
     metrics = Metrics()
     value = metrics.registry.get_sample_value
@@ -52,7 +52,7 @@ async def test_only_the_worker_reports_the_pause_of_a_stage_in_its_process() -> 
         await store.pause(stage)
 
     await measure_waiting(
-        stages, FakePhotos(), store, metrics, asyncio.Event(), own_roles=["first"]
+        stages, RealPhotos(), store, metrics, asyncio.Event(), own_roles=["first"]
     )
     assert value("photo_stage_paused", {"stage": "first"}) == 0
     assert value("photo_stage_paused", {"stage": "second"}) == 1

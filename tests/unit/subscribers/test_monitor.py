@@ -2,12 +2,16 @@
 
 from datetime import timedelta
 
+import pytest
+
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.settings import read_settings
 from photo_pipeline.subscribers import Tools, load
 from photo_pipeline.workflows.outbox import start_background
 from support.fakes.stores import FakeDeliveries
 from support.pipeline import World, make_photo
+
+pytestmark = pytest.mark.mongodb
 
 
 async def test_background_wait_is_excluded_from_processing_time(world: World) -> None:

@@ -14,6 +14,9 @@ from photo_pipeline.tools.recovery.bans import repeat_bans
 from photo_pipeline.workflows import takedowns
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 
+pytestmark = pytest.mark.mongodb
+
+
 BANNED = "owner 'bob': banned again, with max_per_day 0"
 
 
@@ -37,7 +40,7 @@ async def set_limits(site: FakeSite, *limits: int | None) -> None:
 async def restore(site: FakeSite, limit=None, *, known="bob", shared=False, **options):
     """Recover from a backup in which the owner *known* has *limit*; return bob's, and the lines."""
     stores = site.services.all_stores
-    stores.owners.owners.clear()
+    await site.world.photos.database["owners"].delete_many({})
     await stores.owners.put(known, {"max_per_day": limit})
     sources = AsyncMock()
     sources.owners_by_hash.return_value = {owner_hash(known): known}
@@ -71,9 +74,10 @@ async def test_only_the_ban_is_recorded_and_names_no_owner(site: FakeSite) -> No
 
 @pytest.mark.parametrize(("safeguards", "revoked"), [(True, ["bob"]), (False, [])])
 async def test_repeated_ban_revokes_tokens_with_safeguards(site, safeguards, revoked) -> None:
+    tokens = {"ada": site.owner, "bob": await site.operator.token("bob")}
     await set_limits(site, 0)
     await restore(site, safeguards=safeguards)
-    assert site.services.all_stores.owners.revoked == revoked
+    assert [name for name in tokens if await tokens[name].status("/photos") == 401] == revoked
 
 
 async def test_dry_run_bans_nobody(site: FakeSite) -> None:

@@ -44,6 +44,9 @@ from support.pipeline import STAGES, make_photo
 from support.recovery import recreate_documents, takedown_recovery
 from support.stored_photos import small_photo
 
+pytestmark = pytest.mark.mongodb
+
+
 PLANS = Plans(make_presets({"signed": {"serve": "signed"}}, STAGES), STAGES)
 CHANGED = make_presets({"signed": {"serve": "signed", "on_demand": False}}, STAGES).named("signed")
 REMOVED = make_presets({"removed": {}}, STAGES).named("removed")

@@ -9,6 +9,9 @@ from photo_pipeline.tools.recovery.jobs import halt_jobs
 from photo_pipeline.tools.recovery.skipping import SkippedDeletions, brought_back, undoing_records
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 
+pytestmark = pytest.mark.mongodb
+
+
 OWNER = {"owner": "ada"}
 
 OTHER_DELETIONS = {

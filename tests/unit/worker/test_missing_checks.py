@@ -18,10 +18,11 @@ from photo_pipeline.errors import SearchSlowError, SearchUnavailableError
 from photo_pipeline.jobs.actions import Reprocess
 from photo_pipeline.jobs.gate_problems import GateProblems
 from photo_pipeline.running.health.checks import FailedCheck
+from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.worker.execution import phrase_vectors
-from support.fakes.jobs import FakeJobs
 from support.fakes.outbox import outbox_of
 from support.pipeline import DELAYS_S, FUSED, World, make_photo, tiny_stage
+from support.servers.shared_database import empty_database
 
 RULES = {"rules": {"pets": ["a cat"]}}
 
@@ -83,7 +84,7 @@ class Service(World):
         async def ids():
             yield [photo.id]
 
-        jobs = FakeJobs()
+        jobs = MongoJobs(empty_database())
         times = {"created_at": photo.created_at, "measured_at": photo.created_at}
         job = StoredJob(id=0, action=JobAction.REPROCESS, photos={}, total=0, **times)
         plan = RerunPlan(to=PlannedPreset(preset=preset, pipeline=photo.pipeline))

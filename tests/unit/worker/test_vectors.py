@@ -143,11 +143,11 @@ async def test_reconcile_removes_what_an_earlier_release_left() -> None:
 
 
 async def test_recover_reprocesses_only_photos_that_lost_their_vector() -> None:
-    world, lost = await _done()
+    world, lost = await _accepted(mongodb=True)
     for detect in ({}, {"cosine": None}, {"blur_faces": ["one"]}):
         await world.accept(make_photo(tuple(STAGES), preset=_preset(**detect)))
     await world.run()
-    del world.photos.vectors.entries[lost.id]
+    await world.photos.database["vectors"].delete_one({"_id": lost.id})
     assert await replace_vectors(world.photos) == 1
     position = (await world.photos.get(lost.id)).position
     assert position

@@ -69,7 +69,7 @@ class Site:
 
 @pytest.fixture
 async def site(page: Page) -> AsyncIterator[Site]:
-    world = World()
+    world = World(mongodb=True)
     async with TestClient(TestServer(api_over(world))) as client:
         yield Site(world, client, page)
 
@@ -222,7 +222,8 @@ async def test_moderator_without_the_scope_read_sees_the_owners_name(site: Site)
 async def test_review_shows_a_users_watermark_text_as_text(site: Site) -> None:
     photo_id = await site.add("signed.jpg")
     slot = StageSlot(facts={"user_texts": ["<b>Cheap pills</b>"]}).model_dump(mode="python")
-    site.world.photos._documents[photo_id]["stages"]["watermark"] = slot
+    with site.world.photos.editing(photo_id) as document:
+        document["stages"]["watermark"] = slot
     await site.open("review")
     await expect(site.page.locator(".watermark .code-text")).to_have_text("<b>Cheap pills</b>")
     await expect(site.page.locator(".why")).not_to_contain_text("Cheap pills")

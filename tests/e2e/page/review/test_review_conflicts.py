@@ -41,7 +41,7 @@ class Review:
 
 @pytest.fixture
 async def review() -> AsyncIterator[Review]:
-    world, ids = World(), []
+    world, ids = World(mongodb=True), []
     for name in ("a.jpg", "b.jpg"):
         data = picture((600, 400))
         size = {"width": 600, "height": 400, "bytes": len(data)}

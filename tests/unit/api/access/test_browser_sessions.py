@@ -21,6 +21,9 @@ from support.api import Client, api_over
 from support.fakes.stores import FakeSessions
 from support.pipeline import World
 
+pytestmark = pytest.mark.mongodb
+
+
 KEY, OTHER_KEY = make_key(), make_key()
 HTTPS = {"X-Forwarded-Proto": "https"}
 

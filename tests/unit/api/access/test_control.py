@@ -57,7 +57,7 @@ async def ask(
     allowed: AccessControl | None, headers: Mapping[str, str], path: str = "/photos"
 ) -> tuple[int, str, str | None]:
     """Return status, problem code and challenge."""
-    async with TestClient(TestServer(api_over(World(), access=allowed))) as client:
+    async with TestClient(TestServer(api_over(World(mongodb=True), access=allowed))) as client:
         response = await client.get(path, headers=headers)
         body = await response.json()
         return response.status, body.get("code", ""), response.headers.get("WWW-Authenticate")
@@ -83,7 +83,7 @@ def test_upload_token_opens_only_status_endpoints() -> None:
 
 
 async def test_route_without_a_rule_fails_closed() -> None:
-    app = api_over(World(), access=access())
+    app = api_over(World(mongodb=True), access=access())
     app.router.add_get("/new", respond_ok)
     async with TestClient(TestServer(app)) as client, client.get("/new") as response:
         assert response.status == 500
@@ -112,7 +112,7 @@ async def test_missing_or_invalid_key_gets_401(headers: dict[str, str]) -> None:
 
 
 async def test_a_refusal_names_the_missing_scope() -> None:
-    async with TestClient(TestServer(api_over(World(), access=access()))) as client:
+    async with TestClient(TestServer(api_over(World(mongodb=True), access=access()))) as client:
         response = await client.delete("/photos/a", headers=bearer(READER))
         problem = await response.json()
     assert (response.status, problem["code"]) == (403, "missing_scope")
@@ -132,7 +132,7 @@ async def test_without_keys_everybody_may_do_everything() -> None:
 
 
 async def test_reasons_why_the_api_is_not_ready_are_not_public() -> None:
-    async with TestClient(TestServer(api_over(World(), access=access()))) as client:
+    async with TestClient(TestServer(api_over(World(mongodb=True), access=access()))) as client:
         checks = []
         for headers in ({}, bearer("wrong"), bearer(READER), bearer(OPERATOR)):
             response = await client.get("/readyz", headers=headers)
@@ -143,7 +143,7 @@ async def test_reasons_why_the_api_is_not_ready_are_not_public() -> None:
 
 async def test_keys_appear_in_no_log_or_response() -> None:
     with structlog.testing.capture_logs() as logs:
-        async with TestClient(TestServer(api_over(World(), access=access()))) as client:
+        async with TestClient(TestServer(api_over(World(mongodb=True), access=access()))) as client:
             for key in (READER, "photo_wrong"):
                 for path in ("/photos/a", "/queues"):
                     response = await client.get(path, headers=bearer(key))
@@ -188,7 +188,7 @@ async def test_untrusted_client_cannot_send_proxy_headers() -> None:
 async def test_a_repeated_header_is_ignored() -> None:
     """A proxy that adds its own header passes on what the client has claimed."""
     allowed = access("127.0.0.1", groups=STAFF)
-    async with TestClient(TestServer(api_over(World(), access=allowed))) as client:
+    async with TestClient(TestServer(api_over(World(mongodb=True), access=allowed))) as client:
         names = [(USER, "eve"), (USER, "ada")]
         assert (await client.get("/photos", headers=names)).status == 401
         groups = [(USER, "eve"), (GROUPS, "staff"), (GROUPS, "guests")]
@@ -225,7 +225,9 @@ def test_proxy_is_trusted_by_ip_address(remote: str | None, name: str | None) ->
 
 @pytest.mark.parametrize("path", ["/photos", "/service/photos", "/service/photos/"])
 async def test_a_path_prefix_changes_no_rule(path: str) -> None:
-    app = api_over(World(), access=access(), public_url=PublicUrl("https://example.org/service"))
+    app = api_over(
+        World(mongodb=True), access=access(), public_url=PublicUrl("https://example.org/service")
+    )
     async with TestClient(TestServer(app)) as client:
         assert (await client.get(path)).status == 401
         assert (await client.get(path, headers=bearer(OPERATOR))).status == 403
@@ -235,7 +237,7 @@ async def test_a_path_prefix_changes_no_rule(path: str) -> None:
 async def test_events_end_with_their_key(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(control, "RECHECK_INTERVAL_S", 0.01)
     monkeypatch.setattr(one_photo, "POLL_INTERVAL_S", 0.01)
-    allowed, world = access(), World()
+    allowed, world = access(), World(mongodb=True)
     photo = await PhotoLifecycle.begin(world.photos)
     async with (
         TestClient(TestServer(api_over(world, access=allowed))) as client,
@@ -250,7 +252,7 @@ async def test_events_end_with_their_key(monkeypatch: pytest.MonkeyPatch) -> Non
 @pytest.mark.parametrize("path", ["/ws", "/ws/{id}"])
 async def test_a_websocket_ends_with_its_key(monkeypatch: pytest.MonkeyPatch, path: str) -> None:
     monkeypatch.setattr(control, "RECHECK_INTERVAL_S", 0.01)
-    allowed, world = access(), World()
+    allowed, world = access(), World(mongodb=True)
     photo = await PhotoLifecycle.begin(world.photos)
     async with (
         TestClient(TestServer(api_over(world, access=allowed))) as client,
@@ -271,6 +273,7 @@ async def test_stream_of_a_proxy_user_ends_for_reauthentication(
     monkeypatch.setattr(control, "MAX_PROXY_STREAM_S", 0.05)
     monkeypatch.setattr(one_photo, "POLL_INTERVAL_S", 0.01)
     allowed, world = access("127.0.0.1", groups=STAFF), World()
+    world.photos.page = AsyncMock(return_value=[])  # a query could take longer than the stream
     photo = await PhotoLifecycle.begin(world.photos)
     async with TestClient(TestServer(api_over(world, access=allowed))) as client:
         async with client.ws_connect("/ws", headers={USER: "ada"}) as socket:
@@ -295,7 +298,7 @@ async def test_stream_outlasts_an_outage_of_the_session_store(
     key_of = AsyncMock(side_effect=[digest, StoreUnavailableError(), digest, None])
     monkeypatch.setattr(allowed.sessions, "key_of", key_of)
     async with (
-        TestClient(TestServer(api_over(World(), access=allowed))) as client,
+        TestClient(TestServer(api_over(World(mongodb=True), access=allowed))) as client,
         client.ws_connect("/ws", headers={"Cookie": f"{COOKIE}=token"}) as socket,
     ):
         async for _ in socket:

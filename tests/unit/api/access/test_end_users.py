@@ -29,6 +29,9 @@ from support.api import PHOTO, api_over
 from support.owners import Caller
 from support.pipeline import World, make_photo
 
+pytestmark = pytest.mark.mongodb
+
+
 TEXTS = {"creator": "Eve", "credit": "Site", "copyright": "© Eve", "usage_terms": "CC BY"}
 FIXED = {**TEXTS, "batch": "order-1", "metadata": {"user": "eve"}}
 FORGED = dict.fromkeys(TEXTS, "Ada")

@@ -23,6 +23,9 @@ from support.fakes.stores import FakeSessions
 from support.pipeline import World
 from support.waiting import until
 
+pytestmark = pytest.mark.mongodb
+
+
 ELSEWHERE = {"Host": "rebinding.example:8000", "Origin": "http://rebinding.example:8000"}
 PATHS = json.loads(openapi_document(all_endpoints()))["paths"]
 

@@ -33,6 +33,8 @@ from support.owners import Caller, http_session
 from support.pipeline import World, make_photo
 from support.waiting import until
 
+pytestmark = pytest.mark.mongodb
+
 
 @dataclass
 class Site:

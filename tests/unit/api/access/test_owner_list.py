@@ -1,5 +1,6 @@
 """The filters of ``GET /owners``, which no owner's token may use."""
 
+import pytest
 from aiohttp.test_utils import TestServer
 
 from photo_pipeline.api.access.api_keys.keys import Keyring, key_line, parse_keys
@@ -9,6 +10,8 @@ from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.owners import Caller, http_session
 from support.pipeline import World
+
+pytestmark = pytest.mark.mongodb
 
 
 async def test_keys_filter_owners_and_tokens_learn_nothing(world: World) -> None:

@@ -11,10 +11,13 @@ from photo_pipeline.api.access.api_keys.keys import Keyring, key_line, parse_key
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.storage.mongo.access import credentials
 from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.owners import Caller
 from support.pipeline import World, make_photo
+
+pytestmark = pytest.mark.mongodb
 
 
 @pytest.fixture
@@ -61,7 +64,7 @@ async def test_expired_token_and_its_session_are_refused(
     token = await Caller(anybody.http, anybody.url, "key").token("ada")
     session = await token.session()
     assert await session.status("/photos") == 200
-    monkeypatch.setattr("support.fakes.owners.utc_now", lambda: utc_now() + timedelta(days=1))
+    monkeypatch.setattr(credentials, "utc_now", lambda: utc_now() + timedelta(days=1))
     assert await token.status("/photos") == 401
     assert await session.status("/photos") == 401
 

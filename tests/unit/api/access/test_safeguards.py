@@ -9,7 +9,6 @@ from aiohttp.test_utils import TestServer
 
 from photo_pipeline.api.access.api_keys.keys import Keyring, parse_keys
 from photo_pipeline.api.access.control import AccessControl
-from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.messages import outcome_of_run
 from photo_pipeline.domain.presets.preset import Serve
 from photo_pipeline.errors import SettingsError
@@ -20,6 +19,9 @@ from support.api import PHOTO, api_over
 from support.fakes.stores import FakeSessions
 from support.owners import KEYS, OPERATOR, Caller
 from support.pipeline import make_photo
+
+pytestmark = pytest.mark.mongodb
+
 
 ID = "01a20000-0000-7000-8000-000000000000"
 
@@ -170,11 +172,13 @@ def test_preset_without_detection_must_decline_the_gate(environment, tmp_path, s
     assert gates(environment, tmp_path, preset)["logo"] == "off"
 
 
-async def test_only_a_ban_revokes_tokens(app, key, safeguards) -> None:
+async def test_only_a_ban_revokes_tokens(key, safeguards) -> None:
+    tokens = {owner: await key.token(owner) for owner in ("ada", "bob", "eve")}
     for owner, limit in (("ada", 0), ("bob", 1), ("eve", None)):
         await key.json(f"/owners/{owner}", "PUT", json={"max_per_day": limit})
 
-    assert app[SERVICES].all_stores.owners.revoked == (["ada"] if safeguards else [])
+    revoked = [owner for owner in tokens if await tokens[owner].status("/photos") == 401]
+    assert revoked == (["ada"] if safeguards else [])
 
 
 @pytest.mark.parametrize(

@@ -25,6 +25,9 @@ from support.fakes.stores import FakeSessions
 from support.owners import KEYS, OPERATOR, Caller
 from support.pipeline import World, make_photo
 
+pytestmark = pytest.mark.mongodb
+
+
 VISITOR = "photo_visitor"
 WORD = "quokka"
 INTERNAL = {

@@ -12,6 +12,9 @@ from support.api import PHOTO
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pipeline import make_photo
 
+pytestmark = pytest.mark.mongodb
+
+
 OWNER = {"owner": "ada"}
 
 RESTRICTIONS = {

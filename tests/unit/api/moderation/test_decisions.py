@@ -14,6 +14,9 @@ from photo_pipeline.domain.status import PhotoStatus
 from support.api import Client
 from support.pipeline import World, make_photo
 
+pytestmark = pytest.mark.mongodb
+
+
 NOW = utc_now()
 
 

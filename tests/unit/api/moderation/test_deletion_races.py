@@ -8,6 +8,9 @@ from photo_pipeline.domain.removal.trash import photo_restored
 from photo_pipeline.storage.photos import Selection
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 
+pytestmark = pytest.mark.mongodb
+
+
 DELETIONS = {
     "request": lambda site: site.delete(site.operator),
     "job": lambda site: site.run_job("delete", {"owner": "ada"}),

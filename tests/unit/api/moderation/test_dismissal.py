@@ -11,6 +11,9 @@ from photo_pipeline.workflows import reporting
 from support.api import PHOTO
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 
+pytestmark = pytest.mark.mongodb
+
+
 CHANGING = ("revision", "updated_at", "timeline")
 
 

@@ -14,6 +14,9 @@ from photo_pipeline.workflows import emptying
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.waiting import until
 
+pytestmark = pytest.mark.mongodb
+
+
 TOMORROW = (utc_now() + timedelta(days=1)).isoformat()
 
 
@@ -128,9 +131,9 @@ async def test_deferred_erasure_is_started(site: FakeSite, monkeypatch: pytest.M
     erase = AsyncMock()
     monkeypatch.setattr(emptying, "erase_one_photo", erase)
     job_id = await create_job(site)
-    document = site.world.photos._documents[site.photo.id]
-    document["trash"] |= {"until": CLOSED, "erasure": ErasureScope.OWNER_DATA}
-    document["preservation"] = {"until": None, "at": utc_now()}  # it has just ended
+    with site.world.photos.editing(site.photo.id) as document:
+        document["trash"] |= {"until": CLOSED, "erasure": ErasureScope.OWNER_DATA}
+        document["preservation"] = {"until": None, "at": utc_now()}  # it has just ended
 
     await site.finish_job(job_id)
 

@@ -4,6 +4,8 @@ import json
 import re
 from pathlib import Path
 
+import pytest
+
 import photo_pipeline
 from photo_pipeline.api.access.end_users.permissions import WRITABLE
 from photo_pipeline.domain.moderation import Gate, Moderation
@@ -12,6 +14,9 @@ from photo_pipeline.domain.views.review_item import review_item
 from photo_pipeline.urls.public_url import UNKNOWN
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pipeline import make_photo
+
+pytestmark = pytest.mark.mongodb
+
 
 FACTS = Path(photo_pipeline.__file__).parent / "web/page/views/review/facts.js"
 

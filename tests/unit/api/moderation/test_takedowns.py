@@ -54,6 +54,7 @@ def kinds(world: World) -> set[str]:
     return {key.split(".")[-2] for key in records(world)}
 
 
+@pytest.mark.mongodb
 @pytest.mark.parametrize(("method", "path", "body", "expected"), TAKEDOWNS)
 async def test_record_is_stored_before_the_response_and_has_no_texts(
     world: World, client: Client, photo: Photo, method: str, path: str, body: Any, expected: set
@@ -63,6 +64,7 @@ async def test_record_is_stored_before_the_response_and_has_no_texts(
     assert "quokka" not in str(records(world))
 
 
+@pytest.mark.mongodb
 @pytest.mark.parametrize(("method", "path", "body", "_"), TAKEDOWNS)
 async def test_takedown_succeeds_with_a_full_storage(
     world: World, client: Client, photo: Photo, method: str, path: str, body: Any, _: set

@@ -7,6 +7,9 @@ from photo_pipeline.domain.changes import PurgeCause
 from support.api import PHOTO
 from support.fakes.site import WITH_TRASH, WITHOUT_TRASH, FakeSite, fake_site  # noqa: F401
 
+pytestmark = pytest.mark.mongodb
+
+
 # The trash
 
 

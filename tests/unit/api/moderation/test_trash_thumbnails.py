@@ -9,6 +9,9 @@ from photo_pipeline.domain.removal.trash import thumbnail_of
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.owners import Caller
 
+pytestmark = pytest.mark.mongodb
+
+
 THUMBNAIL = "/trash/{}/thumbnail"
 
 

@@ -30,7 +30,7 @@ async def test_counts_are_filtered_by_scope(
 ) -> None:
     key = make_key()
     keyring = Keyring(parse_keys(key_line("k", scopes, key)))
-    world = World()
+    world = World(mongodb=True)
     app = api_over(world, access=AccessControl(sessions=FakeSessions(), keyring=keyring))
     for _ in range(2):
         await world.photos.insert(make_photo())

@@ -11,6 +11,9 @@ from photo_pipeline.domain.status import PhotoStatus
 from support.api import api_over
 from support.pipeline import World, make_photo
 
+pytestmark = pytest.mark.mongodb
+
+
 HOUR = timedelta(hours=1)
 
 

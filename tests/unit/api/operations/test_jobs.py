@@ -31,6 +31,7 @@ async def _photos(world: World) -> dict[str, str]:
     return {name: photo.id for name, photo in photos.items()}
 
 
+@pytest.mark.mongodb
 @pytest.mark.parametrize(
     ("photos", "total"),
     [
@@ -53,6 +54,7 @@ async def test_a_job_has_the_photos_that_the_list_finds(
     assert job["photos"] == photos
 
 
+@pytest.mark.mongodb
 async def test_chosen_photos_count_once_and_only_if_they_exist(
     world: World, client: Client
 ) -> None:
@@ -63,6 +65,7 @@ async def test_chosen_photos_count_once_and_only_if_they_exist(
     assert job["total"] == 2
 
 
+@pytest.mark.mongodb
 @pytest.mark.parametrize(
     ("body", "status", "detail"),
     [
@@ -101,6 +104,7 @@ async def test_a_mistake_is_named(
     assert problem["detail"].count("invalid request body") == (status == 400)
 
 
+@pytest.mark.mongodb
 async def test_job_is_paused_resumed_and_stopped(world: World, client: Client) -> None:
     await _photos(world)
     body = {"action": "reprocess", "photos": {}, "state": "paused"}
@@ -122,6 +126,7 @@ async def test_job_is_paused_resumed_and_stopped(world: World, client: Client) -
     assert ([job["id"] for job in page["items"]], page["next_cursor"]) == ([jobs[0]["id"]], None)
 
 
+@pytest.mark.mongodb
 async def test_delayed_deletion_gets_no_work_before_its_time(
     world: World, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -131,11 +136,12 @@ async def test_delayed_deletion_gets_no_work_before_its_time(
     await jobs.begin_due()
     assert await jobs.to_do() == []
     begins_at = datetime.fromisoformat(job["begins_at"])
-    monkeypatch.setattr("support.fakes.jobs.utc_now", lambda: begins_at)
+    monkeypatch.setattr("photo_pipeline.storage.mongo.jobs.utc_now", lambda: begins_at)
     await jobs.begin_due()
     assert [str(due.id) for due in await jobs.to_do()] == [job["id"]]
 
 
+@pytest.mark.mongodb
 async def test_delayed_job_can_be_undone(world: World, client: Client) -> None:
     await _photos(world)
     body = {"action": "delete", "photos": {}, "begins_in_s": 30}
@@ -151,6 +157,7 @@ async def test_delayed_job_can_be_undone(world: World, client: Client) -> None:
     assert job["begins_at"] is None
 
 
+@pytest.mark.mongodb
 @pytest.mark.parametrize("job_id", ["99", "x", "-1", "1e3"])
 async def test_unknown_job_gets_404(client: Client, job_id: str) -> None:
     async with client.get(f"/jobs/{job_id}") as response:

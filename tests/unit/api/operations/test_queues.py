@@ -9,6 +9,7 @@ from support.api import Client
 from support.pipeline import World, make_photo
 
 
+@pytest.mark.mongodb
 async def test_background_uploads_are_counted(client: Client, world: World) -> None:
     await world.photos.insert(make_photo())
     async with client.get("/queues") as response:

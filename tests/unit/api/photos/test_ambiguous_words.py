@@ -11,6 +11,9 @@ from photo_pipeline.domain.search.words import MAX_WORD_LENGTH
 from support.api import Client
 from support.pipeline import World, make_photo
 
+pytestmark = pytest.mark.mongodb
+
+
 AMBIGUOUS = ("-4k", "-35mm", "-3d", "-1970s", "-2019-07")
 FILENAME = "regatta 4k 35mm 3d 1970s 2019-07 5°C.jpg"
 

@@ -84,7 +84,7 @@ async def library() -> AsyncIterator[Library]:
         response = await server.respond(SearchRequest.decode(request.encode()))
         return SearchResponse.decode(response.encode())
 
-    world = World()
+    world = World(mongodb=True)
     with ThreadPoolExecutor(1) as thread:
         index = VectorIndex(np.zeros(DIMENSIONS, np.float32), 1000)
         server = SearchServer(

@@ -13,6 +13,9 @@ from support.api import PHOTO
 from support.fakes.site import PRESETS, FakeSite, fake_site  # noqa: F401
 from support.pipeline import STAGES
 
+pytestmark = pytest.mark.mongodb
+
+
 OWNER = {"owner": "ada"}
 
 

@@ -11,6 +11,9 @@ from photo_pipeline.domain.photo import first_id, utc_now
 from support.api import Client, api_over
 from support.pipeline import World, make_photo
 
+pytestmark = pytest.mark.mongodb
+
+
 TIMES = [
     datetime(2026, 3, 28, 22, 59, tzinfo=UTC),  # 23:59 in Berlin, the day before summer time
     datetime(2026, 3, 28, 23, 0, tzinfo=UTC),  # midnight in Berlin
@@ -22,7 +25,7 @@ TIMES = [
 
 @pytest.fixture
 async def app() -> web.Application:
-    world = World()
+    world = World(mongodb=True)
     for at in TIMES:
         await world.photos.insert(make_photo(id=first_id(at)))
     deleted = make_photo(id=first_id(TIMES[-1] + timedelta(days=1)))

@@ -9,6 +9,8 @@ from support.api import Client
 from support.details import DELETED, tagged_photos
 from support.pipeline import World
 
+pytestmark = pytest.mark.mongodb
+
 
 @pytest.fixture
 async def tagged(world: World) -> dict[str, Photo]:

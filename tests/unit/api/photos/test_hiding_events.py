@@ -11,6 +11,9 @@ from support.fakes.outbox import outbox_of
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pipeline import make_photo
 
+pytestmark = pytest.mark.mongodb
+
+
 WITH_EVENTS = read_settings({"PHOTO_TRASH_S": "3600", "PHOTO_HIDING_EVENTS": "true"})
 with_events = pytest.mark.parametrize("site", [WITH_EVENTS], indirect=True, ids=["asked"])
 

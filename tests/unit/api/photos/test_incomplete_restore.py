@@ -1,6 +1,10 @@
 """A restore from the trash makes missing renditions again."""
 
+import pytest
+
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
+
+pytestmark = pytest.mark.mongodb
 
 
 async def lose_a_rendition(site: FakeSite) -> None:

@@ -12,6 +12,9 @@ from support.api import Client, api_over
 from support.labels import allowing
 from support.pipeline import World, make_photo
 
+pytestmark = pytest.mark.mongodb
+
+
 PHOTOS = [
     ("1.jpg", ("cat", "tabby"), ("blue",)),
     ("2.jpg", ("cat", "siamese cat"), ()),
@@ -23,7 +26,7 @@ PHOTOS = [
 
 @pytest.fixture
 async def app() -> web.Application:
-    world = World()
+    world = World(mongodb=True)
     for day, (name, tags, colours) in enumerate(PHOTOS, 1):
         found = SearchTerms(tags=tags, colours=colours)
         photo_id = first_id(datetime(2026, 12, day, tzinfo=UTC))

@@ -30,6 +30,7 @@ async def test_unusable_terms_are_refused(client: Client, terms: Any, reason: st
             assert reason in (await response.json())["detail"]
 
 
+@pytest.mark.mongodb
 @pytest.mark.parametrize("term", ["metadata.order", "batch"])
 async def test_term_takes_as_many_values_as_ids(client: Client, world: World, term: str) -> None:
     await world.photos.insert(make_photo(batch="7", metadata={"order": 7}))
@@ -38,6 +39,7 @@ async def test_term_takes_as_many_values_as_ids(client: Client, world: World, te
         assert (response.status, (await response.json())["total"]) == (202, 1)
 
 
+@pytest.mark.mongodb
 async def test_no_empty_term_selects_a_photo(client: Client, world: World) -> None:
     await world.photos.insert(make_photo())
     for name, field in PhotoTerms.model_fields.items():

@@ -77,6 +77,7 @@ async def test_unusable_values_are_named(client: Client, fields: Any, ignored: l
     assert [each["field"] for each in (await _upload(client, **fields))["ignored"]] == ignored
 
 
+@pytest.mark.mongodb
 async def test_edits_change_what_is_found(client: Client) -> None:
     photo_id = (await _upload(client, sidecar=SIDECAR, creator="Ada Example"))["id"]
     assert await _names(client, "q=harbour+kiel+exam&creator=ada+example") == ["a.jpg"]
@@ -150,6 +151,7 @@ async def test_texts_are_hidden_from_uploaders_and_erased_with_the_photo(
     await _patch(client, f"{photo_id}/upload", 410, title="x")
 
 
+@pytest.mark.mongodb
 async def test_list_items_have_texts_and_srcset(client: Client, world: World) -> None:
     texts = {
         "title": "T",
@@ -172,6 +174,7 @@ async def _library(client: Client) -> None:
         await _upload(client, f"{name}.jpg", taken_at=taken_at)
 
 
+@pytest.mark.mongodb
 async def test_pages_and_days_by_date_taken(client: Client) -> None:
     await _library(client)
     names, cursor = list[str](), ""
@@ -194,6 +197,7 @@ async def test_pages_and_days_by_date_taken(client: Client) -> None:
         await _get(client, f"/photos?{query}", 400)
 
 
+@pytest.mark.mongodb
 async def test_zip_of_a_period_has_the_times_taken(client: Client) -> None:
     await _library(client)
     body = {"photos": {"taken_to": "2021-01-01"}}

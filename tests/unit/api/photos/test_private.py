@@ -209,6 +209,7 @@ async def test_private_upload_and_both_switches_need_a_record(back_end, world):
     assert records[0].at < records[1].at < records[2].at
 
 
+@pytest.mark.mongodb
 @pytest.mark.parametrize("at_upload", [True, False])
 async def test_token_publishes_what_a_token_has_hidden(back_end, world, at_upload):
     token = await back_end.token("ada")
@@ -218,6 +219,7 @@ async def test_token_publishes_what_a_token_has_hidden(back_end, world, at_uploa
     assert not await switch(token, path, private=False)
 
 
+@pytest.mark.mongodb
 @pytest.mark.parametrize("hidden_by", ["key", "job", "upload with a key", "fixed field"])
 async def test_token_cannot_publish_what_others_have_hidden(back_end, world, hidden_by):
     token = await back_end.token("ada")
@@ -238,6 +240,7 @@ async def test_token_cannot_publish_what_others_have_hidden(back_end, world, hid
     assert not await is_served(back_end, path)
 
 
+@pytest.mark.mongodb
 @pytest.mark.parametrize("fixed", [True, False])
 async def test_token_cannot_change_its_fixed_value(back_end, fixed):
     token = await back_end.token("ada", private=fixed)
@@ -248,6 +251,7 @@ async def test_token_cannot_change_its_fixed_value(back_end, fixed):
     assert await switch(token, f"/photos/{accepted['id']}", private=not fixed) is fixed
 
 
+@pytest.mark.mongodb
 async def test_token_for_private_uploads_hides_an_older_photo(back_end, world):
     path = await upload(back_end, world, owner="ada")
 
@@ -273,6 +277,7 @@ def test_resumable_upload_stores_private_only_if_it_is_true():
     assert Form(**Form(private=True).stored()).private
 
 
+@pytest.mark.mongodb
 async def test_no_limit_refuses_hiding(back_end, world, monkeypatch):
     token = await back_end.token("ada")
     path = await upload(token, world)

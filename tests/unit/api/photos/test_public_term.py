@@ -17,6 +17,9 @@ from support.api import Client, api_over
 from support.pipeline import World, make_photo
 from support.renditions import slot_with
 
+pytestmark = pytest.mark.mongodb
+
+
 STAGES = {"resize": {}, "watermark": {}}
 CLEAN = {"withheld": ("640",), "reserved": ("640",)}
 FOR_SALE = Preset(name="for-sale", stages=STAGES, **CLEAN)

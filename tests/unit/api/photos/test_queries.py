@@ -17,6 +17,9 @@ from photo_pipeline.domain.status import PhotoStatus
 from support.api import Client
 from support.pipeline import World, make_photo
 
+pytestmark = pytest.mark.mongodb
+
+
 ID = "01a2a302-6464-7421-b22a-d1e45a821ebe"
 
 

@@ -10,6 +10,9 @@ from photo_pipeline.storage.photos import mark_deleted
 from photo_pipeline.storage.takedown_files import list_takedowns, with_details
 from support.fakes.site import WITHOUT_TRASH, FakeSite, fake_site  # noqa: F401
 
+pytestmark = pytest.mark.mongodb
+
+
 OWNER = {"owner": "ada"}
 
 OTHER_DELETIONS = {

@@ -47,6 +47,7 @@ async def _download(client: Client, photos: object, **more: str) -> dict[str, by
     return found
 
 
+@pytest.mark.mongodb
 @pytest.mark.parametrize("kept", [0, contents.MAX_IN_MEMORY_BYTES])
 async def test_zip_keeps_names_and_lists_missing_photos(
     world: World, client: Client, monkeypatch: pytest.MonkeyPatch, kept: int
@@ -74,6 +75,7 @@ async def test_zip_keeps_names_and_lists_missing_photos(
     assert b"photo" not in found.values()
 
 
+@pytest.mark.mongodb
 async def test_an_empty_zip_is_an_error(world: World, client: Client) -> None:
     photo = await _finished(world)
     cases = [
@@ -92,6 +94,7 @@ async def test_an_empty_zip_is_an_error(world: World, client: Client) -> None:
         assert (response.status, (await response.json())["code"]) == (404, "unknown_download")
 
 
+@pytest.mark.mongodb
 async def test_a_search_that_finds_too_much_is_refused(
     world: World, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -106,6 +106,7 @@ async def test_signed_urls_work_if_shared_caches_may_keep_them(
     assert await _get(client, path) == UNAVAILABLE
 
 
+@pytest.mark.mongodb
 async def test_tokens_and_sessions_are_not_looked_up(
     client: Client, records: FakePictureRecords, photo: Photo
 ) -> None:
@@ -117,6 +118,7 @@ async def test_tokens_and_sessions_are_not_looked_up(
         assert await _get(client, f"{base}/original", headers=headers) == UNAVAILABLE
 
 
+@pytest.mark.mongodb
 @pytest.mark.parametrize(("primary_fails", "expected"), [(True, STALE), (False, UNAVAILABLE)])
 async def test_a_failed_token_lookup_is_bypassed_only_without_a_primary(
     client, app, records, photo, monkeypatch, primary_fails, expected

@@ -253,6 +253,7 @@ async def test_sizes_that_are_requested_again_are_reported_once(
     assert services.stores.size_uses.writes == [{key}]
 
 
+@pytest.mark.mongodb
 @pytest.mark.usefixtures("worker")
 async def test_srcset_auto_has_immutable_urls_up_to_the_real_width(
     photo: Photo, client: Client

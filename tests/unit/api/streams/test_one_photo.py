@@ -22,14 +22,14 @@ from photo_pipeline.domain.changes import photo_requeued
 from photo_pipeline.domain.messages import StatusEvent, latest_event
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import InvalidRequestError
-from support.fakes.photos import FakePhotos
+from photo_pipeline.storage.photos import Photos
 from support.photo_lifecycle import REVISIONS, PhotoLifecycle
-from support.pipeline import STAGES, make_photo
+from support.pipeline import STAGES, World, make_photo
 
 
 @pytest.fixture
-def photos() -> FakePhotos:
-    return FakePhotos()
+def photos(world: World) -> Photos:
+    return world.photos
 
 
 def _hint(router: HintRouter, event: StatusEvent) -> None:
@@ -40,7 +40,7 @@ def _hint(router: HintRouter, event: StatusEvent) -> None:
 @pytest.mark.parametrize("seed", range(20))
 @pytest.mark.parametrize("since", [None, 0, 3, REVISIONS - 1])
 async def test_a_stream_is_complete_whatever_hints_arrive(
-    photos: FakePhotos, monkeypatch: pytest.MonkeyPatch, since: int | None, seed: int
+    photos: Photos, monkeypatch: pytest.MonkeyPatch, since: int | None, seed: int
 ) -> None:
     monkeypatch.setattr(one_photo, "POLL_INTERVAL_S", 0.01)
     rng = random.Random(seed)  # noqa: S311  # seeded, not for secrets
@@ -75,7 +75,7 @@ async def test_a_stream_is_complete_whatever_hints_arrive(
         assert body["revision"] == message.revision
 
 
-async def test_a_flood_of_hints_overflows_an_inbox_and_loses_nothing(photos: FakePhotos) -> None:
+async def test_a_flood_of_hints_overflows_an_inbox_and_loses_nothing(photos: Photos) -> None:
     router = HintRouter()
     story = await PhotoLifecycle.begin(photos)
     with router.subscribe(story.id) as inbox:
@@ -90,7 +90,7 @@ async def test_a_flood_of_hints_overflows_an_inbox_and_loses_nothing(photos: Fak
 
 
 async def test_a_client_of_the_first_run_gets_the_second_too(
-    photos: FakePhotos,
+    photos: Photos,
 ) -> None:
     story = await PhotoLifecycle.begin(photos)
     await story.turns()
@@ -106,7 +106,7 @@ async def test_a_client_of_the_first_run_gets_the_second_too(
     assert events == list(range(4, REVISIONS + 2))
 
 
-async def test_a_stream_ends_when_its_client_has_disconnected(photos: FakePhotos) -> None:
+async def test_a_stream_ends_when_its_client_has_disconnected(photos: Photos) -> None:
     story = await PhotoLifecycle.begin(photos)
     with HintRouter().subscribe(story.id) as inbox:
         events = [f.revision async for f in stream_photo(photos, inbox, story.id, 0, lambda: True)]
@@ -165,7 +165,7 @@ def test_a_future_time_means_now(text: str) -> None:
     assert since.tzinfo is UTC
 
 
-async def _take(photos: FakePhotos, inbox: Inbox, since: datetime | None) -> list[dict[str, Any]]:
+async def _take(photos: Photos, inbox: Inbox, since: datetime | None) -> list[dict[str, Any]]:
     """Read until the inbox ends."""
     inbox.put_nowait(None)
     events: list[dict[str, Any]] = []
@@ -177,7 +177,8 @@ async def _take(photos: FakePhotos, inbox: Inbox, since: datetime | None) -> lis
     raise AssertionError("the stream of all photos ended without an error")
 
 
-async def test_the_stream_of_all_photos_begins_with_a_snapshot(photos: FakePhotos) -> None:
+@pytest.mark.mongodb
+async def test_the_stream_of_all_photos_begins_with_a_snapshot(photos: Photos) -> None:
     story, other = await PhotoLifecycle.begin(photos), await PhotoLifecycle.begin(photos)
     inbox: Inbox = asyncio.Queue()
     for hint in await story.turns(2):
@@ -190,7 +191,8 @@ async def test_the_stream_of_all_photos_begins_with_a_snapshot(photos: FakePhoto
     assert [(p["id"], p["revision"]) for p in snapshot["photos"]] == [(other.id, 1), (story.id, 3)]
 
 
-async def test_changes_after_the_snapshot_follow_it(photos: FakePhotos) -> None:
+@pytest.mark.mongodb
+async def test_changes_after_the_snapshot_follow_it(photos: Photos) -> None:
     story = await PhotoLifecycle.begin(photos)
     inbox: Inbox = asyncio.Queue()
     stream = stream_all_photos(photos, inbox, None)
@@ -200,8 +202,9 @@ async def test_changes_after_the_snapshot_follow_it(photos: FakePhotos) -> None:
     assert [(await anext(stream)).revision for _ in range(2)] == [2, 3]
 
 
+@pytest.mark.mongodb
 async def test_a_replay_has_all_changes_of_photos_that_changed_since(
-    photos: FakePhotos,
+    photos: Photos,
 ) -> None:
     now = utc_now()
     old = await PhotoLifecycle.begin(photos, _aged(now - RESUME_OVERLAP - timedelta(seconds=1)))
@@ -222,7 +225,7 @@ def _aged(at: datetime) -> Photo:
     return photo.model_copy(update={"timeline": entries})
 
 
-async def test_a_photo_that_changes_during_the_replay_is_not_repeated(photos: FakePhotos) -> None:
+async def test_a_photo_that_changes_during_the_replay_is_not_repeated(photos: Photos) -> None:
     """It moves to the end of the index that the replay reads, and is found a second time."""
     story = await PhotoLifecycle.begin(photos)
     photo = await photos.get(story.id)
@@ -242,10 +245,14 @@ async def test_a_photo_that_changes_during_the_replay_is_not_repeated(photos: Fa
     assert [message["revision"] for message in events] == [1, 2, 3, 4]
 
 
-async def test_a_long_replay_does_not_block_other_tasks(photos: FakePhotos) -> None:
+async def test_a_long_replay_does_not_block_other_tasks(photos: Photos) -> None:
     """Neither a fast client nor MongoDB, which returns thousands at once, makes it wait."""
-    for _ in range(100):
-        await PhotoLifecycle.begin(photos)
+
+    async def changed_since(_: datetime) -> Any:
+        for _number in range(100):
+            yield make_photo()
+
+    photos.changed_since = changed_since
     turns = 0
 
     async def other() -> None:

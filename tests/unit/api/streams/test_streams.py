@@ -33,7 +33,7 @@ from support.waiting import until
 
 
 class FailingPhotos(FakePhotos):
-    """A store that fails while ``unavailable`` is set."""
+    """A store that fails while ``unavailable`` is set. It never waits, and filters nothing."""
 
     unavailable = False
 
@@ -41,6 +41,13 @@ class FailingPhotos(FakePhotos):
         if self.unavailable:
             raise StoreUnavailableError("unavailable")
         return await super().get(photo_id)
+
+    async def page(self, *_: object, **__: object) -> list[Photo]:
+        return await self._all()
+
+    async def changed_since(self, _: object) -> AsyncIterator[Photo]:
+        for photo in await self._all():
+            yield photo
 
 
 @pytest.fixture

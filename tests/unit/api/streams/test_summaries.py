@@ -11,13 +11,13 @@ from photo_pipeline.api.streaming.all_photos import stream_all_photos
 from photo_pipeline.api.streaming.summaries import SUMMARY_EVENTS, RecentSummaries
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.views.summary import summary
-from support.fakes.photos import FakePhotos
+from support.mongo_stores import RealPhotos
 from support.photo_lifecycle import REVISIONS, PhotoLifecycle
 
 Frame = dict[str, Any]
 
 
-class CountedPhotos(FakePhotos):
+class CountedPhotos(RealPhotos):
     """Remembers which photos were read together."""
 
     def __init__(self) -> None:
@@ -35,7 +35,7 @@ def photos() -> CountedPhotos:
     return CountedPhotos()
 
 
-async def _shown(photos: FakePhotos, photo_id: str) -> Frame:
+async def _shown(photos: RealPhotos, photo_id: str) -> Frame:
     shown: Frame = json.loads(summary(await photos.get(photo_id)).model_dump_json())
     return shown
 

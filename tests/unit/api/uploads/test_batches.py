@@ -24,6 +24,7 @@ async def _get(client: Client, path: str) -> Any:
         return await response.json()
 
 
+@pytest.mark.mongodb
 async def test_a_batch_is_kept_and_found(client: Client, world: World) -> None:
     for batch in ("cafe\u0301, 7", " café, 7 ", "other", ""):
         assert (await _upload(client, batch=batch))[0] == 202

@@ -57,6 +57,7 @@ async def test_the_last_value_of_a_repeated_field_is_used(
     assert getattr(await world.photos.get(accepted["id"]), field) == "two"
 
 
+@pytest.mark.mongodb
 @pytest.mark.parametrize("text", ["undefined", "null"])
 async def test_unset_javascript_values_count_as_not_sent(
     client: Client, world: World, text: str

@@ -119,6 +119,7 @@ async def test_a_preset_as_people_type_it(client: Client, preset: str) -> None:
         assert (await response.json())["preset"] == "default"
 
 
+@pytest.mark.mongodb
 @pytest.mark.parametrize(
     ("parts", "folder"),
     [
@@ -186,6 +187,7 @@ async def test_background_upload_shows_what_it_waits_for(
     assert len(world.publisher.queues["first"]) == (not waits)
 
 
+@pytest.mark.mongodb
 @pytest.mark.parametrize("length", [1001, 20_000])
 async def test_a_long_alt_text_is_refused(client: Client, length: int) -> None:
     async with client.post("/upload/", data=_form([FILE, ("alt_text", "ü" * length)])) as response:

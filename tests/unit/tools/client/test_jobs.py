@@ -22,6 +22,8 @@ from photo_pipeline.tools.client.kept_photos import describe_kept
 from support.api import api_over
 from support.pipeline import World, make_photo
 
+pytestmark = pytest.mark.mongodb
+
 
 @pytest.mark.parametrize(
     ("words", "terms"),

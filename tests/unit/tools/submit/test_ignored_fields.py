@@ -18,7 +18,7 @@ async def test_an_ignored_field_is_reported_once(
     for row in rows:
         (tmp_path / row["file"]).write_bytes(PHOTO)
     (listed := tmp_path / "photos.json").write_text(json.dumps(rows))
-    async with TestServer(api_over(World())) as server:
+    async with TestServer(api_over(World(mongodb=True))) as server:
         assert await submit([listed], url=str(server.make_url("")), background=True) == 0
     notice = "the service ignored 'folder': folder has 1001 characters"
     assert capsys.readouterr().err.count(notice) == 1

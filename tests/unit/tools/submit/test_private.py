@@ -62,7 +62,7 @@ async def library(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> AsyncIt
     (tmp_path / "a.jpg").write_bytes(PHOTO)
     (tmp_path / "b.jpg").write_bytes(PHOTO + b"\0")
     lines = "\n".join(key_line(name, scopes, KEYS[name]) for name, scopes in SCOPES.items())
-    world = World()
+    world = World(mongodb=True)
     access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(lines)))
     app = api_over(world, access=access, settings=WITH_TRASH)
 

@@ -69,7 +69,7 @@ async def library(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> AsyncIt
     (folder := tmp_path / "library").mkdir()
     (folder / "a.jpg").write_bytes(PHOTO)
     lines = "\n".join(key_line(name, scopes, KEYS[name]) for name, scopes in SCOPES.items())
-    world = World()
+    world = World(mongodb=True)
     access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(lines)))
     app = api_over(world, access=access)
 
