@@ -1,7 +1,7 @@
 """Run a tiny pipeline with fake stages, files and broker."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Never
+from typing import Any
 
 import pytest
 
@@ -28,6 +28,7 @@ from photo_pipeline.worker.recorder import Recorder
 from support.fakes.blobs import FakeBlobs
 from support.fakes.executor import InlineExecutor
 from support.fakes.faults import FaultInjector, ProcessKilled
+from support.fakes.missing_queries import WithoutQueries
 from support.fakes.owners import FakeOwners
 from support.fakes.photos import FakePhotos
 from support.fakes.publisher import FakePublisher
@@ -108,13 +109,6 @@ def make_outcome() -> OutcomeEvent:
     return outcome_event(photo.model_copy(update=done))
 
 
-class OnlyInMongoDB:
-    """A store that has no fake."""
-
-    def __getattr__(self, name: str) -> Never:
-        raise AttributeError(f"{name} needs World(mongodb=True), or the marker mongodb")
-
-
 class World:
     """Everything that survives a process: stores, queues and blobs.
 
@@ -144,7 +138,7 @@ class World:
         else:
             self.photos = FakePhotos(self.injector)
             self.owners = FakeOwners()
-            self.jobs = self.tokens = OnlyInMongoDB()
+            self.jobs = self.tokens = WithoutQueries()
         self.blobs = FakeBlobs(self.injector)
         self.publisher = FakePublisher(self.injector)
         self.executor = InlineExecutor(stages, injector=self.injector, slow=self.slow)

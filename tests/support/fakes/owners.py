@@ -6,9 +6,10 @@ from typing import Any
 
 from photo_pipeline.domain.owners import StoredOwner, Usage
 from photo_pipeline.storage.mongo.owners.usage import Reservation
+from support.fakes.missing_queries import WithoutQueries
 
 
-class FakeOwners:
+class FakeOwners(WithoutQueries):
     """Profiles by their id. Tests of lists, quotas and bans use MongoDB."""
 
     def __init__(self) -> None:

@@ -23,6 +23,7 @@ from photo_pipeline.storage.photos import (
     Applied,
 )
 from support.fakes.faults import FaultInjector
+from support.fakes.missing_queries import WithoutQueries
 from support.fakes.vectors import FakeVectors
 
 FAKE_AND_REAL = pytest.mark.parametrize("photos", ["fake", "mongo"], indirect=True)
@@ -39,7 +40,7 @@ def _add_revision(document: dict[str, Any], change: Change) -> None:
     document["timeline"] = [*document["timeline"], change.entry.model_dump()]
 
 
-class FakePhotos:
+class FakePhotos(WithoutQueries):
     """The status documents in memory, as plain documents like the real store's."""
 
     def __init__(self, injector: FaultInjector | None = None) -> None:

@@ -54,7 +54,7 @@ async def test_client_needs_only_the_listed_packages(aiohttp_server, tmp_path: P
         for name in {file.parts[0] for file in package.files} - {"..", "__pycache__"}:
             if not (tmp_path / name).is_symlink():
                 (tmp_path / name).symlink_to(package.locate_file(name))
-    url = str((await aiohttp_server(api_over(World()))).make_url(""))
+    url = str((await aiohttp_server(api_over(World(mongodb=True)))).make_url(""))
     # -I and -S hide all installed packages.
     command = [sys.executable, "-IS", "-c", APPLICATION, url, tmp_path, ROOT / "src"]
     assert await asyncio.to_thread(subprocess.check_output, command, input=PHOTO) == b"cat.jpg\n"

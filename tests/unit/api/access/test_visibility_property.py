@@ -214,7 +214,7 @@ async def check(client, world, photo_id, table):
 
 def make_world(monkeypatch):
     """Return a pipeline with the real stages, which makes on-demand sizes at once."""
-    world = World(stages=STAGES)
+    world = World(stages=STAGES, mongodb=True)
 
     def run_all(inputs, steps, **_):
         return world.executor.run_all(inputs, steps)

@@ -135,12 +135,12 @@ async def test_served_photo_can_be_rejected_in_any_status(
 @pytest.mark.parametrize("fused", [False, True, "slow"], ids=WAYS)
 @pytest.mark.parametrize("gate", [Gate.HOLD, Gate.OFF])
 async def test_rejection_before_any_effect_of_a_run_stands(fused: bool | str, gate: Gate) -> None:
-    undisturbed = World(fused=fused, stages=STAGES, mongodb=True)
+    undisturbed = World(fused=fused, stages=STAGES)
     await _upload(undisturbed, _preset(gate), run=False)
     undisturbed.use(FaultInjector())
     await undisturbed.run()
     for n in range(undisturbed.injector.count):
-        world = World(fused=fused, stages=STAGES, mongodb=True)
+        world = World(fused=fused, stages=STAGES)
         photo = await _upload(world, _preset(gate), run=False)
         world.use(Meanwhile({n + 1: [partial(_reject, world, photo.id)]}))
         await world.run()

@@ -125,7 +125,10 @@ def stages() -> Mapping[str, Any]:
 
 @pytest.fixture
 async def site(fused: bool | str, stages: Mapping[str, Any]):
-    world, plans = World(fused=fused, stages=stages), Plans(make_presets(PRESETS, stages), stages)
+    world, plans = (
+        World(fused=fused, stages=stages, mongodb=True),
+        Plans(make_presets(PRESETS, stages), stages),
+    )
     async with TestClient(TestServer(api_over(world, plans=plans))) as client:
         yield Site(world, client)
 
@@ -184,9 +187,9 @@ async def test_only_what_users_supply_ends_an_approval(
     photo_id = await site.upload()
     await site.judge(photo_id, "approve")
     if by_earlier_release:
-        stored = site.world.photos._documents[photo_id]
-        del stored["moderation"]["version"]
-        del stored["stages"]["watermark"]["facts"]["owner_logo" if has_logo else "user_texts"]
+        with site.world.photos.editing(photo_id) as stored:
+            del stored["moderation"]["version"]
+            del stored["stages"]["watermark"]["facts"]["owner_logo" if has_logo else "user_texts"]
     await site.change(photo_id, caption="New", copyright="Not drawn", taken_at="2001-02-03")
     await site.reprocess(photo_id, preset="reworded")
     assert await site.verdict(photo_id) == "approved"
@@ -231,7 +234,8 @@ async def test_only_another_moderator_can_refuse_a_rejection(site: Site) -> None
 
 async def test_a_photo_without_a_gate_is_served_as_before_after_an_undo(site: Site) -> None:
     photo_id = await site.upload("open")
-    site.world.photos._documents[photo_id]["stages"]["detect"]["facts"] = {}
+    with site.world.photos.editing(photo_id) as stored:
+        stored["stages"]["detect"]["facts"] = {}
 
     async def served() -> tuple[int, str]:
         response = await site.client.get(f"/photos/{photo_id}/320")

@@ -108,7 +108,7 @@ async def start():
     async with AsyncExitStack() as stack:
 
         async def start_(**table):
-            world, data = World(stages=STAGES, fused=True), _upload()
+            world, data = World(stages=STAGES, fused=True, mongodb=True), _upload()
             plans = Plans(make_presets({"default": PRESET | table}, STAGES), STAGES)
             preset = plans.presets.named(None)
             photo = make_photo(
@@ -322,14 +322,13 @@ async def test_recover_keeps_an_edit_that_the_database_has_lost(start):
     service = await start()
     world, photo = service.world, await service.photo()
     edited = await service.edit(LEFT)
-    world.photos._documents.clear()
-    await world.photos.insert(photo)  # the backup
+    await world.photos.become(photo)  # the backup
     assert (await replace_files(world.photos, world.blobs, None)).runs == 1
     world._send(await service.photo())
     await world.run()
     assert _urls(await service.status()) == _urls(edited)
 
-    del world.photos._documents[photo.id]
+    await world.photos.remove(photo.id)
     await recreate_documents(takedown_recovery(service.client.app[SERVICES]), from_backup=True)
     created = await world.photos.get(photo.id)
     assert (created.edit.crop, created.width) == ((0, 0, 0.5, 1), 120)

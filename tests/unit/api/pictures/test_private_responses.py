@@ -115,12 +115,14 @@ async def _check(
             assert await api.call(method, path, headers) == found
 
 
+@pytest.mark.mongodb
 @pytest.mark.slow
 async def test_every_endpoint_is_private_or_the_same_for_everybody(api: Api, world: World) -> None:
     for endpoint in all_endpoints():  # it may delete the photo, or end the session
         await _check(api, endpoint, await _photo_of_ada(world), await _credentials(api))
 
 
+@pytest.mark.mongodb
 @pytest.mark.slow
 @pytest.mark.parametrize("access", [AccessControl(sessions=FakeSessions())], ids=["keyless"])
 async def test_responses_are_private_without_keys_too(api: Api, world: World) -> None:
