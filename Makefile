@@ -48,15 +48,18 @@ docs: $(VENV)/.dev ## Generate the reference pages, and build the manual into bu
 	@echo "read it: $(BIN)/python -m http.server --bind 127.0.0.1 --directory build/site 8001"
 
 test: $(VENV)/.dev ## Run linters, type checks, the quick tests, and the main job on real servers
-	@$(MAKE) --no-print-directory --jobs=2 check small-models byte-code
-	@$(MAKE) --no-print-directory quick-and-smoke
+	@$(call install_rabbitmq)
+	@echo "running the checks and tests side by side; each part prints its output when it ends"
+	@$(MAKE) $(IN_PARTS) check quick-and-smoke
+	@echo "all checks and tests have passed"
 
 test-quick: $(VENV)/.dev $(NODE_TOOLS) ## Run the unit tests that need no RabbitMQ, browser or large model; T=path runs a part
 	$(PYTEST) -q -m quick $(or $(T),--numprocesses=auto --dist=loadfile tests/unit)
 
 test-newest: $(VENV)/.dev ## Run the tests of "make test" on the newest supported Python; T=paths
+	@$(call install_rabbitmq)
 	python=$$($(BIN)/python .ci/install-python $(NEWEST_PYTHON)) && \
-		$(MAKE) --no-print-directory quick-and-smoke PYTHON="$$python" VENV=$(VENV)-$(NEWEST_PYTHON)
+		$(MAKE) $(IN_PARTS) quick-and-smoke PYTHON="$$python" VENV=$(VENV)-$(NEWEST_PYTHON)
 
 test-system: system-test-programs large-models byte-code ## Run the other tests: browser, large models, failures, upgrade; T=path
 	$(PYTEST) $(SIDE_BY_SIDE) -m system $(T)
@@ -64,11 +67,20 @@ test-system: system-test-programs large-models byte-code ## Run the other tests:
 test-long: system-test-programs large-models byte-code ## Run sheer volume, slow failure tests and upgrades from older releases; T=path
 	$(PYTEST) $(SIDE_BY_SIDE) -m long $(T)
 
-# The folders are named, because every test process imports all that it collects.
-QUICK_AND_SMOKE := tests/smoke tests/integration/stores tests/unit tests/released tests/deploy
-quick-and-smoke: $(NODE_TOOLS) small-models byte-code
-	@$(call install_rabbitmq)
-	$(PYTEST) $(SIDE_BY_SIDE) -m "quick or smoke" $(or $(T),$(QUICK_AND_SMOKE))
+# Each part has one pytest process, which imports only its own tests, and only one part starts
+# RabbitMQ. For thousands of short tests, that takes much less CPU time than pytest-xdist.
+IN_PARTS := --no-print-directory --jobs=$(TEST_PROCESSES) --keep-going --output-sync=target
+part-unit := tests/unit --ignore=tests/unit/api
+part-servers := tests/smoke tests/integration/stores tests/released tests/deploy
+part-photos := tests/unit/api/photos tests/unit/api/moderation
+part-api := tests/unit/api $(addprefix --ignore=,$(part-photos))
+part-chosen = $(SIDE_BY_SIDE) $(T)
+
+quick-and-smoke: $(if $(T),part-chosen,part-unit part-servers part-photos part-api)
+
+# No process of these tests may download a further model.
+part-%: $(NODE_TOOLS) small-models byte-code
+	HF_HUB_OFFLINE=1 $(PYTEST) -q -m "quick or smoke" $($@)
 
 coverage: system-test-programs large-models byte-code ## Measure branch coverage, also in child processes; T=path
 	$(BIN)/coverage erase

@@ -14,6 +14,7 @@ import structlog
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.running.garbage import collect_seldom, keep_freed_memory
 from photo_pipeline.settings import WorkSettings
+from support.fakes import missing_queries
 from support.models import OPEN_NSFW, USUAL_NSFW_MODEL, change_model_settings, download_models
 from support.servers.shared_database import stop_shared_database
 from support.servers.template import end_templates
@@ -25,6 +26,7 @@ pytest_plugins = ["support.cost"]
 TESTS = Path(__file__).parent
 STORES = TESTS / "integration" / "stores"  # "make test" collects no other integration tests
 WITHOUT_BROKER = {"unit", "released", "deploy"}
+WITH_LARGE_MODELS = {"system", "long"}
 MIDNIGHT_MARGIN = timedelta(minutes=3)  # longer than a test of daily limits takes
 NO_AWS_ACCOUNT = {
     "AWS_EC2_METADATA_DISABLED": "true",
@@ -66,8 +68,12 @@ def pytest_collection_modifyitems(items):
     for item in items:
         suite = suite_of(item)
         item.add_marker(suite)
-        if suite in {"system", "long"} and "models" not in item.fixturenames:
-            item.fixturenames.insert(0, "models")
+        if suite in WITH_LARGE_MODELS and "models" not in item.fixturenames:
+            # A new list, because all cases of a parametrized test share theirs, also quick ones.
+            item.fixturenames = ["models", *item.fixturenames]
+    for item in items:
+        if "models" in item.fixturenames and suite_of(item) not in WITH_LARGE_MODELS:
+            raise pytest.UsageError(f"{item.nodeid} would download the large models: mark it slow")
 
 
 def suite_of(item: pytest.Item) -> str:
@@ -149,3 +155,11 @@ def quiet_log() -> Iterator[None]:
     yield
     structlog.reset_defaults()
     structlog.contextvars.clear_contextvars()
+
+
+@pytest.fixture(autouse=True)
+def no_missing_query() -> Iterator[None]:
+    """Fail a test whose fake lacked a query: a response of 500 could pass for a refusal."""
+    missing_queries.requested.clear()
+    yield
+    assert not missing_queries.requested, missing_queries.REMEDY

@@ -27,6 +27,7 @@ def test_objects_outside_the_kustomization_cannot_be_pruned(overlay: str) -> Non
         assert annotations["kustomize.toolkit.fluxcd.io/prune"] == "disabled"
 
 
+@pytest.mark.slow
 def test_dropped_claims_and_renamed_template_are_noticed(tmp_path: Path) -> None:
     deploy = shutil.copytree(DEPLOY, tmp_path / "deploy")
     (deploy / SINGLE_NODE / "volumes.yaml").unlink()

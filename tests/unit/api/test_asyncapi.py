@@ -44,6 +44,7 @@ def _faults(document: dict[str, Any]) -> list[str]:
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("prefix", ["", "test-1."])
 def test_is_valid_asyncapi(prefix: str) -> None:
     assert _faults(_document(prefix)) == []

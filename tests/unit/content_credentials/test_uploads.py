@@ -120,6 +120,7 @@ def _signed_by_us(data: bytes, files: Files) -> bytes:
     return sign(data, expired, (), embed=True).data
 
 
+@pytest.mark.slow
 def test_damaged_and_huge_manifests_are_unreadable(
     signed: bytes, monkeypatch: pytest.MonkeyPatch
 ) -> None:

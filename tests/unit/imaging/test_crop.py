@@ -62,6 +62,7 @@ def scenes() -> list[tuple[Image.Image, Box]]:
     return photos + [drawn(seed) for seed in range(10)]
 
 
+@pytest.mark.slow
 def test_smart_crop_keeps_more_subjects_than_centre_crop() -> None:
     smart = middle = count = 0
     for image, subject in scenes():

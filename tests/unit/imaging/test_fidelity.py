@@ -83,6 +83,7 @@ def test_a_correct_rendition_of_a_drawn_picture_passes(
         assert violations(fidelity([Made(data, reference)])[0]) == ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("quality", [30, 60, 95])
 @pytest.mark.parametrize("name", PHOTOS)
 def test_a_correct_rendition_of_a_photograph_passes_clearly(name: str, quality: int) -> None:
@@ -304,6 +305,7 @@ def deviations(shown: Image.Image, format_: str = "PNG", **options: Any) -> tupl
     return receipts({"x": Expected(made, read_metadata(b""), {})})["x"].deviations
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("quality", [1, 30, 95])
 @pytest.mark.parametrize("format_", ["JPEG", "WEBP", "AVIF"])
 def test_padded_graphic_passes(format_: str, quality: int) -> None:

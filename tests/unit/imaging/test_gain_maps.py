@@ -55,6 +55,7 @@ def notes(output: Output) -> list[str]:
     return [note["code"] for note in output.facts.get("notes", ())]
 
 
+@pytest.mark.slow
 def test_large_jpegs_keep_the_gain_map() -> None:
     tables = [{"name": "web", "longest_side": 700, "format": "webp"}]
     output = made(phone_photo(), sizes=[800, 640, 320], renditions=tables)
@@ -74,6 +75,7 @@ def test_preset_can_omit_the_gain_map() -> None:
     assert pictures(output) == pictures(made(phone_photo(b"")))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("orientation", range(1, 9))
 def test_map_is_rotated_with_the_photo(orientation: int) -> None:
     photo = phone_photo(gain_map(orientation), orientation)
@@ -145,6 +147,7 @@ def test_other_trailing_data_is_not_a_gain_map(second: bytes) -> None:
 SQUARE = save(Image.new("L", (150, 150)), "JPEG", xmp=xmp(**NUMBERS))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "second",
     [
@@ -243,6 +246,7 @@ def test_apple_gain_map_is_kept(
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["800", ORIGINAL])
 @pytest.mark.parametrize("of_owner", [False, True])
 def test_a_watermark_does_not_glare(name: str, *, of_owner: bool) -> None:

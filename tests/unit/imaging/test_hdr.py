@@ -24,6 +24,9 @@ from photo_pipeline.stages.resize import ResizeParameters, resize
 from support.hdr_photos import SIZE, brightest, scene, shown_light, spot
 from support.pictures import save
 
+pytestmark = pytest.mark.slow
+
+
 Array = np.ndarray[Any, np.dtype[np.float64]]
 WHITE = 203.0  # cd/m²
 FROM_BT709 = np.array([[0.6274, 0.3293, 0.0433], [0.0691, 0.9195, 0.0114], [0.0164, 0.088, 0.8956]])

@@ -188,6 +188,7 @@ def test_progressive_chroma_and_effort_are_applied() -> None:
     assert len(small.data) < len(plain.data)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("format_", "slow"), [("webp", 9), ("avif", 5), ("png", 9)])
 def test_effort_makes_files_smaller(format_: str, slow: int) -> None:
     image = Image.linear_gradient("L").resize((400, 300)).convert("RGB")
@@ -291,6 +292,7 @@ def test_only_the_longest_side_may_be_exceeded(
 # --- the tolerance -----------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("stored", "tolerance", "expected"),
     [
@@ -315,6 +317,7 @@ def test_largest_rendition_may_use_the_reduced_jpeg_size(
     assert small.width == 512 or small.height == 128
 
 
+@pytest.mark.slow
 def test_filled_box_is_exact_despite_tolerance() -> None:
     data = save(coloured((2000, 1500)), "JPEG")
     (picture,) = run(data, {"width": 1024, "height": 1024, "fit": "fill"}).pictures
@@ -494,6 +497,7 @@ def test_background_is_measured_once_for_all_renditions(monkeypatch: pytest.Monk
     assert measured == ["#ffffff"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [(800, 600), (600, 800), (300, 1200), (1300, 200)])
 @pytest.mark.parametrize("transparent", [False, True])
 def test_graphics_are_padded_not_cropped(size: tuple[int, int], transparent: bool) -> None:
@@ -645,6 +649,7 @@ def test_full_size_rendition_is_not_larger_than_the_upload(
     assert len(same.data) <= 1.02 * len(data) < len(given.data)
 
 
+@pytest.mark.slow
 def test_a_small_upload_does_not_make_blocks_visible() -> None:
     """AVIF needs a third of JPEG's bytes here, so that no good JPEG is as small."""
     photo = Image.open(SAMPLES / "coffee-gps.jpg").convert("RGB")

@@ -33,6 +33,7 @@ def in_mode(mode: str) -> Image.Image:
     return image
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("resampler")
 @pytest.mark.parametrize("mode", ["L", "LA", "RGB", "RGBA", "CMYK"])
 @pytest.mark.parametrize(

@@ -49,6 +49,7 @@ def _by_libvips(data, edit):
     return image.crop(*box)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("orientation", range(1, 9))
 def test_edits_equal_those_of_libvips(orientation):
     data = (GOLDEN / f"jpeg{f'-turn-{orientation}' if orientation > 1 else ''}.jpg").read_bytes()

@@ -18,6 +18,9 @@ from photo_pipeline.stages.watermark import WatermarkParameters, check, watermar
 from support.paths import SAMPLES
 from support.pictures import raw_png, save
 
+pytestmark = pytest.mark.slow
+
+
 PRESETS = tomllib.loads(files("photo_pipeline").joinpath("presets.toml").read_text())
 
 
@@ -90,7 +93,6 @@ def test_auto_format_can_hold_the_picture() -> None:
     assert made.size == (40, 66_000)
 
 
-@pytest.mark.slow
 def test_a_watermark_in_another_format_respects_its_limits() -> None:
     parameters = WatermarkParameters.model_validate(
         {"renditions": ["x"], "encoding": {"format": "webp", "effort": 0}}
@@ -117,7 +119,6 @@ def test_encoder_error_affects_only_its_rendition(monkeypatch: pytest.MonkeyPatc
 # --- extreme proportions -----------------------------------------------------------------------
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("size", [(900, 9000), (9000, 900)])
 def test_a_long_picture_stays_legible(size: tuple[int, int]) -> None:
     output = renditions(long_text(size), sizes=[2048, 640])
@@ -280,7 +281,6 @@ FINE: dict[str, Image.Image] = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("preset", PRESETS)
 @pytest.mark.parametrize("image", FINE.values(), ids=FINE)
 def test_fine_patterns_pass_with_every_preset(image: Image.Image, preset: str) -> None:

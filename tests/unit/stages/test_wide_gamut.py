@@ -105,6 +105,7 @@ def test_the_profile_never_changes() -> None:
     assert sha256(DISPLAY_P3_PROFILE).hexdigest()[:16] == "015d0cd21bff16d2"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("format_", WRITTEN)
 def test_renditions_and_watermarked_copies_keep_saturated_colours(format_: str) -> None:
     rendition = rendition_of(upload(patches((400, 400))), format=format_, quality=90)
@@ -143,6 +144,7 @@ def test_other_uploads_give_the_same_bytes(mode: str, profile: bytes | None) -> 
     assert rendition_of(original) == rendition_of(original, wide_gamut=False)
 
 
+@pytest.mark.slow
 def test_uploaded_rendition_does_not_override_the_preset() -> None:
     original = rendition_of(upload(patches()), format="jpeg")
     assert profile_of(rendition_of(original, wide_gamut=False)) is None
@@ -216,6 +218,7 @@ def test_watermark_encodes_only_its_rows() -> None:
     assert before.joined(range(30)) == after.joined(range(30))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("format_", ["jpeg", "png"])
 def test_logo_keeps_its_srgb_colour(format_: str) -> None:
     logo = b64encode(save(Image.new("RGB", (100, 100), "red"))).decode()

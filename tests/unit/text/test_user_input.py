@@ -160,6 +160,7 @@ def test_list_round_trips_with_any_separator(items: list[str], data: st.DataObje
     assert split_list(text) == items
 
 
+@pytest.mark.slow
 @seed(1)
 @settings(max_examples=200, database=None, deadline=None)
 @given(st.text(max_size=30))

@@ -2,7 +2,7 @@
 
 import asyncio
 from datetime import timedelta
-from unittest.mock import Mock
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 from aiohttp import StreamReader, web
@@ -23,6 +23,8 @@ from support.fakes.stores import FakeIdempotencyKeys
 from support.pipeline import World
 
 AFTER = pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
+CONNECTION = {"protocol": Mock(), "transport": Mock(), "writer": AsyncMock()}
+"""All requests share these mocks, because creating them takes longer than an upload."""
 
 
 class Service:
@@ -53,7 +55,9 @@ class Service:
         headers = {"Content-Type": "multipart/form-data; boundary=b"}
         if self._key is not None:
             headers["Idempotency-Key"] = self._key
-        request = make_mocked_request("POST", "/upload/", headers, app=app, payload=body)
+        request = make_mocked_request(
+            "POST", "/upload/", headers, app=app, payload=body, **CONNECTION
+        )
         request[_CALLER] = ANYBODY
         return request
 

@@ -50,6 +50,7 @@ def test_sensor_data_is_developed_to_srgb(linear: bool, previews: list[Image.Ima
     assert_shows(open_upright(data), CHART)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("turn", range(1, 9))
 def test_orientation_is_applied_once_to_every_picture(turn: int) -> None:
     exif = Image.Exif()
