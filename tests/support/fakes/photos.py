@@ -13,15 +13,9 @@ import pytest
 
 from photo_pipeline.domain.changes import Change, PurgeCause
 from photo_pipeline.domain.photo import Photo, Replacement
-from photo_pipeline.domain.status import (
-    OUTBOX_EVENTS,
-    PhotoStatus,
-    StageStatus,
-)
+from photo_pipeline.domain.status import OUTBOX_EVENTS, PhotoStatus, StageStatus
 from photo_pipeline.errors import UnknownPhotoError
-from photo_pipeline.storage.photos import (
-    Applied,
-)
+from photo_pipeline.storage.photos import Applied
 from support.fakes.faults import FaultInjector
 from support.fakes.missing_queries import WithoutQueries
 from support.fakes.vectors import FakeVectors

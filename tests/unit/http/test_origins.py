@@ -41,7 +41,7 @@ def app(world: World) -> web.Application:
 @pytest.fixture(scope="module")
 async def shared_client() -> AsyncIterator[Client]:
     """One API for all requests that change nothing."""
-    app = api_over(World(mongodb=True), public_url=PUBLIC, allowed_origins=(GALLERY,))
+    app = api_over(World(), public_url=PUBLIC, allowed_origins=(GALLERY,))
     async with TestClient(TestServer(app)) as client:
         yield client
 
@@ -66,6 +66,7 @@ async def test_preflights_succeed_for_allowed_origins_only(
         assert "PHOTO_ALLOWED_ORIGINS" in (await response.json())["detail"]
 
 
+@pytest.mark.mongodb
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("method", "path", "operation"),

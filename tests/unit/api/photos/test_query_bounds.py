@@ -45,6 +45,7 @@ async def test_job_selects_only_its_folder_and_subfolders(site: FakeSite) -> Non
     inside = {await add_photo(site, folder=each) for each in ("trip", "trip/day-1")}
     outside = {await add_photo(site, folder=each) for each in ("trips", "old/trip")}
     assert await listed(site.operator, "folder=trip") == inside
+    outside.add(await add_photo(site, folder="Trip"))  # only a list ignores the letter case
 
     await site.run_job("delete", {"folder": "trip"})
 
