@@ -77,8 +77,6 @@ async def operations() -> AsyncIterator[Operations]:
     app = api_over(world)
     running = Operations("", world, app[SERVICES])
     app[SERVICES] = replace(app[SERVICES], count_queues=running.count_queues)
-    server = TestServer(app)
-    await server.start_server()
-    running.url = str(server.make_url("/")).rstrip("/")
-    yield running
-    await server.close()
+    async with TestServer(app) as server:
+        running.url = str(server.make_url("/")).rstrip("/")
+        yield running

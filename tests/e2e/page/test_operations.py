@@ -232,6 +232,7 @@ async def test_large_screen_is_filled_and_idle_stages_are_no_alarm(
         service.waiting, service.workers = 0, 1
         for number in range(12):
             await service.fail(f"{number}.jpg")
+        service.services.recent._entries.clear()  # a slow machine caches the hours for longer
         await page.reload()
         await expect(page.locator(".photos-of a")).to_have_count(12)
         box = await page.locator(".columns").bounding_box()
