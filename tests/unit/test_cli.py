@@ -209,6 +209,6 @@ def test_help_groups_the_commands(
     assert run(monkeypatch, "--help") == 0
     panels = re.findall(r"╭─ ([\w ]+) ─(.*?)╰", capsys.readouterr().out, re.DOTALL)
     groups = {title: re.findall(r"\n│ (\S+)", rows) for title, rows in panels}
-    assert groups["Deletion and trash"] == ["delete", "restore", "empty-trash"]
-    assert groups["Backups and storage"][:2] == ["backup", "recover"]
+    assert groups["Commands for deletion and trash"] == ["delete", "restore", "empty-trash"]
+    assert groups["Commands for backups and storage"][:2] == ["backup", "recover"]
     assert "Commands" not in groups, "a command has no group"
