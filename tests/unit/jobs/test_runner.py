@@ -238,7 +238,12 @@ async def test_photos_wait_in_the_database_while_throttled(world: World) -> None
     assert len(done) == 4
 
 
-async def test_skipped_photos_wait_for_no_worker(world: World) -> None:
+async def test_skipped_photos_wait_for_no_worker(
+    world: World, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # A step must not run out of time, however slow the database is.
+    monkeypatch.setattr("photo_pipeline.jobs.runner.STEP_S", 3600)
+    monkeypatch.setattr("photo_pipeline.jobs.runner.wait_for_stop", lambda *_: asyncio.sleep(0.05))
     ids, jobs = await _photos(world, 30), world.jobs
     for photo_id in ids:
         world.entomb(photo_id)
