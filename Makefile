@@ -4,6 +4,7 @@ PYTHON ?= python3
 VENV   ?= .venv
 BIN    := $(VENV)/bin
 DATA   ?= data
+DATA_SETTINGS := $(DATA)/trash-seconds $(DATA)/owner-max-queued $(DATA)/signing-secret
 SAMPLES := $(filter-out %.json %.md,$(wildcard samples/*))
 LOCKS  := deploy/requirements
 TEST_PROCESSES ?= 3
@@ -20,31 +21,21 @@ WITH_NODE := env PATH="$(abspath $(BIN)):$(CURDIR)/node_modules/.bin:$$PATH"
 help: ## List the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 16
 
-demo: $(VENV)/.embedded $(DATA)/trash-seconds $(DATA)/owner-max-queued ## Install everything, start the pipeline and process the samples
+demo: $(VENV)/.embedded $(DATA_SETTINGS) ## Install everything, start the pipeline and process the samples
 	@$(RUN_DEMO) || { $(LACKS_RABBITMQ) && sh .ci/install-packages rabbitmq-server && $(RUN_DEMO); }
 
 # The demo installs RabbitMQ itself while the models download, so the fallback comes afterwards.
 RUN_DEMO = $(BIN)/photo-pipeline demo $(SAMPLES) --data $(DATA)
 LACKS_RABBITMQ = ! $(BIN)/python .ci/install-rabbitmq $(DATA) 2>/dev/null
 
-# The environment overrides PHOTO_SETTINGS_FILE, so "run" has defaults only for the settings that this file lacks.
-# tr removes a byte order mark, and the zero bytes of UTF-16.
-names_in_file = $(shell cat '$(PHOTO_SETTINGS_FILE)' 2>/dev/null | tr -d '\000\200-\377' | \
-	sed -nE 's/^\s*(export\s+)?(\w+)\s*=.*/\2/p')
-run_default = $(if $(filter $(1) $(1)_FILE,$(names_in_file)),,$(2))
-kept_secret = $(if $(PHOTO_SIGNING_SECRETS_FILE),,$(file <$(DATA)/signing-secret))
+SERVE = $(BIN)/python .ci/with-defaults PHOTO_UNDERSTANDING=search PHOTO_LOG_LEVEL=warning -- $(BIN)/photo-pipeline
 
-run: export PHOTO_UNDERSTANDING ?= $(call run_default,PHOTO_UNDERSTANDING,search)
-run: export PHOTO_TRASH_S ?= $(call run_default,PHOTO_TRASH_S,$(shell cat $(DATA)/trash-seconds 2>/dev/null))
-run: export PHOTO_OWNER_MAX_QUEUED ?= $(call run_default,PHOTO_OWNER_MAX_QUEUED,$(shell cat $(DATA)/owner-max-queued 2>/dev/null))
-run: export PHOTO_SIGNING_SECRETS ?= $(call run_default,PHOTO_SIGNING_SECRETS,$(kept_secret))
-run: installed $(DATA)/trash-seconds $(DATA)/owner-max-queued $(DATA)/signing-secret ## Serve on http://localhost:8000, at first with the samples
+run: installed $(DATA_SETTINGS) ## Serve on http://localhost:8000, at first with the samples
 	@if [ -d $(DATA)/photos/originals ] || [ -n "$$PHOTO_SETTINGS_FILE" ]; then \
 		echo "starting RabbitMQ, MongoDB and the pipeline with the photos in $(DATA)"; \
-		PHOTO_LOG_LEVEL=$${PHOTO_LOG_LEVEL:-$(call run_default,PHOTO_LOG_LEVEL,warning)} \
-			$(BIN)/photo-pipeline --role all --embedded --data $(DATA); \
+		$(SERVE) --role all --embedded --data $(DATA); \
 	else \
-		$(BIN)/photo-pipeline demo $(SAMPLES) --data $(DATA) --keep-serving; \
+		$(SERVE) demo $(SAMPLES) --data $(DATA) --keep-serving; \
 	fi
 
 example: $(VENV)/.example ## Serve the example application on http://localhost:3000
@@ -57,15 +48,18 @@ docs: $(VENV)/.dev ## Generate the reference pages, and build the manual into bu
 	@echo "read it: $(BIN)/python -m http.server --bind 127.0.0.1 --directory build/site 8001"
 
 test: $(VENV)/.dev ## Run linters, type checks, the quick tests, and the main job on real servers
-	@$(MAKE) --no-print-directory --jobs=2 check small-models byte-code
-	@$(MAKE) --no-print-directory quick-and-smoke
+	@$(call install_rabbitmq)
+	@echo "running the checks and tests side by side; each part prints its output when it ends"
+	@$(MAKE) $(IN_PARTS) check quick-and-smoke
+	@echo "all checks and tests have passed"
 
-test-quick: $(VENV)/.dev $(NODE_TOOLS) ## Run the unit tests that need no server, browser or model; T=path runs a part
+test-quick: $(VENV)/.dev $(NODE_TOOLS) ## Run the unit tests that need no RabbitMQ, browser or large model; T=path runs a part
 	$(PYTEST) -q -m quick $(or $(T),--numprocesses=auto --dist=loadfile tests/unit)
 
 test-newest: $(VENV)/.dev ## Run the tests of "make test" on the newest supported Python; T=paths
+	@$(call install_rabbitmq)
 	python=$$($(BIN)/python .ci/install-python $(NEWEST_PYTHON)) && \
-		$(MAKE) --no-print-directory quick-and-smoke PYTHON="$$python" VENV=$(VENV)-$(NEWEST_PYTHON)
+		$(MAKE) $(IN_PARTS) quick-and-smoke PYTHON="$$python" VENV=$(VENV)-$(NEWEST_PYTHON)
 
 test-system: system-test-programs large-models byte-code ## Run the other tests: browser, large models, failures, upgrade; T=path
 	$(PYTEST) $(SIDE_BY_SIDE) -m system $(T)
@@ -73,11 +67,20 @@ test-system: system-test-programs large-models byte-code ## Run the other tests:
 test-long: system-test-programs large-models byte-code ## Run sheer volume, slow failure tests and upgrades from older releases; T=path
 	$(PYTEST) $(SIDE_BY_SIDE) -m long $(T)
 
-# The folders are named, because every test process imports all that it collects.
-QUICK_AND_SMOKE := tests/smoke tests/integration/stores tests/unit tests/released tests/deploy
-quick-and-smoke: $(NODE_TOOLS) small-models byte-code
-	@$(call install_rabbitmq)
-	$(PYTEST) $(SIDE_BY_SIDE) -m "quick or smoke" $(or $(T),$(QUICK_AND_SMOKE))
+# Each part has one pytest process, which imports only its own tests, and only one part starts
+# RabbitMQ. For thousands of short tests, that takes much less CPU time than pytest-xdist.
+IN_PARTS := --no-print-directory --jobs=$(TEST_PROCESSES) --keep-going --output-sync=target
+part-unit := tests/unit --ignore=tests/unit/api
+part-servers := tests/smoke tests/integration/stores tests/released tests/deploy
+part-photos := tests/unit/api/photos tests/unit/api/moderation
+part-api := tests/unit/api $(addprefix --ignore=,$(part-photos))
+part-chosen = $(SIDE_BY_SIDE) $(T)
+
+quick-and-smoke: $(if $(T),part-chosen,part-unit part-servers part-photos part-api)
+
+# No process of these tests may download a further model.
+part-%: $(NODE_TOOLS) small-models byte-code
+	HF_HUB_OFFLINE=1 $(PYTEST) -q -m "quick or smoke" $($@)
 
 coverage: system-test-programs large-models byte-code ## Measure branch coverage, also in child processes; T=path
 	$(BIN)/coverage erase

@@ -66,6 +66,7 @@ async def test_preflights_succeed_for_allowed_origins_only(
         assert "PHOTO_ALLOWED_ORIGINS" in (await response.json())["detail"]
 
 
+@pytest.mark.mongodb
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("method", "path", "operation"),

@@ -48,7 +48,7 @@ STAGES: Mapping[str, Stage[Any]] = {
 
 @pytest.fixture
 def world() -> World:
-    return World(fused=True, stages=STAGES)
+    return World(fused=True, stages=STAGES, mongodb=True)
 
 
 def _preset(gate: Gate = Gate.HOLD, band: str = "ok", **suffixes: str) -> Preset:
