@@ -41,7 +41,8 @@ from photo_pipeline.domain.photo import (
 )
 from photo_pipeline.domain.pictures.personal_watermark import shows_more
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.presets.stored import rendition_names, stores_text
+from photo_pipeline.domain.presets.restrictions import Stricter, added_restrictions
+from photo_pipeline.domain.presets.stored import stores_text
 from photo_pipeline.domain.reports import Reports
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.stage import ALT_TEXT, KEYWORDS
@@ -378,8 +379,10 @@ def photo_requeued(
     moderation = verdicts.on_run(
         photo, preset, blocklist_label, reuses_detection=DETECT in reused_slots, at=at
     )
-    changes_access = _changes_access(photo.preset, preset)
-    is_takedown = changes_access or verdicts.begins_to_hold(photo.moderation, moderation)
+    is_stricter = bool(added_restrictions(preset, photo.preset))
+    widens_access = Stricter.ACCESS in added_restrictions(photo.preset, preset)
+    begins_to_hold = verdicts.begins_to_hold(photo.moderation, moderation)
+    is_takedown = is_stricter or widens_access or begins_to_hold
     slots = reused_slots | repeated_slots
     return Change(
         photo_status=PhotoStatus.QUEUED,
@@ -414,16 +417,6 @@ def _alt_text_fields(photo: Photo, alt_text: str | None) -> dict[str, str]:
 def _without_text(slot: StageSlot) -> StageSlot:
     facts = {name: fact for name, fact in slot.facts.items() if name != TEXT}
     return StageSlot(renditions=slot.renditions, facts=facts)  # no recipe, so it is not reused
-
-
-def _changes_access(old: Preset, new: Preset) -> bool:
-    """Return whether the *new* preset drops a rendition, or has other rules for who gets one."""
-    keeps_renditions = rendition_names(old.stages) <= rendition_names(new.stages)
-    return not keeps_renditions or _access_rules(new) != _access_rules(old)
-
-
-def _access_rules(preset: Preset) -> tuple[object, ...]:
-    return preset.serve, preset.withheld, preset.reserved, preset.on_demand
 
 
 def same_verdict(moderation: Moderation | None) -> dict[str, Any]:

@@ -336,8 +336,8 @@ class Photo(OriginalFile):
     preset: Preset
     pipeline: tuple[str, ...]
     preset_requested_at: datetime | None = Field(None, exclude_if=_is_none)
-    """The time of the latest request that has named a preset or added a restriction; for a job,
-    that of its creation."""
+    """The time of the latest request to reprocess, or of another run that has added a
+    restriction. For a job, it is the time of its creation."""
     edit: PhotoEdit | None = Field(None, exclude_if=lambda edit: edit is None)
     """``width``, ``height`` and ``focal_point`` refer to the edited picture."""
     last_edit: LastEdit | None = Field(None, exclude_if=lambda edit: edit is None)

@@ -16,17 +16,16 @@ from photo_pipeline.domain.messages import outcome_of_run, run_of_job
 from photo_pipeline.domain.moderation import only_lacks_check
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.presets.restrictions import adds_restriction
+from photo_pipeline.domain.presets.restrictions import Stricter, added_restrictions
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
 from photo_pipeline.domain.runs.reprocessing import (
-    REQUEST_TIME,
     PlannedPreset,
     RerunPlan,
+    as_requested,
+    plan_of_job,
     rerun,
     rerun_in_trash,
-    with_request_time,
-    would_undo_restriction,
 )
 from photo_pipeline.domain.status import TERMINAL, EventType, PhotoStatus
 from photo_pipeline.errors import PermanentError, UnknownStageError
@@ -100,8 +99,8 @@ class Reprocess:
         if photo.status not in TERMINAL:  # another run has just started
             return None
         job_plan = await self._plan_of(job)
-        photo_plan = job_plan.for_photo(photo)
-        if would_undo_restriction(photo, photo_plan.preset, job.created_at):
+        photo_plan = plan_of_job(photo, job_plan, job.created_at)
+        if photo_plan is None:
             return SKIPPED
         return await self._rerun(job, photo, photo_plan)
 
@@ -124,7 +123,8 @@ class Reprocess:
             return SKIPPED
         except PermanentError as error:
             return PhotoResult(Result.FAILED, error.message)
-        result = await self._photos.apply(photo.id, photo.run, _made_by(job, photo, change))
+        (change,) = _made_by(job, photo, [change])
+        result = await self._photos.apply(photo.id, photo.run, change)
         if result.applied:
             log.info("photo.requeued", photo_id=photo.id, run=result.photo.run, job=job.id)
             await self._outbox.publish(result.photo)
@@ -134,7 +134,8 @@ class Reprocess:
         """Return why a check of *preset* cannot run, if that would hold a passed photo."""
         if not photo.has_passed:
             return None
-        if adds_restriction(preset, photo.preset):  # a restriction must not wait for a model
+        can_wait_for_model = Stricter.CHECKS | Stricter.RENDITIONS | Stricter.CONTENT
+        if added_restrictions(preset, photo.preset, ignore=can_wait_for_model):
             return None
         return await self._find_gate_problem(preset)
 
@@ -145,10 +146,12 @@ class Reprocess:
         async def decide(photo: Photo) -> list[Change]:
             if photo.status is PhotoStatus.DELETED or photo.trash is None:
                 return []
+            planned = plan_of_job(photo, job_plan, job.created_at)
+            if planned is None:
+                return []
             label = await label_to_hold(photo, self._blocklist)
-            planned = job_plan.for_photo(photo)
             changes = rerun_in_trash(photo, planned, label, at=decision_time(photo))
-            return [_made_by(job, photo, change) for change in changes]
+            return _made_by(job, photo, changes)
 
         result = await update_even_in_trash(self._photos, tombstone.id, decide)
         if result.applied:
@@ -162,12 +165,8 @@ class Reprocess:
         return self._plans[key]
 
 
-def _made_by(job: StoredJob, photo: Photo, change: Change) -> Change:
-    if job.to or REQUEST_TIME in change.sets:
-        # A later request keeps its time, because a third job may lie between the two.
-        requested_at = max(job.created_at, photo.preset_requested_at or job.created_at)
-        change = with_request_time(change, requested_at)
-    return change.made_by(job.actor)
+def _made_by(job: StoredJob, photo: Photo, changes: list[Change]) -> list[Change]:
+    return [each.made_by(job.actor) for each in as_requested(photo, changes, job.created_at)]
 
 
 def _end_of_run(photo: Photo, run: int) -> PhotoResult:

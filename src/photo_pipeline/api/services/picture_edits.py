@@ -10,8 +10,8 @@ from photo_pipeline.api.services.runs import current_preset
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.pictures.edit import Fraction, PhotoEdit
+from photo_pipeline.domain.presets.combining import preset_for_owner
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.presets.restrictions import preset_for_owner
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_edit
 from photo_pipeline.domain.runs.reprocessing import rerun

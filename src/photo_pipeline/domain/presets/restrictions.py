@@ -1,111 +1,77 @@
-"""Compare the restrictions of presets, and give a photo a new preset without losing its own.
+"""Find what one preset restricts beyond another.
 
-Only an API key may loosen a photo's preset, and not in the trash. Owners' edits, queued photos and
-the trash get the result of ``with_restrictions``.
+``added_restrictions`` is the only definition of "stricter". A caller names the kinds that it
+ignores. ``tests/unit/domain/presets/test_parameter_lists.py`` gives every parameter its kind.
 """
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
-from typing import Any, Final
+from collections.abc import Iterator
+from enum import Flag, auto
+from typing import Final
 
 from photo_pipeline.domain.moderation import Gate
+from photo_pipeline.domain.presets.metadata import with_implied
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.domain.presets.stored import (
+    Bounds,
+    blur_score,
+    kept_groups,
     moderation_parameters,
+    rendition_bounds,
     rendition_names,
     renditions_to_blur,
-    review_stage_parameters,
+    substitute_bounds,
     unmarked_access,
 )
 from photo_pipeline.domain.presets.visibility import UNWATERMARKED
-from photo_pipeline.domain.stage import ORIGINAL
 
-_RESIZE: Final = "resize"
-_WATERMARK: Final = "watermark"
-_DETECT: Final = "detect"
 _GATES: Final = (Gate.OFF, Gate.HOLD, Gate.BLOCK)  # weakest first
-_PICTURE_PARAMETERS: Final = ("rendition", "blur_faces", "blur_score", "blur_encoding", "unblurred")
-"""The parameters of ``detect`` that depend on the preset's renditions, or restrict them."""
-_WATERMARKED_PICTURES: Final = ("renditions", "unmarked")
-"""The parameters of ``watermark`` that decide which pictures exist, and who gets them."""
 
 
-def with_restrictions(new: Preset, own: Preset) -> Preset:
-    """Return the *new* preset with every restriction that a photo's *own* preset has.
+class Stricter(Flag):
+    """The ways in which a preset can be stricter than another. Two presets can both be stricter."""
 
-    The result has the stricter value of ``gate``, ``serve`` and ``on_demand``. If only *own*
-    withholds a picture, the result keeps the stages of *own*, because these make the pictures that
-    are served in its place.
-    """
-    needs_own_stages = _withholds_more(own, new)
-    if not needs_own_stages and not adds_restriction(own, new):
-        return new
-    base = _with_own_stages(new, own) if needs_own_stages else new
-    moderating = own if new.gate is Gate.OFF else new
-    if moderating.gate is not Gate.OFF and _DETECT in moderating.stages:
-        base = _with_checks(base, moderating)
-    fields = base.model_dump() | {
-        "gate": max(own.gate, new.gate, key=_GATES.index),
-        "serve": Serve.SIGNED if Serve.SIGNED in (own.serve, new.serve) else Serve.PUBLIC,
-        "on_demand": own.on_demand and new.on_demand,
-    }
-    return Preset.model_validate(fields)
+    NOTHING = 0
+    ACCESS = auto()  #: it needs signed URLs, restricts a further picture or has no on-demand sizes
+    GATE = auto()  #: its gate is stronger
+    CHECKS = auto()  #: it has a gate with other checks, which may hold other photos
+    RENDITIONS = auto()  #: it drops a rendition
+    CONTENT = auto()  #: its pictures are smaller, fewer or more blurred, or keep less metadata
 
 
-def preset_for_owner(own: Preset, current: Preset) -> Preset:
-    """Return the preset for the run that an owner's edit starts.
-
-    An edit makes a new picture, which should pass today's moderation, and be restricted like
-    today's uploads. Other changes of the *current* preset wait for reprocessing.
-    """
-    return with_restrictions(current, own) if is_stricter(current, own) else own
-
-
-def preset_before_detection(own: Preset, new: Preset) -> Preset:
-    """Return the preset for a photo that the gate of its *own* preset has yet to judge.
-
-    The photo keeps that gate, because it would have been judged if the request had come later.
-    """
-    detection = {name: values for name, values in own.stages.items() if name == _DETECT}
-    checks = {**review_stage_parameters(own.stages), **detection}
-    gate_alone = Preset(name=own.name, stages=checks, gate=own.gate)
-    return with_restrictions(new, gate_alone)
-
-
-def preset_in_trash(own: Preset, new: Preset) -> Preset:
-    """Return a preset that is no more public than the *new* one, nor than the photo's *own*."""
-    preset = with_restrictions(new, own)
-    if not _shows_more(preset, new):
-        return preset
-    return Preset.model_validate(preset.model_dump() | {"serve": Serve.SIGNED})
+def added_restrictions(
+    new: Preset, old: Preset, *, ignore: Stricter = Stricter.NOTHING
+) -> Stricter:
+    """Return what the *new* preset restricts beyond the *old* one."""
+    added = Stricter.NOTHING
+    if _limits_access(new, old):
+        added |= Stricter.ACCESS
+    if stronger_gate(new, old) is not old.gate:
+        added |= Stricter.GATE
+    has_other_checks = moderation_parameters(new.stages) != moderation_parameters(old.stages)
+    if new.gate is not Gate.OFF and has_other_checks:
+        added |= Stricter.CHECKS
+    if rendition_names(old.stages) - rendition_names(new.stages):
+        added |= Stricter.RENDITIONS
+    if _limits_content(new, old):
+        added |= Stricter.CONTENT
+    return added & ~ignore
 
 
-def combinations(new: Preset, earlier_presets: Iterable[Preset]) -> Iterator[Preset]:
-    """Yield what photos with the *earlier_presets* can get in place of the *new* preset."""
-    for own in earlier_presets:
-        yield with_restrictions(new, own)
-        yield preset_before_detection(own, new)
-        yield preset_in_trash(own, new)
+def stronger_gate(first: Preset, second: Preset) -> Gate:
+    return max(first.gate, second.gate, key=_GATES.index)
 
 
-def is_stricter(new: Preset, old: Preset) -> bool:
-    """Return whether the *new* preset has a further restriction, or a gate with other rules."""
-    same_moderation = moderation_parameters(new.stages) == moderation_parameters(old.stages)
-    has_new_moderation = new.gate is not Gate.OFF and not same_moderation
-    return has_new_moderation or adds_restriction(new, old)
-
-
-def adds_restriction(first: Preset, second: Preset) -> bool:
-    """Return whether *first* has at least one restriction that goes beyond *second*."""
-    if _GATES.index(first.gate) > _GATES.index(second.gate):
+def _limits_access(new: Preset, old: Preset) -> bool:
+    if new.serve is Serve.SIGNED and old.serve is not Serve.SIGNED:
         return True
-    if first.serve is Serve.SIGNED and second.serve is not Serve.SIGNED:
+    if old.on_demand and not new.on_demand:
         return True
-    if second.on_demand and not first.on_demand:
+    if any(new.restriction(name) > old.restriction(name) for name in new.withheld):
         return True
-    return any(first.restriction(name) > second.restriction(name) for name in first.withheld)
+    return withholds_more(new, old)
 
 
-def _withholds_more(first: Preset, second: Preset) -> bool:
+def withholds_more(first: Preset, second: Preset) -> bool:
     """Return whether *second* serves a kind of picture that *first* restricts more."""
     first_level, second_level = (
         UNWATERMARKED.get(unmarked_access(each.stages), 0) for each in (first, second)
@@ -123,68 +89,38 @@ def _withholds_more(first: Preset, second: Preset) -> bool:
 def _stage_of(picture: str, preset: Preset) -> str | None:
     renditions = rendition_names(preset.stages)
     if picture in renditions:
-        return _RESIZE
-    return _WATERMARK if picture.removesuffix("-watermarked") in renditions else None
+        return "resize"
+    return "watermark" if picture.removesuffix("-watermarked") in renditions else None
 
 
-def _shows_more(preset: Preset, new: Preset) -> bool:
-    """Return whether *preset* may show what *new* drops, or serves only to some."""
-    has_other_renditions = preset.stages.get(_RESIZE) != new.stages.get(_RESIZE)
-    return has_other_renditions or _withholds_more(new, preset)
+def _limits_content(new: Preset, old: Preset) -> bool:
+    if with_implied(kept_groups(old.stages)) - with_implied(kept_groups(new.stages)):
+        return True
+    if blurs_more(new, old):
+        return True
+    return bool(surplus_pictures(old, new))
 
 
-def _with_own_stages(new: Preset, own: Preset) -> Preset:
-    """Return *own* with those parameters of *new* that leave the names of its pictures alone.
-
-    The withheld pictures of *own* then stay right, without asking the stages again.
-    """
-    stages = dict(own.stages)
-    if _RESIZE in new.stages and rendition_names(own.stages) == rendition_names(new.stages):
-        stages[_RESIZE] = new.stages[_RESIZE]
-    if _WATERMARK in stages and _WATERMARK in new.stages:
-        look = new.stages[_WATERMARK]
-        stages[_WATERMARK] = _mixed(look, stages[_WATERMARK], _WATERMARKED_PICTURES)
-    changes = {"name": new.name, "description": new.description, "stages": stages}
-    return Preset.model_validate(own.model_dump() | changes)
+def blurs_more(first: Preset, second: Preset) -> bool:
+    """Return whether both presets blur, and *first* also blurs less certain findings."""
+    if not renditions_to_blur(first.stages) or not renditions_to_blur(second.stages):
+        return False
+    return blur_score(first.stages) < blur_score(second.stages)
 
 
-def _with_checks(base: Preset, moderating: Preset) -> Preset:
-    """Return *base* with the detection and the review stages of *moderating*."""
-    checks = review_stage_parameters(moderating.stages)
-    stages: dict[str, Any] = {}
-    # The order matters, because it becomes the photo's pipeline.
-    for name, parameters in {**base.stages, _DETECT: _detection(base, moderating)}.items():
-        if name == _DETECT:
-            stages.update(checks)
-        stages[name] = parameters
-
-    # *base* does not say what these stages read, so nobody gets the pictures that they may make.
-    foreign = [name for name in checks if checks[name] != base.stages.get(name)]
-    changes = {
-        "stages": stages,
-        "left_out": [name for name in base.left_out if name not in stages],
-        "withheld_stages": list(dict.fromkeys([*base.withheld_stages, *foreign])),
-        "reserved_stages": [name for name in base.reserved_stages if name not in foreign],
-    }
-    return Preset.model_validate(base.model_dump() | changes)
+def surplus_pictures(preset: Preset, limit: Preset) -> set[str]:
+    """Return the pictures of *preset* that *limit* drops, or makes smaller."""
+    surplus = set(_surplus(rendition_bounds(preset.stages), rendition_bounds(limit.stages)))
+    substitutes = substitute_bounds(preset.stages)
+    for stage, allowed in substitute_bounds(limit.stages).items():
+        surplus.update(_surplus(substitutes.get(stage, {}), allowed))
+    return surplus
 
 
-def _detection(base: Preset, moderating: Preset) -> dict[str, Any]:
-    """Return the parameters of ``detect`` that judge as *moderating* does, for those pictures."""
-    of_base = base.stages.get(_DETECT, {"rendition": ORIGINAL})
-    parameters = _mixed(moderating.stages[_DETECT], of_base, _PICTURE_PARAMETERS)
-    if renditions_to_blur(base.stages):
-        # Blurring is valid only with the detector `faces`, and if `min_face` is at least
-        # `blur_score`. `blur_score` comes from *base*, so take `min_face` from there too.
-        parameters["min_face"] = of_base["min_face"]
-        if "faces" not in parameters["detectors"]:
-            parameters["detectors"] = [*parameters["detectors"], "faces"]
-    return parameters
-
-
-def _mixed(
-    parameters: Mapping[str, Any], others: Mapping[str, Any], names: Collection[str]
-) -> dict[str, Any]:
-    """Return *parameters*, but with the values that *others* has for these *names*."""
-    kept = {name: value for name, value in parameters.items() if name not in names}
-    return kept | {name: others[name] for name in names if name in others}
+def _surplus(pictures: dict[str, Bounds], allowed: dict[str, Bounds]) -> Iterator[str]:
+    # A picture with another name may take the place of a larger one, as `1024` that of `2048`.
+    replaced = [bounds for name, bounds in allowed.items() if name not in pictures]
+    for name, bounds in pictures.items():
+        limits = [allowed[name]] if name in allowed else replaced
+        if not any(bounds.fits_into(limit) for limit in limits):
+            yield name

@@ -5,7 +5,8 @@ in this release.
 """
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from math import inf
+from typing import Any, Final, NamedTuple
 
 from photo_pipeline.domain.pictures.content_credentials import Choice, is_copy
 from photo_pipeline.domain.presets.metadata import MetadataParameters
@@ -22,6 +23,16 @@ _RULE_CHECKS: Final = ("rules", "min_rule", "rule_detail")
 _TEXT_CHECKS: Final = ("review_text", "review_words")
 _TAG_PARAMETERS: Final = ("extra_tags", "min_tag", "min_label", "min_face")
 """These decide which tags a photo gets. A rule also matches if its phrase names such a tag."""
+
+
+class Bounds(NamedTuple):
+    """The largest size of a picture."""
+
+    width: float = inf
+    height: float = inf
+
+    def fits_into(self, other: "Bounds") -> bool:
+        return self.width <= other.width and self.height <= other.height
 
 
 def keeps_hdr(stages: StoredStages) -> bool:
@@ -57,9 +68,36 @@ def default_focal_point(stages: StoredStages) -> Sequence[float] | None:
 
 def rendition_names(stages: StoredStages) -> set[str]:
     """Return the names of the renditions that ``resize`` makes."""
+    return set(rendition_bounds(stages))
+
+
+def rendition_bounds(stages: StoredStages) -> dict[str, Bounds]:
+    """Return the bounds of the renditions that ``resize`` makes, by name."""
     resize = stages.get("resize", {})
-    named = {each["name"] for each in resize.get("renditions", ())}
-    return named | set(map(str, resize.get("sizes", ())))
+    bounds = {str(side): Bounds(side, side) for side in resize.get("sizes", ())}
+    for table in resize.get("renditions", ()):
+        side = table.get("longest_side") or inf
+        bounds[table["name"]] = Bounds(table.get("width") or side, table.get("height") or side)
+    return bounds
+
+
+def substitute_bounds(stages: StoredStages) -> dict[str, dict[str, Bounds]]:
+    """Return the bounds of the copies that stand in for restricted pictures, by stage and name."""
+    bounds = rendition_bounds(stages)
+    sources = map(watermarked_source, stages.get("watermark", {}).get("renditions", ()))
+    watermarked = {f"{name}-watermarked": bounds.get(name, Bounds()) for name in sources}
+    bounds |= watermarked
+    substitutes = {}
+    if unmarked_access(stages) != "served":
+        substitutes["watermark"] = watermarked
+    if to_blur := renditions_to_blur(stages):
+        substitutes["detect"] = {f"{name}-blurred": bounds.get(name, Bounds()) for name in to_blur}
+    return substitutes
+
+
+def watermarked_source(entry: str | Mapping[str, Any]) -> str:
+    """Return the name in an *entry* of ``watermark.renditions``."""
+    return entry if isinstance(entry, str) else str(entry["name"])
 
 
 def sets_quality(stages: StoredStages, name: str) -> bool:
@@ -98,6 +136,10 @@ def reads_text(stages: StoredStages) -> bool:
 
 def renditions_to_blur(stages: StoredStages) -> Sequence[str]:
     return tuple(stages.get("detect", {}).get("blur_faces") or ())
+
+
+def blur_score(stages: StoredStages) -> float:
+    return float(stages["detect"]["blur_score"])
 
 
 def extra_tags(stages: StoredStages) -> Sequence[str]:

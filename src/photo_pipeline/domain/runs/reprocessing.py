@@ -11,17 +11,16 @@ from photo_pipeline.domain.changes import Change, PurgeCause, photo_requeued
 from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.photo import Candidate, Photo, TimelineEntry
 from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.presets.restrictions import (
-    adds_restriction,
-    is_stricter,
+from photo_pipeline.domain.presets.combining import (
     preset_before_detection,
+    preset_for_older_job,
     preset_in_trash,
 )
+from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.presets.restrictions import Stricter, added_restrictions
 from photo_pipeline.domain.presets.stored import (
     LEGACY_WATERMARK_TEXT,
     WATERMARK_TEXT,
-    rendition_names,
     review_stages,
 )
 from photo_pipeline.domain.status import TERMINAL, UNFINISHED, EventType, PhotoStatus, StageStatus
@@ -48,9 +47,9 @@ class PlannedPreset(BaseModel, frozen=True):
 
     def combined_as(self, preset: Preset) -> "PlannedPreset":
         """Return the plan for *preset*, which is this preset with the restrictions of another."""
-        if preset.stages.keys() == self.preset.stages.keys():
-            return PlannedPreset(preset=preset, pipeline=self.pipeline)
-        return PlannedPreset(preset=preset, pipeline=tuple(preset.stages))
+        has_same_stages = preset.stages.keys() == self.preset.stages.keys()
+        pipeline = self.pipeline if has_same_stages else tuple(preset.stages)
+        return PlannedPreset(preset=preset, pipeline=pipeline, problem=self.problem)
 
 
 class RerunPlan(BaseModel, frozen=True):
@@ -110,7 +109,7 @@ def rerun(
         blocklist_label=blocklist_label,
         at=at,
     )
-    if adds_restriction(preset, photo.preset):  # an older job may have a looser version of it
+    if added_restrictions(preset, photo.preset):  # an older job may have a looser version of it
         return with_request_time(change, at)
     return change
 
@@ -120,10 +119,28 @@ def with_request_time(change: Change, at: datetime) -> Change:
     return replace(change, sets={**change.sets, REQUEST_TIME: at})
 
 
-def would_undo_restriction(photo: Photo, preset: Preset, requested_at: datetime) -> bool:
-    """Return whether *preset* lacks a restriction that a later request has given *photo*."""
-    is_later = photo.preset_requested_at is not None and photo.preset_requested_at > requested_at
-    return is_later and adds_restriction(photo.preset, preset)
+def as_requested(photo: Photo, changes: Sequence[Change], at: datetime) -> list[Change]:
+    """Return the *changes* of a request to reprocess, with its time *at*, even if it has none."""
+    # A later request keeps its time, because a third job may lie between the two.
+    latest = max(at, photo.preset_requested_at or at)
+    if not changes:
+        entry = TimelineEntry(at=at, type=EventType.PHOTO_EDITED)
+        changes = [Change(photo_status=photo.status, entry=entry, silent=True)]
+    return [with_request_time(change, latest) for change in changes]
+
+
+def plan_of_job(photo: Photo, plan: RerunPlan, created_at: datetime) -> PlannedPreset | None:
+    """Return the preset that a job gives *photo*, or None if the job must skip it.
+
+    The later request wins, so a job that another request has overtaken can only add restrictions.
+    """
+    planned = plan.for_photo(photo)
+    if photo.preset_requested_at is None or photo.preset_requested_at <= created_at:
+        return planned
+    candidate = interrupted_candidate(photo) if photo.trash else None
+    own = (candidate or photo).preset
+    preset = preset_for_older_job(own, planned.preset)
+    return planned.combined_as(preset) if added_restrictions(preset, own) else None
 
 
 def must_replace_run(photo: Photo, preset: Preset) -> bool:
@@ -133,7 +150,8 @@ def must_replace_run(photo: Photo, preset: Preset) -> bool:
     replacement can finish that replacement.
     """
     is_running = photo.status in UNFINISHED and photo.pending_candidate is None
-    return is_running and is_stricter(preset, photo.preset)
+    added = added_restrictions(preset, photo.preset, ignore=Stricter.RENDITIONS | Stricter.CONTENT)
+    return is_running and bool(added)
 
 
 def rerun_at_once(
@@ -146,8 +164,7 @@ def rerun_at_once(
     at: datetime,
 ) -> Change:
     """Replace the run in progress, so that the photo ends as if the request had come after it."""
-    if photo.moderation and photo.moderation.verdict is Verdict.PENDING:
-        planned = planned.combined_as(preset_before_detection(photo.preset, planned.preset))
+    planned = planned.combined_as(_with_pending_checks(photo, planned.preset))
     requested = stage_named(from_stage or planned.pipeline[0], planned.pipeline)
     start = next(
         name
@@ -166,6 +183,12 @@ def rerun_at_once(
     return replacing_run(photo, change)
 
 
+def _with_pending_checks(photo: Photo, preset: Preset) -> Preset:
+    if photo.moderation and photo.moderation.verdict is Verdict.PENDING:
+        return preset_before_detection(photo.preset, preset)
+    return preset
+
+
 def _is_reusable(photo: Photo, preset: Preset, stage: str) -> bool:
     is_done = stage in photo.stages and photo.stages[stage].status is StageStatus.DONE
     return is_done and not _changes_stage(photo, preset, stage)
@@ -181,10 +204,10 @@ def _changes_stage(photo: Photo, preset: Preset, stage: str) -> bool:
     return photo.edit is not None and is_listed and not was_listed
 
 
-def restricts(new: Preset, own: Preset) -> bool:
-    """Return whether the *new* preset is stricter than a photo's *own*, or drops a rendition."""
-    keeps_renditions = rendition_names(own.stages) <= rendition_names(new.stages)
-    return not keeps_renditions or is_stricter(new, own)
+def plan_in_trash(photo: Photo, planned: PlannedPreset) -> PlannedPreset:
+    """Return the *planned* preset with the restrictions that a photo from ``undeleted`` keeps."""
+    preset = _with_pending_checks(photo, planned.preset)
+    return planned.combined_as(preset_in_trash(photo.preset, preset))
 
 
 def rerun_in_trash(
@@ -192,12 +215,12 @@ def rerun_in_trash(
 ) -> list[Change]:
     """Give a photo from ``undeleted`` a preset, with its own restrictions; none if it has that.
 
-    The run waits for the restore. A preset that ``restricts`` drops an interrupted replacement.
+    The run waits for the restore. A stricter preset drops an interrupted replacement.
     """
     candidate = interrupted_candidate(photo)
-    if candidate and not restricts(planned.preset, photo.preset):
+    if candidate and not added_restrictions(planned.preset, photo.preset, ignore=Stricter.CONTENT):
         return _new_preset_of_candidate(photo, candidate, planned, at)
-    planned = planned.combined_as(preset_in_trash(photo.preset, planned.preset))
+    planned = plan_in_trash(photo, planned)
     if is_same_preset(planned.preset, photo.preset):
         return []
     change = rerun(
@@ -224,7 +247,8 @@ def interrupted_candidate(photo: Photo) -> Candidate | None:
 def _new_preset_of_candidate(
     photo: Photo, candidate: Candidate, planned: PlannedPreset, at: datetime
 ) -> list[Change]:
-    planned = planned.combined_as(preset_in_trash(candidate.preset, planned.preset))
+    preset = preset_before_detection(candidate.preset, planned.preset)
+    planned = planned.combined_as(preset_in_trash(candidate.preset, preset))
     if is_same_preset(planned.preset, candidate.preset):
         return []
     sets = {

@@ -12,7 +12,7 @@ from typing import Final
 from photo_pipeline.domain.owners import owner_hash
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.preset import DEFAULT_PRESET, Preset
-from photo_pipeline.domain.presets.restrictions import is_stricter
+from photo_pipeline.domain.presets.restrictions import added_restrictions
 from photo_pipeline.domain.removal.blocklist import Likeness
 from photo_pipeline.domain.removal.takedowns import TakedownKind, latest
 from photo_pipeline.domain.runs.editing import with_edit
@@ -122,7 +122,7 @@ class DocumentRecovery:
         chosen = requested if self.preset else recorded
         if recorded.version != record.preset_version:
             return _ChosenPreset(chosen, f"its preset {recorded.name!r} has changed")
-        if self.preset and is_stricter(recorded, requested):
+        if self.preset and added_restrictions(recorded, requested):
             doubt = f"its preset {recorded.name!r} is stricter than {requested.name!r}"
             return _ChosenPreset(requested, doubt)
         return _ChosenPreset(chosen)

@@ -21,9 +21,9 @@ from photo_pipeline.domain.photo import (
     Photo,
     utc_now,
 )
+from photo_pipeline.domain.presets.combining import combinations
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.presets.restrictions import combinations
 from photo_pipeline.domain.privacy import privacy_changes, with_hiding_event
 from photo_pipeline.domain.removal import takedowns
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Likeness

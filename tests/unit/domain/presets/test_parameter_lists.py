@@ -1,16 +1,19 @@
-"""Somebody has decided for each parameter whether on-demand sizes and gates depend on it."""
+"""Somebody has decided for each parameter what it restricts, and if on-demand sizes use it."""
 
 from typing import Any
 
 import pytest
 
-from photo_pipeline.domain.presets.detect import DetectParameters
+from photo_pipeline.domain.presets.combining import preset_before_detection, preset_for_older_job
 from photo_pipeline.domain.presets.keys import documented_keys
-from photo_pipeline.domain.presets.preset import Preset, make_presets
+from photo_pipeline.domain.presets.metadata import MetadataParameters
+from photo_pipeline.domain.presets.preset import OWN_KEYS
+from photo_pipeline.domain.presets.rendition import RenditionParameters
 from photo_pipeline.domain.presets.resize import ResizeParameters
-from photo_pipeline.domain.presets.restrictions import is_stricter
-from photo_pipeline.domain.presets.stored import moderation_parameters, on_demand_options
+from photo_pipeline.domain.presets.restrictions import Stricter, added_restrictions
+from photo_pipeline.domain.presets.stored import on_demand_options
 from photo_pipeline.stages import load_all
+from support.presets import preset_with
 
 NOT_IN_ON_DEMAND_OPTIONS = {
     "sizes": "the URL gives the size",
@@ -22,18 +25,77 @@ NOT_IN_ON_DEMAND_OPTIONS = {
 }
 """Add a new parameter of ``resize`` here with a reason, or to ``on_demand_options``."""
 
-NOT_IN_MODERATION_PARAMETERS = {
-    "rendition": "follows the preset's sizes, whose changes wait for reprocessing",
-    "min_group": "no rule reads groups",
-    "min_object": "no rule reads objects",
-    "colours": "no rule reads colours",
-    "read_text": "only stores the text",
-    "blur_faces": "restricts pictures, which `adds_restriction` compares",
-    "unblurred": "restricts pictures, which `adds_restriction` compares",
-    "blur_score": "changes only the blurred copies",
-    "blur_encoding": "changes only the blurred copies",
+GATED = {"gate": "hold"}
+WITH_RULES = GATED | {"detect.rules": {"banned": ["a vape"]}}
+BLURRED = {"detect.blur_faces": ["1280"]}
+PROOF = {"watermark.unmarked": "withheld"}
+CARD = {"resize.renditions.name": "card"}
+BOX = CARD | {"resize.renditions.width": 800, "resize.renditions.height": 600}
+DROPS = Stricter.RENDITIONS | Stricter.CONTENT
+
+RESTRICTING: list[tuple[dict[str, Any], str, Any, Stricter]] = [
+    ({}, "serve", "signed", Stricter.ACCESS),
+    ({}, "on_demand", False, Stricter.ACCESS),
+    ({}, "watermark.unmarked", "signed", Stricter.ACCESS),
+    ({}, "detect.blur_faces", ["1280"], Stricter.ACCESS),
+    (BLURRED | {"detect.unblurred": "signed"}, "detect.unblurred", "withheld", Stricter.ACCESS),
+    ({}, "gate", "hold", Stricter.GATE),
+    (GATED, "gate", "block", Stricter.GATE),
+    (
+        GATED | {"detect.detectors": ["unsafe"]},
+        "detect.detectors",
+        ["unsafe", "tags"],
+        Stricter.CHECKS,
+    ),
+    (GATED, "detect.review", 0.1, Stricter.CHECKS),
+    (GATED, "detect.block", 0.5, Stricter.CHECKS),
+    (GATED, "detect.review_codes", True, Stricter.CHECKS),
+    (GATED, "detect.review_text", ["phone"], Stricter.CHECKS),
+    (GATED, "detect.review_words", ["sale"], Stricter.CHECKS),
+    (GATED | {"vision": True}, "detect.review_stages", ["vision"], Stricter.CHECKS),
+    (GATED, "detect.rules", {"banned": ["a vape"]}, Stricter.CHECKS),
+    (WITH_RULES, "detect.rules", {"banned": ["a vape", "a gun"]}, Stricter.CHECKS),
+    (WITH_RULES, "detect.min_rule", 0.1, Stricter.CHECKS),
+    (WITH_RULES, "detect.rule_detail", "tiles", Stricter.CHECKS),
+    (WITH_RULES, "detect.extra_tags", ["vape"], Stricter.CHECKS),
+    (WITH_RULES, "detect.min_tag", 0.2, Stricter.CHECKS),
+    (WITH_RULES, "detect.min_label", 0.1, Stricter.CHECKS),
+    (WITH_RULES, "detect.min_face", 0.6, Stricter.CHECKS),
+    ({}, "resize.sizes", [2048, 1280], DROPS),
+    (BOX, "resize.renditions.name", "tile", Stricter.RENDITIONS),
+    (BOX, "resize.renditions.width", 400, Stricter.CONTENT),
+    (BOX, "resize.renditions.height", 300, Stricter.CONTENT),
+    (
+        CARD | {"resize.renditions.longest_side": 800},
+        "resize.renditions.longest_side",
+        400,
+        Stricter.CONTENT,
+    ),
+    ({}, "resize.metadata.keep", ["copyright"], Stricter.CONTENT),
+    (PROOF, "watermark.renditions", ["1280"], Stricter.CONTENT),
+    ({"detect.blur_faces": ["1280", "640"]}, "detect.blur_faces", ["640"], Stricter.CONTENT),
+    (BLURRED, "detect.blur_score", 0.4, Stricter.CONTENT),
+]
+"""A preset, one of its parameters, a stricter value, and what that value restricts."""
+
+NOT_RESTRICTING = {
+    "": ["description"],
+    # These change how a picture looks, but not who gets it.
+    "resize.": ["quality", "tolerance", "hdr", "wide_gamut", "focal_point"],
+    "resize.renditions.": [
+        *("format", "quality", "effort", "progressive", "chroma", "background"),
+        *("fit", "gravity", "enlarge", "animation", "credentials"),
+    ],
+    "watermark.": [
+        *("text", "fallback_text", "fonts", "font_files", "image", "image_file", "owner_logo"),
+        *("tone", "opacity", "contrast", "position", "scale", "margin", "tile", "encoding"),
+    ],
+    # These add the operator's own texts.
+    "resize.metadata.": ["data_mining", "alt_text"],
+    # `rendition` follows the preset's sizes, and no check reads the results of the others.
+    "detect.": ["rendition", "min_group", "min_object", "colours", "read_text", "blur_encoding"],
 }
-"""Add a new parameter of ``detect`` here with a reason, or to ``moderation_parameters``."""
+"""Add a new parameter here with a reason, or to ``RESTRICTING`` and ``added_restrictions``."""
 
 
 def test_each_resize_parameter_is_decided_for_on_demand_sizes() -> None:
@@ -42,21 +104,36 @@ def test_each_resize_parameter_is_decided_for_on_demand_sizes() -> None:
     assert sorted([*listed, *NOT_IN_ON_DEMAND_OPTIONS]) == keys
 
 
-def test_each_detect_parameter_is_decided_for_gates() -> None:
-    keys = documented_keys(DetectParameters)
-    names_as_values = {key: key for key in keys}
-    listed = moderation_parameters({"detect": names_as_values})
-    assert sorted([*listed, *NOT_IN_MODERATION_PARAMETERS]) == keys
+def test_each_parameter_is_classified() -> None:
+    tables = {name: stage.parameters for name, stage in load_all().items()}
+    tables["resize.metadata"] = MetadataParameters
+    tables["resize.renditions"] = RenditionParameters
+    keys = {f"{name}.{key}" for name, table in tables.items() for key in documented_keys(table)}
+
+    restricting = {key for _, key, _, _ in RESTRICTING}
+    others = [prefix + key for prefix, names in NOT_RESTRICTING.items() for key in names]
+    assert sorted([*restricting, *others]) == sorted({*OWN_KEYS, *keys} - set(tables))
 
 
-def gated(detect: dict[str, Any]) -> Preset:
-    return make_presets({"shop": {"gate": "hold", "detect": detect}}, load_all()).named("shop")
+@pytest.mark.parametrize(("keys", "key", "value", "kind"), RESTRICTING)
+def test_parameter_restricts(keys: dict[str, Any], key: str, value: Any, kind: Stricter) -> None:
+    loose = preset_with(keys)
+    strict = preset_with(keys | {key: value})
+
+    assert added_restrictions(strict, loose) == kind
+    assert not added_restrictions(strict, loose, ignore=kind)
+    # An older job neither undoes the restriction, nor fails to add it.
+    assert preset_for_older_job(strict, loose).version == strict.version
+    if kind is not Stricter.RENDITIONS:  # of two names for one picture, the later one stays
+        assert preset_for_older_job(loose, strict).version == strict.version
+    if kind in Stricter.GATE | Stricter.CHECKS:
+        assert preset_before_detection(strict, loose).version == strict.version
 
 
 @pytest.mark.parametrize(
-    "change", [{"extra_tags": ["vape"]}, {"min_tag": 0.2}, {"min_face": 0.6}, {"min_label": 0.9}]
+    ("key", "value"),
+    [("extra_tags", ["vape"]), ("min_tag", 0.2), ("min_face", 0.6), ("min_label", 0.1)],
 )
-def test_parameters_of_tags_change_a_gate_only_with_rules(change: dict[str, Any]) -> None:
-    rules = {"rules": {"banned": ["a vape", "a person"]}}
-    assert is_stricter(gated(rules | change), gated(rules))
-    assert not is_stricter(gated(change), gated({}))
+def test_parameters_of_tags_restrict_nothing_without_rules(key: str, value: Any) -> None:
+    changed = preset_with(GATED | {f"detect.{key}": value})
+    assert not added_restrictions(changed, preset_with(GATED))

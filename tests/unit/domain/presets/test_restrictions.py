@@ -7,15 +7,15 @@ import pytest
 
 from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.presets.detect import DetectParameters
-from photo_pipeline.domain.presets.plans import Plans
-from photo_pipeline.domain.presets.preset import Preset, Serve, make_presets
-from photo_pipeline.domain.presets.restrictions import (
-    adds_restriction,
+from photo_pipeline.domain.presets.combining import (
     preset_before_detection,
     preset_for_owner,
     preset_in_trash,
 )
+from photo_pipeline.domain.presets.detect import DetectParameters
+from photo_pipeline.domain.presets.plans import Plans
+from photo_pipeline.domain.presets.preset import Preset, Serve, make_presets
+from photo_pipeline.domain.presets.restrictions import added_restrictions
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, rerun_at_once
 from photo_pipeline.domain.verdicts import on_upload
 from photo_pipeline.stages import load_all
@@ -51,7 +51,7 @@ def test_other_changes_wait_for_reprocessing() -> None:
 
 def test_new_rule_of_a_gate_applies() -> None:
     current = preset({"gate": "hold", "detect": {"review_codes": True}})
-    assert preset_for_owner(preset({"gate": "hold"}), current) is current
+    assert preset_for_owner(preset({"gate": "hold"}), current) == current
 
 
 @pytest.mark.parametrize("detect", [False, True, {"blur_faces": ["1280"]}])
@@ -166,5 +166,5 @@ def test_queued_photo_keeps_only_its_gate() -> None:
     chosen = preset_before_detection(own, new)
 
     assert (chosen.gate, chosen.stages["detect"]["review"]) == (Gate.HOLD, 0.1)
-    assert not adds_restriction(chosen.model_copy(update={"gate": Gate.OFF}), new)
-    assert not adds_restriction(new, chosen)
+    assert not added_restrictions(chosen.model_copy(update={"gate": Gate.OFF}), new)
+    assert not added_restrictions(new, chosen)

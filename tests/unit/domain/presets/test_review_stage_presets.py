@@ -5,12 +5,12 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.domain.presets.preset import Preset, Presets, make_presets
-from photo_pipeline.domain.presets.restrictions import (
+from photo_pipeline.domain.presets.combining import (
     preset_before_detection,
     preset_for_owner,
     preset_in_trash,
 )
+from photo_pipeline.domain.presets.preset import Preset, Presets, make_presets
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.errors import InvalidPresetError
 from photo_pipeline.stages import load

@@ -21,18 +21,18 @@ from photo_pipeline.api.services.runs import (
 from photo_pipeline.api.uploading.fields import MAX_ALT_TEXT_LENGTH, parse_alt_text
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.presets.restrictions import preset_in_trash
+from photo_pipeline.domain.presets.restrictions import Stricter, added_restrictions
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.removal.trash import as_if_restored
 from photo_pipeline.domain.runs.reprocessing import (
     PlannedPreset,
+    as_requested,
     is_same_preset,
     must_replace_run,
+    plan_in_trash,
     rerun,
     rerun_at_once,
     rerun_in_trash,
-    restricts,
-    with_request_time,
 )
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.validation import BODY_BYTES, read_body
@@ -66,7 +66,7 @@ async def reprocess_photo(request: web.Request) -> web.Response:
 
     async def decide(photo: Photo) -> list[Change]:
         changes = await start_run(photo)
-        return [with_request_time(each, utc_now()) for each in changes] if body.preset else changes
+        return as_requested(photo, changes, utc_now())
 
     async def start_run(photo: Photo) -> list[Change]:
         preset = services.plans.usable(current_preset(services.plans.presets, photo, body.preset))
@@ -93,9 +93,9 @@ async def reprocess_photo(request: web.Request) -> web.Response:
 
 def _restriction(photo: Photo, planned: PlannedPreset, label: str | None) -> list[Change]:
     """Return the changes for a photo in the trash, which takes only a stricter preset."""
-    if restricts(planned.preset, photo.preset):
+    if added_restrictions(planned.preset, photo.preset, ignore=Stricter.CONTENT):
         return rerun_in_trash(photo, planned, label, at=decision_time(photo))
-    has_preset = is_same_preset(photo.preset, preset_in_trash(photo.preset, planned.preset))
+    has_preset = is_same_preset(photo.preset, plan_in_trash(photo, planned).preset)
     if has_preset and photo.status is PhotoStatus.QUEUED:  # the request is repeated
         return []
     raise errors.PhotoDeletedError(

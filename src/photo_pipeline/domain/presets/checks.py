@@ -1,0 +1,82 @@
+"""Merge the checks of two gates, so that the result holds what either would hold."""
+
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+from typing import Any, Final
+
+from photo_pipeline.domain.moderation import Gate
+from photo_pipeline.domain.presets.detect import DetectParameters
+from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.presets.stored import StoredStages, review_stage_parameters
+
+_DETECT: Final = "detect"
+_RULE_DETAILS: Final = ("whole", "parts", "tiles")  # least thorough first
+
+
+def checks_of(preset: Preset) -> StoredStages:
+    """Return the stages that the gate of *preset* asks: its review stages, and ``detect``."""
+    if preset.gate is Gate.OFF or _DETECT not in preset.stages:
+        return {}
+    return {**review_stage_parameters(preset.stages), _DETECT: preset.stages[_DETECT]}
+
+
+def merged_checks(checks: StoredStages, others: StoredStages) -> StoredStages:
+    """Add the *others* to *checks*. A review stage in both keeps its parameters in *checks*."""
+    if not checks or not others:
+        return checks or others
+    return {**others, **checks, _DETECT: _merged_detection(checks[_DETECT], others[_DETECT])}
+
+
+def _merged_detection(detect: Mapping[str, Any], other: Mapping[str, Any]) -> dict[str, Any]:
+    merged = dict(detect)
+    mergers = dict(_MERGERS)
+    if other.get("rules"):
+        mergers |= _MERGERS_FOR_RULES
+    for name, merge in mergers.items():
+        default = DetectParameters.model_fields[name].default
+        value = detect.get(name, default)
+        stricter = merge(value, other.get(name, default))
+        if stricter != value:  # storing an omitted default would change the preset's version
+            merged[name] = stricter
+    return merged
+
+
+def _union(first: Sequence[str], second: Sequence[str]) -> Sequence[str]:
+    missing = [each for each in second if each not in first]
+    return [*first, *missing] if missing else first
+
+
+def _merged_detectors(first: Sequence[str], second: Sequence[str]) -> Sequence[str]:
+    all_detectors = DetectParameters.model_fields["detectors"].default  # a marker, not a list
+    if all_detectors in (tuple(first), tuple(second)):
+        return list(all_detectors)
+    return _union(first, second)
+
+
+def _merged_rules(
+    first: Mapping[str, Sequence[str]], second: Mapping[str, Sequence[str]]
+) -> dict[str, Sequence[str]]:
+    rules = dict(first)
+    for name, phrases in second.items():
+        rules[name] = _union(rules.get(name, ()), phrases)
+    return rules
+
+
+_MERGERS: Final[Mapping[str, Callable[[Any, Any], Any]]] = {
+    "detectors": _merged_detectors,
+    "review": min,
+    "block": min,
+    "review_codes": max,
+    "review_text": _union,
+    "review_words": _union,
+    "review_stages": _union,
+}
+_MERGERS_FOR_RULES: Final[Mapping[str, Callable[[Any, Any], Any]]] = {
+    "rules": _merged_rules,
+    "min_rule": min,
+    "rule_detail": partial(max, key=_RULE_DETAILS.index),
+    "extra_tags": _union,
+    "min_tag": min,
+    "min_label": min,
+    "min_face": min,
+}

@@ -1,0 +1,184 @@
+"""Give a photo a new preset without losing restrictions that it must keep.
+
+Only an API key may loosen a photo's preset. Each ``preset_`` function is one of the other cases.
+"""
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from typing import Any, Final
+
+from photo_pipeline.domain.presets.checks import checks_of, merged_checks
+from photo_pipeline.domain.presets.narrowing import narrowed
+from photo_pipeline.domain.presets.preset import Preset, Serve
+from photo_pipeline.domain.presets.restrictions import (
+    Stricter,
+    added_restrictions,
+    stronger_gate,
+    surplus_pictures,
+    withholds_more,
+)
+from photo_pipeline.domain.presets.stored import (
+    StoredStages,
+    rendition_names,
+    renditions_to_blur,
+    review_stage_parameters,
+)
+from photo_pipeline.domain.stage import ORIGINAL
+
+_RESIZE: Final = "resize"
+_WATERMARK: Final = "watermark"
+_DETECT: Final = "detect"
+_PICTURE_PARAMETERS: Final = ("rendition", "blur_faces", "blur_score", "blur_encoding", "unblurred")
+"""The parameters of ``detect`` that depend on the preset's renditions, or restrict them."""
+_WATERMARKED_PICTURES: Final = ("renditions", "unmarked")
+"""The parameters of ``watermark`` that decide which pictures exist, and who gets them."""
+
+
+def preset_for_owner(own: Preset, current: Preset) -> Preset:
+    """Return the preset for the run that an owner's edit starts.
+
+    An edit makes a new picture, which should pass today's moderation, and be restricted like
+    today's uploads. Other changes of the *current* preset wait for reprocessing.
+    """
+    if added_restrictions(current, own, ignore=Stricter.RENDITIONS | Stricter.CONTENT):
+        return _with_restrictions(current, own)
+    return own
+
+
+def preset_before_detection(own: Preset, new: Preset) -> Preset:
+    """Return the preset for a photo that the gate of its *own* preset has yet to judge.
+
+    The photo keeps that gate and its checks, which would have judged it before a later request.
+    """
+    checks = dict(merged_checks(checks_of(new), checks_of(own)))
+    own_stages = review_stage_parameters(checks_of(own))
+    if any(checks[name] != parameters for name, parameters in own_stages.items()):
+        # A stage cannot run with two sets of parameters, so a moderator must decide.
+        checks[_DETECT] = {**checks[_DETECT], "review": 0.0}
+    return _changed(_with_checks(new, checks), gate=stronger_gate(own, new))
+
+
+def preset_in_trash(own: Preset, new: Preset) -> Preset:
+    """Return a preset that is no more public than the *new* one, nor than the photo's *own*."""
+    preset = _with_restrictions(new, own)
+    has_other_renditions = preset.stages.get(_RESIZE) != new.stages.get(_RESIZE)
+    if has_other_renditions or withholds_more(new, preset):
+        return _changed(preset, serve=Serve.SIGNED)
+    return preset
+
+
+def preset_for_older_job(own: Preset, of_job: Preset) -> Preset:
+    """Return a preset with every restriction of a job, and of a photo's *own*, later preset."""
+    if not added_restrictions(own, of_job):
+        return of_job
+    if surplus_pictures(own, of_job) and not surplus_pictures(of_job, own):
+        preset = _with_restrictions(of_job, own)
+    else:
+        preset = _with_restrictions(own, of_job)
+    preset = _with_checks(preset, merged_checks(checks_of(own), checks_of(of_job)))
+    for limit in (own, of_job):
+        preset = narrowed(preset, limit)
+        if withholds_more(limit, preset):
+            preset = _changed(preset, serve=Serve.SIGNED)
+    return _changed(preset, name=of_job.name, description=of_job.description)
+
+
+def combinations(new: Preset, earlier_presets: Iterable[Preset]) -> Iterator[Preset]:
+    """Yield what photos with the *earlier_presets* can get in place of the *new* preset."""
+    for own in earlier_presets:
+        yield _with_restrictions(new, own)
+        for preset in (new, preset_before_detection(own, new), preset_for_older_job(own, new)):
+            yield preset
+            yield preset_in_trash(own, preset)
+
+
+def _with_restrictions(new: Preset, own: Preset) -> Preset:
+    """Return the *new* preset with the gate and the access of *own*, where these are stricter.
+
+    If only *own* withholds a picture, the result keeps the stages of *own*, because these make the
+    pictures that are served in its place.
+    """
+    base = _with_own_stages(new, own) if withholds_more(own, new) else new
+    return _changed(
+        _with_checks(base, checks_of(new) or checks_of(own)),
+        gate=stronger_gate(own, new),
+        serve=Serve.SIGNED if Serve.SIGNED in (own.serve, new.serve) else Serve.PUBLIC,
+        on_demand=own.on_demand and new.on_demand,
+    )
+
+
+def _with_own_stages(new: Preset, own: Preset) -> Preset:
+    """Return *own* with those parameters of *new* that keep all its pictures.
+
+    The withheld pictures of *own* then stay right, without asking the stages again.
+    """
+    stages = dict(own.stages)
+    withheld = list(own.withheld)
+    reserved = list(own.reserved)
+    own_names = rendition_names(own.stages)
+    new_names = rendition_names(new.stages)
+    if own_names and own_names <= new_names:
+        stages[_RESIZE] = new.stages[_RESIZE]
+        added = sorted(new_names - own_names)
+        withheld += added
+        if _RESIZE in own.reserved_stages:
+            reserved += added
+    if _WATERMARK in stages and _WATERMARK in new.stages:
+        look = new.stages[_WATERMARK]
+        stages[_WATERMARK] = _mixed(look, stages[_WATERMARK], _WATERMARKED_PICTURES)
+    return _changed(
+        own,
+        name=new.name,
+        description=new.description,
+        stages=stages,
+        withheld=withheld,
+        reserved=reserved,
+    )
+
+
+def _with_checks(base: Preset, checks: StoredStages) -> Preset:
+    """Return *base* with the detection and the review stages in *checks*."""
+    if not checks:
+        return base
+    reviewing = review_stage_parameters(checks)
+    stages: dict[str, Any] = {}
+    # The order matters, because it becomes the photo's pipeline.
+    for name, parameters in {**base.stages, _DETECT: _detection(base, checks)}.items():
+        if name == _DETECT:
+            stages.update(reviewing)
+        stages[name] = parameters
+
+    # *base* does not say what these stages read, so nobody gets the pictures that they may make.
+    foreign = [name for name in reviewing if reviewing[name] != base.stages.get(name)]
+    return _changed(
+        base,
+        stages=stages,
+        left_out=[name for name in base.left_out if name not in stages],
+        withheld_stages=list(dict.fromkeys([*base.withheld_stages, *foreign])),
+        reserved_stages=[name for name in base.reserved_stages if name not in foreign],
+    )
+
+
+def _detection(base: Preset, checks: StoredStages) -> dict[str, Any]:
+    """Return the parameters of ``detect`` that apply *checks* to the pictures of *base*."""
+    of_base = base.stages.get(_DETECT, {"rendition": ORIGINAL})
+    parameters = _mixed(checks[_DETECT], of_base, _PICTURE_PARAMETERS)
+    if renditions_to_blur(base.stages):
+        # Blurring is valid only with the detector `faces`, and if `min_face` is at least
+        # `blur_score`. `blur_score` comes from *base*, so take `min_face` from there too.
+        parameters["min_face"] = of_base["min_face"]
+        if "faces" not in parameters["detectors"]:
+            parameters["detectors"] = [*parameters["detectors"], "faces"]
+    return parameters
+
+
+def _mixed(
+    parameters: Mapping[str, Any], others: Mapping[str, Any], names: Collection[str]
+) -> dict[str, Any]:
+    """Return *parameters*, but with the values that *others* has for these *names*."""
+    kept = {name: value for name, value in parameters.items() if name not in names}
+    return kept | {name: others[name] for name in names if name in others}
+
+
+def _changed(preset: Preset, **fields: Any) -> Preset:
+    # `model_copy` would keep the cached version.
+    return Preset.model_validate(preset.model_dump() | fields)
