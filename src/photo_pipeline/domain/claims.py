@@ -33,7 +33,7 @@ class Claim(BaseModel, frozen=True, extra="ignore"):
     at: datetime
     by_owner: bool = False
     job: JobRef | None = None
-    repeats: JobRef | None = None  # the first job with the same action and terms as ``job``
+    repeats: JobRef | None = None  # the first job that ``job`` repeats
 
     @property
     def party(self) -> str:

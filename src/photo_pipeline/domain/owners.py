@@ -73,6 +73,7 @@ class StoredOwner(BaseModel, frozen=True, extra="ignore", populate_by_name=True)
     max_photos: int | None = None
     max_bytes: int | None = None
     max_per_day: int | None = None
+    banned_at: datetime | None = None  # when `max_per_day` was last set to 0
     usage: Usage = Usage()
     holds: tuple[QuotaHold, ...] = ()
 

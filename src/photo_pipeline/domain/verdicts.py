@@ -32,8 +32,9 @@ from photo_pipeline.domain.moderation import (
 )
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Report
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.presets.stored import review_stages
+from photo_pipeline.domain.presets.stored import review_stage_parameters, review_stages
 from photo_pipeline.domain.reports import Reports, open_reports
+from photo_pipeline.domain.stage import STAGE_FLAGS
 from photo_pipeline.domain.status import StageStatus
 
 _EDITED: Final = "edited after its approval"
@@ -55,6 +56,8 @@ def on_run(
 ) -> Moderation | None:
     """Return the verdict with which *photo* starts another run with *preset*."""
     before = _with_open_hold(photo, photo.moderation, at)
+    if _loses_flag(photo, preset) and is_pending(photo):  # its run has failed before detection
+        before = for_review(Moderation(gate=photo.preset.gate), FLAGGED, at)
     initial = awaiting(preset.gate, before, known=blocklist_label, at=at)
     if initial is None:
         return None
@@ -64,6 +67,15 @@ def on_run(
     if photo.moderation and blocklist_label is None and _stays_passed(photo, preset):
         return photo.moderation.model_copy(update={"gate": preset.gate})
     return initial
+
+
+def _loses_flag(photo: Photo, preset: Preset) -> bool:
+    """Return whether *preset* drops or changes a review stage that has flagged *photo*."""
+    kept = review_stage_parameters(preset.stages)
+    for name, parameters in review_stage_parameters(photo.preset.stages).items():
+        if kept.get(name) != parameters and photo.facts(name).get(STAGE_FLAGS):
+            return True
+    return False
 
 
 def _with_open_hold(photo: Photo, moderation: Moderation | None, at: datetime) -> Moderation | None:
@@ -294,6 +306,12 @@ def _stays_held(moderation: Moderation | None, blocklist_label: str | None) -> b
 def without_hold(photo: Photo, at: datetime) -> Photo:
     """Return *photo* with the verdict that a dismissal of its reports would give it."""
     return photo.model_copy(update={"moderation": on_dismissal(photo, at)})
+
+
+def is_pending(photo: Photo) -> bool:
+    """Return whether detection has yet to judge *photo*, even if a report holds it meanwhile."""
+    moderation = on_dismissal(photo, photo.updated_at)
+    return moderation is not None and moderation.verdict is Verdict.PENDING
 
 
 def is_held_beyond_reports(photo: Photo, at: datetime) -> bool:

@@ -53,8 +53,9 @@ class Outbox:
         the first message of the run.
         """
         why_kept = None
-        if photo.status is PhotoStatus.DELETED and _deletion_is_pending(photo):
-            why_kept = await self._finish_deletion(photo)
+        if _deletion_is_pending(photo):
+            await self.dead_letters.erase([photo.id], utc_now())
+            why_kept = await remove_deleted(photo, self.photos, self.blobs)
         await _publish_events(photo, self.publisher)
         if is_running(photo):
             if sends_work:
@@ -64,21 +65,14 @@ class Outbox:
             await self.photos.clear_outbox(photo.id, photo.run, photo.revision)
         return why_kept
 
-    async def _finish_deletion(self, photo: Photo) -> str | None:
-        """Remove the dead letters, and the files unless the trash keeps them; publish the event."""
-        await self.dead_letters.erase([photo.id], utc_now())
-        why_kept = await remove_deleted(photo, self.photos, self.blobs)
-        event = messages.deletion_event(photo, self.publisher.public_url)
-        await self.publisher.outcome(event, trace=photo.trace)
-        log.info("photo.erased", photo_id=photo.id)
-        return why_kept
 
-
-def _deletion_is_pending(tombstone: Photo) -> bool:
-    """Return whether the outbox has the deletion itself, and not only changes in the trash."""
-    if tombstone.deletion is tombstone.timeline[-1]:
+def _deletion_is_pending(photo: Photo) -> bool:
+    """Return whether the outbox has a deletion, and not only changes in the trash."""
+    if photo.status is not PhotoStatus.DELETED:
+        return False
+    if photo.deletion is photo.timeline[-1]:
         return True
-    return tombstone.owed_since is not None and tombstone.owed_since <= tombstone.deletion.at
+    return photo.owed_since is not None and photo.owed_since <= photo.deletion.at
 
 
 async def dispatch(photo: Photo, photos: Photos, publisher: Publisher) -> None:
@@ -138,13 +132,16 @@ def is_running(photo: Photo) -> bool:
 
 
 async def _publish_events(photo: Photo, publisher: Publisher) -> None:
-    """Publish the pending events of the types OUTBOX_EVENTS, without clearing the outbox."""
-    if photo.owed_since is None:
-        return
-    events = messages.verdict_events(photo, publisher.public_url, since=photo.owed_since)
-    events += messages.hiding_events(photo, publisher.public_url, since=photo.owed_since)
+    """Publish the pending events in their order, without clearing the outbox."""
+    events = []
+    if photo.owed_since:
+        events += messages.verdict_events(photo, publisher.public_url, since=photo.owed_since)
+        events += messages.hiding_events(photo, publisher.public_url, since=photo.owed_since)
+    if _deletion_is_pending(photo):
+        events.append(messages.deletion_event(photo, publisher.public_url))
     for event in sorted(events, key=lambda each: each.revision):
-        if photo.status is PhotoStatus.DELETED and event.revision < photo.deletion_revision:
-            continue  # the deletion has made it obsolete
         await publisher.outcome(event, trace=photo.trace)
-        log.info("verdict.published", photo_id=photo.id, event_id=event.event_id)
+        if event.type is EventType.PHOTO_DELETED:
+            log.info("photo.erased", photo_id=photo.id)
+        else:
+            log.info("verdict.published", photo_id=photo.id, event_id=event.event_id)

@@ -52,9 +52,7 @@ async def broken_promise(
     happened = {entry["type"] for entry in document["timeline"]} & set(Takedown)
     if lost := upload.acknowledged - happened:
         return f"{lost} was undone"
-    # The event of a deletion replaces that of a rejection which was still unpublished.
-    promised = {Takedown.DELETION} if Takedown.DELETION in happened else happened
-    if unpublished := promised - set(events):
+    if unpublished := happened - set(events):
         return f"{unpublished} was not published"
     return await _wrong_picture(upload, traffic, happened, files)
 

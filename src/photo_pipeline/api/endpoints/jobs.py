@@ -122,11 +122,14 @@ async def create_job(request: web.Request) -> web.Response:
     if body.action in _REFUSE_AMBIGUOUS_WORDS:
         refuse_ambiguous_words(words, f"a job that {body.action}s")
     plan, from_stage = _plan_and_first_stage(body, services.plans)
+    terms_hash = None
+    if action in _REPEATABLE:
+        terms_hash = await hash_of_terms(body.photos, services, by=caller_of(request).name)
     job = StoredJob(
         id=0,  # the store assigns the id
         action=action,
         photos=photos.shown_terms,
-        terms_hash=hash_of_terms(body.photos, services) if action in _REPEATABLE else None,
+        terms_hash=terms_hash,
         ambiguous_words=tuple(words),
         to=plan.to.preset.name if plan.to else None,
         from_stage=from_stage,

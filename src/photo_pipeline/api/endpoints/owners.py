@@ -19,6 +19,7 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.erasure import start_owner_erasure
 from photo_pipeline.api.services.job_document import JobDocument
 from photo_pipeline.domain.owners import MAX_NAME_LENGTH, OwnerId, StoredOwner, parse_owner
+from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.search.name_patterns import MAX_QUERY_LENGTH
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import MAX_VALUES, read_body, read_query
@@ -194,6 +195,8 @@ async def put_owner(request: web.Request) -> web.StreamResponse:
     owners = services.stores.owners
     sets_ban = body.max_per_day == 0
     replaces_ban = "max_per_day" in fields and await owners.max_per_day(owner) == 0
+    if sets_ban:
+        fields["banned_at"] = utc_now()
     await owners.put(owner, fields)
     if sets_ban and services.settings.access.safeguards:
         await owners.revoke(owner)

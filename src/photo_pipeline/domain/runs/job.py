@@ -121,8 +121,8 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     to: str | None = None  # the preset to reprocess with
     from_stage: str | None = None
     trash_s: float = 0  # how long the photos that the job deletes can be restored
-    terms_hash: str | None = None  # equal for equal terms, however they are written
-    repeats: JobRef | None = None  # the first job with the same action and terms
+    terms_hash: str | None = None  # equal for a job and its repetitions
+    repeats: JobRef | None = None  # the first job with the same action and hash
     # With one of these terms, `restore` or `unhide` undoes that job.
     deleted_by_job: int | None = Field(None, exclude_if=lambda job_id: job_id is None)
     hidden_by_job: int | None = Field(None, exclude_if=lambda job_id: job_id is None)

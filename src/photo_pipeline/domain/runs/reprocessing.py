@@ -7,8 +7,8 @@ from typing import Final
 
 from pydantic import BaseModel
 
+from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.changes import Change, PurgeCause, photo_requeued
-from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.photo import Candidate, Photo, TimelineEntry
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.combining import (
@@ -184,7 +184,7 @@ def rerun_at_once(
 
 
 def _with_pending_checks(photo: Photo, preset: Preset) -> Preset:
-    if photo.moderation and photo.moderation.verdict is Verdict.PENDING:
+    if verdicts.is_pending(photo):
         return preset_before_detection(photo.preset, preset)
     return preset
 

@@ -107,14 +107,13 @@ class MongoJobs:
         return job
 
     async def _first_of_series(self, job: StoredJob) -> JobRef | None:
-        """Return the first job that had the action and the terms of the new *job*."""
+        """Return the first job that the new *job* repeats."""
         same_hash = {"action": job.action, "terms_hash": job.terms_hash}
-        same_text = {"action": job.action, "terms_hash": None, "photos": json.dumps(job.photos)}
-        for query in (same_hash, same_text):  # the jobs of release 0.6.0 have no hash
-            if document := await client.find_one(self._jobs, query, _WITHOUT_PLAN):
-                earlier = _job(document)
-                return earlier.repeats or earlier.ref
-        return None
+        document = await client.find_one(self._jobs, same_hash, _WITHOUT_PLAN)
+        if document is None:
+            return None
+        earlier = _job(document)
+        return earlier.repeats or earlier.ref
 
     async def reserve_ids(self, highest_id: int) -> None:
         """Give new jobs higher ids than *highest_id*."""

@@ -36,7 +36,7 @@ async def repeat_bans(
         else:
             if safeguards:  # the backup may have tokens that the ban has revoked
                 await owners.revoke(owner)
-            await owners.put(owner, {"max_per_day": 0})
+            await owners.put(owner, {"max_per_day": 0, "banned_at": record.at})
             lines.append(f"owner {owner!r}: banned again, with max_per_day 0")
     return lines
 
