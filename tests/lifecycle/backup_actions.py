@@ -109,7 +109,7 @@ class BackupActions:
         self.end_runs()
         if self.receiver.down:  # the test's RabbitMQ would keep the webhooks of absent photos
             self.receiver_comes_back(after_all_retries=False)
-        if self.library.backup_lacks_deep_combination():  # ``recover`` would hold that photo
+        if self.library.may_lack_recorded_preset():  # ``recover`` would hold that photo
             return
         owed = set(self.check.stale())
         with self.service.stopped():

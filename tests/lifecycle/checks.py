@@ -20,9 +20,11 @@ from lifecycle.model import (
     OPERATOR,
     ORIGINAL,
     RELEASED,
+    SECOND_SIZE,
     SPAM,
     VISITOR,
     WATERMARKED,
+    Credits,
     Library,
     Photo,
     Report,
@@ -31,7 +33,7 @@ from lifecycle.model import (
 )
 from lifecycle.outside import Attempt, Response
 from lifecycle.pictures import NOTICE, SIGN, File, has_profile, read_crop, read_quadrants
-from lifecycle.presets import LISTED_WORD, STAGE_FLAG, Preset
+from lifecycle.presets import DETAILS, LISTED_WORD, STAGE_FLAG, Gets, Preset
 from lifecycle.service import Service
 from support.tus import VERSION
 
@@ -65,7 +67,6 @@ class Checks:
         self.excused: dict[str, object] = {}  # see ``after_restore``
         self._pictures: dict[str, Pictures] = {}  # what each photo had at its latest check
         self._contents: dict[str, bytes] = {}  # by versioned URL
-        self._presets: dict[tuple[str, str], Preset] = {}  # by name and version
         self._turns = random.Random(0)  # noqa: S311
 
     def photo(self, photo: Photo, *, thoroughly: bool = False) -> dict[str, Any]:
@@ -86,7 +87,7 @@ class Checks:
         if not thoroughly:
             others = self._turns.sample(others, SAMPLED_REQUESTS)
         responses = self.requests(photo, [(VISITOR, url) for url in listed or public] + others)
-        self._copyright(photo, responses[: len(listed)])
+        self._metadata(photo, responses[: len(listed)])
         self._gamut(photo, responses[: len(listed)])
         self._version(photo, document)
         self._text(photo, document)
@@ -101,7 +102,8 @@ class Checks:
         twin, photo.missed_preset = photo.undeleted_twin(), None
         for name in self.pictures_for(VISITOR, photo):
             # The clean picture shows everything that a watermarked one does.
-            is_as_public = twin.shows(VISITOR, name) or twin.shows(VISITOR, CLEAN)
+            source = name.removesuffix("-watermarked")
+            is_as_public = twin.shows(VISITOR, name) or twin.shows(VISITOR, source)
             assert is_as_public, f"a visitor gets {name}, but not of the twin {twin}"
 
     def pictures_for(self, caller: str, photo: Photo) -> set[str]:
@@ -117,15 +119,18 @@ class Checks:
         views = [(each.status, each.headers.get("Cache-Control")) for each in responses]
         return dict(zip(requests, views, strict=True))
 
-    def _copyright(self, photo: Photo, renditions: list[Response]) -> None:
-        """Check that the *renditions* have the notice that the photo had in its latest run."""
-        if photo.embedded is None:
+    def _metadata(self, photo: Photo, renditions: list[Response]) -> None:
+        """Check that the *renditions* have the credits of the photo's latest run, or none."""
+        kept = photo.embedded if Gets.METADATA in photo.rules.gets else Credits(None, None)
+        if kept is None:
             return
-        expected = {photo.embedded.copyright} - {None}
         for response in renditions:
             if response.status == 200:
-                notices = set(re.findall(rf"{NOTICE}\d{{4}}", response.body.decode("latin-1")))
-                assert notices == expected, f"a rendition of {photo} has {notices}"
+                text = response.body.decode("latin-1")
+                notices = set(re.findall(rf"{NOTICE}\d{{4}}", text))
+                assert notices == {kept.copyright} - {None}, f"{photo} is served with {notices}"
+                has_creator = "dc:creator" in text
+                assert has_creator == bool(kept.creator), f"creator: {has_creator}; {photo}"
 
     def _gamut(self, photo: Photo, renditions: list[Response]) -> None:
         """Check that only a preset with ``wide_gamut`` keeps the Display P3 of a JPEG."""
@@ -203,7 +208,7 @@ class Checks:
         url = f"/photos?q={SIGN}&id={photo.id}&status={document['status']}"
         is_found = bool(self.service.call(BACK_END, "GET", url)["items"])
         assert is_found == is_stored, f"the search keys of {photo} differ from {lines}"
-        flags_word = photo.rules.gate is not None and photo.rules.gate.flags_word
+        flags_word = Gets.WITH_WORD not in photo.rules.gets
         if flags_word and photo.drawn == LISTED_WORD and not photo.deleted:
             assert {"kind": "text", "name": "word", "checked": True} in detection["flags"], photo
 
@@ -217,7 +222,12 @@ class Checks:
 
     def _version(self, photo: Photo, document: dict[str, Any]) -> None:
         """Check that ``picture_version`` changes with the pictures, and only with them."""
-        details = document["focal_point"], photo.embedded
+        details = (
+            document["focal_point"],
+            photo.embedded,
+            photo.rules.gets & DETAILS,
+            photo.rules.wide_gamut,
+        )
         now = Pictures(document["picture_version"], photo.appearance, details)
         url = f"/photos/{photo.id}/{CROP}?v={now.version}"
         (crop,) = self.requests(photo, [(VISITOR, url)])
@@ -237,7 +247,9 @@ class Checks:
         for caller in (VISITOR, BACK_END, MODERATOR, *self.owners):
             route = "review" if caller == MODERATOR else "photos"
             requests.append((caller, f"/status/{photo.id}"))
-            renditions = (CLEAN, WATERMARKED) if caller == VISITOR else photo.renditions
+            renditions = (
+                (CLEAN, SECOND_SIZE, WATERMARKED) if caller == VISITOR else photo.renditions
+            )
             pictures = _reviewable(photo) if caller == MODERATOR else (ORIGINAL, *renditions)
             requests += [(caller, f"/{route}/{photo.id}/{picture}") for picture in pictures]
             if caller != MODERATOR:
@@ -303,12 +315,10 @@ class Checks:
     def _read_preset(self, photo: Photo, document: dict[str, Any]) -> Preset:
         """Return the preset of *photo*. Only the version identifies a combined preset."""
         name, version = document["preset"], document["preset_version"]
-        named = [each for each in photo.possible("rules") if each.name == name]
-        assert named, f"the preset is {name!r} for {photo}"
-        named.sort(key=lambda each: each.combinations)
-        known = self._presets.setdefault((name, version), named[0])
-        assert known in named, f"the preset is {known} for {photo}"
-        return named[named.index(known)]
+        for preset in photo.possible("rules"):
+            if (preset.name, preset.version) == (name, version):
+                return preset
+        raise AssertionError(f"the preset is {name!r} in version {version} for {photo}")
 
     def _read_outcome(self, photo: Photo) -> dict[str, Any]:
         document = self.service.call(BACK_END, "GET", f"/status/{photo.id}?wait=1")

@@ -7,11 +7,14 @@ from typing import Any
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition
 
-from lifecycle.presets import PRESETS, STRICTEST, UNCHECKED
+from lifecycle.presets import EDITED, EDITIONS, PRESETS, STRICTEST, UNCHECKED
 
 photos = st.sampled_from(range(6))  # see ``PhotoLife.pick``
 owners = st.sampled_from((0, 1))
-presets = st.sampled_from([name for name in PRESETS if name not in (STRICTEST, UNCHECKED)])
+_usual_presets = [name for name in PRESETS if name not in (STRICTEST, UNCHECKED)]
+presets = st.sampled_from([*_usual_presets, EDITED, EDITED])
+presets_or_own = st.sampled_from([*_usual_presets, EDITED, "", ""])
+editions = st.sampled_from(EDITIONS)
 recovery_presets = st.sampled_from((None, None, STRICTEST))  # for ``recover --preset``
 rarely = st.sampled_from((False, False, True))
 

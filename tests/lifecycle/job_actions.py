@@ -9,9 +9,19 @@ from typing import Any
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
-from lifecycle.drawing import at_most_every, owners, photos, presets, rarely
+from lifecycle.drawing import (
+    at_most_every,
+    editions,
+    owners,
+    photos,
+    presets,
+    presets_or_own,
+    rarely,
+)
+from lifecycle.history import now
 from lifecycle.job_model import OPPOSITES, TRASH_ACTIONS, UNDO_TERMS, Job, Selected
 from lifecycle.model import BACK_END, OPERATOR, Photo
+from lifecycle.presets import EDITED, EDITIONS
 
 MAX_UNFINISHED = 4  # the model tries every order of the jobs
 
@@ -61,7 +71,7 @@ class JobActions:
 
     @has_no_job
     @precondition(lambda self: self.library.restorable)
-    @rule(owner=owners, preset=presets)
+    @rule(owner=owners, preset=presets_or_own)
     @at_most_every(8)
     def reprocess_owner(self, owner: int, preset: str) -> None:
         self.resume("detect")
@@ -122,6 +132,21 @@ class JobActions:
     def undo_job(self, number: int) -> None:
         self.send_undo(self.pick_undoable(number))
 
+    @may_add_job
+    @precondition(lambda self: self.jobs.undoable)
+    @rule(number=job_numbers)
+    @at_most_every(10)
+    def ban_after_job(self, number: int) -> None:
+        """Ban the owner of a job with the same terms, and let the owner upload again."""
+        job = self.pick_undoable(number)
+        owner = job.terms.get("owner")
+        if owner not in self.owners:
+            return
+        self.service.call(OPERATOR, "PUT", f"/owners/{owner}", json={"max_per_day": 0})
+        self.jobs.bans.append((owner, now()))
+        self.send_again(job)
+        self.service.call(OPERATOR, "PUT", f"/owners/{owner}", json={"max_per_day": None})
+
     @precondition(lambda self: self.jobs.paused)
     @rule(number=job_numbers, resumes=st.booleans())
     def decide_on_job(self, number: int, resumes: bool) -> None:
@@ -150,6 +175,25 @@ class JobActions:
         self.start_job(OPPOSITES[job.action], {UNDO_TERMS[job.action]: job.id}, undoes=job)
 
     # Jobs that overlap
+
+    @has_no_job
+    @precondition(lambda self: self.library.living)
+    @rule(number=photos, older=presets, later=editions | presets, in_trash=rarely)
+    @at_most_every(5)
+    def overtake_job(self, number: int, older: str, later: str, in_trash: bool = False) -> None:
+        """Reprocess a photo before an older job reaches it, if possible with the edited file."""
+        self.end_runs()
+        photo = self.pick(number % 5)
+        job = self.create_job("reprocess", {"ids": [photo.id]}, preset=older, paused=True)
+        if older == EDITED and later in EDITIONS and self.may_edit_presets:
+            self.edit_presets_file(later)
+            later = EDITED
+        self.send_reprocessing(photo, "" if later == photo.preset else later)
+        if in_trash:
+            self.send_deletion(photo, BACK_END)
+        self.change_job(job, "running")
+        if in_trash:
+            self.send_undeletion(photo, BACK_END)
 
     @precondition(lambda self: self.library.living and not self.jobs.running)
     @may_add_job
@@ -229,6 +273,7 @@ class JobActions:
             terms=terms,
             selected={photo.id: Selected(photo.trashed, photo.undeletions) for photo in matches},
             has_trash=self.service.has_trash,
+            presets=dict(self.library.presets),
             preset=preset,
             undoes=undoes,
             undone_times=self.jobs.sendings_of(undoes) if undoes else frozenset(),
@@ -245,6 +290,9 @@ class JobActions:
 
     def matching_photos(self, action: str, terms: dict[str, Any]) -> list[Photo]:
         candidates = self.library.trash if action in TRASH_ACTIONS else self.library.restorable
+        if action == "restore":  # it waits for the running deletions
+            deletions = [job for job in self.jobs.running if job.action == "delete"]
+            candidates += [each for each in self.jobs.photos_of(*deletions) if not each.deleted]
         if "ids" in terms:
             return [photo for photo in candidates if photo.id in terms["ids"]]
         return [photo for photo in candidates if photo.owner == terms["owner"]]

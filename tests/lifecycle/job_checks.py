@@ -40,6 +40,9 @@ class JobChecks:
         ended = running + undone
         self.jobs.unfinished = [job for job in self.jobs.unfinished if job not in ended]
 
+        for job in running:
+            if job.action == "reprocess":
+                job.choices = {each: self.service.choice_for(each) for each in job.selected}
         photos = self.jobs.photos_of(*running)
         candidates = [self._matching_outcomes(photo, documents) for photo in photos]
         for job, document in documents.items():

@@ -2,7 +2,8 @@
 
 - No job undoes a hiding or a deletion that came after its creation, or destroys what an earlier
   request restores.
-- A job that was undone changes nothing, even if it was sent twice.
+- A job that was undone changes nothing, even if it was sent twice. No undo lifts a later ban.
+- After a job that a later request to reprocess has overtaken, visitors get what both allow.
 
 Jobs run side by side. So ``outcomes`` lets them reach a photo in every order that is allowed, and
 the machine continues with the outcome that the service has chosen.
@@ -17,7 +18,7 @@ from typing import Any, NamedTuple
 
 from lifecycle.history import KEY, History, Request, now
 from lifecycle.model import Library, Photo
-from lifecycle.presets import PRESETS
+from lifecycle.presets import Choice, Gets, Preset
 
 OPPOSITES = {"hide": "unhide", "unhide": "hide", "delete": "restore", "restore": "delete"}
 UNDO_TERMS = {"hide": "hidden_by_job", "delete": "deleted_by_job"}
@@ -43,7 +44,9 @@ class Job:
     terms: dict[str, Any]
     selected: dict[str, Selected]  # by photo id
     has_trash: bool  # when it was created
-    preset: str = ""  # the target of a reprocessing
+    presets: dict[str, Preset]  # as the file had them then
+    preset: str = ""  # the target of a reprocessing; by default, the photo's own
+    choices: dict[str, Choice] = field(default_factory=dict)  # by photo id, once it has ended
     undoes: "Job | None" = None
     undone_times: frozenset[int] = frozenset()  # of the undone job and its repetitions
     unfinished_before: tuple["Job", ...] = ()  # when it was created
@@ -81,6 +84,7 @@ class Jobs:
     created: list[Job] = field(default_factory=list)
     lost: set[Job] = field(default_factory=set)  # a restored backup lacks them
     unfinished: list[Job] = field(default_factory=list)
+    bans: list[tuple[str, int]] = field(default_factory=list)  # the owner, and the time
     saved_at: int = 0
     saved: dict[Job, bool] = field(default_factory=dict)  # whether each was paused
 
@@ -125,6 +129,9 @@ class Jobs:
         """Add a new job. It repeats an earlier one only if the database still has that one."""
         known = [each for each in self.created if each not in self.lost]
         alike = [each for each in known if (each.action, each.terms) == (job.action, job.terms)]
+        for owner, banned_at in self.bans:
+            if owner == job.terms.get("owner"):
+                alike = [each for each in alike if each.at > banned_at]
         job.series = alike[0].series if alike else job.at
         job.unfinished_before = tuple(self.unfinished)
         self.created.append(job)
@@ -137,6 +144,7 @@ class Jobs:
     def restore(self) -> None:
         """Return to the jobs of the backup. None of them publishes or destroys without consent."""
         self.lost |= {job for job in self.created if job.at > self.saved_at}
+        self.bans = [(owner, at) for owner, at in self.bans if at < self.saved_at]
         self.unfinished = list(self.saved)
         for job, was_paused in self.saved.items():
             job.paused = was_paused or job.action in NEED_CONSENT
@@ -201,7 +209,7 @@ def _steps(job: Job, photo: Photo, paused: list[Job]) -> Iterator[Step]:
         for history in photo.hidings.variants():
             yield _unhide(job, deepcopy(photo), history)
     else:
-        yield _reprocess(job, deepcopy(photo))
+        yield from _reprocess(job, photo)
 
 
 def _kept(parties: set[str]) -> list[str]:
@@ -257,12 +265,20 @@ def _empty(job: Job, photo: Photo, paused: list[Job]) -> Iterator[Step]:
         yield Step(emptied, ["skipped" if photo.preserved else "done"])
 
 
-def _reprocess(job: Job, photo: Photo) -> Step:
-    if photo.trashed:
-        photo.reprocess_in_trash(job.preset)
-        return Step(photo, ["skipped"])
+def _reprocess(job: Job, photo: Photo) -> Iterator[Step]:
+    preset = job.presets[job.preset or photo.preset]
+    choice = job.choices[photo.id]
     is_overtaken = photo.preset_chosen_at > job.at
-    if is_overtaken and photo.rules.adds_restriction_to(PRESETS[job.preset]):
-        return Step(photo, ["skipped"])  # no job undoes a later restriction
-    photo.reprocess(job.preset)
-    return Step(photo, ["done"])
+    has_yielded = photo.preset_offered_at > job.at and not preset.is_chosen(choice)
+    may_skip = is_overtaken or photo.preset_offered_at > job.at
+    if may_skip and photo.rules.is_chosen(choice) and photo.rules.gets in preset.gets:
+        yield Step(photo, ["skipped"])
+    if is_overtaken or has_yielded:
+        preset = preset.keeping(photo.rules, ~Gets.NOTHING, choice)
+    changed = deepcopy(photo)
+    if photo.trashed:
+        changed.reprocess_in_trash(preset, choice)
+        yield Step(changed, ["skipped"])
+    else:
+        changed.reprocess(preset)
+        yield Step(changed, ["done"])

@@ -6,6 +6,7 @@ values, so that the steps that Hypothesis prints can be pasted into a test.
 
 import sys
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from datetime import datetime, timedelta
 from itertools import count
 from typing import Any
@@ -18,7 +19,17 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, pr
 
 from lifecycle.backup_actions import BackupActions, BackupPlan, backup_plans
 from lifecycle.checks import COMPLAINT, REASON, STATEMENT, Checks
-from lifecycle.drawing import at_most_every, owners, photos, presets, rarely, recovery_presets
+from lifecycle.drawing import (
+    at_most_every,
+    editions,
+    owners,
+    photos,
+    presets,
+    presets_or_own,
+    rarely,
+    recovery_presets,
+)
+from lifecycle.history import now
 from lifecycle.job_actions import JobActions
 from lifecycle.job_checks import JobChecks
 from lifecycle.job_model import Job, Jobs
@@ -45,7 +56,7 @@ from lifecycle.model import (
 )
 from lifecycle.outside import Response
 from lifecycle.pictures import File
-from lifecycle.presets import PRESETS, STRICTEST
+from lifecycle.presets import EDITED, EDITIONS, STRICTEST, Gets, presets_of_file
 from lifecycle.service import ATTEMPTS, Service
 from lifecycle.turn_actions import TurnActions
 from photo_pipeline.tools.recovery.skipping import Period
@@ -56,7 +67,8 @@ creators = st.sampled_from(CREATORS)
 good_files = st.sampled_from(("new", "new", "new", "same", "spam", "lookalike", "copied"))
 bad_files = st.sampled_from(("truncated", "truncated", "text", "padded"))
 sizes = st.sampled_from((0, 100))
-stricter_presets = st.sampled_from(("signed", "proofs", STRICTEST))
+gates = st.sampled_from(("screened", "moderated"))
+presets_during_run = st.sampled_from(("signed", "proofs", "gated", "gated", "bare", STRICTEST))
 skipped_deletions = st.sampled_from((None, "period", "job", "job"))
 report_kinds = st.sampled_from(("report", "report", "appeal"))
 FAR_FUTURE = "2099-01-01T00:00:00Z"
@@ -101,6 +113,7 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
         for owner in self.owners:
             self.sign_in(owner)
         self.block_spam()
+        self.edit_presets_file(EDITIONS[0])
 
     def pick(self, number: int, *, may_run: bool = False) -> Photo:
         """Return a photo that is not deleted; for the highest number, any recent one.
@@ -248,8 +261,8 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
         if self.send(caller, "PATCH", "/photos/{}", photo, edit=EDITS[edit].request, **switch):
             if hides:
                 photo.hide(by_owner=self.is_free_choice(caller))
-            if caller == BACK_END and edit != photo.edit:
-                photo.take_current_preset()
+            if edit != photo.edit:
+                self.give_current_preset(photo, caller)
             photo.change_edit(edit)
         self.check.photo(photo)
         self.check.awaits_detection(photo)
@@ -277,8 +290,7 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
             photo.creator = photo.creator or FIXED_CREATOR  # it cannot change what others have sent
         if not keep_texts:
             photo.copyright = None
-        if self.name_caller(caller, photo) not in self.owners:
-            photo.take_current_preset()
+        self.give_current_preset(photo, self.name_caller(caller, photo))
         photo.replace(file)
         document = self.check.photo(photo)
         if photo.running:
@@ -301,10 +313,16 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
             "truncated": (data[: len(data) // 2], 202, "failed", "unreadable_image"),
         }[kind]
         self.send_file(caller, photo, data, status)
+        photo.preset_offered_at = now()
         replacement = self.check.photo(photo)["replacement"]
         assert (replacement["status"], replacement["error"]["code"]) == (result, code)
         assert data not in self.check.stored_pictures(photo), "the file remains"
         self.check.accounts()
+
+    def give_current_preset(self, photo: Photo, caller: str) -> None:
+        current = self.library.presets[photo.preset]
+        choice = self.service.choice_for(photo.id)
+        photo.take_current_preset(current, choice, by_owner=caller in self.owners)
 
     def send_file(
         self, caller: str, photo: Photo, data: bytes, outcome: int, **fields: str
@@ -344,9 +362,8 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
         if self.send(caller, "PATCH", "/photos/{}", photo, creator=creator, **focus):
             if caller not in self.fixed:
                 photo.creator = creator
-            if moves_focus and caller == BACK_END:
-                photo.take_current_preset()
             if moves_focus:
+                self.give_current_preset(photo, caller)
                 photo.run()
         self.check.photo(photo)
 
@@ -745,39 +762,62 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
 
     # The operator
 
+    @property
+    def may_edit_presets(self) -> bool:
+        """The model does not say which version a backup or an upload in progress gets."""
+        presets_in_use = {upload.fields["preset"] for upload in self.library.unfinished}
+        return not self.busy_backup and EDITED not in presets_in_use
+
+    @precondition(lambda self: self.may_edit_presets)
+    @rule(edition=editions)
+    @at_most_every(12)
+    def change_preset(self, edition: str) -> None:
+        self.edit_presets_file(edition)
+
+    def edit_presets_file(self, edition: str) -> None:
+        """Change the preset EDITED. Its photos and the existing jobs keep their version."""
+        self.library.presets = presets_of_file(edition, self.service.edit_presets(edition))
+        self.library.backup_has_other_presets = True
+        for job in self.jobs.created:  # ``recover`` can no longer reconstruct that version
+            job.presets[EDITED] = replace(job.presets[EDITED], combinations=2)
+
     @has_photos
-    @rule(number=photos, preset=presets, in_trash=rarely)
+    @rule(number=photos, preset=presets_or_own, in_trash=rarely)
     def reprocess(self, number: int, preset: str, in_trash: bool = False) -> None:
-        photo, url = self.pick_restorable(number, in_trash), "/photos/{}/reprocess"
+        self.send_reprocessing(self.pick_restorable(number, in_trash), preset)
+
+    def send_reprocessing(self, photo: Photo, preset: str = "") -> None:
+        """Ask for *preset*, or by default for the current version of the photo's own."""
+        url = "/photos/{}/reprocess"
+        body = {"preset": preset} if preset else {}
+        wanted = self.library.presets[preset or photo.preset]
         outcomes = (202, 410) if photo.trashed else (202,)
-        accepted = self.send(
-            OPERATOR, "POST", url, photo, *outcomes, reaches_trash=True, preset=preset
-        )
+        accepted = self.send(OPERATOR, "POST", url, photo, *outcomes, reaches_trash=True, **body)
         if photo.trashed and accepted:
-            photo.reprocess_in_trash(preset)
+            photo.reprocess_in_trash(wanted, self.service.choice_for(photo.id))
         elif photo.trashed:
-            photo.missed_preset = preset
+            photo.missed_preset = wanted
         elif accepted:
-            photo.reprocess(preset)
+            photo.reprocess(wanted)
         self.check.photo(photo)
 
     def complete_check(self, number: int) -> None:
         """Give a photo with the preset UNCHECKED a gate whose checks can run."""
         photo = self.pick(number)
         self.send(OPERATOR, "POST", "/photos/{}/reprocess", photo, 202, preset="screened")
-        photo.complete_check("screened")
+        photo.complete_check(self.library.presets["screened"])
         self.check.photo(photo, thoroughly=True)
 
     @has_photos
-    @rule(number=photos, preset=stricter_presets)
+    @rule(number=photos, preset=presets_during_run, gate=gates)
     @at_most_every(10)
-    def reprocess_during_run(self, number: int, preset: str) -> None:
-        """Ask for *preset* while the photo waits for detection. Only a stricter one is accepted."""
+    def reprocess_during_run(self, number: int, preset: str, gate: str = "screened") -> None:
+        """Ask for *preset* while the photo waits for detection. Hiding a picture cannot wait."""
         photo = self.pick(number % 5, may_run=True)
         if not photo.running:
             if "detect" not in self.service.paused:
                 self.service.pause("detect")
-            self.reprocess(number % 5, "screened")
+            self.reprocess(number % 5, gate)
 
         def waits_for_detection() -> dict[str, Any]:
             document = self.service.call(BACK_END, "GET", f"/status/{photo.id}")
@@ -786,13 +826,17 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
             return document
 
         moderation = self.service.eventually(waits_for_detection)["moderation"] or {}
-        is_stricter = PRESETS[preset].is_stricter_than(photo.rules)
-        outcome = 202 if is_stricter and not photo.run_replaces else 409
-        if self.send(OPERATOR, "POST", "/photos/{}/reprocess", photo, outcome, preset=preset):
-            photo.replace_run(preset, is_undetected=moderation.get("verdict") == "pending")
+        wanted = self.library.presets[preset]
+        hides_picture = photo.rules.access not in wanted.access
+        outcomes = (202,) if hides_picture else (202, 409)
+        if photo.run_replaces:
+            outcomes = (409,)
+        if self.send(OPERATOR, "POST", "/photos/{}/reprocess", photo, *outcomes, preset=preset):
+            choice = self.service.choice_for(photo.id)
+            photo.replace_run(wanted, choice, is_undetected=moderation.get("verdict") == "pending")
             self.has_stale_message = True
             response = self.service.request(VISITOR, "GET", f"/photos/{photo.id}/{CLEAN}")
-            assert response.status != 200, f"{photo} is public until its run"
+            assert response.status != 200 or not hides_picture, f"{photo} is public until its run"
         self.check.photo(photo)
 
     @has_photos
@@ -933,7 +977,7 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
         whose original is missing afterwards. *preset* is for the photos that the backup lacks.
         """
         self.end_runs()
-        if self.library.backup_lacks_deep_combination():  # ``recover`` would hold that photo
+        if self.library.may_lack_recorded_preset():  # ``recover`` would hold that photo
             self.back_up(delete=True)
         # No record has the preset that ``recover`` gave a photo, so the operator repeats it.
         preset = self.recovery_preset = self.recovery_preset or preset
@@ -971,7 +1015,8 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
             if self.service.has_blank_copyright(photo.id):
                 photo.keep_copyright_cleared()
             if photo not in withdrawn and f"{photo.id}: made private" in output:
-                may_be_hidden = preset and photo.gated and photo.id not in self.library.backup
+                may_show_more = photo.gated or Gets.METADATA not in photo.uploaded_with.gets
+                may_be_hidden = preset and may_show_more and photo.id not in self.library.backup
                 assert may_be_hidden, f"{output!r} hides {photo}"
                 photo.hide(by_owner=False)
 

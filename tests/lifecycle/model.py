@@ -17,18 +17,19 @@ history.py has a third twin, for jobs that were undone. job_model.py has the pro
 
 from collections.abc import Callable
 from copy import deepcopy
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import wraps
 from typing import Any, NamedTuple
 
 from lifecycle.history import KEY, OWNER, History, Request, now
 from lifecycle.pictures import SIDE, File
-from lifecycle.presets import PRESETS, STAGE_FLAG, Preset
+from lifecycle.presets import DETAILS, PHOTOS, PICTURES, STAGE_FLAG, Choice, Gets, Preset
 
 VISITOR, BACK_END, MODERATOR, OPERATOR = "visitor", "back-end", "moderator", "operator"
 """Every other caller is the id of an owner, who uses a token."""
 
 ORIGINAL, CLEAN, WATERMARKED, SIZE = "original", "size-l", "size-l-watermarked", "w16"
+SECOND_SIZE = "size-m"
 CROP = f"w{SIDE}-16x9.png"  # no picture is wider, so this is the largest crop of that ratio
 MAX_PHOTOS, MAX_BYTES = 3, 100_000  # the quota of each owner; only a padded file exceeds the bytes
 MAX_LISTED_REPORTS = 20
@@ -126,7 +127,7 @@ class Photo:
     deletions: History = field(default_factory=History)
     deleted_at: int = field(default=0, compare=False)  # when it has entered the trash
     undeletions: int = field(default=0, compare=False)
-    missed_preset: str | None = field(default=None, compare=False)  # asked for in the trash
+    missed_preset: Preset | None = field(default=None, compare=False)  # asked for in the trash
     owes_run: bool = False  # it has got a preset in the trash
     undetected: bool = field(default=False, compare=False)  # in the trash, its verdict is pending
     trashed: bool = False  # it is deleted, and can be restored
@@ -142,7 +143,9 @@ class Photo:
     released_whole: bool = False  # it was released at some time without a crop
     former_owners: frozenset[str | None] = frozenset()  # its earlier events name them
     reprocessings: int = 0
-    preset_chosen_at: int = field(default=0, compare=False)
+    preset_chosen_at: int = field(default=0, compare=False)  # no older job undoes that choice
+    preset_offered_at: int = field(default=0, compare=False)  # an older job may yield to that
+    uploaded_with: Preset
     deep_combinations: int = 0  # how often a combined preset was combined again
     exempt: bool = field(default=False, compare=False)  # an approval may override the blocklist
     restored: bool = field(default=False, compare=False)
@@ -238,7 +241,8 @@ class Photo:
 
     @property
     def renditions(self) -> tuple[str, ...]:
-        return (CLEAN, WATERMARKED) if self.rules.watermarked else (CLEAN,)
+        clean = (SECOND_SIZE, CLEAN) if Gets.SECOND_SIZE in self.rules.gets else (CLEAN,)
+        return (*clean, WATERMARKED) if self.rules.watermarked else clean
 
     @property
     def gone(self) -> bool:
@@ -278,12 +282,12 @@ class Photo:
     def may_have_text(self) -> bool:
         """Whether the text of its sign may be stored and found."""
         is_visible = self.file.has_sign and not self.cropped and not self.deleted
-        return is_visible and self.rules.gate is not None and self.rules.gate.reads_text
+        return is_visible and self.rules.reads_text
 
     @property
     def stage_flags(self) -> set[str]:
         """The flags of review stages. They follow the gate through every edit, file and preset."""
-        has_stage = self.rules.gate is not None and self.rules.gate.has_review_stage
+        has_stage = Gets.FLAGGED not in self.rules.gets
         return {f"inspect/{STAGE_FLAG}"} if has_stage else set()
 
     @property
@@ -306,7 +310,7 @@ class Photo:
             return self._shows_moderator(picture)
         if self.deleted:
             return False
-        withheld = self.rules.watermarked and picture in (ORIGINAL, CLEAN)
+        withheld = self.rules.watermarked and picture in (ORIGINAL, CLEAN, SECOND_SIZE)
         needs_key = self.needs_key or picture == ORIGINAL
         has_key = signed_url or self.shows_status(caller)
         if self.verdict not in RELEASED or withheld or (needs_key and not has_key):
@@ -423,21 +427,46 @@ class Photo:
 
     def _change_preset(self, preset: Preset) -> None:
         before, self.rules = self.rules, preset
-        self.preset_chosen_at = now()
+        loses_something = before.gets not in preset.gets
+        if loses_something:
+            self.preset_chosen_at = now()
         if preset.combinations > 1:
             self.deep_combinations += 1
         begins_to_hold = self.verdict in (None, "passed") and self.rules.detected == "review"
-        if begins_to_hold or before.access != self.rules.access:
+        if begins_to_hold or loses_something or before.access != self.rules.access:
             self._take_down()
         self.reprocessings += 1
 
-    def take_current_preset(self) -> None:
-        """Drop the restrictions that it has kept. A key's edit uses the preset of the file."""
-        if self.rules != PRESETS[self.preset]:
-            self._change_preset(PRESETS[self.preset])
+    @also_for_twins
+    def take_current_preset(self, current: Preset, choice: Choice, *, by_owner: bool) -> None:
+        """Take the preset of the file for an edit. An owner escapes neither it nor the own one."""
+        if current == self.rules:
+            return
+        self.preset_offered_at = now()
+        if by_owner and self.rules.is_chosen(choice):
+            escaped = self.rules.gets & ~current.gets & ~DETAILS
+            assert not escaped, f"visitors get {escaped} after the owner's edit of {self}"
+            return
+        self._change_preset(self._with_restrictions(current, choice) if by_owner else current)
+        if self.verdict in (None, "passed"):
+            self.verdict = self.rules.detected
+        self.swapped = self.swapped or None
 
-    def reprocess(self, preset: str) -> None:
-        self._run_with(PRESETS[preset])
+    def _with_restrictions(self, preset: Preset, choice: Choice) -> Preset:
+        """Visitors gain no picture. Only another gate replaces a gate, and only after a verdict."""
+        own = self.rules
+        checks = PHOTOS if self.undetected or not preset.gate else choice.checks
+        combined = preset.keeping(own, PICTURES | checks, choice)
+        keeps_watermark = own.watermarked and not preset.watermarked
+        if keeps_watermark and Gets.SECOND_SIZE in own.gets & ~preset.gets:
+            # The manual lets such a photo keep its renditions, in the trash behind signed URLs.
+            gets = (combined.gets & ~DETAILS) | (own.gets & DETAILS)
+            return replace(combined, gets=gets & ~Gets.UNSIGNED if self.trashed else gets)
+        return combined
+
+    def reprocess(self, preset: Preset) -> None:
+        self.preset_chosen_at = now()
+        self._run_with(preset)
 
     @also_for_twins
     def _run_with(self, preset: Preset) -> None:
@@ -450,17 +479,18 @@ class Photo:
         self.swapped = swapped  # it enters the review queue with its new pictures
 
     @also_for_twins
-    def complete_check(self, preset: str) -> None:
+    def complete_check(self, preset: Preset) -> None:
         """Reprocess a photo that only the preset UNCHECKED has held. That hold was no finding."""
         if self.verdict == "review" and not self.is_held:
             self.verdict = "passed"
         self.reprocess(preset)
 
     @also_for_twins
-    def reprocess_in_trash(self, preset: str) -> None:
+    def reprocess_in_trash(self, preset: Preset, choice: Choice) -> None:
         """Take *preset*, but lose no restriction. The run waits for the restore."""
         self.missed_preset = None
-        combined = PRESETS[preset].with_restrictions_of(self.rules)
+        self.preset_chosen_at = now()
+        combined = self._with_restrictions(preset, choice)
         if combined == self.rules:
             return
         self._change_preset(combined)
@@ -470,15 +500,17 @@ class Photo:
         self._check_blocklist()
 
     @also_for_twins
-    def replace_run(self, preset: str, *, is_undetected: bool) -> None:
-        """Abandon the run for one with *preset*. A photo that awaits its verdict still gets one."""
+    def replace_run(self, preset: Preset, choice: Choice, *, is_undetected: bool) -> None:
+        """Abandon the run for one with *preset*. A photo that awaits a verdict keeps its checks."""
         self.gated |= self.rules.detected is not None  # ``observe`` has not seen the abandoned run
-        rules = PRESETS[preset]
+        rules = preset
+        if self.is_held:  # the hold hides whether it awaits a verdict
+            rules = preset.keeping(self.rules, choice.checks, choice)
         if is_undetected:
-            rules = rules.with_gate_of(self.rules)
+            rules = preset.keeping(self.rules, PHOTOS, choice)
             self.allowed.pop("verdict", None)
             self.verdict = None
-        self._run_with(rules)
+        self.reprocess(rules)
         if self.file == SPAM and is_undetected:
             self.allow(verdict=set(WAITING))
         self.swapped = None
@@ -639,7 +671,7 @@ class Photo:
         self.running = self.rules.detected is not None and (self.owes_run or self.undetected)
 
     def restore(
-        self, saved: "Photo | None", earlier_owners: set[str | None], preset: str | None
+        self, saved: "Photo | None", earlier_owners: set[str | None], preset: Preset | None
     ) -> None:
         """Keep every takedown. Other changes since the backup, which has *saved*, may be lost.
 
@@ -672,10 +704,13 @@ class Photo:
         self.allow(folder=saved.possible("folder") if saved else {None})
         self._restore_copyright(saved)
         self.allow(rules=self.possible("rules") | self.presets)
+        self.preset_offered_at = now()
+        if saved and saved.rules in self.possible("rules"):
+            self.preset_chosen_at = saved.preset_chosen_at
         if saved is None:  # ``recover`` creates a document from the files
             self.reprocessings += 1
             if preset and not self.takedowns - self.deleted:
-                self.allowed["rules"].add(PRESETS[preset])
+                self.allowed["rules"].add(preset)
         if self.verdict == "rejected":
             self.without_hold = frozenset({"rejected"})
             return
@@ -708,7 +743,7 @@ class Photo:
         may_be_held = self.moderated or self.is_held or saved is None or saved.is_held
         if saved and saved.rules.gate and self.new_pictures != saved.new_pictures:
             # It has left the backup's gate, which has not passed its latest picture.
-            may_be_held |= any(preset.gate is None for preset in self.possible("rules"))
+            may_be_held |= any(not preset.gate for preset in self.possible("rules"))
         verdicts = self._held_as if may_be_held else set()
         return verdicts | RELEASED if self.possible("verdict") & RELEASED else verdicts
 
@@ -760,6 +795,8 @@ class Library:
 
     photos: list[Photo] = field(default_factory=list)
     uploads: list[Upload] = field(default_factory=list)
+    presets: dict[str, Preset] = field(default_factory=dict)  # as the file has them now
+    backup_has_other_presets: bool = False
     files: int = 0
     takes_turns: bool = False
     erased_owners: set[str] = field(default_factory=set)
@@ -831,7 +868,10 @@ class Library:
         return self.used_by(owner, finishing) < MAX_PHOTOS
 
     def add(self, *, preset: str, hidden_by: str | None, **fields: Any) -> Photo:
-        photo = Photo(**fields, rules=PRESETS[preset], copyright=fields["file"].copyright)
+        rules = self.presets[preset]
+        photo = Photo(
+            **fields, rules=rules, uploaded_with=rules, copyright=fields["file"].copyright
+        )
         if hidden_by:
             photo.hide(by_owner=hidden_by == photo.owner)
         photo.run()
@@ -880,13 +920,14 @@ class Library:
         self.backup = {photo.id: deepcopy(photo) for photo in self.photos}
         self.saved_uploads = {upload.url: deepcopy(upload) for upload in self.uploads}
         self.erased_since_backup.clear()
+        self.backup_has_other_presets = False
         self.copied_owners = {}
 
     def restore(self, preset: str | None) -> None:
         assert self.backup is not None
         for photo in self.photos:
             saved = self.backup.get(photo.id)
-            photo.restore(saved, self._earlier_owners(photo, saved), preset)
+            photo.restore(saved, self._earlier_owners(photo, saved), self.presets.get(preset))
         for upload in self.uploads:
             upload.restore(self.saved_uploads.get(upload.url))
 
@@ -897,9 +938,11 @@ class Library:
             return {None if photo.gone else recorded}
         return {recorded, None if saved.owner in self.erased_since_backup else saved.owner}
 
-    def backup_lacks_deep_combination(self) -> bool:
+    def may_lack_recorded_preset(self) -> bool:
         """Return whether a photo has had a preset since that ``recover`` may not reconstruct."""
         assert self.backup is not None
+        if self.backup_has_other_presets:
+            return True
         saved = {photo.id: photo.deep_combinations for photo in self.backup.values()}
         return any(photo.deep_combinations != saved.get(photo.id, 0) for photo in self.photos)
 

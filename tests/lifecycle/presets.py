@@ -1,14 +1,42 @@
-"""What the presets in presets.toml mean. Like model.py, this imports nothing from the product."""
+"""What visitors get with each preset. Like model.py, this imports nothing from the product.
+
+Nothing here says which preset is stricter. The service chooses whether it refuses a request, skips
+a photo or combines two presets. The model says only what visitors may get afterwards.
+"""
 
 from dataclasses import dataclass, field, replace
+from enum import Flag, auto
 from typing import NamedTuple
 
 
-class Gate(NamedTuple):
-    verdict: str  # what detection gives a harmless photo
-    reads_text: bool = False
-    flags_word: bool = False  # see ``LISTED_WORD``
-    has_review_stage: bool = False  # a stage of a package gives every photo ``STAGE_FLAG``
+class Gets(Flag):
+    """What a preset lets visitors get. With two presets in force, they get the intersection."""
+
+    NOTHING = 0
+    UNSIGNED = auto()  #: pictures without a signed URL
+    UNMARKED = auto()  #: pictures without a watermark
+    SECOND_SIZE = auto()
+    METADATA = auto()
+    UNJUDGED = auto()  #: photos that detection has not seen
+    DOUBTFUL = auto()  #: photos with any unsafe score
+    FLAGGED = auto()  #: photos with ``STAGE_FLAG``, which a stage of a package gives every photo
+    WITH_WORD = auto()  #: photos with ``LISTED_WORD``
+    UNRULED = auto()  #: photos for which a rule could not be checked
+
+
+PICTURES = Gets.UNSIGNED | Gets.UNMARKED
+DETAILS = Gets.SECOND_SIZE | Gets.METADATA
+PHOTOS = ~(PICTURES | DETAILS)
+
+
+class Choice(NamedTuple):
+    """What the service has chosen for a photo, where the manual leaves it a choice."""
+
+    name: str
+    version: str
+    credited: bool
+    wide_gamut: bool
+    checks: Gets  # the photos that its gate holds
 
 
 @dataclass(frozen=True)
@@ -16,71 +44,86 @@ class Preset:
     """A preset of the file, or one that is combined with a photo's own restrictions."""
 
     name: str
-    gate: Gate | None = None
-    signed: bool = False
-    watermarked: bool = False  # the other pictures are withheld
+    gets: Gets
+    version: str = ""  # as the service reports it
     credited: bool = False  # the watermark shows the creator
     wide_gamut: bool = False
+    reads_text: bool = field(default=False, compare=False)
     combinations: int = field(default=0, compare=False)  # how many in a row have led to it
 
     @property
-    def detected(self) -> str | None:
-        return self.gate.verdict if self.gate else None
+    def signed(self) -> bool:
+        return Gets.UNSIGNED not in self.gets
 
     @property
-    def access(self) -> tuple[bool, bool]:
-        return self.signed, self.watermarked
+    def watermarked(self) -> bool:
+        return Gets.UNMARKED not in self.gets
 
-    def adds_restriction_to(self, other: "Preset") -> bool:
-        """Return whether it has a gate that *other* lacks, or hides a further picture."""
-        if self.gate and not other.gate:
-            return True
-        pairs = zip(self.access, other.access, strict=True)
-        return any(own and not others for own, others in pairs)
+    @property
+    def gate(self) -> bool:
+        return Gets.UNJUDGED not in self.gets
 
-    def is_stricter_than(self, other: "Preset") -> bool:
-        """A gate with other rules counts as stricter too."""
-        return self.adds_restriction_to(other) or self.gate not in (None, other.gate)
+    @property
+    def detected(self) -> str | None:
+        """The verdict that detection gives the harmless photos of the machine."""
+        if not self.gate:
+            return None
+        passes = Gets.DOUBTFUL | Gets.FLAGGED | Gets.UNRULED in self.gets
+        return "passed" if passes else "review"
 
-    def with_restrictions_of(self, own: "Preset") -> "Preset":
-        """Return the preset for a photo in the trash, which keeps its *own* restrictions."""
+    @property
+    def access(self) -> Gets:
+        return self.gets & PICTURES
+
+    def is_chosen(self, choice: Choice) -> bool:
+        return (self.name, self.version) == (choice.name, choice.version)
+
+    def keeping(self, own: "Preset", kept: Gets, choice: Choice) -> "Preset":
+        """Return this preset for a photo whose visitors must gain nothing of *kept*."""
+        assert choice.credited in (self.credited, own.credited), choice
+        assert choice.wide_gamut in (self.wide_gamut, own.wide_gamut), choice
         combined = replace(
             self,
-            gate=self.gate or own.gate,
-            signed=self.signed or own.signed,
-            watermarked=self.watermarked or own.watermarked,
-            credited=self.credited if self.watermarked else own.credited,
+            gets=self.gets & (own.gets | ~kept),
+            version=choice.version,
+            credited=choice.credited,
+            wide_gamut=choice.wide_gamut,
+            reads_text=self.reads_text or own.reads_text,
+            combinations=self.combinations + own.combinations + 1,
         )
-        return self._counted(combined, own)
-
-    def with_gate_of(self, own: "Preset") -> "Preset":
-        """Return the preset for a photo that its *own* gate has not judged yet."""
-        return self._counted(replace(self, gate=self.gate or own.gate), own)
-
-    def _counted(self, combined: "Preset", own: "Preset") -> "Preset":
-        if combined == self:
-            return self
-        return replace(combined, combinations=own.combinations + 1)
+        return self if combined == self else combined
 
 
 STRICTEST = "strictest"
 UNCHECKED = "unchecked"  # one of its checks cannot run
+EDITED = "edited"  # the operator gives it the table of one of the ``EDITIONS``
+EDITIONS = ("two-sizes", "public", "bare", "signed", "gated", "moderated")
 LISTED_WORD = "Y"
 STAGE_FLAG = "stagesflag"
+
+_PUBLIC = ~Gets.SECOND_SIZE
+_GATED = _PUBLIC & ~Gets.UNJUDGED
+_HELD_PROOFS = _GATED & ~Gets.DOUBTFUL & ~Gets.UNMARKED
 _PRESETS = (
-    Preset("public"),
-    Preset("signed", signed=True),
-    Preset("proofs", watermarked=True, wide_gamut=True),
-    Preset("screened", Gate("passed", reads_text=True)),
-    Preset(UNCHECKED, Gate("review")),
-    Preset("moderated", Gate("review", has_review_stage=True)),
+    Preset("public", _PUBLIC),
+    Preset("two-sizes", _PUBLIC | Gets.SECOND_SIZE),
+    Preset("bare", _PUBLIC & ~Gets.METADATA),
+    Preset("signed", _PUBLIC & ~Gets.UNSIGNED),
+    Preset("proofs", _PUBLIC & ~Gets.UNMARKED, wide_gamut=True),
+    Preset("gated", _GATED),
+    Preset("screened", _GATED, reads_text=True),
+    Preset(UNCHECKED, _GATED & ~Gets.UNRULED),
+    Preset("moderated", _GATED & ~Gets.FLAGGED),
     Preset(
-        "credited",
-        Gate("review", reads_text=True, flags_word=True),
-        watermarked=True,
-        credited=True,
-        wide_gamut=True,
+        "credited", _HELD_PROOFS & ~Gets.WITH_WORD, credited=True, wide_gamut=True, reads_text=True
     ),
-    Preset(STRICTEST, Gate("review"), signed=True, watermarked=True, wide_gamut=True),
+    Preset(STRICTEST, _HELD_PROOFS & ~Gets.UNSIGNED, wide_gamut=True),
 )
 PRESETS = {preset.name: preset for preset in _PRESETS}
+
+
+def presets_of_file(edition: str, versions: dict[str, str]) -> dict[str, Preset]:
+    presets = PRESETS | {EDITED: PRESETS[edition]}
+    return {
+        name: replace(each, name=name, version=versions[name]) for name, each in presets.items()
+    }

@@ -39,6 +39,7 @@ from PIL import Image
 
 from lifecycle.model import BACK_END, MAX_QUEUED, MODERATOR, OPERATOR, VISITOR
 from lifecycle.outside import Cache, Receiver, Response
+from lifecycle.presets import EDITED, EDITIONS, Choice, Gets
 from lifecycle.shortcuts import frozen_objects, taking_shortcuts
 from photo_pipeline import extensions
 from photo_pipeline.api.endpoints.pictures import sizing
@@ -77,6 +78,7 @@ CONSTANTS = {
     "workflows.purging:BULK_INTERVAL_S": 0.05,
     "workflows.purging:LEASE_S": 0.1,  # a backup has the lease of a process that has ended since
     "reconcile.outbox:MIN_AGE_S": 0.1,
+    "roles.presets_reload:CHECK_INTERVAL_S": 0.2,
     "roles.reconcile:EXPIRY_INTERVAL_S": 1.0,  # below MAX_SKIPPED_S
     "storage.identity.comparison:CHECK_INTERVAL_S": 86_400.0,  # the workers outlast a restore
     "storage.inventory:MIN_AGE": timedelta(0),  # of the files that ``recover`` looks at
@@ -97,6 +99,7 @@ class Service:
         self.storage = space.storage
         self.archive = space.storage.with_name("archive")
         self._saved_files = space.storage.with_name("backup")
+        self._presets_file = space.storage.with_name("presets.toml")
         self._saved_documents: dict[str, list[Any]] = {}
         self._space, self._run = space, loop.run_until_complete
         self.paused: set[str] = set()
@@ -110,6 +113,7 @@ class Service:
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
         self.archive.mkdir(parents=True)
+        self._write_presets(EDITIONS[0])
         async with AsyncExitStack() as stack:
             outside = await stack.enter_async_context(_serving(self.cache, self.receiver))
             self._variables = self._environment(outside)
@@ -133,7 +137,7 @@ class Service:
             "PHOTO_ARCHIVE_URL": self.archive.as_uri(),
             "PHOTO_GATED_MAX_AGE_S": "3600",
             "PHOTO_OCR_MODEL": str(ocr_model_folder()),
-            "PHOTO_PRESETS_FILE": str(Path(__file__).with_name("presets.toml")),
+            "PHOTO_PRESETS_FILE": str(self._presets_file),
             "PHOTO_PURGE_URLS": f"{outside}/purge",
             "PHOTO_PURGE_BATCH": "100",
             "PHOTO_SIGNING_SECRETS": "a-secret-for-signed-urls",
@@ -219,6 +223,50 @@ class Service:
             self._run(self._start("api"))
         if on:
             self.eventually(is_announced)
+
+    # Presets
+
+    def _write_presets(self, edition: str) -> None:
+        text = Path(__file__).with_name("presets.toml").read_text()
+        _, _, rest = text.partition(f"[{edition}]\n")
+        table, _, _ = rest.partition("\n\n")
+        self._presets_file.write_text(f"{text}\n[{EDITED}]\n{table}\n")
+
+    def edit_presets(self, edition: str) -> dict[str, str]:
+        """Change the presets file, and return the versions once the API has reloaded it."""
+
+        def reloaded_versions() -> dict[str, str]:
+            listed = self.call(OPERATOR, "GET", "/presets")["presets"]
+            versions = {each["name"]: each["version"] for each in listed}
+            assert versions[EDITED] == versions[edition]
+            return versions
+
+        self._write_presets(edition)
+        return self.eventually(reloaded_versions)
+
+    def choice_for(self, photo_id: str) -> Choice:
+        """Describe the preset of a photo's latest run. No response shows a combined preset."""
+        document = self._database.photos.find_one({"_id": photo_id})
+        document |= (document.get("trash") or {}).get("fields", {})
+        is_running = document["status"] in ("queued", "processing")
+        candidate = document.get("candidate") if is_running else None
+        preset = (candidate or document)["preset"]
+        stages = preset["stages"]
+        detect = stages.get("detect", {})
+        checks = {
+            Gets.UNJUDGED: detect,
+            Gets.DOUBTFUL: detect.get("review") == 0,
+            Gets.FLAGGED: detect.get("review_stages"),
+            Gets.WITH_WORD: detect.get("review_words"),
+            Gets.UNRULED: detect.get("rules"),
+        }
+        return Choice(
+            name=preset["name"],
+            version=preset["version"],
+            credited=stages.get("watermark", {}).get("text") == "{creator}",
+            wide_gamut=stages.get("resize", {}).get("wide_gamut", False),
+            checks=Gets(sum(check.value for check, is_set in checks.items() if is_set)),
+        )
 
     # Requests
 

@@ -4,6 +4,7 @@ import pytest
 
 from lifecycle.machine import PhotoLife
 from lifecycle.model import BACK_END
+from lifecycle.presets import EDITED, PRESETS
 
 
 def states(life: PhotoLife) -> list[str]:
@@ -171,3 +172,47 @@ def test_a_harmless_photo_passes_its_gate_after_a_stricter_preset(life):
     life.reprocess_during_run(number=2, preset="signed")
     photo = life.pick(2)
     assert (photo.preset, photo.verdict, photo.public) == ("signed", "passed", False)
+
+
+@pytest.mark.parametrize("in_trash", [False, True], ids=["served", "trash"])
+@pytest.mark.parametrize(
+    ("older", "later"),
+    [("two-sizes", "public"), ("public", "bare"), ("gated", "moderated"), (EDITED, "bare")],
+)
+def test_an_older_job_gives_visitors_nothing_back(life, older, later, in_trash):
+    life.reprocess(number=0, preset=older)
+    life.overtake_job(number=0, older=older, later=later, in_trash=in_trash)
+    assert life.pick(0).rules.gets == PRESETS[later].gets
+
+
+@pytest.mark.parametrize(("older", "later"), [("proofs", "bare"), ("bare", "gated")])
+def test_the_restrictions_of_an_older_job_and_a_request_survive_a_restore(life, older, later):
+    life.back_up(delete=True)
+    life.overtake_job(number=0, older=older, later=later)
+    life.restore()
+    assert life.pick(0).rules.gets == PRESETS[older].gets & PRESETS[later].gets
+
+
+def test_a_waiting_photo_keeps_its_check_under_another_gate(life):
+    life.reprocess_during_run(number=0, preset="gated", gate="moderated")
+    life.resume("detect")
+    assert (life.pick(0).preset, life.pick(0).verdict) == ("gated", "review")
+
+
+def test_an_owners_edit_gets_the_check_of_the_edited_file(life):
+    life.reprocess(number=0, preset=EDITED)
+    life.change_preset(edition="moderated")
+    life.edit(number=0, caller="owner", edit="rotated")
+    assert life.pick(0).verdict == "review"
+
+
+def test_a_restore_covers_the_deletion_that_it_waits_for(life):
+    life.interfere_with_job(number=0, action="delete", meanwhile=["opposite"])
+    assert states(life) == ["public", "public"]
+
+
+def test_undoing_a_job_lifts_no_ban_with_the_same_terms(life):
+    closing = life.start_job("delete", {"owner": life.owners[0]})
+    life.ban_after_job(number=0)
+    life.send_undo(closing)
+    assert states(life) == ["in the trash", "public"]
