@@ -458,7 +458,8 @@ class Photo:
         checks = PHOTOS if self.undetected or not preset.gate else choice.checks
         combined = preset.keeping(own, PICTURES | checks, choice)
         keeps_watermark = own.watermarked and not preset.watermarked
-        if keeps_watermark and Gets.SECOND_SIZE in own.gets & ~preset.gets:
+        changed = own.gets & ~preset.gets if self.trashed else own.gets ^ preset.gets
+        if keeps_watermark and Gets.SECOND_SIZE in changed:
             # The manual lets such a photo keep its renditions, in the trash behind signed URLs.
             gets = (combined.gets & ~DETAILS) | (own.gets & DETAILS)
             return replace(combined, gets=gets & ~Gets.UNSIGNED if self.trashed else gets)

@@ -82,14 +82,14 @@ async def test_terms_select_the_photos_with_the_claim_of_a_job(library: Library)
 
 async def test_job_repeats_the_first_job_with_its_action_and_terms(library: Library) -> None:
     add = partial(add_job, library, photo_id=await library.add(), photos={"owner": "ada"})
-    of_0_6 = await add("delete")
+    await add("delete")  # of release 0.6.0, which stored no hash
     await add("hide", terms_hash="a")
 
     second = await add("delete", terms_hash="a")
     third = await add("delete", terms_hash="a", photos={"owner": ["ada"]})
     other = await add("delete", terms_hash="b", photos={"owner": "bob"})
 
-    assert (second.repeats, third.repeats, other.repeats) == (of_0_6.ref, of_0_6.ref, None)
+    assert (second.repeats, third.repeats, other.repeats) == (None, second.ref, None)
 
 
 async def test_only_jobs_that_have_failed_since_a_time_are_found(library: Library) -> None:

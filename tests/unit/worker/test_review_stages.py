@@ -347,3 +347,32 @@ def test_any_text_becomes_a_plain_flag(returned: tuple[Any, ...], kept: tuple[st
 def test_one_text_is_no_tuple_of_flags() -> None:
     with pytest.raises(TypeError, match="tuple of names"):
         Output(flags="violence")
+
+
+@FUSED
+@pytest.mark.parametrize("meanwhile", ["nothing", "trash", "report"])
+async def test_waiting_photo_keeps_its_check_under_another_gate(site: Site, meanwhile: str) -> None:
+    await site.upload(FLAGGED)
+    if meanwhile == "trash":
+        await site.call("DELETE", "/photos/{id}", 202)
+    elif meanwhile == "report":
+        await site.call("POST", "/photos/{id}/reports", 200, json={"hold": True})
+
+    await site.reprocess(preset="unchecked")
+
+    if meanwhile == "trash":
+        await site.call("POST", "/photos/{id}/restore", 202)
+    elif meanwhile == "report":
+        await site.call("POST", "/review/{id}", 200, json={"verdict": "dismiss", "by": "x"})
+    await site.assert_run_holds()
+
+
+@FUSED
+async def test_flag_of_a_failed_run_holds_without_its_check(site: Site) -> None:
+    site.world.failures["detect"].append(PermanentError("no model"))
+    await site.process(FLAGGED)
+
+    await site.reprocess(preset="unchecked")
+    await site.world.run()
+
+    assert (site.photo.moderation.verdict, site.photo.public) == (Verdict.REVIEW, False)

@@ -59,6 +59,8 @@ def preset_before_detection(own: Preset, new: Preset) -> Preset:
 
 def preset_in_trash(own: Preset, new: Preset) -> Preset:
     """Return a preset that is no more public than the *new* one, nor than the photo's *own*."""
+    if withholds_more(own, new):
+        own = _with_added_renditions(own, new)
     preset = _with_restrictions(new, own)
     has_other_renditions = preset.stages.get(_RESIZE) != new.stages.get(_RESIZE)
     if has_other_renditions or withholds_more(new, preset):
@@ -85,7 +87,9 @@ def preset_for_older_job(own: Preset, of_job: Preset) -> Preset:
 def combinations(new: Preset, earlier_presets: Iterable[Preset]) -> Iterator[Preset]:
     """Yield what photos with the *earlier_presets* can get in place of the *new* preset."""
     for own in earlier_presets:
-        yield _with_restrictions(new, own)
+        restricted = _with_restrictions(new, own)
+        yield restricted
+        yield _changed(restricted, serve=Serve.SIGNED)  # in the trash of release 0.7.0
         for preset in (new, preset_before_detection(own, new), preset_for_older_job(own, new)):
             yield preset
             yield preset_in_trash(own, preset)
@@ -107,31 +111,31 @@ def _with_restrictions(new: Preset, own: Preset) -> Preset:
 
 
 def _with_own_stages(new: Preset, own: Preset) -> Preset:
-    """Return *own* with those parameters of *new* that keep all its pictures.
+    """Return *own* with those parameters of *new* that leave the names of its pictures alone.
 
     The withheld pictures of *own* then stay right, without asking the stages again.
     """
     stages = dict(own.stages)
-    withheld = list(own.withheld)
-    reserved = list(own.reserved)
-    own_names = rendition_names(own.stages)
-    new_names = rendition_names(new.stages)
-    if own_names and own_names <= new_names:
+    if _RESIZE in new.stages and rendition_names(own.stages) == rendition_names(new.stages):
         stages[_RESIZE] = new.stages[_RESIZE]
-        added = sorted(new_names - own_names)
-        withheld += added
-        if _RESIZE in own.reserved_stages:
-            reserved += added
     if _WATERMARK in stages and _WATERMARK in new.stages:
         look = new.stages[_WATERMARK]
         stages[_WATERMARK] = _mixed(look, stages[_WATERMARK], _WATERMARKED_PICTURES)
+    return _changed(own, name=new.name, description=new.description, stages=stages)
+
+
+def _with_added_renditions(own: Preset, new: Preset) -> Preset:
+    """Return *own* with the renditions of *new*, if that only adds some. They are not public."""
+    own_names = rendition_names(own.stages)
+    new_names = rendition_names(new.stages)
+    if not own_names or not own_names < new_names:
+        return own
+    added = sorted(new_names - own_names)
     return _changed(
         own,
-        name=new.name,
-        description=new.description,
-        stages=stages,
-        withheld=withheld,
-        reserved=reserved,
+        stages={**own.stages, _RESIZE: new.stages[_RESIZE]},
+        withheld=[*own.withheld, *added],
+        reserved=[*own.reserved, *added] if _RESIZE in own.reserved_stages else own.reserved,
     )
 
 

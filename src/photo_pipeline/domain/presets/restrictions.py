@@ -22,7 +22,7 @@ from photo_pipeline.domain.presets.stored import (
     substitute_bounds,
     unmarked_access,
 )
-from photo_pipeline.domain.presets.visibility import UNWATERMARKED
+from photo_pipeline.domain.presets.visibility import UNWATERMARKED, WATERMARKED_AND_BLURRED
 
 _GATES: Final = (Gate.OFF, Gate.HOLD, Gate.BLOCK)  # weakest first
 
@@ -66,17 +66,12 @@ def _limits_access(new: Preset, old: Preset) -> bool:
         return True
     if old.on_demand and not new.on_demand:
         return True
-    if any(new.restriction(name) > old.restriction(name) for name in new.withheld):
-        return True
-    return withholds_more(new, old)
+    return any(new.restriction(name) > old.restriction(name) for name in new.withheld)
 
 
 def withholds_more(first: Preset, second: Preset) -> bool:
     """Return whether *second* serves a kind of picture that *first* restricts more."""
-    first_level, second_level = (
-        UNWATERMARKED.get(unmarked_access(each.stages), 0) for each in (first, second)
-    )
-    if first_level > second_level:  # this covers blurred copies without a watermark too
+    if _unmarked_level(first) > _unmarked_level(second):  # this covers blurred copies too
         return True
     for name in first.withheld:
         # *second* may have other renditions, so ask for all pictures of their stage.
@@ -84,6 +79,10 @@ def withholds_more(first: Preset, second: Preset) -> bool:
         if first.restriction(name) > second.restriction(name, stage):
             return True
     return False
+
+
+def _unmarked_level(preset: Preset) -> int:
+    return UNWATERMARKED.get(unmarked_access(preset.stages), 0)
 
 
 def _stage_of(picture: str, preset: Preset) -> str | None:
@@ -98,6 +97,8 @@ def _limits_content(new: Preset, old: Preset) -> bool:
         return True
     if blurs_more(new, old):
         return True
+    if renditions_to_blur(old.stages) and _unmarked_level(new) > _unmarked_level(old):
+        return True  # *old* withholds the same pictures, but its blurred copies need no watermark
     return bool(surplus_pictures(old, new))
 
 
@@ -118,9 +119,10 @@ def surplus_pictures(preset: Preset, limit: Preset) -> set[str]:
 
 
 def _surplus(pictures: dict[str, Bounds], allowed: dict[str, Bounds]) -> Iterator[str]:
-    # A picture with another name may take the place of a larger one, as `1024` that of `2048`.
-    replaced = [bounds for name, bounds in allowed.items() if name not in pictures]
     for name, bounds in pictures.items():
-        limits = [allowed[name]] if name in allowed else replaced
-        if not any(bounds.fits_into(limit) for limit in limits):
+        # A picture with another name may take the place of a larger one, as `1024` that of `2048`.
+        places = {name} if name in allowed else allowed.keys() - pictures.keys()
+        if not name.endswith(WATERMARKED_AND_BLURRED):
+            places = {each for each in places if not each.endswith(WATERMARKED_AND_BLURRED)}
+        if not any(bounds.fits_into(allowed[each]) for each in places):
             yield name

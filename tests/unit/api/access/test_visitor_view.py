@@ -19,11 +19,14 @@ from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.services.search.photo_query import PhotoTerms
 from photo_pipeline.api.services.search.visitor_search import VISITOR_TERMS
 from photo_pipeline.domain.search.terms import SearchTerms
-from photo_pipeline.domain.views.visitor import VisitorPhoto
+from photo_pipeline.domain.views.visitor import VisitorPhoto, visitor_photo
+from photo_pipeline.urls.public_url import UNKNOWN
 from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.owners import KEYS, OPERATOR, Caller
 from support.pipeline import World, make_photo
+from support.presets import preset_with
+from support.renditions import slot_with
 
 pytestmark = pytest.mark.mongodb
 
@@ -122,6 +125,19 @@ async def test_search_reveals_no_internal_word(visitor: Caller, ids) -> None:
 async def test_private_photo_does_not_exist(visitor: Caller, ids, path: str) -> None:
     problem = await visitor.json(path.format(ids["private"]), status=404)
     assert problem["detail"] == f"no photo {ids['private']}"
+
+
+def test_view_omits_a_reserved_rendition_without_a_watermarked_copy() -> None:
+    preset = preset_with({"watermark.unmarked": "signed"})
+    stages = {
+        "resize": slot_with("resize", ["1280", "640"]),
+        "watermark": slot_with("watermark", ["1280-watermarked"]),
+    }
+    photo = make_photo(list(stages), preset=preset, stages=stages)
+
+    view = visitor_photo(photo, UNKNOWN)
+
+    assert [each.name for each in view.renditions] == ["1280-watermarked"]
 
 
 async def test_key_opens_no_picture(visitor: Caller, ids) -> None:

@@ -5,12 +5,17 @@ from unittest.mock import AsyncMock
 
 import aiohttp
 import pytest
+from aiohttp.test_utils import TestServer
 
+from photo_pipeline.api.access.api_keys.keys import Keyring, parse_keys
+from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.domain.claims import MAX_CLAIMS
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.errors import QuotaExceededError
-from support.api import PHOTO
-from support.fakes.site import PRESETS, FakeSite, fake_site  # noqa: F401
+from support.api import PHOTO, api_over
+from support.fakes.site import PRESETS, WITH_TRASH, FakeSite, fake_site  # noqa: F401
+from support.fakes.stores import FakeSessions
+from support.owners import KEYS, OPERATOR, Caller
 from support.pipeline import STAGES
 
 pytestmark = pytest.mark.mongodb
@@ -101,6 +106,73 @@ async def test_undo_of_the_first_job_covers_its_repetitions(site, switch) -> Non
     await switch.undo(first)
 
     assert await site.is_served()
+
+
+async def test_job_with_other_values_is_no_repetition(site, switch) -> None:
+    mistake = await switch.by_job({"owner": ["ada", "bob"]})
+    other = await switch.by_job({"owner": ["ada", "eve"]})
+
+    assert (await switch.undo(mistake))["kept_by"] == {other: 1}
+    assert not await site.is_served()
+
+
+async def test_job_of_another_key_is_no_repetition(site, switch) -> None:
+    own = await switch.by_job()
+    access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(KEYS)))
+    async with TestServer(api_over(site.world, access=access, settings=WITH_TRASH)) as server:
+        moderator = Caller(site.operator.http, str(server.make_url("")), OPERATOR)
+        body = {"action": switch.action, "photos": OWNER}
+        other = (await moderator.json("/jobs", "POST", 202, json=body))["id"]
+    await site.finish_job(other)
+
+    assert (await switch.undo(own))["kept_by"] == {other: 1}
+    assert not await site.is_served()
+
+
+@pytest.mark.parametrize("earlier_limit", [None, 0])
+async def test_job_after_a_ban_is_no_repetition(site, switch, earlier_limit) -> None:
+    await site.json("PUT", "/owners/ada", json={"max_per_day": earlier_limit})
+    closing = await switch.by_job()
+    await site.json("PUT", "/owners/ada", json={"max_per_day": 0})
+    ban = await switch.by_job()
+    await switch.by_job()  # a retry
+
+    assert (await switch.undo(closing))["kept_by"] == {ban: 1}
+    assert not await site.is_served()
+    await switch.undo(ban)
+    assert await site.is_served()
+
+
+@pytest.mark.parametrize(
+    ("terms", "is_selected"),
+    [
+        (OWNER, True),
+        ({"owner": "bob"}, False),
+        ({"preset": "default", "restorable": True}, True),
+        (OWNER | {"deleted_by_job": "1"}, True),
+        (OWNER | {"deleted_by_job": "99"}, False),
+        ({"deleted_from": "2020-01-01"}, True),
+        ({"deleted_to": "2020-01-01"}, False),
+    ],
+)
+async def test_restore_selects_the_photos_of_a_running_deletion(site, terms, is_selected) -> None:
+    deletion = await site.create_job("delete", OWNER)
+    restore = await site.create_job("restore", terms)
+    await site.finish_job(deletion)
+
+    assert (await site.finish_job(restore))["done"] == is_selected
+    assert await site.is_served() == is_selected
+
+
+async def test_partial_undo_covers_what_its_running_job_has_yet_to_claim(site: FakeSite) -> None:
+    deletion = await site.create_job("delete", OWNER)
+    other = await site.run_job("delete", {"ids": [site.photo.id]})
+    restore = await site.create_job("restore", OWNER | {"deleted_by_job": deletion})
+    await site.finish_job(deletion)
+
+    job = await site.finish_job(restore)
+
+    assert (job["total"], job["kept_by"]) == (1, {other["id"]: 1})
 
 
 async def test_undo_of_a_repetition_names_the_first_job(site, switch) -> None:
@@ -320,6 +392,33 @@ async def test_later_job_loosens_what_a_slow_job_has_restricted(site: FakeSite) 
 
     assert (await site.finish_job(later))["done"] == 1
     assert await site.is_served()
+
+
+@pytest.mark.parametrize("later", ["request", "job", "job in the trash"])
+async def test_older_job_skips_a_photo_after_any_later_request(site: FakeSite, later: str) -> None:
+    if later == "job in the trash":
+        await site.run_job("reprocess", OWNER)  # so that the later job changes nothing
+    older = await site.create_job("reprocess", OWNER, to="other")
+    if later == "job in the trash":
+        await site.delete(site.owner)
+    if later == "request":
+        await site.json("POST", "/photos/{}/reprocess", 202)
+    else:
+        await site.run_job("reprocess", OWNER)
+
+    assert (await site.finish_job(older))["skipped"] == 1
+    await site.restore(site.owner)
+    assert (await site.json("GET", "/photos/{}"))["preset"] == "default"
+
+
+async def test_older_job_adds_its_restriction_to_a_later_one(site: FakeSite) -> None:
+    site.services.plans.presets = make_presets(PRESETS | {"fixed": {"on_demand": False}}, STAGES)
+    older = await site.create_job("reprocess", OWNER, to="signed")
+    await site.run_job("reprocess", OWNER, to="fixed")
+
+    assert (await site.finish_job(older))["done"] == 1
+    assert not await site.is_served()
+    assert not (await site.world.photos.get(site.photo.id)).preset.on_demand
 
 
 async def set_private(site: FakeSite, *, private: bool) -> bool:

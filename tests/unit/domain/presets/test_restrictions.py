@@ -5,10 +5,12 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.domain.moderation import Gate
+from photo_pipeline.domain.changes import photo_requeued
+from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.combining import (
     preset_before_detection,
+    preset_for_older_job,
     preset_for_owner,
     preset_in_trash,
 )
@@ -168,3 +170,65 @@ def test_queued_photo_keeps_only_its_gate() -> None:
     assert (chosen.gate, chosen.stages["detect"]["review"]) == (Gate.HOLD, 0.1)
     assert not added_restrictions(chosen.model_copy(update={"gate": Gate.OFF}), new)
     assert not added_restrictions(new, chosen)
+
+
+@pytest.mark.parametrize("unmarked", ["withheld", "signed"])
+def test_proof_in_the_trash_stays_public_if_a_size_is_added(unmarked: str) -> None:
+    own = preset({"resize": {"sizes": [300]}, "watermark": {"unmarked": unmarked}})
+    new = preset({"resize": {"sizes": [300, 400]}, "watermark": {"renditions": ["300"]}})
+
+    chosen = preset_in_trash(own, new)
+
+    assert public_kinds(chosen) == {(True, False)}
+    assert chosen.stages["resize"] == new.stages["resize"]
+    assert chosen.restriction("400", "resize") is own.restriction("300", "resize")
+
+
+@pytest.mark.parametrize(
+    ("later", "older", "expected"),
+    [
+        ([1024, 320], [2048, 320], [1024, 320]),
+        ([400], [300], [300]),
+        ([400, 300], [400, 200], [400, 200]),
+        ([400, 300], [500, 300, 200], [400, 300]),
+    ],
+)
+def test_older_job_leaves_the_smaller_renditions(later, older, expected) -> None:
+    own, of_job = (preset({"resize": {"sizes": sizes}}) for sizes in (later, older))
+
+    chosen = preset_for_older_job(own, of_job)
+
+    assert (chosen.stages["resize"]["sizes"], chosen.serve) == (expected, Serve.PUBLIC)
+
+
+def test_older_job_makes_proofs_of_only_the_renditions_that_remain() -> None:
+    smaller = {"resize": {"sizes": [1280, 320], "metadata": {"keep": []}}}
+
+    chosen = preset_for_older_job(preset(smaller), preset(WITHHELD))
+
+    expected = smaller | {"watermark": {"unmarked": "withheld", "renditions": ["1280"]}}
+    assert chosen.version == preset(expected).version
+
+
+def test_blurred_copy_without_a_watermark_replaces_none_that_has_one() -> None:
+    clean = preset({"detect": {"blur_faces": ["1280"]}})
+    marked = preset({"detect": {"blur_faces": ["1280-watermarked"]}})
+
+    assert public_kinds(preset_for_older_job(clean, marked)) == {(True, True)}
+    assert public_kinds(preset_for_older_job(marked, clean)) == {(True, True)}
+
+
+@pytest.mark.parametrize(
+    "change",
+    [{"gate": "block"}, {"detect": {"review_codes": True}}, {"resize": {"metadata": {"keep": []}}}],
+)
+def test_stricter_preset_of_an_approved_photo_is_recorded(change: dict[str, Any]) -> None:
+    approved = Moderation(gate=Gate.HOLD, verdict=Verdict.APPROVED)
+    photo = make_photo(tuple(STAGES), preset=preset({"gate": "hold"}), moderation=approved)
+    new = preset({"gate": "hold"} | change)
+
+    run = photo_requeued(
+        photo, preset=new, pipeline=photo.pipeline, from_stage="resize", at=utc_now()
+    )
+
+    assert run.may_need_record

@@ -99,3 +99,11 @@ def test_photo_keeps_its_check_with_its_gate(combine: Any, new: dict[str, Any]) 
     assert order.index("vision") < order.index("detect")
     assert combined.stages["vision"] == own.stages["vision"]
     assert combined.stages["detect"]["review_stages"] == ["vision"]
+
+
+def test_pending_photo_is_held_if_its_check_gets_other_parameters() -> None:
+    new = preset(CHECKED | {"vision": {"suffix": "new"}})
+
+    combined = preset_before_detection(preset(CHECKED), new)
+
+    assert (combined.stages["vision"]["suffix"], combined.stages["detect"]["review"]) == ("new", 0)

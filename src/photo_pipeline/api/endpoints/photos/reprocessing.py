@@ -99,7 +99,8 @@ def _restriction(photo: Photo, planned: PlannedPreset, label: str | None) -> lis
     if has_preset and photo.status is PhotoStatus.QUEUED:  # the request is repeated
         return []
     raise errors.PhotoDeletedError(
-        f"photo {photo.id} was deleted; in the trash, it takes only a stricter preset"
+        f"photo {photo.id} was deleted; in the trash, it takes only a stricter preset, and a job "
+        "can give it any other"
     )
 
 
@@ -111,12 +112,12 @@ API_DOCS[reprocess_photo] = EndpointDoc(
     "A stage skips its work if its input, version and parameters have not changed. The renditions "
     "of the previous run stay until a stage replaces them, but the new preset decides at once who "
     "gets them. The run ends with an outcome event, as after an upload.\n\n"
-    "A stricter preset is also accepted while the photo is `queued` or `processing`, unless its "
-    "file is being replaced. The run in progress then ends without an outcome, and the new run "
-    "also repeats the stages before `from_stage` that it cannot reuse. A photo that detection has "
-    "yet to judge keeps its gate. A preset is stricter if its gate is stronger or has other rules, "
-    "or if it needs signed URLs, restricts a further picture, or turns on-demand sizes off.\n\n"
-    "A photo in the trash takes only a preset that is stricter or drops a rendition, and keeps its "
+    "A preset that is stricter in access, gate or checks (see docs/reference/presets.md) is also "
+    "accepted while the photo is `queued` or `processing`, unless its file is being replaced. The "
+    "run in progress then ends without an outcome, and the new run also repeats the stages before "
+    "`from_stage` that it cannot reuse. A photo that detection has yet to judge keeps its gate and "
+    "its checks. A job that was created before the request can only add restrictions.\n\n"
+    "A photo in the trash takes only such a preset or one that drops a rendition, and keeps its "
     "own restrictions too. Its run starts when it is restored.",
     parameters=(ID,),
     body=json_body(
