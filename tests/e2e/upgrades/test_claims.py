@@ -86,8 +86,8 @@ async def test_claims_hold_beside_the_released_processes(
 
     new_reconcile = await fleet.start("reconcile")
     hiding = await run_job(new, "hide", owner="ada")
-    await run_job(new, "delete", owner="bob")
     await old.remove("/photos/{deleted again}")
+    second_ban = await run_job(new, "delete", owner="bob")
     await old.change("hidden again", private=False)
     await old_owner.change("hidden again", private=True)
     await new.change("hidden by a key", private=True)
@@ -103,7 +103,10 @@ async def test_claims_hold_beside_the_released_processes(
 
     await fleet.start("reconcile")
     assert (await finished(new, undo))["kept_by"] == {"owner": 2, "key": 1}
-    assert (await run_job(new, "restore", deleted_by_job=ban["id"]))["kept_by"] == {"key": 1}
+    # A job repeats no job of an earlier release, so each needs its own undo.
+    assert (await run_job(new, "restore", deleted_by_job=ban["id"]))["kept"] == 2
+    last_undo = await run_job(new, "restore", deleted_by_job=second_ban["id"])
+    assert last_undo["kept_by"] == {"key": 1}
     await old.change("banned", private=False)
     await old_owner.change("draft", private=False)
     assert await public(old) == await public(new) == {"public", "banned", "draft"}
