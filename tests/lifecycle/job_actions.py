@@ -63,7 +63,10 @@ class JobActions:
         if photo.running and "reconcile" not in self.service.paused:
 
             def has_begun() -> None:
-                assert self.service.job_has_begun(job.id)
+                # A repeated message may wait for ``detect``, and then the job must wait too.
+                stages = self.service.call(OPERATOR, "GET", "/queues")["stages"]
+                is_queued = any(each["ready"] for each in stages if each["stage"] == "detect")
+                assert is_queued or self.service.job_has_begun(job.id), stages
 
             self.service.eventually(has_begun)
             self.service.pause("reconcile")
