@@ -21,18 +21,18 @@ from photo_pipeline.api.services.runs import (
 from photo_pipeline.api.uploading.fields import MAX_ALT_TEXT_LENGTH, parse_alt_text
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.presets.restrictions import preset_in_trash
+from photo_pipeline.domain.presets.restrictions import Stricter, added_restrictions
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.removal.trash import as_if_restored
 from photo_pipeline.domain.runs.reprocessing import (
     PlannedPreset,
+    as_requested,
     is_same_preset,
     must_replace_run,
+    plan_in_trash,
     rerun,
     rerun_at_once,
     rerun_in_trash,
-    restricts,
-    with_request_time,
 )
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.validation import BODY_BYTES, read_body
@@ -66,7 +66,7 @@ async def reprocess_photo(request: web.Request) -> web.Response:
 
     async def decide(photo: Photo) -> list[Change]:
         changes = await start_run(photo)
-        return [with_request_time(each, utc_now()) for each in changes] if body.preset else changes
+        return as_requested(photo, changes, utc_now())
 
     async def start_run(photo: Photo) -> list[Change]:
         preset = services.plans.usable(current_preset(services.plans.presets, photo, body.preset))
@@ -93,13 +93,14 @@ async def reprocess_photo(request: web.Request) -> web.Response:
 
 def _restriction(photo: Photo, planned: PlannedPreset, label: str | None) -> list[Change]:
     """Return the changes for a photo in the trash, which takes only a stricter preset."""
-    if restricts(planned.preset, photo.preset):
+    if added_restrictions(planned.preset, photo.preset, ignore=Stricter.CONTENT):
         return rerun_in_trash(photo, planned, label, at=decision_time(photo))
-    has_preset = is_same_preset(photo.preset, preset_in_trash(photo.preset, planned.preset))
+    has_preset = is_same_preset(photo.preset, plan_in_trash(photo, planned).preset)
     if has_preset and photo.status is PhotoStatus.QUEUED:  # the request is repeated
         return []
     raise errors.PhotoDeletedError(
-        f"photo {photo.id} was deleted; in the trash, it takes only a stricter preset"
+        f"photo {photo.id} was deleted; in the trash, it takes only a stricter preset, and a job "
+        "can give it any other"
     )
 
 
@@ -111,12 +112,12 @@ API_DOCS[reprocess_photo] = EndpointDoc(
     "A stage skips its work if its input, version and parameters have not changed. The renditions "
     "of the previous run stay until a stage replaces them, but the new preset decides at once who "
     "gets them. The run ends with an outcome event, as after an upload.\n\n"
-    "A stricter preset is also accepted while the photo is `queued` or `processing`, unless its "
-    "file is being replaced. The run in progress then ends without an outcome, and the new run "
-    "also repeats the stages before `from_stage` that it cannot reuse. A photo that detection has "
-    "yet to judge keeps its gate. A preset is stricter if its gate is stronger or has other rules, "
-    "or if it needs signed URLs, restricts a further picture, or turns on-demand sizes off.\n\n"
-    "A photo in the trash takes only a preset that is stricter or drops a rendition, and keeps its "
+    "A preset that is stricter in access, gate or checks (see docs/reference/presets.md) is also "
+    "accepted while the photo is `queued` or `processing`, unless its file is being replaced. The "
+    "run in progress then ends without an outcome, and the new run also repeats the stages before "
+    "`from_stage` that it cannot reuse. A photo that detection has yet to judge keeps its gate and "
+    "its checks. A job that was created before the request can only add restrictions.\n\n"
+    "A photo in the trash takes only such a preset or one that drops a rendition, and keeps its "
     "own restrictions too. Its run starts when it is restored.",
     parameters=(ID,),
     body=json_body(
