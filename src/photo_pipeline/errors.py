@@ -281,16 +281,25 @@ class FidelityViolationError(UnexpectedError):
 
 
 class BlurUnavailableError(UnexpectedError):
-    """Faces must be blurred, but this worker has no face detector.
+    """Faces or licence plates must be blurred, but this worker cannot detect them.
 
     The error is retryable, because another worker may have a detector.
 
-    Remedy: Install the `detect` extra and its models, then replay.
+    Remedy: Install the `detect` extra and its models (for plates, `download-models --plates`),
+    then replay.
     """
 
 
 class FaceModelPendingError(BlurUnavailableError, own_code=False):
     """Faces must be blurred, but the face model could not be downloaded yet."""
+
+
+class PlateModelPendingError(BlurUnavailableError, own_code=False):
+    """Licence plates must be blurred, and the plate model is being downloaded."""
+
+
+class PlateModelMissingError(BlurUnavailableError, own_code=False):
+    """Licence plates must be blurred, but this worker could not get the plate model yet."""
 
 
 class OcrModelPendingError(DetectionUnavailableError, own_code=False):

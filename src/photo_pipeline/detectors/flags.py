@@ -44,7 +44,7 @@ def add_flags(
             flags += [Flag(kind="code", name=name) for name in formats]
         else:
             flags.append(Flag(kind="code", name="any", checked=False))
-        if parameters.blur_faces:  # the text of a code may identify a person
+        if parameters.renditions_to_blur:  # the text of a code may identify a person or a car
             found.facts.pop(CODES, None)
     if to_read is not None:
         flags += add_text(to_read, _searched(views), found, parameters)

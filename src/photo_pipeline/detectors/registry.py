@@ -46,6 +46,11 @@ class Detections:
     reports: dict[str, dict[str, Any]] = field(default_factory=dict)
     timings_ms: dict[str, float] = field(default_factory=dict)
 
+    def update(self, other: "Detections") -> None:
+        self.facts |= other.facts
+        self.reports |= other.reports
+        self.timings_ms |= other.timings_ms
+
 
 def warm() -> LoadReport:
     """Load the available models, and report each that fails or that a fallback replaces.

@@ -1,4 +1,4 @@
-"""Blur faces so that nothing can reconstruct them."""
+"""Blur faces and licence plates so that nothing can reconstruct them."""
 
 from collections.abc import Iterable
 from math import ceil, floor
@@ -33,6 +33,8 @@ FADE_RADIUS_PX: Final = 1.0
 """Blur radius of the ellipse's edge, in pixels of that small picture. With a larger radius or more
 CELLS, detectors still find a face in some blurred heads."""
 MIN_MEAN_ALPHA: Final = 64  # An averaged colour with less alpha is too imprecise to use.
+PLATE_FADE: Final = 0.2  # The width of a patch's soft edge, as a share of its shorter side.
+MIN_PLATE_FADE_PX: Final = 2
 
 
 def hide(image: Image.Image, faces: Iterable[Box]) -> None:
@@ -45,6 +47,37 @@ def hide(image: Image.Image, faces: Iterable[Box]) -> None:
     """
     for box in faces:
         _hide(image, _ellipse(box, image.size))
+
+
+def hide_plates(image: Image.Image, plates: Iterable[Box]) -> None:
+    """Fill *plates* (boxes in fractions) with their mean colour, in an L, RGB or RGBA picture.
+
+    Plates have a known font, so even a coarse mosaic could be matched with candidate numbers. The
+    soft edge lies outside the box. Alpha is averaged too, because it could show the number.
+    """
+    for x, y, width, height in plates:
+        left = max(0, floor(x * image.width))
+        top = max(0, floor(y * image.height))
+        right = min(image.width, ceil((x + width) * image.width))
+        bottom = min(image.height, ceil((y + height) * image.height))
+        if right <= left or bottom <= top:
+            continue
+        plate = image.crop((left, top, right, bottom))
+        fade = max(MIN_PLATE_FADE_PX, round(PLATE_FADE * min(plate.size)))
+        mask = _fading_mask(plate.size, fade)
+        patch = plate.resize((1, 1), BOX).resize(mask.size, Image.Resampling.NEAREST)
+        image.paste(patch, (left - fade, top - fade), mask)
+
+
+def _fading_mask(size: tuple[int, int], fade: int) -> Image.Image:
+    """Return an opaque rectangle of *size*, with a border of *fade* pixels that fades out."""
+    width, height = size
+    mask = Image.new("L", (width + 2 * fade, height + 2 * fade))
+    draw = ImageDraw.Draw(mask)
+    for inset in range(fade + 1):
+        outline = (inset, inset, mask.width - 1 - inset, mask.height - 1 - inset)
+        draw.rounded_rectangle(outline, radius=fade - inset, fill=255 * (inset + 1) // (fade + 1))
+    return mask
 
 
 def _hide(image: Image.Image, ellipse: tuple[float, float, float, float]) -> None:

@@ -25,6 +25,7 @@ from photo_pipeline.detectors.inference.nsfw_files import (
     wants_marqo,
 )
 from photo_pipeline.detectors.inference.ocr_files import OCR_MODELS
+from photo_pipeline.detectors.inference.plate_files import PLATE_MODELS
 from photo_pipeline.detectors.inference.problems import ModelProblem, ModelUnavailableError
 from photo_pipeline.detectors.models import (
     HUB_FACE_MODEL,
@@ -48,7 +49,15 @@ if TYPE_CHECKING:
 
 log = structlog.get_logger()
 
-MODELS: Final = (LABEL_MODEL, HUB_FACE_MODEL, IMAGE_MODEL, *TEXT_MODELS, *NSFW_MODELS, *OCR_MODELS)
+MODELS: Final = (
+    LABEL_MODEL,
+    HUB_FACE_MODEL,
+    IMAGE_MODEL,
+    *TEXT_MODELS,
+    *NSFW_MODELS,
+    *OCR_MODELS,
+    *PLATE_MODELS,
+)
 PROGRESS_INTERVAL_S: Final = 30.0  # a download must make progress within each interval
 MAX_DOWNLOAD_S: Final = 3 * 3600.0  # enough for 1 GB at 1 Mbit/s
 MAX_CLEANUP_S: Final = 2.0  # for a terminated process to delete its temporary file
@@ -83,6 +92,11 @@ def nsfw_models() -> tuple[HubModel, ...]:
 def ocr_models() -> tuple[HubModel, ...]:
     """Return the files that presets need to read text, unless PHOTO_OCR_MODEL replaces them."""
     return () if model_settings().ocr_model else OCR_MODELS
+
+
+def plate_models() -> tuple[HubModel, ...]:
+    """Return the files that presets need to blur plates, unless PHOTO_PLATE_MODEL replaces them."""
+    return () if model_settings().plate_model else PLATE_MODELS
 
 
 def detector_models() -> tuple[HubModel, ...]:

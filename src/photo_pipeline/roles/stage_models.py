@@ -9,6 +9,7 @@ import structlog
 from photo_pipeline.detectors.inference.hub_models import HubModel
 from photo_pipeline.detectors.inference.model_settings import model_settings
 from photo_pipeline.detectors.inference.ocr_files import ocr_model_problem
+from photo_pipeline.detectors.inference.plate_files import plate_model_problem, plate_model_remedy
 from photo_pipeline.detectors.inference.problems import ModelProblem
 from photo_pipeline.detectors.models import (
     BUILT_IN_DETECTORS,
@@ -19,7 +20,7 @@ from photo_pipeline.detectors.models import (
     problems,
     verification_problem,
 )
-from photo_pipeline.domain.facts.detect import TEXT, UNSAFE
+from photo_pipeline.domain.facts.detect import PLATES, TEXT, UNSAFE
 from photo_pipeline.domain.photo import DETECT, RESIZE
 from photo_pipeline.domain.stage import Stage
 from photo_pipeline.errors import DetectionUnavailableError
@@ -28,6 +29,7 @@ from photo_pipeline.model_download.download import (
     keep_downloading,
     nsfw_models,
     ocr_models,
+    plate_models,
     reported_failures,
 )
 from photo_pipeline.worker.pauses import Pauses
@@ -59,10 +61,14 @@ class StageModels:
                 incomplete_stages.add(name)
         self._startup_downloads = _select_downloads(_required_models(stages, incomplete_stages))
         self._ocr_downloads = _select_downloads(ocr_models()) if DETECT in stages else []
+        self._plate_downloads = _select_downloads(plate_models()) if DETECT in stages else []
         self._pools_to_renew = stages.keys() & {*incomplete_stages, DETECT}
         if any(model not in reported_failures for model in self._startup_downloads):
             pauses.downloading = _stages_to_pause(incomplete_stages)
         pauses.awaits_ocr_model = bool(self._ocr_downloads)
+        pauses.awaits_plate_model = bool(self._plate_downloads)
+        if DETECT in stages and model_settings().plate_model:
+            pauses.plate_problem = _check_plate_folder()
         face_model_sha256()  # caches the model that the sandbox will load, for recipe hashes
 
     def _find_problems(self) -> dict[str, dict[str, str]]:
@@ -78,6 +84,8 @@ class StageModels:
         reasons.update(self._problems_by_stage.get(DETECT, {}))
         if self._ocr_failed:
             reasons[TEXT] = f"{ModelProblem.NOT_DOWNLOADED.with_remedy} --ocr"
+        if self._pauses.plate_problem:
+            reasons[PLATES] = self._pauses.plate_problem
         return reasons
 
     async def check(self, executor: Sandbox) -> None:
@@ -101,6 +109,8 @@ class StageModels:
                 group.create_task(self._download_at_start(executor))
             if self._ocr_downloads:
                 group.create_task(self._download_ocr(executor))
+            if self._plate_downloads:
+                group.create_task(self._download_plate_model())
 
     async def _download_at_start(self, executor: Sandbox) -> None:
         def use_models(failed: Collection[HubModel]) -> None:
@@ -125,6 +135,25 @@ class StageModels:
         await self._pauses.ocr_wanted.wait()
         await keep_downloading(self._ocr_downloads, use_model)
 
+    async def _download_plate_model(self) -> None:
+        def use_model(failed: Collection[HubModel]) -> None:
+            problem = f"the model is {ModelProblem.NOT_DOWNLOADED}; {plate_model_remedy()}"
+            self._pauses.plate_problem = problem if failed else None
+            self._pauses.awaits_plate_model = False
+
+        await self._pauses.plates_wanted.wait()
+        await keep_downloading(self._plate_downloads, use_model)
+
+
+def _check_plate_folder() -> str | None:
+    """Log and return why the folder in PHOTO_PLATE_MODEL is unusable, or return None."""
+    problem = plate_model_problem()
+    if problem is None:
+        return None
+    reason = f"{problem}; {plate_model_remedy()}, then restart the role"
+    log.warning("stage.incomplete", stage=DETECT, missing={PLATES: reason})
+    return reason
+
 
 async def check_fallbacks(executor: Sandbox) -> None:
     """Raise DetectionUnavailableError while a fallback replaces the model of a detector."""
@@ -138,7 +167,7 @@ async def check_fallbacks(executor: Sandbox) -> None:
 
 def _describe(part: str) -> str:
     """Return how a message names *part*: a detector's name, or a model's ``needed_for``."""
-    return f"the detector {part!r}" if part in {*BUILT_IN_DETECTORS, TEXT} else part
+    return f"the detector {part!r}" if part in {*BUILT_IN_DETECTORS, TEXT, PLATES} else part
 
 
 def _stages_to_pause(incomplete_stages: Collection[str]) -> frozenset[str]:

@@ -289,6 +289,9 @@ class WorkSettings(Section):
     ocr_model: FilePath | None = None
     """A folder with `det.onnx`, `rec.onnx` and `rec.yml` of PP-OCR, which reads text in pictures.
     See docs/reference/detection.md. Default: the model is downloaded when a preset needs it."""
+    plate_model: FilePath | None = None
+    """A folder with `model.safetensors` of `google/owlvit-base-patch32`, which finds licence
+    plates. See docs/guides/blurring.md. Default: the model is downloaded when a preset needs it."""
     c2pa_trust_file: FilePath | None = None
     """A PEM file with the certificates to trust in the Content Credentials of uploads."""
 

@@ -1,4 +1,4 @@
-"""Detect what a photo shows, measure it, and blur faces."""
+"""Detect what a photo shows, measure it, and blur faces and licence plates."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -18,10 +18,11 @@ from photo_pipeline.domain.stage import ORIGINAL, PLACEHOLDER, Output, Stage, Su
 
 BLUR_VERSION: Final = "5"
 """The version of the blurring. Bump it instead of the stage's if only blurred copies change."""
+PLATES_VERSION: Final = "1"  # likewise, if only the copies of presets with `blur_plates` change
 
 
 def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
-    """Return facts about the photo, and copies with blurred faces (``transforms/detect.py``)."""
+    """Return facts about the photo, and blurred copies (``transforms/detect.py``)."""
     from photo_pipeline.transforms import detect as work
 
     return work.detect(inputs, parameters)
@@ -85,8 +86,9 @@ def _defaults(earlier: tuple[str, ...]) -> dict[str, Any]:
 
 
 def _reads(parameters: DetectParameters) -> tuple[str, ...]:
-    names = [parameters.rendition, *parameters.blur_faces]
-    if parameters.edit or parameters.review_codes or TEXT in parameters.wanted:
+    names = [parameters.rendition, *parameters.renditions_to_blur]
+    needs_detail = parameters.review_codes or parameters.blur_plates or TEXT in parameters.wanted
+    if parameters.edit or needs_detail:
         names.append(ORIGINAL)
     # The owner's logo is checked too. If it was replaced, only a rendition still shows the old one.
     if parameters.drawn_logo and parameters.drawn_logo.data is None:
@@ -116,12 +118,12 @@ def _stage_flags(parameters: DetectParameters, subject: Subject) -> tuple[str, .
 
 
 def _writes(parameters: DetectParameters) -> tuple[str, ...]:
-    return tuple(map(blurred_name, parameters.blur_faces))
+    return tuple(map(blurred_name, parameters.renditions_to_blur))
 
 
 def _withheld_pictures(parameters: DetectParameters, earlier: tuple[str, ...]) -> tuple[str, ...]:
     """Return the pictures that nobody gets; *earlier* names the pictures of earlier stages."""
-    if not parameters.blur_faces:
+    if not parameters.renditions_to_blur:
         return ()
     # Also withhold the tiny preview, which shows a large face more clearly than a blurred copy.
     if parameters.unblurred == "signed":
@@ -131,7 +133,7 @@ def _withheld_pictures(parameters: DetectParameters, earlier: tuple[str, ...]) -
 
 def _reserved_pictures(parameters: DetectParameters, earlier: tuple[str, ...]) -> tuple[str, ...]:
     """Return the pictures that need a signed URL or an API key."""
-    return earlier if parameters.blur_faces and parameters.unblurred == "signed" else ()
+    return earlier if parameters.renditions_to_blur and parameters.unblurred == "signed" else ()
 
 
 def _moderating_detector(parameters: DetectParameters) -> str | None:
@@ -141,8 +143,12 @@ def _moderating_detector(parameters: DetectParameters) -> str | None:
 
 def _ingredients(parameters: DetectParameters) -> Mapping[str, str]:
     """Return the models and versions that affect the results, for the recipe hash."""
-    model_hashes = chosen(parameters.wanted)
-    return {**model_hashes, "blur": BLUR_VERSION} if parameters.blur_faces else model_hashes
+    ingredients = chosen(parameters.wanted)
+    if parameters.renditions_to_blur:
+        ingredients["blur"] = BLUR_VERSION
+    if parameters.blur_plates:
+        ingredients["plates"] = PLATES_VERSION
+    return ingredients
 
 
 STAGE: Final = Stage(

@@ -1,4 +1,4 @@
-"""Detect what a photo shows, measure it, and blur faces."""
+"""Detect what a photo shows, measure it, and blur faces and licence plates."""
 
 from base64 import b64decode
 from collections.abc import Iterable, Mapping
@@ -12,6 +12,7 @@ from photo_pipeline.detectors.faces import FACES
 from photo_pipeline.detectors.faces_to_blur import THOROUGH, KnownFaces, edited_faces, faces_to_hide
 from photo_pipeline.detectors.flags import add_flags, add_small_codes
 from photo_pipeline.detectors.inference.siglip import picture_vector
+from photo_pipeline.detectors.plates_to_blur import PhotoPlates, find_photo_plates
 from photo_pipeline.detectors.registry import detectors_for, run_detectors
 from photo_pipeline.detectors.rules import with_tagged_rules
 from photo_pipeline.detectors.views import fingerprint_views, judge_views
@@ -30,7 +31,7 @@ from photo_pipeline.imaging.analysis.exposure import exposure
 from photo_pipeline.imaging.analysis.palette import dominant_colours
 from photo_pipeline.imaging.analysis.perceptual_hash import dhash, phash
 from photo_pipeline.imaging.analysis.sharpness import sharpness
-from photo_pipeline.imaging.blur import hide
+from photo_pipeline.imaging.blur import hide, hide_plates
 from photo_pipeline.imaging.checks.colour_profile import rendition_gamut
 from photo_pipeline.imaging.checks.fidelity import Made, Reference
 from photo_pipeline.imaging.checks.receipts import Expected, certified, receipts
@@ -63,7 +64,7 @@ _FLOAT16: Final = "<f2"  # little-endian
 
 
 def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
-    """Return facts about the photo, and copies with blurred faces.
+    """Return facts about the photo, and copies with blurred faces or plates.
 
     Facts of detectors, each missing unless its detector ran: ``labels`` and ``groups`` (name,
     score), ``faces`` (box, score, landmarks), ``unsafe`` (score, band), ``objects`` (label, score,
@@ -88,10 +89,11 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
 
     The copies are named ``<rendition>-blurred``. They keep size and metadata, except descriptions,
     and have a receipt. ``blurred`` has the number of faces in each. A copy of an animation has its
-    first frame only, because a face missed in one of hundreds of frames would be seen.
+    first frame only, because a face missed in one of hundreds of frames would be seen. With
+    ``blur_plates``, the fact ``plates`` has the box and score of each patch.
 
     A failing detector does not fail the photo: the other facts are useful, and a retry would fail
-    in the same way. But if faces must be blurred and cannot be searched, BlurUnavailableError is
+    in the same way. But if the faces or plates to blur cannot be searched, BlurUnavailableError is
     raised, so that nothing is published. Also raises UnreadableImageError, TooManyPixelsError,
     MemoryError and the errors of ``certified``.
     """
@@ -123,13 +125,17 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
         add_small_codes(_open_original(inputs, parameters, MAX_SIDE), detections)
     add_flags(views, detections, parameters, detectors, _picture_to_read(inputs, parameters))
 
-    # Make the copies with blurred faces.
+    # Make the blurred copies.
+    plates = None
+    if parameters.blur_plates:
+        plates = find_photo_plates(inputs[ORIGINAL], parameters.edit)
+        detections.update(plates.detections)
     known_faces = [
         _known_faces(large_image, detections.facts),
         *_faces_before_crop(inputs, parameters),
     ]
-    renditions_to_blur = {name: inputs[name] for name in parameters.blur_faces}
-    copies = _blur_all(renditions_to_blur, known_faces, parameters)
+    renditions_to_blur = {name: inputs[name] for name in parameters.renditions_to_blur}
+    copies = _blur_all(renditions_to_blur, known_faces, parameters, plates)
     pictures, copies = _encode_copies(inputs, copies, parameters)
 
     # Measure the pixels.
@@ -160,6 +166,11 @@ def check(
     inputs: Mapping[str, bytes], outputs: Mapping[str, bytes], parameters: DetectParameters
 ) -> dict[str, Receipt]:
     """Blur the inputs again, compare the stored copies with them, and return the receipts."""
+    plates = None
+    if parameters.blur_plates:
+        if ORIGINAL not in inputs:  # the caller has found it damaged
+            return {}
+        plates = find_photo_plates(inputs[ORIGINAL], parameters.edit)
     known_faces = _faces_before_crop(inputs, parameters)
     expected = {}
     data = inputs.get(parameters.rendition)
@@ -168,8 +179,8 @@ def check(
         face_detector = {FACES.name: parameters.wanted[FACES.name]}
         detections = run_detectors(on_grey(picture), face_detector)
         known_faces.insert(0, _known_faces(picture, detections.facts))
-    sources = {name: inputs[name] for name in parameters.blur_faces if name in inputs}
-    for name, blurred in _blur_all(sources, known_faces, parameters).items():
+    sources = {name: inputs[name] for name in parameters.renditions_to_blur if name in inputs}
+    for name, blurred in _blur_all(sources, known_faces, parameters, plates).items():
         if (copy := outputs.get(blurred_name(name))) is not None:
             metadata = _metadata(sources[name])
             expected[blurred_name(name)] = _expected(copy, metadata, blurred, parameters)
@@ -228,12 +239,13 @@ def _faces_before_crop(
 
 
 class Blurred(NamedTuple):
-    """A picture with blurred *faces*, and the CPU milliseconds that it took."""
+    """A picture with blurred *faces* and *plates*, and the CPU milliseconds that it took."""
 
     image: Image.Image
     faces: tuple[Box, ...]
     ms: float
     gamut: Gamut = Gamut.SRGB
+    plates: tuple[Box, ...] = ()
 
 
 def _known_faces(picture: Image.Image, facts: Facts) -> KnownFaces:
@@ -241,26 +253,46 @@ def _known_faces(picture: Image.Image, facts: Facts) -> KnownFaces:
 
 
 def _blur_all(
-    renditions: Mapping[str, bytes], known: Iterable[KnownFaces], parameters: DetectParameters
+    renditions: Mapping[str, bytes],
+    known: Iterable[KnownFaces],
+    parameters: DetectParameters,
+    plates: PhotoPlates | None = None,
 ) -> dict[str, Blurred]:
-    """Blur the faces in *renditions*. Smaller renditions inherit the faces found in larger ones."""
+    """Blur *renditions*. Smaller renditions inherit the faces found in larger ones."""
     longest_sides = {name: max(displayed_size(data)) for name, data in renditions.items()}
     copies: dict[str, Blurred] = {}
     all_known = [*known]
     for name in sorted(longest_sides, key=lambda name: longest_sides[name], reverse=True):
-        copies[name] = _blur(renditions[name], all_known, parameters)
+        copies[name] = _blur(renditions[name], all_known, parameters, plates)
         all_known.append(KnownFaces(copies[name].image.size, copies[name].faces))
     return {name: copies[name] for name in renditions}
 
 
-def _blur(data: bytes, known: Iterable[KnownFaces], parameters: DetectParameters) -> Blurred:
+def _blur(
+    data: bytes,
+    known: Iterable[KnownFaces],
+    parameters: DetectParameters,
+    plates: PhotoPlates | None = None,
+) -> Blurred:
+    """Blur what the preset asks for in one rendition."""
+    gamut = rendition_gamut(data)
+    image = open_stored(data, first_frame=True, wide_gamut=gamut is Gamut.P3).image
+    plate_boxes = plates.boxes_in(image) if plates else ()
+    blurred = Blurred(image, faces=(), ms=0.0, gamut=gamut)
+    if parameters.blur_faces:
+        blurred = _blur_faces(image, gamut, known, parameters)
+    hide_plates(image, plate_boxes)
+    return blurred._replace(plates=plate_boxes)
+
+
+def _blur_faces(
+    image: Image.Image, gamut: Gamut, known: Iterable[KnownFaces], parameters: DetectParameters
+) -> Blurred:
     """Find and blur the faces of one rendition, and the faces *known* from other pictures.
 
     A transparent rendition is searched without its alpha channel, and then on each background,
     because the alpha channel alone can show a face.
     """
-    gamut = rendition_gamut(data)
-    image = open_stored(data, first_frame=True, wide_gamut=gamut is Gamut.P3).image
     opaque_search = faces_to_hide(as_mode(image, "RGB"), parameters.blur_score)
     faces = opaque_search.faces
     for known_faces in known:
@@ -312,9 +344,11 @@ def _encode_copies(
             blurred_name(name), blurred.image, encoding, metadata.fields, blurred.gamut
         )
         if gain_map := gain_map_for(picture, inputs[name]):
-            updated_copies[name] = _blur_gain_map(gain_map, blurred, parameters.blur_score)
+            hide_plates(gain_map.image, blurred.plates)
+            if parameters.blur_faces:
+                updated_copies[name] = _blur_gain_map(gain_map, blurred, parameters.blur_score)
             picture = gain_map.joined_to(picture)
-        if updated_copies[name].faces:
+        if updated_copies[name].faces or blurred.plates:
             picture = replace(picture, edits=("c2pa.filtered",))
         pictures.append(picture)
         expected[picture.name] = _expected(picture.data, metadata, blurred, parameters)
@@ -322,7 +356,7 @@ def _encode_copies(
 
 
 def _metadata(data: bytes) -> Metadata:
-    """Read the metadata for a blurred copy: without texts that may name the people."""
+    """Read the metadata for a blurred copy: without texts that may name people or plates."""
     metadata = read_metadata(without_gain_map(data))
     fields = {name: text for name, text in metadata.fields.items() if name not in DESCRIPTIONS}
     return replace(metadata, fields=fields)

@@ -3,11 +3,19 @@
 import asyncio
 
 from photo_pipeline.broker.consumer import QueuePausedError
-from photo_pipeline.domain.presets.stored import StoredStages, reads_text, renditions_to_blur
+from photo_pipeline.domain.presets.stored import (
+    BLUR_FACES,
+    StoredStages,
+    blur_lists,
+    blurs_plates,
+    reads_text,
+)
 from photo_pipeline.errors import (
     FaceModelPendingError,
     OcrModelPendingError,
     PhotoPipelineError,
+    PlateModelMissingError,
+    PlateModelPendingError,
     StoreUnavailableError,
 )
 from photo_pipeline.metrics import Metrics
@@ -24,6 +32,8 @@ class Pauses:
     - While ``awaits_face_model`` is set, photos whose faces must be blurred wait.
     - While ``awaits_ocr_model`` is set, photos whose text must be read wait. The first such photo
       sets the event ``ocr_wanted``, which requests the download of that model.
+    - ``awaits_plate_model`` and ``plates_wanted`` do the same for photos whose plates must be
+      blurred. These photos also wait while ``plate_problem`` says why the model is unavailable.
 
     ``outages`` has the stages that wait for a service, likewise in this process only.
     """
@@ -36,6 +46,9 @@ class Pauses:
         self.awaits_face_model = False
         self.awaits_ocr_model = False
         self.ocr_wanted = asyncio.Event()
+        self.awaits_plate_model = False
+        self.plates_wanted = asyncio.Event()
+        self.plate_problem: str | None = None
         self.stages: frozenset[str] = frozenset()
         self.outages = ServiceOutages()
 
@@ -44,8 +57,13 @@ class Pauses:
         if self.awaits_ocr_model and reads_text(preset):
             self.ocr_wanted.set()
             return OcrModelPendingError()
-        if self.awaits_face_model and renditions_to_blur(preset):
+        if self.awaits_face_model and BLUR_FACES in blur_lists(preset):
             return FaceModelPendingError()
+        if self.plate_problem and blurs_plates(preset):
+            return PlateModelMissingError(f"licence plates cannot be blurred: {self.plate_problem}")
+        if self.awaits_plate_model and blurs_plates(preset):
+            self.plates_wanted.set()
+            return PlateModelPendingError()
         return None
 
     async def require_running(self, stage: str) -> None:

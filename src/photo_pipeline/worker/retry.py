@@ -18,9 +18,14 @@ It cannot wait for ever, because each attempt adds to its timeline."""
 _INFRASTRUCTURE_ERRORS: Final = (
     errors.StoreUnavailableError, errors.StorageDownError, errors.StorageFullError,
     errors.WrongStorageError, errors.SandboxUnavailableError, errors.MissingSettingError,
-    errors.OcrModelPendingError,
+    errors.OcrModelPendingError, errors.PlateModelPendingError,
 )  # fmt: skip
 """Errors that no photo causes, so they do not count as an attempt."""
+_WAITING_ERRORS: Final = (
+    errors.FaceModelPendingError,
+    errors.PlateModelMissingError,
+    errors.ServiceUnavailableError,
+)
 
 _MAX_MESSAGE_CHARACTERS: Final = 500  # enough for a person, and small in the status document
 
@@ -65,7 +70,7 @@ def decide(
         return GiveUp(reason)  # stages are deterministic, so a retry would fail too
     if isinstance(error, errors.CheckNotRepeatedError):
         return GiveUp(reason)  # an operator must act first
-    waits_long = isinstance(error, errors.FaceModelPendingError | errors.ServiceUnavailableError)
+    waits_long = isinstance(error, _WAITING_ERRORS)
     max_attempts = MAX_WAITING_ATTEMPTS if waits_long else len(delays_s) + 1
     if not reason.retryable or attempt >= max_attempts:
         return GiveUp(reason)

@@ -51,6 +51,14 @@ def open_session(
     return onnxruntime.InferenceSession(model, options, providers=list(PROVIDERS))
 
 
+def open_large_session(model: bytes) -> Session:
+    """Load *model* through a file in memory, so that the session does not keep the bytes."""
+    with os.fdopen(create_memfd("model"), "wb") as copy:
+        copy.write(model)
+        copy.flush()
+        return open_session(Path(f"/proc/self/fd/{copy.fileno()}"))
+
+
 def open_extended_session(model: Path, extension: bytes) -> Session:
     """Load the file *model* as if it ended with *extension*. The file itself stays as it is.
 

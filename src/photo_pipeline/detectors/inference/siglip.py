@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
 
+from photo_pipeline.detectors.inference.conversion.encoder import WIDTH
 from photo_pipeline.detectors.inference.conversion.siglip import (
     MERGED_TOKENS,
     PATCH,
@@ -22,7 +23,6 @@ from photo_pipeline.detectors.inference.conversion.siglip import (
     SIDE,
     TEXT_TOKENS,
     TOKEN_ROW,
-    WIDTH,
     parts_extension,
 )
 from photo_pipeline.detectors.inference.problems import ModelUnavailableError

@@ -59,7 +59,7 @@ def add_text(
     ]
     # Remove the detector's raw reading from the facts. Only selected lines are stored.
     has_run = found.facts.pop(TEXT.name, None) is not None
-    if has_run and not parameters.blur_faces:  # a badge or a bib number identifies a person
+    if has_run and not parameters.renditions_to_blur:  # a badge or a plate identifies a person
         found.facts[TEXT.name] = _lines_to_store(checked_lines, parameters)
     raised_flags = {name for each in checked_lines for name in each.flags}
     raised_flags |= _check_watermark(parameters)
@@ -78,9 +78,7 @@ def _read_all(
 ) -> dict[str | None, Reading]:
     """Read *picture* and then the *views*, until one of them cannot be read completely."""
     main = run_detectors(picture, {TEXT.name: {}}, (TEXT,))
-    found.facts |= main.facts
-    found.reports |= main.reports
-    found.timings_ms |= main.timings_ms
+    found.update(main)
     if (reading := main.facts.get(TEXT.name)) is None:
         return {}
     readings: dict[str | None, Reading] = {None: reading}

@@ -15,6 +15,7 @@ UNSAFE: Final = "unsafe"
 RULES: Final = "rules"
 CODES: Final = "codes"
 TEXT: Final = "text"
+PLATES: Final = "plates"
 
 DOUBTFUL_FACES: Final = "doubtful_faces"
 FINGERPRINTS: Final = "fingerprints"

@@ -1,4 +1,4 @@
-"""Parameters of the ``detect`` stage: what to look for, and which faces to blur."""
+"""Parameters of the ``detect`` stage: what to look for, and what to blur."""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -92,12 +92,12 @@ def _phrases(raw: Any, max_length: int) -> tuple[str, ...]:
 
 
 def blurred_name(rendition: str) -> str:
-    """Return the name of the copy of *rendition* with blurred faces."""
+    """Return the name of the copy of *rendition* with blurred faces or plates."""
     return f"{rendition}-blurred"
 
 
 class DetectParameters(Parameters):
-    """Which detectors to run, their thresholds, and which faces to blur.
+    """Which detectors to run, their thresholds, and what to blur.
 
     The thresholds have minimum values, which keep noise out of search results. See
     docs/reference/detection.md.
@@ -133,6 +133,12 @@ class DetectParameters(Parameters):
     are then public. Each listed rendition gets its own, more thorough search for faces. Faces found
     in `rendition` or in a larger copy are blurred too, unless the copy is cropped differently.
     """
+    blur_plates: Annotated[
+        tuple[PictureName, ...], Field(max_length=MAX_RENDITIONS), _OMIT_EMPTY
+    ] = ()
+    """The renditions that get a copy with blurred licence plates, as for `blur_faces`. With both
+    lists, each rendition in either list gets one copy, in which faces and plates are blurred. See
+    docs/guides/blurring.md."""
     blur_score: Annotated[float, Field(ge=0.3, le=1)] = 0.6
     """The lowest score of a face to blur.
 
@@ -167,7 +173,7 @@ class DetectParameters(Parameters):
     """Whether a gate holds photos with a QR code or barcode."""
     read_text: Annotated[bool, _OMIT_EMPTY] = False
     """Whether to read the text in the picture (OCR), so that `q` finds it. `review_text` and
-    `review_words` imply this. With `blur_faces`, no text is stored."""
+    `review_words` imply this. With `blur_faces` or `blur_plates`, no text is stored."""
     review_text: Annotated[Sequence[str], BeforeValidator(_parse_contact_kinds), _OMIT_EMPTY] = ()
     """The contact details for which a gate holds a photo: `phone`, `email`, `url` or `handle`."""
     review_words: Annotated[Sequence[str], BeforeValidator(_parse_review_words), _OMIT_EMPTY] = ()
@@ -196,7 +202,7 @@ class DetectParameters(Parameters):
             return {"min_rule": DEFAULT_MIN_RULE, **given}
         return given
 
-    @field_validator("detectors", "blur_faces", "review_stages")
+    @field_validator("detectors", "blur_faces", "blur_plates", "review_stages")
     @classmethod
     def _unique(cls, names: tuple[str, ...]) -> tuple[str, ...]:
         if len(set(names)) < len(names):
@@ -215,6 +221,8 @@ class DetectParameters(Parameters):
             raise ValueError("review must not be above block")
         if ORIGINAL in self.blur_faces:
             raise ValueError(f"blur_faces takes renditions, not the {ORIGINAL}")
+        if ORIGINAL in self.blur_plates:
+            raise ValueError(f"blur_plates takes renditions, not the {ORIGINAL}")
         if self.blur_faces and "faces" not in self.detectors:
             raise ValueError("blur_faces needs the detector faces")
         if self.blur_faces and self.blur_score > self.min_face:
@@ -230,6 +238,11 @@ class DetectParameters(Parameters):
     @property
     def _chosen(self) -> tuple[str, ...]:
         return get_args(DetectorName) if self.detectors == _ALL else self.detectors
+
+    @property
+    def renditions_to_blur(self) -> tuple[str, ...]:
+        """The renditions that get a blurred copy."""
+        return tuple(dict.fromkeys((*self.blur_faces, *self.blur_plates)))
 
     @property
     def checks_text(self) -> bool:
@@ -258,8 +271,8 @@ class DetectParameters(Parameters):
         names = list(self._chosen)
         if self.rules:
             names.append("rules")
-        if self.blur_faces and not self.review_codes:  # a QR code could name a blurred person
+        if self.renditions_to_blur and not self.review_codes:  # a code could name what is blurred
             names = [name for name in names if name != "codes"]
-        if self.checks_text or (self.read_text and not self.blur_faces):
+        if self.checks_text or (self.read_text and not self.renditions_to_blur):
             names.append("text")
         return {name: thresholds[name] for name in names}

@@ -131,7 +131,7 @@ class MetadataParameters(Parameters):
     - `capture_time` is the date taken, with its time zone.
     - `panorama` is what viewers need to show a 360° photo (`GPano`). Crops do not keep it.
 
-    Copies with blurred faces never have `alt_text`, `title`, `caption` or `keywords`.
+    Blurred copies never have `alt_text`, `title`, `caption` or `keywords`.
     """
 
     keep: Annotated[tuple[Keepable, ...], Field(max_length=11)] = _KEPT_BY_DEFAULT

@@ -12,18 +12,24 @@ from functools import cached_property
 from itertools import takewhile
 from typing import Any, Final, Self, TypeVar
 
-from pydantic import BaseModel, ModelWrapValidatorHandler, ValidationError, model_validator
+from pydantic import (
+    BaseModel,
+    ModelWrapValidatorHandler,
+    ValidationError,
+    field_serializer,
+    model_validator,
+)
 from pydantic_core import to_jsonable_python
 
 from photo_pipeline.domain.facts.detect import UNSAFE
 from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.domain.presets import validation, visibility
+from photo_pipeline.domain.presets import plate_guard, validation, visibility
 from photo_pipeline.domain.presets.detect import blurred_name
 from photo_pipeline.domain.presets.long_values import excess
 from photo_pipeline.domain.presets.rendition import NAME, NAME_RULE
 from photo_pipeline.domain.presets.spelling import respell, respell_keys
-from photo_pipeline.domain.presets.stored import renditions_to_blur, review_stages
+from photo_pipeline.domain.presets.stored import StoredStages, renditions_to_blur, review_stages
 from photo_pipeline.domain.presets.warnings import PresetWarning, gate_warnings, stage_warnings
 from photo_pipeline.domain.stage import ORIGINAL, Parameters, Stage
 from photo_pipeline.errors import InvalidPresetError, UnknownPresetError
@@ -88,15 +94,23 @@ class Preset(BaseModel, frozen=True):
     @model_validator(mode="wrap")
     @classmethod
     def _from_document(cls, stored: Any, validate: ModelWrapValidatorHandler[Self]) -> Self:
-        """Read the fields that ``document`` adds."""
+        """Read the fields that ``document`` and the serializers add."""
         if not isinstance(stored, Mapping):
             return validate(stored)
         if _OWN_SERVE in stored:
             stored = {**stored, SERVE: stored[_OWN_SERVE]}
-        preset = validate(stored)
+        preset = validate(plate_guard.unguarded(stored))
         if VERSION in stored:  # hashing a preset with a logo is slow
             preset.__dict__[VERSION] = stored[VERSION]  # fills the cached property
         return preset
+
+    @field_serializer("stages")
+    def _stored_stages(self, stages: StoredStages) -> StoredStages:
+        return plate_guard.guarded_stages(stages)
+
+    @field_serializer("withheld")
+    def _stored_withheld(self, withheld: tuple[str, ...]) -> tuple[str, ...]:
+        return plate_guard.guarded_names(withheld, self.stages)
 
     def document(self, *, private: bool = False) -> dict[str, Any]:
         """Return the preset as photos store it, including its version for searches.

@@ -18,6 +18,9 @@ WATERMARK_TEXT: Final = "Photo Pipeline"
 LEGACY_WATERMARK_TEXT: Final = "© Photo Pipeline"  # the default up to 0.3.0
 LEGIBLE_CONTRAST: Final = 3.0
 """A watermark's default contrast, which WCAG 2.2 requires for large text and graphics."""
+BLUR_FACES: Final = "blur_faces"
+BLUR_PLATES: Final = "blur_plates"
+_BLUR_LISTS: Final = (BLUR_FACES, BLUR_PLATES)
 _RULE_CHECKS: Final = ("rules", "min_rule", "rule_detail")
 _TEXT_CHECKS: Final = ("review_text", "review_words")
 _TAG_PARAMETERS: Final = ("extra_tags", "min_tag", "min_label", "min_face")
@@ -97,7 +100,19 @@ def reads_text(stages: StoredStages) -> bool:
 
 
 def renditions_to_blur(stages: StoredStages) -> Sequence[str]:
-    return tuple(stages.get("detect", {}).get("blur_faces") or ())
+    detect = stages.get("detect", {})
+    names = [name for key in _BLUR_LISTS for name in detect.get(key) or ()]
+    return tuple(dict.fromkeys(names))
+
+
+def blur_lists(stages: StoredStages) -> set[str]:
+    """Return which of BLUR_FACES and BLUR_PLATES are set. Each applies to all blurred copies."""
+    detect = stages.get("detect", {})
+    return {key for key in _BLUR_LISTS if detect.get(key)}
+
+
+def blurs_plates(stages: StoredStages) -> bool:
+    return BLUR_PLATES in blur_lists(stages)
 
 
 def extra_tags(stages: StoredStages) -> Sequence[str]:

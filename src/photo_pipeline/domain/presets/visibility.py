@@ -112,7 +112,7 @@ def stored_restriction(
 def allows_vector(parameters: StoredStages) -> bool:
     """Return whether a photo with these stage *parameters* may have a vector for search.
 
-    The vector is computed before faces are blurred, so searches could reveal a blurred face.
+    The vector is computed before blurring, so searches could reveal a blurred face or plate.
     """
     return not renditions_to_blur(parameters)
 

@@ -54,6 +54,13 @@ class DetectedFace(_Result):
     )
 
 
+class DetectedPlate(_Result):
+    """A patch that covers a licence plate. One plate may have several. No number is stored."""
+
+    box: Box
+    score: Score
+
+
 class DetectedObject(_Result):
     """An object that the operator's own model has found."""
 
@@ -162,6 +169,9 @@ class Detection(_Result):
         default_factory=list, description="The preset's moderation rules that match."
     )
     faces: list[DetectedFace] = Field(default_factory=list, description="The faces.")
+    plates: list[DetectedPlate] = Field(
+        default_factory=list, description="The licence plates, if the preset blurs them."
+    )
     objects: list[DetectedObject] = Field(
         default_factory=list, description="The objects that your own model found."
     )

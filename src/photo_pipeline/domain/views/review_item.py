@@ -164,9 +164,9 @@ class ReviewItem(TolerantModel, extra="ignore"):
         default_factory=list,
         description="The rules that match. `moderation.flags` also lists unchecked rules.",
     )
-    codes: list[Code] = Field(default_factory=list, description="Empty if faces are blurred.")
+    codes: list[Code] = Field(default_factory=list, description="Empty if the preset blurs.")
     text: list[DetectedText] = Field(
-        default_factory=list, description="The text in the picture. Empty if faces are blurred."
+        default_factory=list, description="The text in the picture. Empty if the preset blurs."
     )
     watermark_texts: list[str] = Field(
         default_factory=list, description="The texts that users have put into the watermark."

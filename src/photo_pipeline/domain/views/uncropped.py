@@ -8,7 +8,7 @@ from photo_pipeline.domain.pictures.content_credentials import is_copy
 from photo_pipeline.domain.presets.visibility import Access
 
 SAME_PICTURE: Final = ("resize", "watermark", "detect")
-"""Stages whose renditions show the photo as it is, except for watermarks and blurred faces."""
+"""Stages whose renditions show the photo as it is, except for watermarks and blurring."""
 
 
 def whole_pictures(photo: Photo) -> list[Rendition]:

@@ -10,6 +10,7 @@ from photo_pipeline.detectors.inference.classifier_files import MARQO, repositor
 from photo_pipeline.detectors.inference.model_settings import model_settings
 from photo_pipeline.detectors.inference.nsfw_files import NSFW_REMEDY, unsafe_model_problem
 from photo_pipeline.detectors.inference.ocr_files import OCR_REMEDY, ocr_files
+from photo_pipeline.detectors.inference.plate_files import plate_model_problem, plate_model_remedy
 from photo_pipeline.detectors.inference.problems import ModelProblem
 from photo_pipeline.detectors.models import (
     TEXT_MODELS,
@@ -23,7 +24,7 @@ from photo_pipeline.domain.photo import DETECT
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.detect import blurred_name
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.presets.stored import has_rules, renditions_to_blur
+from photo_pipeline.domain.presets.stored import blur_lists, has_rules, renditions_to_blur
 from photo_pipeline.domain.presets.warnings import PresetWarning
 from photo_pipeline.domain.search.label_rules import parse_allowed_labels
 from photo_pipeline.errors import (
@@ -55,9 +56,10 @@ async def check_presets(settings: Settings) -> Finding:
         for source in renditions_to_blur(preset.stages):
             copy = blurred_name(source)
             if preset.withholds(copy, DETECT):
+                lists = " and ".join(sorted(blur_lists(preset.stages)))
                 return warning(
                     f"preset {preset.name!r} withholds {copy}, because it withholds {source}",
-                    "list watermarked renditions in blur_faces",
+                    f"list watermarked renditions in {lists}",
                 )
     held = [preset.name for preset in plans.presets if _has_gated_rules(preset)]
     if held and settings.work.understanding != "search":
@@ -162,6 +164,12 @@ def _load_ocr_model() -> None:
     files.characters()
     open_session(files.detector)
     open_session(files.recognizer)
+
+
+async def check_plate_model() -> Finding:
+    if problem := await asyncio.to_thread(plate_model_problem):
+        return warning(f"photos with blur_plates wait for it: {problem}", plate_model_remedy())
+    return ok("its files are intact")
 
 
 async def check_certificate(settings: SigningSettings) -> Finding:

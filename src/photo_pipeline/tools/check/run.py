@@ -11,7 +11,7 @@ from typing import Final
 
 from photo_pipeline.detectors.inference.classifier_files import custom_classifier
 from photo_pipeline.domain.photo import DETECT
-from photo_pipeline.domain.presets.stored import review_words
+from photo_pipeline.domain.presets.stored import blurs_plates, review_words
 from photo_pipeline.errors import SetupError
 from photo_pipeline.extensions import search_role_name, stage_names
 from photo_pipeline.http.addresses import leads_to_other_machine
@@ -102,6 +102,8 @@ def _model_checks(settings: Settings) -> Iterator[tuple[str, Check]]:
         yield "NSFW model", processing.check_nsfw_model
     if settings.work.ocr_model or any_preset_reads_text(settings):
         yield "OCR model", processing.check_ocr_model
+    if settings.work.plate_model or any_preset(settings, blurs_plates):
+        yield "plate model", processing.check_plate_model
 
 
 def _subscriber_checks(roles: Sequence[str], settings: Settings) -> Iterator[tuple[str, Check]]:

@@ -58,6 +58,7 @@ def main() -> None:
     parser = argparse.ArgumentParser()
     parser.add_argument("--stage", required=True, action="append")
     parser.add_argument("--confined", action="store_true")
+    parser.add_argument("--plates", action="store_true")
     parser.add_argument("--memory-bytes", type=int, required=True)
     parser.add_argument("--max-pixels", type=int, required=True)
     parser.add_argument("--settings", type=json.loads, required=True)
@@ -80,6 +81,10 @@ def main() -> None:
     except SettingsError as error:
         protocol.send(channel, SandboxPacket({"invalid_setting": error.message}))
         return
+    if arguments.plates:
+        from photo_pipeline.detectors.plates import warm_plates  # noqa: PLC0415
+
+        results.append(warm_plates())
     gc.freeze()  # the garbage collector need not scan modules and models again
     heap = memory.ChildHeap()
     # Confine last, because models may be anywhere, and loading one may write to the cache folder.

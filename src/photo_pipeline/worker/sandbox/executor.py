@@ -22,6 +22,7 @@ from photo_pipeline.content_credentials.reading import use_trust_list
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.detectors.inference.problems import LoadFailure
 from photo_pipeline.domain.photo import RESIZE
+from photo_pipeline.domain.presets.stored import blurs_plates
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, Output
 from photo_pipeline.settings import WorkSettings
@@ -44,6 +45,10 @@ class Step(NamedTuple):
     stage: str
     parameters: Mapping[str, Any]
     edit: Mapping[str, Any] | None = None
+
+    @property
+    def needs_plate_model(self) -> bool:
+        return blurs_plates({self.stage: self.parameters})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -75,7 +80,8 @@ class Sandbox:
         groups = [(pool, list(consecutive)) for pool, consecutive in by_pool]
         for pool, group in groups:
             request, files = _build_request(inputs, group)
-            exchange = pool.responses(request, len(group), files, upload=upload)
+            plates = any(step.needs_plate_model for step in group)
+            exchange = pool.responses(request, len(group), files, upload=upload, plates=plates)
             async with aclosing(exchange) as responses:
                 async for response in responses:
                     output = decode_output(response)
@@ -98,7 +104,8 @@ class Sandbox:
         """Return receipts for the stage's *outputs*, made of *inputs*; raise like ``run_all``."""
         header = {"inputs": list(inputs), "outputs": list(outputs), "steps": [step._asdict()]}
         request = SandboxPacket(header, [*inputs.values(), *outputs.values()])
-        async with aclosing(self.pools[step.stage].responses(request, 1)) as responses:
+        exchange = self.pools[step.stage].responses(request, 1, plates=step.needs_plate_model)
+        async with aclosing(exchange) as responses:
             return decode_receipts(await anext(responses))
 
 

@@ -26,12 +26,14 @@ class ChildPool:
     """Child processes for *stages*, each of which works on one photo at a time.
 
     Either all are *confined*, or none. A slot is a task that starts a child process and returns it.
+    Child processes load the plate model only once a request has needed it, because it is large.
     """
 
     def __init__(self, stages: Sequence[str], settings: WorkSettings, *, confined: bool) -> None:
         self._stages = stages
         self._settings = settings
         self._confined = confined
+        self._loads_plate_model = False
         self._free_slots: asyncio.Queue[asyncio.Task[ChildProcess]] = asyncio.Queue()
         self._slots: set[asyncio.Task[ChildProcess]] = set()
         self._stopping: set[asyncio.Task[None]] = set()
@@ -49,7 +51,9 @@ class ChildPool:
         return slot
 
     async def _start_child(self) -> ChildProcess:
-        child = await start_child(self._stages, self._settings, confined=self._confined)
+        child = await start_child(
+            self._stages, self._settings, confined=self._confined, plates=self._loads_plate_model
+        )
         if child.started_at >= self._renewed_at:  # otherwise its results are outdated
             for failure in child.load_failures:
                 if failure not in self.load_failures:
@@ -87,15 +91,17 @@ class ChildPool:
         files: Sequence[BinaryIO] = (),
         *,
         upload: bool = True,
+        plates: bool = False,
     ) -> AsyncGenerator[SandboxPacket, None]:
         """Send a request to a free child process and yield its *count* responses.
 
         The child may read *files*, and has the time limit for each response. It is free again after
-        the last response, or after an error of the stage.
+        the last response, or after an error of the stage. Set *plates* if it must blur plates.
         """
         if upload:
             self.last_upload_at = time.monotonic()
-        slot, child = await self._take_child()
+        self._loads_plate_model |= plates
+        slot, child = await self._take_child(plates=plates)
         responses_left = count
         started = time.monotonic()
         try:
@@ -155,7 +161,9 @@ class ChildPool:
             raise
         return child
 
-    async def _take_child(self) -> tuple[asyncio.Task[ChildProcess], ChildProcess]:
+    async def _take_child(
+        self, *, plates: bool = False
+    ) -> tuple[asyncio.Task[ChildProcess], ChildProcess]:
         """Wait for a free slot and return it with its child process.
 
         A child that died while it was idle is replaced, because no photo caused that.
@@ -163,7 +171,8 @@ class ChildPool:
         slot = await self._free_slots.get()
         try:
             child = await asyncio.shield(slot)
-            if not child.alive or child.started_at < self._renewed_at:
+            lacks_model = plates and not child.has_plate_model
+            if not child.alive or lacks_model or child.started_at < self._renewed_at:
                 slot = self._replace(slot)
                 child = await asyncio.shield(slot)
         except asyncio.CancelledError:

@@ -97,10 +97,11 @@ FACTS: Final[Mapping[str, str]] = {
     "watermark.marks.*": "text tone opacity contrast box",
     **dict.fromkeys(("resize.notes", "watermark.notes"), "code message"),
     "detect": "tags labels groups faces objects codes views unchecked blurred colours sharpness "
-    "exposure perceptual_hash dct_hash timings_ms text",
+    "exposure perceptual_hash dct_hash timings_ms text plates",
     "detect.tags": "name score detail",
     **dict.fromkeys(("detect.labels", "detect.groups"), "name score"),
     "detect.faces": "box score landmarks",
+    "detect.plates": "box score",
     "detect.objects": "label score box",
     "detect.codes": "format text box view",
     "detect.text": "text box view",

@@ -50,7 +50,7 @@ class ListQuery(ViewedTerms, OrderedPageQuery):
         description="What the photos show, in your own words and in any common language. The best "
         "matches come first, each with a `score`. The name of a tag, such as `people`, also finds "
         "the photos with that tag. Photos that are held, rejected, deleted or have "
-        "blurred faces are never listed. A demeaning text, such as an insult, finds no photos of "
+        "blurred copies are never listed. A demeaning text, such as an insult, finds no photos of "
         "people. Negation is not understood: use `q=-dog`. It cannot be combined with `order`, and "
         "needs the `search` role.",
         examples=["a dog on a beach"],

@@ -79,8 +79,8 @@ async def list_similar_photos(request: web.Request) -> web.Response:
 API_DOCS[list_similar_photos] = EndpointDoc(
     "Return other photos that show something similar, best first, each with a `score`. It takes "
     "the search terms of `GET /photos`. Photos that are held, rejected, deleted or have blurred "
-    "faces are never listed.\n\n"
-    "The list is empty if the photo has blurred faces, or if the detector `tags` has not "
+    "copies are never listed.\n\n"
+    "The list is empty if the photo has blurred copies, or if the detector `tags` has not "
     "analysed it. This needs the `search` role. If the photo has a rendition named `similar`, "
     "this URL returns that picture instead.",
     parameters=(ID,),

@@ -7,20 +7,24 @@ result is the same on every processor.
 
 import math
 from collections import defaultdict
-from collections.abc import Mapping
 from typing import Final
 
 import numpy as np
 
 from photo_pipeline.detectors.inference.conversion import onnx
-from photo_pipeline.detectors.inference.conversion.layers import OPSETS, Layers, Operand, quantize
-from photo_pipeline.detectors.inference.session import Array
+from photo_pipeline.detectors.inference.conversion.encoder import (
+    HEAD_WIDTH,
+    HEADS,
+    LAYERS,
+    WIDTH,
+    Encoder,
+    encoder_shapes,
+    layer_shapes,
+    mlp_shapes,
+    unpack,
+)
+from photo_pipeline.detectors.inference.conversion.layers import OPSETS, Operand, quantize
 
-WIDTH: Final = 768
-HIDDEN: Final = 3072
-HEADS: Final = 12
-HEAD_WIDTH: Final = 64
-LAYERS: Final = 12
 SIDE, PATCH = 224, 16  # pixels
 PATCHES: Final = (SIDE // PATCH) ** 2
 TEXT_TOKENS: Final = 64
@@ -32,24 +36,22 @@ TOKEN_ROW: Final = np.dtype([("step", "<f4"), ("values", "i1", WIDTH)])
 POSITIONS_BYTES: Final = TEXT_TOKENS * WIDTH * 4
 TABLE_BATCH: Final = 1000  # rows that are converted at once
 
-Shapes = dict[str, tuple[int, ...]]
-
 
 def convert_image_model(data: memoryview) -> bytes:
     """Return a model that turns RGB bytes (SIDE x SIDE x 3) into a unit vector."""
     shapes = {
-        **_layer("embeddings.patch_embedding", WIDTH, 3, PATCH, PATCH),
+        **layer_shapes("embeddings.patch_embedding", WIDTH, 3, PATCH, PATCH),
         "embeddings.position_embedding.weight": (PATCHES, WIDTH),
-        **_encoder_shapes(),
+        **encoder_shapes(),
         "head.attention.in_proj_bias": (3 * WIDTH,),
         "head.attention.in_proj_weight": (3 * WIDTH, WIDTH),
-        **_layer("head.attention.out_proj", WIDTH, WIDTH),
-        **_layer("head.layernorm", WIDTH),
-        **_mlp_shapes("head.mlp"),
+        **layer_shapes("head.attention.out_proj", WIDTH, WIDTH),
+        **layer_shapes("head.layernorm", WIDTH),
+        **mlp_shapes("head.mlp"),
         "head.probe": (1, WIDTH),
-        **_layer("post_layernorm", WIDTH),
+        **layer_shapes("post_layernorm", WIDTH),
     }
-    net = _Network(_unpack(data, shapes))
+    net = _Network(unpack(data, shapes))
     x = net.embed_patches("pixels")
     sizes: Operand = np.ones((PATCHES, 1), np.float32)  # how many patches each token stands for
     for layer in range(LAYERS):
@@ -91,8 +93,12 @@ def parts_extension(image_model: memoryview) -> bytes:
 
 def convert_text_model(data: memoryview) -> bytes:
     """Return a model that turns the embeddings of TEXT_TOKENS tokens into a unit vector."""
-    shapes = _encoder_shapes() | _layer("final_layer_norm", WIDTH) | _layer("head", WIDTH, WIDTH)
-    net = _Network(_unpack(data, shapes), always_per_token=True)
+    shapes = (
+        encoder_shapes()
+        | layer_shapes("final_layer_norm", WIDTH)
+        | layer_shapes("head", WIDTH, WIDTH)
+    )
+    net = _Network(unpack(data, shapes), always_per_token=True)
     x = "embeddings"
     for layer in range(LAYERS):
         name = f"encoder.layers.{layer}"
@@ -118,47 +124,10 @@ def convert_token_table(data: memoryview) -> bytes:
     return b"".join((data[:POSITIONS_BYTES], table.data))
 
 
-def _layer(name: str, *shape: int) -> Shapes:
-    return {f"{name}.weight": shape, f"{name}.bias": shape[:1]}
-
-
-def _mlp_shapes(name: str) -> Shapes:
-    return _layer(f"{name}.fc1", HIDDEN, WIDTH) | _layer(f"{name}.fc2", WIDTH, HIDDEN)
-
-
-def _encoder_shapes() -> Shapes:
-    shapes: Shapes = {}
-    for name in (f"encoder.layers.{layer}" for layer in range(LAYERS)):
-        shapes |= _layer(f"{name}.layer_norm1", WIDTH) | _layer(f"{name}.layer_norm2", WIDTH)
-        shapes |= _mlp_shapes(f"{name}.mlp")
-        for part in ("q", "k", "v", "out"):
-            shapes |= _layer(f"{name}.self_attn.{part}_proj", WIDTH, WIDTH)
-    return shapes
-
-
-def _unpack(data: memoryview, shapes: Shapes) -> dict[str, Array]:
-    names = sorted(shapes)
-    ends = np.cumsum([math.prod(shapes[name]) for name in names])
-    parts = np.split(np.frombuffer(data, "<f4"), ends[:-1])
-    return {name: part.reshape(shapes[name]) for name, part in zip(names, parts, strict=True)}
-
-
-class _Network(Layers):
+class _Network(Encoder):
     """The layers of both models."""
 
-    def __init__(
-        self,
-        weights: Mapping[str, Array],
-        *,
-        always_per_token: bool = False,
-        graph: onnx.Graph | None = None,
-    ) -> None:
-        super().__init__(graph)
-        self._weights = weights
-        self._project = self._int8_per_token if always_per_token else self._int8
-
-    def parameters(self, name: str) -> tuple[Array, Array]:
-        return self._weights[f"{name}.weight"], self._weights[f"{name}.bias"]
+    epsilon = 1e-6
 
     def model(self, name: str, inputs: bytes, result: str) -> bytes:
         unit = self.op("LpNormalization", result)
@@ -171,9 +140,6 @@ class _Network(Layers):
             opsets=OPSETS,
         )
 
-    def norm(self, x: str, name: str) -> str:
-        return self.op("LayerNormalization", x, *self.parameters(name), epsilon=1e-6)
-
     def embed_patches(self, pixels: str) -> str:
         op = self.op
         across = SIDE // PATCH
@@ -184,32 +150,6 @@ class _Network(Layers):
         kernel, bias = self.parameters("embeddings.patch_embedding")
         positions = self._weights["embeddings.position_embedding.weight"]
         return self.exact(x, kernel.transpose(0, 2, 3, 1).reshape(WIDTH, -1), positions + bias)
-
-    def attention(self, x: str, layer: str, sizes: Operand | None = None) -> tuple[str, str]:
-        """Return *x* after self-attention, and the keys of each head."""
-        op = self.op
-        name = f"{layer}.self_attn"
-        # Join the projections of queries, keys and values, and scale the queries in advance.
-        projections = [self.parameters(f"{name}.{part}_proj") for part in ("q", "k", "v")]
-        weight, bias = (
-            np.concatenate([q / np.float32(math.sqrt(HEAD_WIDTH)), k, v])
-            for q, k, v in zip(*projections, strict=True)
-        )
-        qkv = self._project(self.norm(x, f"{layer}.layer_norm1"), weight, bias)
-        heads = op("Reshape", qkv, [-1, 3 * HEADS, HEAD_WIDTH])
-        heads = op("Transpose", heads, perm=[1, 0, 2])
-        queries, keys, values = self._graph.add_many("Split", [heads], 3, num_outputs=3)
-        scores = op("MatMul", queries, op("Transpose", keys, perm=[0, 2, 1]))
-        mixed = op("MatMul", self._softmax(scores, sizes), values)
-        mixed = op("Reshape", op("Transpose", mixed, perm=[1, 0, 2]), [-1, WIDTH])
-        attended = self._project(mixed, *self.parameters(f"{name}.out_proj"))
-        return op("Add", x, attended), keys
-
-    def feed_forward(self, x: str, layer: str) -> str:
-        normalized = self.norm(x, f"{layer}.layer_norm2")
-        hidden = self._gelu(self._project(normalized, *self.parameters(f"{layer}.mlp.fc1")))
-        weight, bias = self.parameters(f"{layer}.mlp.fc2")
-        return self.op("Add", x, self._int8_per_token(hidden, weight, bias, after_gelu=True))
 
     def merge(self, x: str, sizes: Operand, keys: str, tokens: int) -> tuple[str, str]:
         """Pair each even token with its most similar odd token, and merge the best pairs.
@@ -278,9 +218,3 @@ class _Network(Layers):
 
     def _gelu(self, x: str) -> str:
         return self.op("com.microsoft.FastGelu", x)
-
-    def _softmax(self, scores: str, sizes: Operand | None) -> str:
-        """Add a softmax in which each token is weighted by its number of patches."""
-        if sizes is not None:
-            scores = self.op("Add", scores, self.op("Reshape", self.op("Log", sizes), [-1]))
-        return self.op("Softmax", scores)

@@ -7,6 +7,7 @@ with the same photos. The result is not stored, because it depends on a setting.
 from typing import Final
 
 from photo_pipeline.domain.presets.metadata import Group, MetadataParameters
+from photo_pipeline.domain.presets.plate_guard import GUARDED_PLATES
 from photo_pipeline.domain.stage import ALT_TEXT
 from photo_pipeline.domain.texts.fields import DESCRIPTIONS
 from photo_pipeline.domain.views.visitor import required_group
@@ -15,7 +16,10 @@ from photo_pipeline.storage.mongo.client import Document
 _EXISTS: Final[Document] = {"$exists": True}
 _KEPT_GROUPS: Final = "preset.stages.resize.metadata.keep"
 _DEFAULT_GROUPS: Final = MetadataParameters().keep
-_NOT_BLURRED: Final[Document] = {"preset.stages.detect.blur_faces.0": {"$exists": False}}
+_NOT_BLURRED: Final[Document] = {
+    "preset.stages.detect.blur_faces.0": {"$exists": False},
+    f"preset.{GUARDED_PLATES}": {"$exists": False},
+}
 
 _ALT_TEXTS_OF_FILE: Final = ["$embedded.alt_text", "$stages.resize.facts.alt_text"]
 _HAS_LEGACY_ALT_TEXT: Final[Document] = {

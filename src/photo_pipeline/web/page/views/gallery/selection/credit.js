@@ -78,7 +78,7 @@ async function save(id, values, attempt = 1) {
   const photo = await refresh(id);
   // The first stage reads the keywords of the file, and an earlier edit would override them.
   if (inProgress(photo) && photo.stages[0].status !== "done") throw new ApiError(409, { code: "not_finished" });
-  // Only the results of detection show whether the preset blurs faces.
+  // Only the results of detection show whether the preset blurs faces or plates.
   const awaitsDetection = photo.stages.some(({ name, status }) => name === "detect" && status !== "done");
   if (awaitsDetection && photo.keywords?.length) throw new ApiError(409, { code: "not_finished" });
   if (await mayNameBlurredPeople(photo)) throw new Error(t("gallery.credit.blurred"));

@@ -1,0 +1,42 @@
+"""Store a preset with ``blur_plates`` so that release 0.7.0 cannot lose that restriction.
+
+A worker of 0.7.0 refuses the unknown parameter, so it publishes nothing. But its API and its jobs
+combine a photo's preset with the current one, for example after an owner's edit. They would take a
+preset that blurs only faces for equally strict, or drop the parameter. So the stored form has:
+
+- a further withheld name, for which 0.7.0 keeps the photo's own stages
+- a copy of the parameter in ``blur_encoding``, which 0.7.0 carries over, and its workers refuse
+"""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from photo_pipeline.domain.presets.stored import BLUR_PLATES, StoredStages, blurs_plates
+
+_SHARP_PLATES: Final = "sharp plates"  # no picture has a space in its name
+_CARRIER: Final = "blur_encoding"
+GUARDED_PLATES: Final = f"stages.detect.{_CARRIER}.{BLUR_PLATES}"  # for queries
+
+
+def guarded_names(withheld: tuple[str, ...], stages: StoredStages) -> tuple[str, ...]:
+    return (*withheld, _SHARP_PLATES) if blurs_plates(stages) else withheld
+
+
+def guarded_stages(stages: StoredStages) -> StoredStages:
+    if not blurs_plates(stages):
+        return stages
+    detect = stages["detect"]
+    carrier = {**detect.get(_CARRIER, {}), BLUR_PLATES: detect[BLUR_PLATES]}
+    return {**stages, "detect": {**detect, _CARRIER: carrier}}
+
+
+def unguarded(stored: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return the fields of a *stored* preset without both additions."""
+    if _SHARP_PLATES not in stored.get("withheld", ()):
+        return stored
+    withheld = [name for name in stored["withheld"] if name != _SHARP_PLATES]
+    stages = dict(stored["stages"])
+    carrier = dict(stages["detect"].get(_CARRIER, {}))
+    if renditions := carrier.pop(BLUR_PLATES, None):
+        stages["detect"] = {**stages["detect"], _CARRIER: carrier, BLUR_PLATES: renditions}
+    return {**stored, "withheld": withheld, "stages": stages}
