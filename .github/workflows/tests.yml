@@ -78,5 +78,5 @@ jobs:
             && 'large' || 'small' }}-${{ hashFiles('src/photo_pipeline/detectors/models.py',
             'src/photo_pipeline/tools/embedded/mongod.py',
             'src/photo_pipeline/tools/embedded/rabbitmq.py', 'tests/support/programs.py',
-            'tests/support/ocr_model.py') }}
+            'src/photo_pipeline/detectors/inference/plate_files.py', 'tests/support/ocr_model.py') }}
       - run: make ${{ matrix.target }}

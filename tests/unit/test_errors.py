@@ -25,6 +25,8 @@ PrivacyViolationError      UnexpectedError      privacy_violation      500 yes 5
 FidelityViolationError     UnexpectedError      fidelity_violation     500 yes 5
 BlurUnavailableError       UnexpectedError      blur_unavailable       500 yes 5
 OcrModelPendingError  DetectionUnavailableError detection_unavailable  503 yes 60
+PlateModelPendingError     BlurUnavailableError blur_unavailable       500 yes 5
+PlateModelMissingError     BlurUnavailableError blur_unavailable       500 yes 5
 FaceModelPendingError      BlurUnavailableError blur_unavailable       500 yes 5
 PermanentError             PhotoPipelineError   internal               500 no  -
 MalformedMessageError      PermanentError       malformed_message      500 no  -

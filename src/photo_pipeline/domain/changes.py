@@ -371,7 +371,7 @@ def photo_requeued(
     if DETECT not in pipeline:
         search_terms["found"] = None
     if DETECT in repeated_slots and photo.detection.text and not stores_text(preset.stages):
-        # A preset that blurs faces stores no OCR text. Remove the text now, as the run may fail.
+        # A preset that blurs stores no OCR text. Remove the text now, as the run may fail.
         repeated_slots[DETECT] = _without_text(repeated_slots[DETECT])
         if photo.found:  # None if an edit has already removed the search terms
             search_terms["found"] = photo.found.model_dump(exclude={"text"})

@@ -36,6 +36,7 @@ PRESETS = [
     ({RESIZE: {"metadata": {"keep": ["caption"]}}}, ALL - {"creator"}, {"caption", "headline"}),
     ({RESIZE: {"metadata": {"keep": GROUPS}}, "detect": {"blur_faces": []}}, ALL, ALL),
     ({RESIZE: {"metadata": {"keep": GROUPS}}, "detect": {"blur_faces": ["640"]}}, CREDITS, CREDITS),
+    ({RESIZE: {"metadata": {"keep": GROUPS}}, "detect": {"blur_plates": ["64"]}}, CREDITS, CREDITS),
 ]
 
 

@@ -17,7 +17,9 @@ from photo_pipeline.domain.presets.restrictions import (
     withholds_more,
 )
 from photo_pipeline.domain.presets.stored import (
+    BLUR_FACES,
     StoredStages,
+    blur_lists,
     rendition_names,
     renditions_to_blur,
     review_stage_parameters,
@@ -27,7 +29,14 @@ from photo_pipeline.domain.stage import ORIGINAL
 _RESIZE: Final = "resize"
 _WATERMARK: Final = "watermark"
 _DETECT: Final = "detect"
-_PICTURE_PARAMETERS: Final = ("rendition", "blur_faces", "blur_score", "blur_encoding", "unblurred")
+_PICTURE_PARAMETERS: Final = (
+    "rendition",
+    "blur_faces",
+    "blur_plates",
+    "blur_score",
+    "blur_encoding",
+    "unblurred",
+)
 """The parameters of ``detect`` that depend on the preset's renditions, or restrict them."""
 _WATERMARKED_PICTURES: Final = ("renditions", "unmarked")
 """The parameters of ``watermark`` that decide which pictures exist, and who gets them."""
@@ -102,12 +111,26 @@ def _with_restrictions(new: Preset, own: Preset) -> Preset:
     pictures that are served in its place.
     """
     base = _with_own_stages(new, own) if withholds_more(own, new) else new
+    for other in (own, new):
+        base = _with_blurring(base, other)
     return _changed(
         _with_checks(base, checks_of(new) or checks_of(own)),
         gate=stronger_gate(own, new),
         serve=Serve.SIGNED if Serve.SIGNED in (own.serve, new.serve) else Serve.PUBLIC,
         on_demand=own.on_demand and new.on_demand,
     )
+
+
+def _with_blurring(base: Preset, other: Preset) -> Preset:
+    """Let the blurred copies of *base*, if it has any, also hide what those of *other* hide."""
+    renditions = list(renditions_to_blur(base.stages))
+    missing = blur_lists(other.stages) - blur_lists(base.stages)
+    if not renditions or not missing:
+        return base
+    parameters = {**base.stages[_DETECT], **dict.fromkeys(missing, renditions)}
+    if BLUR_FACES in missing:
+        parameters = _with_face_search(parameters, other.stages[_DETECT])
+    return _changed(base, stages={**base.stages, _DETECT: parameters})
 
 
 def _with_own_stages(new: Preset, own: Preset) -> Preset:
@@ -166,13 +189,20 @@ def _detection(base: Preset, checks: StoredStages) -> dict[str, Any]:
     """Return the parameters of ``detect`` that apply *checks* to the pictures of *base*."""
     of_base = base.stages.get(_DETECT, {"rendition": ORIGINAL})
     parameters = _mixed(checks[_DETECT], of_base, _PICTURE_PARAMETERS)
-    if renditions_to_blur(base.stages):
-        # Blurring is valid only with the detector `faces`, and if `min_face` is at least
-        # `blur_score`. `blur_score` comes from *base*, so take `min_face` from there too.
-        parameters["min_face"] = of_base["min_face"]
-        if "faces" not in parameters["detectors"]:
-            parameters["detectors"] = [*parameters["detectors"], "faces"]
+    if BLUR_FACES in blur_lists(base.stages):
+        return _with_face_search(parameters, of_base)
     return parameters
+
+
+def _with_face_search(parameters: Mapping[str, Any], blurring: Mapping[str, Any]) -> dict[str, Any]:
+    """Return *parameters* of ``detect`` that find the same faces as *blurring*.
+
+    `blur_faces` is valid only with the detector `faces`, and if `min_face` reaches `blur_score`.
+    """
+    combined = _mixed(parameters, blurring, ("blur_score", "min_face"))
+    if "faces" not in combined["detectors"]:
+        combined["detectors"] = [*combined["detectors"], "faces"]
+    return combined
 
 
 def _mixed(

@@ -8,9 +8,11 @@ from photo_pipeline.domain.presets.metadata import Group, with_implied
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.domain.presets.restrictions import blurs_more, surplus_pictures
 from photo_pipeline.domain.presets.stored import (
+    blur_lists,
     blur_score,
     kept_groups,
     rendition_names,
+    renditions_to_blur,
     substitute_bounds,
     watermarked_source,
 )
@@ -61,7 +63,9 @@ def _drop(pictures: Collection[str], stages: dict[str, Any]) -> None:
             if f"{watermarked_source(entry)}-watermarked" not in pictures
         ]
     if detect := stages.get("detect"):
-        sources = detect.get("blur_faces", ())
-        detect["blur_faces"] = [name for name in sources if blurred_name(name) not in pictures]
+        kept = [name for name in renditions_to_blur(stages) if blurred_name(name) not in pictures]
+        for key in blur_lists(stages):
+            # An empty list would leave its faces or plates sharp in the copies of the other list.
+            detect[key] = [name for name in detect[key] if name in kept] or kept
         if detect["rendition"] in pictures:
             detect["rendition"] = ORIGINAL

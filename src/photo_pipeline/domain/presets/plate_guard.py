@@ -32,11 +32,14 @@ def guarded_stages(stages: StoredStages) -> StoredStages:
 
 def unguarded(stored: Mapping[str, Any]) -> Mapping[str, Any]:
     """Return the fields of a *stored* preset without both additions."""
-    if _SHARP_PLATES not in stored.get("withheld", ()):
-        return stored
-    withheld = [name for name in stored["withheld"] if name != _SHARP_PLATES]
-    stages = dict(stored["stages"])
-    carrier = dict(stages["detect"].get(_CARRIER, {}))
-    if renditions := carrier.pop(BLUR_PLATES, None):
-        stages["detect"] = {**stages["detect"], _CARRIER: carrier, BLUR_PLATES: renditions}
-    return {**stored, "withheld": withheld, "stages": stages}
+    fields = dict(stored)
+    if _SHARP_PLATES in stored.get("withheld", ()):
+        fields["withheld"] = [name for name in stored["withheld"] if name != _SHARP_PLATES]
+    detect = stored.get("stages", {}).get("detect", {})
+    if BLUR_PLATES in detect.get(_CARRIER, {}):
+        carrier = dict(detect[_CARRIER])
+        renditions = carrier.pop(BLUR_PLATES)
+        detect = {**detect, _CARRIER: carrier}
+        detect.setdefault(BLUR_PLATES, renditions)
+        fields["stages"] = {**stored["stages"], "detect": detect}
+    return fields

@@ -12,7 +12,9 @@ from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.presets.metadata import with_implied
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.domain.presets.stored import (
+    BLUR_FACES,
     Bounds,
+    blur_lists,
     blur_score,
     kept_groups,
     moderation_parameters,
@@ -64,6 +66,8 @@ def stronger_gate(first: Preset, second: Preset) -> Gate:
 def _limits_access(new: Preset, old: Preset) -> bool:
     if new.serve is Serve.SIGNED and old.serve is not Serve.SIGNED:
         return True
+    if blur_lists(new.stages) - blur_lists(old.stages):  # the old copies show too much
+        return True
     if old.on_demand and not new.on_demand:
         return True
     return any(new.restriction(name) > old.restriction(name) for name in new.withheld)
@@ -103,8 +107,8 @@ def _limits_content(new: Preset, old: Preset) -> bool:
 
 
 def blurs_more(first: Preset, second: Preset) -> bool:
-    """Return whether both presets blur, and *first* also blurs less certain findings."""
-    if not renditions_to_blur(first.stages) or not renditions_to_blur(second.stages):
+    """Return whether both presets blur faces, and *first* also blurs less certain ones."""
+    if BLUR_FACES not in blur_lists(first.stages) & blur_lists(second.stages):
         return False
     return blur_score(first.stages) < blur_score(second.stages)
 

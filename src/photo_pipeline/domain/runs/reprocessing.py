@@ -9,7 +9,7 @@ from pydantic import BaseModel
 
 from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.changes import Change, PurgeCause, photo_requeued
-from photo_pipeline.domain.photo import Candidate, Photo, TimelineEntry
+from photo_pipeline.domain.photo import DETECT, Candidate, Photo, TimelineEntry
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.combining import (
     preset_before_detection,
@@ -21,6 +21,7 @@ from photo_pipeline.domain.presets.restrictions import Stricter, added_restricti
 from photo_pipeline.domain.presets.stored import (
     LEGACY_WATERMARK_TEXT,
     WATERMARK_TEXT,
+    blur_lists,
     review_stages,
 )
 from photo_pipeline.domain.status import TERMINAL, UNFINISHED, EventType, PhotoStatus, StageStatus
@@ -100,6 +101,7 @@ def rerun(
             raise StageNotReusableError(
                 f"preset {preset.name!r} changes stage {name}: start the run there"
             )
+    photo = _without_revealing_copies(photo, preset)
     change = photo_requeued(
         _without_untraceable(photo, preset, pipeline),
         preset=preset,
@@ -297,6 +299,25 @@ def _keeping_legacy_text(preset: Preset, own: Preset, stage: str) -> Preset:
         return preset
     stages = {**preset.stages, stage: before}
     return Preset.model_validate(preset.model_dump() | {"stages": stages})
+
+
+def _without_revealing_copies(photo: Photo, preset: Preset) -> Photo:
+    """Discard the blurred copies if *preset* hides more, such as plates besides faces.
+
+    The new copies have the same names, so *preset* cannot withhold the old ones while the photo
+    waits for its run. Later stages may have made their renditions from the old copies.
+    """
+    hides_more = blur_lists(preset.stages) - blur_lists(photo.preset.stages)
+    has_copies = any(each.stage == DETECT for each in photo.renditions)
+    if not hides_more or not has_copies:
+        return photo
+    stages = dict(photo.stages)
+    for name in photo.pipeline[photo.pipeline.index(DETECT) :]:
+        slot = stages[name]
+        keys = [key for each in slot.renditions for key in each.files]
+        emptied = {"recipe": None, "renditions": (), "discarded": (*slot.discarded, *keys)}
+        stages[name] = slot.model_copy(update=emptied)
+    return photo.model_copy(update={"stages": stages})
 
 
 def _without_untraceable(photo: Photo, preset: Preset, pipeline: Sequence[str]) -> Photo:

@@ -38,6 +38,9 @@ RESTRICTING: list[tuple[dict[str, Any], str, Any, Stricter]] = [
     ({}, "on_demand", False, Stricter.ACCESS),
     ({}, "watermark.unmarked", "signed", Stricter.ACCESS),
     ({}, "detect.blur_faces", ["1280"], Stricter.ACCESS),
+    ({}, "detect.blur_plates", ["1280"], Stricter.ACCESS),
+    (BLURRED, "detect.blur_plates", ["1280"], Stricter.ACCESS),
+    ({"detect.blur_plates": ["1280"]}, "detect.blur_faces", ["1280"], Stricter.ACCESS),
     (BLURRED | {"detect.unblurred": "signed"}, "detect.unblurred", "withheld", Stricter.ACCESS),
     ({}, "gate", "hold", Stricter.GATE),
     (GATED, "gate", "block", Stricter.GATE),
@@ -74,6 +77,7 @@ RESTRICTING: list[tuple[dict[str, Any], str, Any, Stricter]] = [
     ({}, "resize.metadata.keep", ["copyright"], Stricter.CONTENT),
     (PROOF, "watermark.renditions", ["1280"], Stricter.CONTENT),
     ({"detect.blur_faces": ["1280", "640"]}, "detect.blur_faces", ["640"], Stricter.CONTENT),
+    ({"detect.blur_plates": ["1280", "640"]}, "detect.blur_plates", ["640"], Stricter.CONTENT),
     (BLURRED, "detect.blur_score", 0.4, Stricter.CONTENT),
 ]
 """A preset, one of its parameters, a stricter value, and what that value restricts."""
