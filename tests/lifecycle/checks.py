@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 from lifecycle.model import (
     BACK_END,
+    BLURRED,
     CLEAN,
     CREATORS,
     CROP,
@@ -101,8 +102,8 @@ class Checks:
             return
         twin, photo.missed_preset = photo.undeleted_twin(), None
         for name in self.pictures_for(VISITOR, photo):
-            # The clean picture shows everything that a watermarked one does.
-            source = name.removesuffix("-watermarked")
+            # The clean picture shows everything that a watermarked or blurred one does.
+            source = name.removesuffix("-blurred").removesuffix("-watermarked")
             is_as_public = twin.shows(VISITOR, name) or twin.shows(VISITOR, source)
             assert is_as_public, f"a visitor gets {name}, but not of the twin {twin}"
 
@@ -161,7 +162,7 @@ class Checks:
 
     def _served(self, photos: list[Photo]) -> set[str]:
         """Return the ids of those *photos* of which a visitor gets a rendition."""
-        pictures = [(photo.id, name) for photo in photos for name in (CLEAN, WATERMARKED)]
+        pictures = [(photo.id, name) for photo in photos for name in (CLEAN, WATERMARKED, BLURRED)]
         responses = self.service.get_all(
             (VISITOR, f"/photos/{id_}/{name}") for id_, name in pictures
         )
@@ -248,7 +249,9 @@ class Checks:
             route = "review" if caller == MODERATOR else "photos"
             requests.append((caller, f"/status/{photo.id}"))
             renditions = (
-                (CLEAN, SECOND_SIZE, WATERMARKED) if caller == VISITOR else photo.renditions
+                (CLEAN, SECOND_SIZE, WATERMARKED, BLURRED)
+                if caller == VISITOR
+                else photo.renditions
             )
             pictures = _reviewable(photo) if caller == MODERATOR else (ORIGINAL, *renditions)
             requests += [(caller, f"/{route}/{photo.id}/{picture}") for picture in pictures]

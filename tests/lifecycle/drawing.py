@@ -7,11 +7,11 @@ from typing import Any
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition
 
-from lifecycle.presets import EDITED, EDITIONS, PRESETS, STRICTEST, UNCHECKED
+from lifecycle.presets import CARS, EDITED, EDITIONS, PRESETS, STRICTEST, UNCHECKED
 
 photos = st.sampled_from(range(6))  # see ``PhotoLife.pick``
 owners = st.sampled_from((0, 1))
-_usual_presets = [name for name in PRESETS if name not in (STRICTEST, UNCHECKED)]
+_usual_presets = [name for name in PRESETS if name not in (STRICTEST, UNCHECKED, CARS)]
 presets = st.sampled_from([*_usual_presets, EDITED, EDITED])
 presets_or_own = st.sampled_from([*_usual_presets, EDITED, "", ""])
 editions = st.sampled_from(EDITIONS)

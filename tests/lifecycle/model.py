@@ -30,6 +30,7 @@ VISITOR, BACK_END, MODERATOR, OPERATOR = "visitor", "back-end", "moderator", "op
 
 ORIGINAL, CLEAN, WATERMARKED, SIZE = "original", "size-l", "size-l-watermarked", "w16"
 SECOND_SIZE = "size-m"
+BLURRED = "size-l-blurred"
 CROP = f"w{SIDE}-16x9.png"  # no picture is wider, so this is the largest crop of that ratio
 MAX_PHOTOS, MAX_BYTES = 3, 100_000  # the quota of each owner; only a padded file exceeds the bytes
 MAX_LISTED_REPORTS = 20
@@ -242,6 +243,8 @@ class Photo:
     @property
     def renditions(self) -> tuple[str, ...]:
         clean = (SECOND_SIZE, CLEAN) if Gets.SECOND_SIZE in self.rules.gets else (CLEAN,)
+        if self.rules.blurred:
+            return (*clean, BLURRED)
         return (*clean, WATERMARKED) if self.rules.watermarked else clean
 
     @property
@@ -263,7 +266,7 @@ class Photo:
     @property
     def appearance(self) -> tuple[object, ...]:
         """A value that changes only if the pixels of a rendition do."""
-        return self.file, self.edit, self.rules.watermarked, self.drawn
+        return self.file, self.edit, self.rules.watermarked, self.rules.blurred, self.drawn
 
     # Who sees what
 
@@ -310,7 +313,8 @@ class Photo:
             return self._shows_moderator(picture)
         if self.deleted:
             return False
-        withheld = self.rules.watermarked and picture in (ORIGINAL, CLEAN, SECOND_SIZE)
+        has_substitute = self.rules.watermarked or self.rules.blurred
+        withheld = has_substitute and picture in (ORIGINAL, CLEAN, SECOND_SIZE)
         needs_key = self.needs_key or picture == ORIGINAL
         has_key = signed_url or self.shows_status(caller)
         if self.verdict not in RELEASED or withheld or (needs_key and not has_key):

@@ -15,6 +15,7 @@ class Gets(Flag):
     NOTHING = 0
     UNSIGNED = auto()  #: pictures without a signed URL
     UNMARKED = auto()  #: pictures without a watermark
+    UNBLURRED = auto()  #: pictures that were not searched for licence plates
     SECOND_SIZE = auto()
     METADATA = auto()
     UNJUDGED = auto()  #: photos that detection has not seen
@@ -24,7 +25,7 @@ class Gets(Flag):
     UNRULED = auto()  #: photos for which a rule could not be checked
 
 
-PICTURES = Gets.UNSIGNED | Gets.UNMARKED
+PICTURES = Gets.UNSIGNED | Gets.UNMARKED | Gets.UNBLURRED
 DETAILS = Gets.SECOND_SIZE | Gets.METADATA
 PHOTOS = ~(PICTURES | DETAILS)
 
@@ -58,6 +59,10 @@ class Preset:
     @property
     def watermarked(self) -> bool:
         return Gets.UNMARKED not in self.gets
+
+    @property
+    def blurred(self) -> bool:
+        return Gets.UNBLURRED not in self.gets
 
     @property
     def gate(self) -> bool:
@@ -96,6 +101,7 @@ class Preset:
 
 STRICTEST = "strictest"
 UNCHECKED = "unchecked"  # one of its checks cannot run
+CARS = "cars"  # only for scripted steps, because each run of the plate model takes a second
 EDITED = "edited"  # the operator gives it the table of one of the ``EDITIONS``
 EDITIONS = ("two-sizes", "public", "bare", "signed", "gated", "moderated")
 LISTED_WORD = "Y"
@@ -110,6 +116,7 @@ _PRESETS = (
     Preset("bare", _PUBLIC & ~Gets.METADATA),
     Preset("signed", _PUBLIC & ~Gets.UNSIGNED),
     Preset("proofs", _PUBLIC & ~Gets.UNMARKED, wide_gamut=True),
+    Preset(CARS, _PUBLIC & ~Gets.UNBLURRED),
     Preset("gated", _GATED),
     Preset("screened", _GATED, reads_text=True),
     Preset(UNCHECKED, _GATED & ~Gets.UNRULED),

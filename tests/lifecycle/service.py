@@ -56,6 +56,7 @@ from photo_pipeline.worker.on_demand import Sizes
 from support import flagging_stage
 from support.models import USUAL_NSFW_MODEL
 from support.ocr_model import ocr_model_folder
+from support.plate_model import plate_model_folder
 from support.servers.processes import Space
 from support.waiting import DEADLINE_S
 
@@ -137,6 +138,7 @@ class Service:
             "PHOTO_ARCHIVE_URL": self.archive.as_uri(),
             "PHOTO_GATED_MAX_AGE_S": "3600",
             "PHOTO_OCR_MODEL": str(ocr_model_folder()),
+            "PHOTO_PLATE_MODEL": str(plate_model_folder()),
             "PHOTO_PRESETS_FILE": str(self._presets_file),
             "PHOTO_PURGE_URLS": f"{outside}/purge",
             "PHOTO_PURGE_BATCH": "100",

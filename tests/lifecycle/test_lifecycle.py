@@ -37,7 +37,7 @@ from lifecycle.model import (
     Report,
 )
 from lifecycle.pictures import SIGN, File
-from lifecycle.presets import STRICTEST, UNCHECKED
+from lifecycle.presets import CARS, STRICTEST, UNCHECKED
 from lifecycle.service import Service
 from photo_pipeline.storage.blobs import _SIZES, rendition_key
 
@@ -135,6 +135,21 @@ def test_flag_of_a_stage_holds_through_an_edit_and_the_trash(life):
     life.undelete(number=0, caller="owner")
     photo = life.library.photos[2]
     assert (photo.preset, photo.verdict, bool(photo.stage_flags)) == ("signed", "review", True)
+    life.finish()
+
+
+def test_plates_stay_blurred_through_a_restore_a_new_file_and_the_trash(life):
+    life.upload(owner=0, with_token=True, preset="public")
+    life.back_up(delete=True)
+    life.reprocess(number=2, preset=CARS)
+    life.restore()
+    life.replace(number=2, caller="owner", kind="new")
+    life.delete(number=2, caller="owner")
+    life.reprocess(number=0, preset="gated", in_trash=True)
+    life.undelete(number=0, caller="owner")
+    photo = life.library.photos[2]
+    assert photo.preset == "gated"
+    assert life.check.pictures_for(VISITOR, photo) == {"size-l-blurred"}
     life.finish()
 
 

@@ -15,7 +15,7 @@ from photo_pipeline.domain.facts.detect import PLATES
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.stage import Box
 from photo_pipeline.errors import BlurUnavailableError
-from photo_pipeline.imaging.analysis.framing import find_framing
+from photo_pipeline.imaging.analysis.alignment import find_alignment
 from photo_pipeline.imaging.decode.opening import displayed_size, open_noted
 from photo_pipeline.imaging.modes import on_grey
 
@@ -37,9 +37,9 @@ class PhotoPlates:
         may have moved them.
         """
         opaque = on_grey(rendition)
-        framing = find_framing(opaque, self.picture)
-        boxes = [framing.to_rendition(each["box"]) for each in self.detections.facts[PLATES]]
-        if not framing.matches:
+        alignment = find_alignment(opaque, self.picture)
+        boxes = [alignment.to_rendition(each["box"]) for each in self.detections.facts[PLATES]]
+        if not alignment.matches:
             found = _search(opaque)
             boxes += [each["box"] for each in found.facts[PLATES]]
         return tuple(filter(None, map(_visible_part, boxes)))

@@ -187,7 +187,7 @@ async def test_photo_waits_unpublished_until_the_model_arrives(
     await until(lambda: api.log.read_text().count("download-models --plates") > 3, within_s=60)
     assert await _public(operator, photo_id) == {}
 
-    ended = await run_command("download-models", environment=space.environment | offline)
+    ended = await run_command("download-models", "--plates", environment=offline | NO_UNDERSTANDING)
     assert ended.status == 0, ended
     document = await _outcome(operator, photo_id)
     assert all(document["detection"]["blurred"][name] for name in ("640", "320"))
@@ -216,7 +216,7 @@ async def test_release_0_7_publishes_nothing(
     old = replace(new, url=old_api.url)
     # For an owner's edit, the old API combines the photo's preset with its own, stricter one,
     # which blurs only faces. With a gate, it refuses the result itself.
-    for preset, status in (("lane", 500), ("street", 202)):
+    for preset, status in (("lane", 500), ("street", 200)):
         photo_id = await _upload(new, (SAMPLES / "cat-small.jpg").read_bytes(), preset)
         await _outcome(old, photo_id, "failed")
         assert await _public(old, photo_id) == {}
@@ -226,6 +226,6 @@ async def test_release_0_7_publishes_nothing(
 
     assert await old_worker.terminate() == 0
     await fleet.start("resize,detect", environment={"PHOTO_PLATE_MODEL": str(plate_model_folder())})
-    await new.json(f"/photos/{photo_id}", "PATCH", 202, json={"edit": None})
+    await new.json(f"/photos/{photo_id}", "PATCH", json={"edit": None})
     assert (await _outcome(new, photo_id))["detection"]["plates"] == []
     assert (await _public(old, photo_id)).keys() == {"640-blurred", "320-blurred"}

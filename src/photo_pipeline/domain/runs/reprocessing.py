@@ -308,7 +308,7 @@ def _without_revealing_copies(photo: Photo, preset: Preset) -> Photo:
     waits for its run. Later stages may have made their renditions from the old copies.
     """
     hides_more = blur_lists(preset.stages) - blur_lists(photo.preset.stages)
-    has_copies = any(each.stage == DETECT for each in photo.renditions)
+    has_copies = DETECT in photo.stages and photo.stages[DETECT].renditions
     if not hides_more or not has_copies:
         return photo
     stages = dict(photo.stages)

@@ -111,6 +111,14 @@ def test_edit_reveals_no_plate(edit: dict[str, Any]) -> None:
     assert_hidden(renditions(save(photo(), "PNG"), edit=edit), edit=edit)
 
 
+def test_padded_rendition_needs_no_further_search(finder: MagentaFinder) -> None:
+    padded = ImageOps.pad(photo(), (400, 400), color="white")
+
+    assert_hidden({ORIGINAL: save(photo(), "PNG"), "padded": save(padded, "PNG")})
+
+    assert len(finder.regions) == 5
+
+
 def test_sideways_vehicle_is_searched_turned(finder: MagentaFinder) -> None:
     finder.vehicle_score = 0.3
     assert_hidden(renditions(save(photo().rotate(90, expand=True), "PNG")))
