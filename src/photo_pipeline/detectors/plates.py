@@ -54,7 +54,7 @@ def _detect(model: PlateModel, picture: Image.Image, thresholds: Thresholds) -> 
     rows = np.flatnonzero((scores >= thresholds["score"]) & (is_small | is_likely))
     patches = boxes + MARGIN * np.hstack([-sizes, sizes])
     kept: list[int] = []
-    for row in sorted(rows, key=lambda row: -scores[row]):
+    for row in sorted(rows.tolist(), key=lambda row: -scores[row]):
         if not any(_contains(patches[better], boxes[row]) for better in kept):
             kept.append(row)
     plates = [

@@ -165,6 +165,12 @@ async def test_no_picture_or_text_has_the_number(fleet: Fleet, http: aiohttp.Cli
     assert len((await operator.json("/photos?q=4827"))["items"]) == 1  # the file's caption
     assert (await operator.json("/photos?view=visitor&q=4827"))["items"] == []
 
+    through_the_plate = {"crop": [0, 0.4, 0.55, 0.4]}
+    await owner.json(f"/photos/{photo_id}", "PATCH", json={"edit": through_the_plate})
+    await _outcome(owner, photo_id)
+    assert shows_number(car().crop((0, 384, 704, 768)))
+    assert not shows_number(_open((await _public(owner, photo_id))["1280-blurred"]))
+
 
 async def test_photo_waits_unpublished_until_the_model_arrives(
     fleet: Fleet, space: Space, http: aiohttp.ClientSession, tmp_path: Path

@@ -62,6 +62,14 @@ def test_the_example_of_blurred_faces_works_by_itself() -> None:
     assert len(preset.stages["detect"]["blur_faces"]) == 2
 
 
+def test_the_example_of_blurred_plates_serves_only_its_copies() -> None:
+    (example,) = blocks("toml", page("guides/blurring"))
+    stages = {name: load(name) for name in PIPELINE}
+    preset = make_presets(tomllib.loads(example), stages).named("cars")
+    assert preset.withholds("original")
+    assert not preset.withholds("640-blurred", "detect")
+
+
 def test_the_example_of_inherited_restrictions_matches_its_table() -> None:
     text = section(page("reference/access"), "Who gets which picture")
     (agency,) = blocks("toml", text)

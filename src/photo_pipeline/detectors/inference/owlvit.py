@@ -46,7 +46,7 @@ class PlateModel(NamedTuple):
         (features,) = run(self.encoder, np.asarray(square))
         boxes, vectors, biases = run(self.heads, features)
         logits = vectors @ self.phrases.T + biases
-        scores = (1 + np.tanh(logits / 2)) / 2  # the sigmoid, without an overflow
+        scores = np.exp(-np.logaddexp(0, -logits))  # the sigmoid, without an overflow
 
         left, top, right, bottom = region
         region_size = (right - left, bottom - top)
