@@ -1,4 +1,4 @@
-"""The store of jobs: one suite over the fake and the real one."""
+"""The store of jobs in MongoDB."""
 
 import asyncio
 from collections.abc import AsyncIterator, Sequence
@@ -21,6 +21,8 @@ from photo_pipeline.errors import UnknownJobError
 from photo_pipeline.storage.mongo import jobs as mongo_jobs
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.jobs import MongoJobs
+
+pytestmark = pytest.mark.smoke
 
 LOGO = "x" * 100_000  # stored outside of the job, as for photos
 PHOTOS = {"metadata.a\0.$b": 10**30}  # which MongoDB refuses as it is

@@ -10,7 +10,8 @@ from aiohttp.test_utils import TestServer
 from photo_pipeline.api.access.api_keys.keys import Keyring, key_line, parse_keys
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
-from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain import changes
+from photo_pipeline.domain.photo import DETECT, utc_now
 from photo_pipeline.storage.mongo.access import credentials
 from support.api import api_over
 from support.fakes.stores import FakeSessions
@@ -42,6 +43,35 @@ async def test_token_restricts_an_api_without_keys(anybody: Caller, keyring: Key
     assert await Caller(anybody.http, anybody.url, f"{token.secret}x").status("/photos") == 401
     keyring.keys = parse_keys(key_line("site", Scope, "key"))
     assert await token.status("/photos") == 401
+
+
+async def add_similar_photo(world: World, owner: str | None, sha256: str) -> str:
+    """Return the id of a new photo. All these photos have the same perceptual hash."""
+    photo = make_photo((DETECT,), owner=owner, sha256=sha256)
+    await world.photos.insert(photo)
+    facts = {"dct_hash": {"value": "0f1e2d3c4b5a6978"}}
+    attempt = {"attempt": 1, "worker": "w", "at": utc_now()}
+    await world.photos.apply(photo.id, photo.run, changes.stage_started(DETECT, **attempt))
+    done = changes.stage_done(
+        DETECT, recipe="r", renditions=(), facts=facts, next_stage=None, **attempt
+    )
+    await world.photos.apply(photo.id, photo.run, done)
+    return photo.id
+
+
+@pytest.mark.parametrize(("kind", "digit"), [("exact", "a"), ("near", "b")])
+async def test_token_lists_only_the_duplicates_of_its_owner(
+    anybody: Caller, world: World, kind: str, digit: str
+) -> None:
+    photo_id = await add_similar_photo(world, "ada", "a" * 64)
+    own_copy = await add_similar_photo(world, "ada", digit * 64)
+    for owner in ("grace", None):
+        await add_similar_photo(world, owner, digit * 64)
+    token = await anybody.token("ada")
+    path = f"/photos/{photo_id}/duplicates"
+
+    assert len((await anybody.json(path))[kind]) == 3
+    assert [each["id"] for each in (await token.json(path))[kind]] == [own_copy]
 
 
 @pytest.mark.parametrize(

@@ -75,6 +75,18 @@ async def test_dismissal_does_not_exempt_from_the_blocklist(site: FakeSite) -> N
     assert not await site.is_served()
 
 
+async def test_report_does_not_hide_a_blocklist_match_from_review(site: FakeSite) -> None:
+    entries = {"label": "spam", "pictures": [{"sha256": site.photo.sha256}]}
+    await site.json("POST", "/known", json=entries)
+    await site.json("POST", "/photos/{}/reprocess", 202)
+    await site.world.run()
+
+    assert await site.report(hold=True) == 200
+
+    waiting = await site.json("GET", "/review?cause=detection")
+    assert [item["id"] for item in waiting["items"]] == [site.photo.id]
+
+
 async def test_dismissed_appeal_keeps_the_rejection_and_its_blocklist_entry(site: FakeSite) -> None:
     await site.review(verdict="reject", known="spam")
     await site.report(kind="appeal")

@@ -120,3 +120,21 @@ async def test_photo_can_be_appealed_only_after_its_rejection(site: FakeSite) ->
     await site.review(verdict="reject")
     assert await site.report(kind="appeal") == 200
     assert not await site.is_served()
+
+
+@pytest.mark.parametrize("in_trash", [False, True])
+async def test_reprocess_job_applies_the_blocklist(site: FakeSite, *, in_trash: bool) -> None:
+    entries = {"label": "spam", "pictures": [{"sha256": site.photo.sha256}]}
+    await site.json("POST", "/known", json=entries)
+    assert await site.is_served()
+    job_id = await site.create_job("reprocess", {"owner": "ada"}, to="other")
+    if in_trash:
+        await site.delete(site.owner)
+
+    await site.finish_job(job_id)
+    if in_trash:
+        assert await site.restore(site.operator) == 202
+        await site.world.run()
+
+    assert not await site.is_served()
+    assert (await site.json("GET", "/photos/{}"))["moderation"]["verdict"] == "blocked"

@@ -421,6 +421,18 @@ async def test_older_job_adds_its_restriction_to_a_later_one(site: FakeSite) -> 
     assert not (await site.world.photos.get(site.photo.id)).preset.on_demand
 
 
+async def test_oldest_job_does_not_let_a_second_loosen_the_latest_preset(site: FakeSite) -> None:
+    site.services.plans.presets = make_presets(PRESETS | {"fixed": {"on_demand": False}}, STAGES)
+    oldest = await site.create_job("reprocess", OWNER, to="fixed")
+    second = await site.create_job("reprocess", OWNER, to="other")
+    await site.run_job("reprocess", OWNER, to="signed")
+    assert (await site.finish_job(oldest))["done"] == 1
+
+    await site.finish_job(second)
+
+    assert not await site.is_served()
+
+
 async def set_private(site: FakeSite, *, private: bool) -> bool:
     path = f"/photos/{site.photo.id}"
     return (await site.owner.json(path, "PATCH", json={"private": private}))["private"]
