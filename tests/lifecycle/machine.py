@@ -626,6 +626,8 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
     def reject(self, number: int, blocklist: bool, in_trash: bool = False) -> None:
         """Reject the revision that the moderator saw last. Only the blocklist needs its file."""
         photo = self.pick_restorable(number, in_trash)
+        if not photo.seen:  # it was uploaded while a stage was paused
+            photo.see()
         label = "spam" if blocklist and photo.file != COPIED else None
         if self.judge(photo, "reject", revision=photo.seen, known=label, statement=STATEMENT):
             photo.reject(blocklist=label is not None)
