@@ -48,8 +48,12 @@ class JobChecks:
         for job, document in documents.items():
             self._selection(job, document)
         chosen = self._choose(photos, candidates, documents)
-        for photo, outcome in zip(photos, chosen, strict=True):
+        for photo, outcome, others in zip(photos, chosen, candidates, strict=True):
             self._adopt(photo, outcome.photo)
+            # No count shows whether a stopped job had reached a photo in the trash.
+            alike = [each.photo for each in others if each.counts == outcome.counts]
+            if len({each.owner_may_restore for each in alike}) > 1 and photo.trashed:
+                photo.allow(owner_may_restore={True, False})
         return photos
 
     def _matching_outcomes(self, photo: Photo, documents: dict[Job, Any]) -> list[Outcome]:

@@ -295,7 +295,9 @@ class Service:
         may_refuse = options.pop("may_refuse", False)
         async with self._http.request(method, self._url + url, headers=headers, **options) as sent:
             response = Response(sent.status, sent.headers, await sent.read())
-        assert may_refuse or response.status < 500, f"{caller}: {method} {url}: {response.body!r}"
+        assert may_refuse or response.status < 500, (
+            f"{caller}: {method} {url}: {response.body!r}; {self.errors}"
+        )
         return response
 
     @contextmanager
@@ -538,7 +540,7 @@ class Service:
 
     def note_error(self, _logger: object, _level: str, line: Mapping[str, Any]) -> None:
         if line.get("exc_info"):
-            self.errors.append(line)
+            self.errors.append(structlog.processors.format_exc_info(None, "", dict(line)))
         raise structlog.DropEvent
 
 
