@@ -98,6 +98,14 @@ def test_many_random_lives_keep_the_promises(service, capsys):
     explore(service, capsys, first_seed=first_seed, steps=steps)
 
 
+def test_owner_who_returns_after_an_erasure_keeps_a_transferred_photo(life):
+    life.back_up(delete=True)
+    life.erase_owner(owner=1, returns=True)
+    life.transfer(number=0)
+    life.restore()
+    life.finish()
+
+
 def test_takedowns_survive_a_restore(life):
     life.upload(owner=0, with_token=True, preset="screened")
     life.back_up(delete=True)

@@ -79,13 +79,15 @@ async def update_upload_record(photo_id: str, photos: Photos, blobs: Blobs) -> N
         await blobs.write(key, current.model_dump_json().encode())
 
 
-async def change_recorded_owner(photo_id: str, owner: str | None, blobs: Blobs) -> None:
-    """Change the owner in a photo's record, if it has one.
+async def change_recorded_owner(
+    photo_id: str, owner: str | None, blobs: Blobs, *, since: datetime | None = None
+) -> None:
+    """Change the owner in a photo's record, if it has one. By default, *since* is now.
 
     The record keeps its preset, because the gate of that preset may still hold the photo.
     """
     if record := await read_upload_record(photo_id, blobs):
-        changed = record.model_copy(update={"owner": owner, "at": utc_now()})
+        changed = record.model_copy(update={"owner": owner, "at": since or utc_now()})
         await blobs.write(upload_record_key(photo_id), changed.model_dump_json().encode())
 
 

@@ -55,5 +55,5 @@ async def _settle(
             await usage.create(record.owner)
         return await takedowns.change_owner(photo_id, photo.owner, record.owner)
     if photo.removal in WITH_FILES:
-        await change_recorded_owner(photo_id, photo.owner, blobs)
+        await change_recorded_owner(photo_id, photo.owner, blobs, since=photo.updated_at)
     return False

@@ -95,8 +95,10 @@ class TakedownRecovery:
                 await self.stores.owners.revoke(owner)
             await self._erase_photos_of(record)
             if owner is not None:
-                await self._disown(owner)
+                has_returned = await self._disown(owner, record)
                 await self.stores.erasures.erase_owner(owner, ALL_JOBS)
+                if has_returned:
+                    await self.stores.owners.put(owner, {})
             await self.stores.erasures.remember_owner(record.subject, record.at)
         return len(records)
 
@@ -123,8 +125,11 @@ class TakedownRecovery:
                     records_by_photo[photo_id] = [photo_erasure]
             await self.repeat(await self.missing.among(records_by_photo))
 
-    async def _disown(self, owner: str) -> None:
-        """Remove an erased *owner* from the photos that were transferred before the erasure."""
+    async def _disown(self, owner: str, erasure: Takedown) -> bool:
+        """Remove an erased *owner* from the photos that were transferred before the *erasure*.
+
+        Return whether the id has got a photo since, which it keeps.
+        """
         photos = self.stores.photos
         # A photo that the backup has in the trash may have been restored, and then transferred.
         deleted_photos = Selection(statuses=(PhotoStatus.DELETED,), owners=(owner,))
@@ -132,10 +137,15 @@ class TakedownRecovery:
             for photo_id in photo_ids:
                 missing = await self.missing.of_photo(photo_id)
                 await self.repeat([each for each in missing if each.kind is TakedownKind.RESTORED])
+        has_returned = False
         async for photo_ids in photos.ids(Selection(statuses=NOT_DELETED, owners=(owner,))):
             for photo_id in photo_ids:
-                if await self.change_owner(photo_id, owner, None):
+                upload = await read_upload_record(photo_id, self.blobs)
+                if upload and upload.owner == owner and upload.at > erasure.at:
+                    has_returned = True
+                elif await self.change_owner(photo_id, owner, None):
                     await change_recorded_owner(photo_id, None, self.blobs)
+        return has_returned
 
     async def change_owner(self, photo_id: str, old: str | None, new: str | None) -> bool:
         """Transfer a photo whatever the quota, unless it has left the *old* owner meanwhile."""
