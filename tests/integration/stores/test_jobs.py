@@ -21,6 +21,7 @@ from photo_pipeline.errors import UnknownJobError
 from photo_pipeline.storage.mongo import jobs as mongo_jobs
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.jobs import MongoJobs
+from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 
 pytestmark = pytest.mark.smoke
 
@@ -171,3 +172,15 @@ async def test_photo_lists_are_deleted_once_no_job_needs_them(
     monkeypatch.setattr(mongo_jobs, "LIST_AGE", -mongo_jobs.LIST_AGE)
     assert await jobs.drop_lists() == 1
     assert await jobs.next_photos(running, 9) == IDS
+
+
+async def test_list_that_outlives_a_restore_blocks_no_new_job(
+    jobs: MongoJobs, database: Database
+) -> None:
+    lost = await _add(jobs)
+    for name in ("jobs", "job_state"):
+        await database[name].delete_many({})
+
+    await jobs.reserve_ids(await MongoTakedownSources(database).highest_named_job())
+
+    assert (await _add(jobs)).id > lost.id

@@ -74,13 +74,14 @@ class MongoTakedownSources:
                 await photos.update_many({**in_page, "recovered_at_revision": None}, update)
                 await photos.update_many({**in_page, **BY_OWNER}, WITHDRAW_FROM_OWNER)
 
-    async def highest_claiming_job(self) -> int:
-        """Return the highest id of a job that has deleted or hidden a photo, or 0."""
-        job_ids = [0]
+    async def highest_named_job(self) -> int:
+        """Return the highest id of a job that a photo or a list of photos names, or 0."""
+        with mongo_errors():
+            job_ids: list[int] = await self._database["job_photos"].distinct("job")
         for field in (DELETION_JOB, HIDING_JOBS):
             with mongo_errors():
                 job_ids += await self._database["photos"].distinct(field, {field: {"$gt": 0}})
-        return max(job_ids)
+        return max(job_ids, default=0)
 
     async def upload_parts(self) -> set[str]:
         """Return the blob keys of the parts of all resumable uploads that have a record."""

@@ -177,7 +177,8 @@ class TakedownRecovery:
         """Repeat the missing changes of all photos; return how many."""
         repeated = 0
         # A dump reads collections one by one, so its photos may name a job that it lacks.
-        if job_id := await self.sources.highest_claiming_job():
+        # `mongorestore --drop` also keeps the lists of later jobs, if the dump has no lists.
+        if job_id := await self.sources.highest_named_job():
             await self.stores.jobs.reserve_ids(job_id)
         for shard in SHARDS:
             records = await list_takedowns(shard, self.blobs)
