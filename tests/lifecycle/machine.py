@@ -596,6 +596,9 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
             outcomes, more = (409,), {}
         body = {"verdict": verdict, "reason": REASON, **more}
         url = "/review/{}"
+        may_owe_picture = photo.new_pictures and (photo.owes_run or photo.restored)
+        if verdict in ("approve", "undecided") and photo.trashed and may_owe_picture:
+            outcomes = (*outcomes, 409)  # the run that makes its new picture waits for the restore
         return self.send(MODERATOR, "POST", url, photo, *outcomes, reaches_trash=True, **body)
 
     def look(self, photo: Photo) -> None:
@@ -613,8 +616,6 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
         revision = {"seen": photo.seen, "current": photo.revision}.get(sends, 0)
         succeeds = revision == photo.revision if revision else photo.may_approve_blindly
         outcomes = {True: (200,), False: (412,), None: (200, 412)}[succeeds]
-        if photo.trashed and photo.new_pictures and (photo.owes_run or photo.restored):
-            outcomes += (409,)  # the run that makes its new picture waits for the restore
         if self.judge(photo, "approve", *outcomes, revision=revision):
             photo.approve()
             withheld = served - self.check.pictures_for(BACK_END, photo)
