@@ -129,6 +129,8 @@ class Jobs:
         """Add a new job. It repeats an earlier one only if the database still has that one."""
         known = [each for each in self.created if each not in self.lost]
         alike = [each for each in known if (each.action, each.terms) == (job.action, job.terms)]
+        erased = {photo.id for photo in self.library.photos if photo.erased}
+        alike = [each for each in alike if erased.isdisjoint(each.selected)]
         for owner, banned_at in self.bans:
             if owner == job.terms.get("owner"):
                 alike = [each for each in alike if each.at > banned_at]

@@ -598,7 +598,8 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
         url = "/review/{}"
         may_owe_picture = photo.new_pictures and (photo.owes_run or photo.restored)
         if verdict in ("approve", "undecided") and photo.trashed and may_owe_picture:
-            outcomes = (*outcomes, 409)  # the run that makes its new picture waits for the restore
+            # The run that makes its new picture waits for the restore.
+            outcomes = (*outcomes, 409) if outcomes else (200, 409)
         return self.send(MODERATOR, "POST", url, photo, *outcomes, reaches_trash=True, **body)
 
     def look(self, photo: Photo) -> None:
