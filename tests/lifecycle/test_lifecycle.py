@@ -106,6 +106,14 @@ def test_owner_who_returns_after_an_erasure_keeps_a_transferred_photo(life):
     life.finish()
 
 
+def test_false_report_keeps_an_approval_from_after_the_gate(life):
+    life.upload(owner=0, with_token=True, preset="gated")
+    life.reprocess(number=2, preset="public")
+    life.approve(number=2, sends="current")
+    life.report_falsely(number=2, hold=True)
+    life.finish()
+
+
 def test_takedowns_survive_a_restore(life):
     life.upload(owner=0, with_token=True, preset="screened")
     life.back_up(delete=True)

@@ -35,7 +35,7 @@ from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.stored import review_stage_parameters, review_stages
 from photo_pipeline.domain.reports import Reports, open_reports
 from photo_pipeline.domain.stage import STAGE_FLAGS
-from photo_pipeline.domain.status import StageStatus
+from photo_pipeline.domain.status import EventType, StageStatus
 
 _EDITED: Final = "edited after its approval"
 _NEW_WATERMARK: Final = "its watermark has changed since its approval"
@@ -171,7 +171,7 @@ def on_dismissal(photo: Photo, at: datetime) -> Moderation | None:
     if held is None or held.verdict not in WAITING:
         return held
     if earlier and earlier.verdict is Verdict.APPROVED and not _has_new_picture(photo, earlier):
-        return awaiting(photo.preset.gate, earlier)
+        return awaiting(photo.preset.gate, earlier) if _has_new_run(photo, earlier) else earlier
     if not held.held_by_report:  # detection holds it
         return held
     if blocklist_label_of(held):
@@ -196,6 +196,11 @@ def _without_report(photo: Photo, held: Moderation, at: datetime) -> Moderation 
     detected = judged(pending, photo.facts(DETECT), at, moves=photo.moves)
     is_unchanged = earlier is not None and detected == earlier.model_copy(update={"at": at})
     return earlier if is_unchanged else detected
+
+
+def _has_new_run(photo: Photo, verdict: Moderation) -> bool:
+    starts = [entry.at for entry in photo.timeline if entry.type is EventType.PHOTO_QUEUED]
+    return verdict.at is None or any(start >= verdict.at for start in starts)
 
 
 def _has_new_picture(photo: Photo, verdict: Moderation) -> bool:
