@@ -5,6 +5,7 @@ from typing import Any
 
 import pytest
 
+from photo_pipeline.api.endpoints.pictures.stored_file import rendition_file
 from photo_pipeline.domain.changes import Change, PurgeCause
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.combining import (
@@ -20,6 +21,7 @@ from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.stage import Picture
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import InvalidPresetError
+from photo_pipeline.http.cache_policy import PRIVATE_NO_CACHE
 from photo_pipeline.worker.execution.stage_runner import make_rendition, with_slot
 from support.pipeline import make_photo
 from support.presets import STAGES, preset_with
@@ -121,3 +123,10 @@ def test_stored_preset_survives_the_loss_of_its_parameter() -> None:
 
 def test_other_presets_store_nothing_about_plates() -> None:
     assert "plates" not in str(preset_with(FACES).document())
+
+
+def test_copy_is_not_named_after_the_upload() -> None:
+    photo = make_photo(("resize", "detect"), preset=preset_with(PLATES), filename="QX4827ZK.jpg")
+    picture = Picture(name="1280-blurred", data=b"copy", width=1, height=1, format="jpeg")
+    copy = make_rendition(photo, "recipe", "detect", picture)
+    assert "QX4827ZK" not in str(rendition_file(photo, copy, PRIVATE_NO_CACHE).headers)

@@ -11,6 +11,7 @@ from photo_pipeline.domain.photo import Photo, Rendition
 from photo_pipeline.domain.pictures.content_credentials import CONTENT_TYPE, EXTENSION, Credentials
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.pictures.on_demand import SizedPicture
+from photo_pipeline.domain.presets.stored import blurs_plates
 from photo_pipeline.domain.uploads.file_names import with_extension, without_extension
 from photo_pipeline.http.cache_policy import CachePolicy
 from photo_pipeline.storage.blobs import safe_name, size_key
@@ -82,7 +83,7 @@ def rendition_file(photo: Photo, rendition: Rendition, cache: CachePolicy) -> St
         key=rendition.key,
         sha256=rendition.sha256,
         size=rendition.bytes,
-        name=_download_name(photo.filename, rendition),
+        name=_download_name(photo, rendition),
         content_type=rendition.content_type,
         cache=cache,
         data_mining=photo.data_mining,
@@ -94,7 +95,7 @@ def sized_file(picture: SizedPicture, size: int, cache: CachePolicy) -> StoredFi
         key=size_key(picture),
         sha256=picture.sha256,
         size=size,
-        name=f"{_stem(picture.photo.filename)}-{picture.size.name}.{picture.extension}",
+        name=f"{_stem(picture.photo)}-{picture.size.name}.{picture.extension}",
         content_type=FORMATS[picture.format].content_type,
         cache=cache,
         data_mining=picture.photo.data_mining,
@@ -108,17 +109,19 @@ def manifest_file(
         key=manifest.key or "",
         sha256=manifest.sha256,
         size=manifest.bytes,
-        name=f"{PurePath(_download_name(photo.filename, rendition)).stem}.{EXTENSION}",
+        name=f"{PurePath(_download_name(photo, rendition)).stem}.{EXTENSION}",
         content_type=CONTENT_TYPE,
         cache=cache,
     )
 
 
-def _download_name(filename: str, rendition: Rendition) -> str:
+def _download_name(photo: Photo, rendition: Rendition) -> str:
     """Return ``harbour-1280.jpg`` for the rendition ``1280`` of ``harbour.png``."""
     _, _, stored_name = rendition.key.rpartition("/")
-    return f"{_stem(filename)}-{stored_name}"
+    return f"{_stem(photo)}-{stored_name}"
 
 
-def _stem(filename: str) -> str:
-    return without_extension(filename).strip(". ")[:_MAX_STEM_LENGTH] or "photo"
+def _stem(photo: Photo) -> str:
+    if blurs_plates(photo.preset.stages):  # dealers name their files after the plate
+        return "photo"
+    return without_extension(photo.filename).strip(". ")[:_MAX_STEM_LENGTH] or "photo"
