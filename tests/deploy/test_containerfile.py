@@ -8,6 +8,8 @@ import tomllib
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from photo_pipeline import __version__
 from photo_pipeline.detectors.models import IMAGE_MODEL, LABEL_MODEL
 from photo_pipeline.roles import expand_roles
@@ -90,6 +92,7 @@ def test_download_of_models_precedes_the_source() -> None:
     assert "photo_pipeline" not in (ROOT / "deploy/container/fetch_hub_files.py").read_text()
 
 
+@pytest.mark.slow
 def test_offline_build_stops_at_a_large_model(tmp_path: Path) -> None:
     environment = {"HOME": str(tmp_path), "PHOTO_UNDERSTANDING": "search", "HF_HUB_OFFLINE": "1"}
 

@@ -4,6 +4,7 @@ import os
 from pathlib import Path
 from typing import Any
 
+import pytest
 import yaml
 
 from support.deployment.containers import CONTAINERFILE, copy_deployment, read_compose
@@ -11,6 +12,8 @@ from support.deployment.manifests import PRODUCTION, kustomize
 from support.deployment.site import follow
 from support.manual import blocks
 from support.paths import ROOT
+
+pytestmark = pytest.mark.slow
 
 PAGE = (ROOT / "docs" / "reference/extending.md").read_text().partition("\n### In containers\n")[2]
 (OVERLAY,) = blocks("yaml", PAGE)

@@ -17,6 +17,7 @@ def _later_than(metrics: Metrics, seconds: str) -> float:
     return (read(f"{name}_count") or 0) - (read(f"{name}_bucket", {"le": seconds}) or 0)
 
 
+@pytest.mark.slow
 async def test_a_blocked_event_loop_is_measured_once_per_interval(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

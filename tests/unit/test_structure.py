@@ -52,6 +52,7 @@ def _find_cycle(modules: dict[str, ast.Module]) -> list[str]:
     return []
 
 
+@pytest.mark.slow
 def test_source_has_no_import_cycle(modules) -> None:
     assert _find_cycle(modules) == []
 

@@ -143,6 +143,7 @@ URL_FORMS = _saved("\n".join(URLS) + "\n") | {
 
 
 @pytest.mark.parametrize("form", URL_FORMS)
+@pytest.mark.slow
 def test_webhook_urls(form: str, tmp_path: Path) -> None:
     (tmp_path / "urls").write_bytes(URL_FORMS[form])
     settings = read_settings(

@@ -105,6 +105,7 @@ def test_every_component_is_checked() -> None:
 
 
 @pytest.mark.parametrize("folder", [*RENDERED, *VARIANTS])
+@pytest.mark.slow
 def test_everything_is_in_the_one_namespace(folder: str) -> None:
     for resource in render(folder):
         assert resource["metadata"]["namespace"] == "photo-pipeline", resource["metadata"]

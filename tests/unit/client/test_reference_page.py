@@ -13,6 +13,8 @@ from support.manual import blocks, page, section
 from support.paths import ROOT
 from support.pipeline import World
 
+pytestmark = pytest.mark.slow
+
 PAGE = page("reference/python-client")
 PROGRAM, ITERATING = blocks("python", section(PAGE, "Flask, Django and other synchronous code"))
 (CALLS,) = blocks("python", section(PAGE, "Other endpoints"))

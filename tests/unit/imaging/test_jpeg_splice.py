@@ -25,6 +25,8 @@ from photo_pipeline.stages.watermark import WatermarkParameters, check, looks, w
 from support.paths import SAMPLES
 from support.pictures import save
 
+pytestmark = pytest.mark.slow
+
 PHOTO = open_upright((SAMPLES / "dogs-orientation-6.jpg").read_bytes(), 800)
 FIELDS = {"creator": "Ann Example", "copyright": "2026 Ann Example"}
 

@@ -11,6 +11,8 @@ from PIL import Image, ImageChops, ImageDraw, ImageFilter
 from photo_pipeline.stages.watermark import STAGE
 from support.pictures import save
 
+pytestmark = pytest.mark.slow
+
 YELLOW, NAVY, BLUE = (240, 180, 40), (20, 40, 70), (40, 110, 220)
 GREEN, BLACK, WHITE = (110, 190, 70), (10, 10, 10), (255, 255, 255)
 SIZE = (480, 480)

@@ -96,6 +96,7 @@ async def test_only_one_file_waits_for_an_unreachable_service(tmp_path: Path) ->
 @pytest.mark.parametrize(
     ("status", "code"), [(503, "overloaded"), (503, "storage_full"), (409, "request_in_progress")]
 )
+@pytest.mark.slow
 async def test_retry_after_is_respected(tmp_path: Path, status: int, code: str) -> None:
     files = files_in(tmp_path, "a.jpg")
     busy = problem(status, code, **{"Retry-After": "1"})
