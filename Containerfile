@@ -8,7 +8,8 @@
 #   docker run --read-only --tmpfs /tmp …
 #
 # Build arguments (--build-arg):
-#   UNDERSTANDING=tags             omits the text model (290 MB); off also omits the image model (117 MB)
+#   UNDERSTANDING=tags             omits the text model (290 MB); off also omits the image model (117 MB).
+#                                  Both models are in one file, so only off shortens the download
 #   PHOTO_UNSAFE_MODEL=owner/name  includes that model; also give containers the setting
 #   PLATES=yes                     includes the model for licence plates (103 MB)
 #   BASE=…                         pins the base image; by default, each rebuild gets its latest security updates

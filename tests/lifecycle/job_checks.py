@@ -50,9 +50,8 @@ class JobChecks:
         chosen = self._choose(photos, candidates, documents)
         for photo, outcome, others in zip(photos, chosen, candidates, strict=True):
             self._adopt(photo, outcome.photo)
-            # No count shows whether a stopped job had reached a photo in the trash.
-            alike = [each.photo for each in others if each.counts == outcome.counts]
-            if len({each.owner_may_restore for each in alike}) > 1 and photo.trashed:
+            # A job that an undo stops may have reached a photo without having counted it.
+            if len({each.photo.owner_may_restore for each in others}) > 1 and photo.trashed:
                 photo.allow(owner_may_restore={True, False})
         return photos
 
