@@ -137,7 +137,7 @@ async def test_added_keyword_publishes_no_name_of_a_blurred_face(space: Space, p
             await key.json(f"/status/{photo['id']}?wait=60")
         await add_keyword(2)
 
-        await expect(page.locator("#toast")).to_contain_text("whose faces are blurred")
+        await expect(page.locator("#toast")).to_contain_text("or plates that are blurred")
         items = (await key.json("/photos?view=visitor"))["items"]
         assert [item["keywords"] for item in items] == [["typed", "space"], []]
 
