@@ -121,7 +121,12 @@ async def test_dead_letters_of_deletions_can_be_replayed(
     await api.json(f"/review/{erased}", "POST", json=REJECT)
     for photo_id in (deleted, erased):
         await api.json(f"/photos/{photo_id}", "DELETE", 202)
-    await reaches(api, "/dead", lambda dead: len(dead["items"]) == 3)
+
+    async def all_events_have_failed() -> bool:
+        # The outbox of a queued photo stays pending, so the deletion repeats the rejection's event.
+        return len(await database["dead_letters"].distinct("message.id")) == 3
+
+    await until(all_events_have_failed)
     job = await api.json("/owners/wombat", "DELETE", 202)
     await reaches(api, f"/jobs/{job['id']}", lambda job: job["finished_at"])
     (kept,) = await database["dead_letters"].find({"photo_id": erased}).to_list(None)
