@@ -112,7 +112,7 @@ class Server:
 
     async def run(self, *arguments: str, status: int = 0, **variables: str) -> Ended:
         ended = await run_command(*arguments, environment=self.environment | variables)
-        assert ended.status == status, ended.output + ended.errors
+        assert ended.status == status, f"status {ended.status}: {ended.output}{ended.errors}"
         return ended
 
     async def shell(self, commands: str) -> str:
