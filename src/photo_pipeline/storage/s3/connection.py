@@ -1,6 +1,10 @@
 """Find the S3 server and its credentials, and open clients for it."""
 
+import atexit
 import os
+import sys
+import time
+import traceback
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -32,6 +36,7 @@ BACKOFF: Final["BackoffConfig"] = {
     "max_backoff": timedelta(seconds=3),
     "base": 2,
 }
+EXIT_POLL_INTERVAL_S: Final = 0.005
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -140,3 +145,22 @@ class S3Folder:
             "token": credentials.token,
             "expires_at": None if expires_at is None else datetime.fromtimestamp(expires_at, UTC),
         }
+
+
+@atexit.register
+def _wait_for_client_threads() -> None:
+    """Let obstore's threads return from Python before the interpreter ends.
+
+    Such a thread releases the GIL while it passes a result to the event loop. If a command ends
+    before the thread gets the GIL back, the process aborts instead of returning its exit status.
+    """
+    while _is_passing_result():
+        time.sleep(EXIT_POLL_INTERVAL_S)
+
+
+def _is_passing_result() -> bool:
+    for innermost in sys._current_frames().values():  # noqa: SLF001  # threading omits native threads
+        for frame, _line in traceback.walk_stack(innermost):
+            if frame.f_code.co_name == "call_soon_threadsafe":
+                return True
+    return False
