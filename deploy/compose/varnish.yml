@@ -2,8 +2,14 @@
 
 services:
   notify: &purging
+    # A shell extends the setting, because `environment` would replace the URLs of the settings files.
+    entrypoint:
+      - sh
+      - -c
+      - PHOTO_PURGE_URLS="$$ADDED_PURGE_URLS $$PHOTO_PURGE_URLS" exec photo-pipeline "$$@"
+      - sh
     environment:
-      PHOTO_PURGE_URLS: http://varnish:6092 ${PHOTO_PURGE_URLS:-}
+      ADDED_PURGE_URLS: http://varnish:6092 ${PHOTO_PURGE_URLS:-}
   api: *purging # with small.yml, it runs the role notify
 
   varnish:

@@ -233,11 +233,8 @@ def test_each_api_process_gets_a_cpu() -> None:
 
 
 def test_varnish_is_purged_on_a_port_that_is_not_published() -> None:
-    cdn = "https://api.fastly.com/service/a/purge"
     files = (ROOT / "compose.yml", ROOT / "deploy/compose/varnish.yml")
-    services = read_compose(*files, PHOTO_PURGE_URLS=cdn)["services"]
-    varnish, notify = services["varnish"], read_settings(services["notify"]["environment"]).notify
-    assert notify.purge_urls == ("http://varnish:6092", cdn)
+    varnish = read_compose(*files)["services"]["varnish"]
     assert "purge=:6092" in varnish["command"]
     assert [(port["target"], port["host_ip"]) for port in varnish["ports"]] == [(8080, "127.0.0.1")]
     (mount,) = varnish["volumes"]

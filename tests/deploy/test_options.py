@@ -3,6 +3,7 @@
 import re
 import shutil
 import stat
+import subprocess
 import tomllib
 from pathlib import Path
 
@@ -122,6 +123,27 @@ def test_option_typed_twice_keeps_the_site(site: Path, name: str) -> None:
     own_roles = re.findall(r"--role, (\w+)", script)
     servers = re.findall(r"add (varnish|pgvector)\.yml", script)
     assert {*own_roles, *servers} <= services
+
+
+@pytest.mark.parametrize("file", [".env", "pipeline.env", "site/settings.env"])
+@pytest.mark.parametrize(("action", "name"), [("add", "api"), ("remove", "notify")])
+def test_varnish_keeps_the_purges_of_a_cdn(site: Path, file: str, action: str, name: str) -> None:
+    cdn = "https://cdn.example/purge?zone=a&all=1"
+    follow(site, f"echo 'PHOTO_PURGE_URLS={cdn}' >>{file}")
+    follow(site, f"{OPTION} add varnish.yml; {OPTION} {action} small.yml")
+    service = read_compose(folder=site)["services"][name]
+    program = site / "photo-pipeline"
+    program.write_text('#!/bin/sh\necho "$@"\necho "$PHOTO_PURGE_URLS"\n')
+    program.chmod(0o755)
+    entrypoint = [part.replace("$$", "$") for part in service["entrypoint"] or [program.name]]
+    environment = service["environment"] | {"PATH": f"{site}:/bin"}
+
+    output = subprocess.check_output(entrypoint + service["command"], env=environment, text=True)
+
+    arguments, urls = output.splitlines()
+    assert arguments.split() == service["command"]
+    notify = read_settings({"PHOTO_PURGE_URLS": urls}).notify
+    assert set(notify.purge_urls) == {"http://varnish:6092", cdn}
 
 
 def test_small_added_last_keeps_the_settings(site: Path) -> None:
