@@ -1,5 +1,7 @@
 """A site of the last release is upgraded, and follows "Outgrow one server" while users upload.
 
+At the end, it is rolled back to that release.
+
 The second machine is another engine in a network namespace. It has no internet access, so it gets
 the first machine's image instead of building its own.
 """
@@ -24,6 +26,7 @@ from PIL import Image
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.tools.embedded.ports import free_ports
 from released.releases import RELEASES
+from released.store_site import animation
 from support.deployment.machines import (
     FIRST_ADDRESS,
     WITHOUT_ADMINISTRATION,
@@ -44,6 +47,7 @@ from support.waiting import until
 GROWING = blocks("sh", page("operations/growing"))
 LOOK, MORE_WORKERS, EACH_STAGE, MOVE, DELETE_OLD, PUBLISH, SEND, START_WORKERS, _ = GROWING
 UPGRADE = blocks("sh", page("operations/upgrade"))[0]
+ROLL_BACK = blocks("sh", section(page("operations/upgrade"), "Roll back"))
 OWN_CHECK = page("guides/own-check")
 SSH = 'ssh() { (cd ..; shift; "$@"); }\n'
 PATIENCE_S = 600
@@ -131,19 +135,20 @@ class Site:
         await self.assert_intact()
 
     async def assert_intact(self) -> None:
-        frames = [Image.new("RGB", (320, 240), colour) for colour in ("blue", "green")]
-        animation = save(frames[0], "GIF", save_all=True, append_images=frames[1:])
+        await self.assert_serves_only_public_photos()
+        if self.has_own_check:  # the safeguards came with it
+            assert (await self.admin.upload(animation(), privat="true"))[0] == 400
+        await self.first.shell("docker compose run --rm -T backup")
+
+    async def assert_serves_only_public_photos(self) -> None:
         public = await self.upload()
-        restricted = [await self.upload(private="true"), await self.upload(animation)]
+        restricted = [await self.upload(private="true"), await self.upload(animation())]
         if self.has_own_check:
             restricted.append(await self.upload((SAMPLES / "cat-small.jpg").read_bytes()))
         for photo_id in (public, *restricted):
             await self.finished(photo_id)
             assert await self.is_served(photo_id) is (photo_id == public)
         assert await replace(self.admin, secret="").status("/photos") == 401
-        if self.has_own_check:  # the safeguards came with it
-            assert (await self.admin.upload(animation, privat="true"))[0] == 400
-        await self.first.shell("docker compose run --rm -T backup")
 
     async def burst(self, count: int = 12) -> list[str]:
         return [await self.upload() for _ in range(count)]
@@ -176,6 +181,17 @@ async def add_own_check(machine: Machine) -> None:
     await machine.shell(copy + start)
     preset = presets.partition("[asked]")[0].replace("[classified]", "[default]")
     (machine.checkout / "site/presets.toml").write_text(preset)
+
+
+async def roll_back(site: Site) -> None:
+    machine = site.first
+    await machine.shell("sed -i -e /^PHOTO_SAFEGUARDS=/d -e s/^PHOTO_S3_/AWS_/ site/settings.env")
+    for commands in ROLL_BACK:
+        await machine.shell(commands)
+    version = await machine.shell("docker compose exec -T api photo-pipeline --version")
+    assert version.split()[-1] in "".join(ROLL_BACK)
+    await site.assert_serves_only_public_photos()
+    assert await site.is_served(site.accepted[0])
 
 
 async def cut_off_in_mid_work(site: Site, host: Host, worker: str) -> None:
@@ -269,3 +285,4 @@ async def test_site_is_upgraded_and_grows(tmp_path: Path) -> None:
 
         await site.finishers(site.accepted)
         show(await first.shell("docker compose run --rm -T reconcile verify --quick"))
+        await roll_back(site)

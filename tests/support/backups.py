@@ -21,7 +21,7 @@ from support.programs import mongodump
 from support.servers.commands import NO_UNDERSTANDING, forking_functions
 from support.servers.processes import Space
 from support.servers.s3 import REGION, S3Server
-from support.waiting import until
+from support.waiting import DEADLINE_S, until
 
 PRESETS = """
 [default]
@@ -106,12 +106,12 @@ class Library:
             self.ids[name] = body["id"]
             await self.status(name)
 
-    async def status(self, name: str) -> dict[str, Any]:
+    async def status(self, name: str, within_s: float = DEADLINE_S) -> dict[str, Any]:
         async def ended() -> Any:
             document = await self.api.json(f"/status/{self.ids[name]}?wait=5")
             return document["status"] not in ("queued", "processing") and document
 
-        return await until(ended)
+        return await until(ended, within_s=within_s)
 
     async def judge(self, name: str, verdict: str | None, status: int = 200, **more: Any) -> Any:
         body = {"verdict": verdict, **more}
