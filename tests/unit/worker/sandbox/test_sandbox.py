@@ -35,7 +35,7 @@ from photo_pipeline.errors import (
 from photo_pipeline.settings import MIB, WorkSettings
 from photo_pipeline.worker.sandbox.executor import Sandbox, Step, sandbox
 from photo_pipeline.worker.sandbox.memory import MAX_IDLE_GROWTH_BYTES
-from photo_pipeline.worker.sandbox.process import LIBRARY_BYTES
+from photo_pipeline.worker.sandbox.process import LIBRARY_BYTES, start_child
 from support.fakes.executor import run_one
 from support.pictures import save
 from support.waiting import until
@@ -489,3 +489,9 @@ async def test_stages_that_are_not_confined_have_child_processes_of_their_own(
                 facts = [output.facts async for output in outputs]
     assert [each["bytes"] for each in facts] == [8, 8, 8]
     assert facts[0]["pid"] == facts[2]["pid"] != facts[1]["pid"]
+
+
+async def test_slow_start_names_the_stage(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("photo_pipeline.worker.sandbox.process.START_TIMEOUT_S", 0)
+    with pytest.raises(TimeoutError, match="the process for resize has not started within 0 s"):
+        await start_child(["resize"], SETTINGS, confined=True)
