@@ -30,7 +30,12 @@ from photo_pipeline.domain.presets.long_values import excess
 from photo_pipeline.domain.presets.rendition import NAME, NAME_RULE
 from photo_pipeline.domain.presets.spelling import respell, respell_keys
 from photo_pipeline.domain.presets.stored import StoredStages, renditions_to_blur, review_stages
-from photo_pipeline.domain.presets.warnings import PresetWarning, gate_warnings, stage_warnings
+from photo_pipeline.domain.presets.warnings import (
+    PresetWarning,
+    blur_warnings,
+    gate_warnings,
+    stage_warnings,
+)
 from photo_pipeline.domain.stage import ORIGINAL, Parameters, Stage
 from photo_pipeline.errors import InvalidPresetError, UnknownPresetError
 from photo_pipeline.text.user_input import find_similar, find_word
@@ -254,6 +259,7 @@ def _make_preset(
         )
     if gate is None or serve is None or len(errors) > error_count_before:
         return None
+    warnings.extend(blur_warnings(name, chain.parameters))
     warnings.extend(gate_warnings(name, gate, chain.parameters, chain.judges))
     return Preset(
         name=name,

@@ -5,7 +5,13 @@ from typing import Any, NamedTuple, Protocol, runtime_checkable
 
 from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.presets.keys import internal_keys
-from photo_pipeline.domain.presets.stored import StoredStages, review_stages
+from photo_pipeline.domain.presets.stored import (
+    StoredStages,
+    blur_lists,
+    renditions_to_blur,
+    review_stages,
+    unmarked_access,
+)
 from photo_pipeline.domain.stage import Parameters
 
 
@@ -35,6 +41,20 @@ def stage_warnings(table: Any, parameters: Parameters, location: str) -> Iterato
     if isinstance(parameters, HasWarnings):
         for warning in parameters.preset_warnings():
             yield warning._replace(key=f"{location}.{warning.key}")
+
+
+def blur_warnings(name: str, stages: StoredStages) -> Iterator[PresetWarning]:
+    """Yield a warning if the preset *name* blurs only pictures that its watermark restricts."""
+    if unmarked_access(stages) == "served":
+        return
+    if any(rendition.endswith("-watermarked") for rendition in renditions_to_blur(stages)):
+        return
+    for key in sorted(blur_lists(stages)):
+        yield PresetWarning(
+            key=f"{name}.detect.{key}",
+            problem="watermark.unmarked restricts all these copies, so no picture is public",
+            remedy='list watermarked renditions, such as "1280-watermarked"',
+        )
 
 
 def gate_warnings(
