@@ -30,7 +30,8 @@ from support.servers.s3 import s3_server
 from support.waiting import until
 
 HOST = "photos.example.org"
-*SET_UP, CHECK, ADD_KEY, JOBS, RESTORE_SITE, RESTORE_DATA = blocks("sh", page("start/going-live"))
+COMMANDS = blocks("sh", page("start/going-live"))
+*SET_UP, CHECK, ADD_KEY, JOBS, IMPORT, RESTORE_SITE, RESTORE_DATA = COMMANDS
 CADDY_OPTIONS = """\
 {{
 	admin off
@@ -95,7 +96,7 @@ async def test_site_goes_live_and_returns_after_a_loss(tmp_path: Path) -> None:
         "MANAGEMENT_PORT": str(management_port),
     }
     checkout = clone(tmp_path / "first")
-    own_values = {"/etc/caddy/Caddyfile": str(caddyfile)}
+    own_values = {"/etc/caddy/Caddyfile": str(caddyfile), "/srv/library": f"{tmp_path}/library"}
 
     async def shell(commands: str) -> str:
         for printed, own in own_values.items():
@@ -117,7 +118,12 @@ async def test_site_goes_live_and_returns_after_a_loss(tmp_path: Path) -> None:
             warnings = report.partition("\nwarnings: ")[2].split(", ")
             subjects = {"access", "safeguards", "watermark", "gate", "trash", "backup"}
             assert subjects.isdisjoint(warnings)
-            await shell(ADD_KEY + JOBS.replace("YOUR_ADMIN_KEY", keys["admin"]))
+            own_values["YOUR_ADMIN_KEY"] = keys["admin"]
+            await shell(ADD_KEY + JOBS)
+            await shell("install -D samples/cat-small.jpg /srv/library/cat.jpg")
+            await shell(IMPORT + IMPORT)
+            journal = (tmp_path / "library/import.jsonl").read_text().splitlines()
+            assert len({json.loads(line)["id"] for line in journal}) == 1
 
             async with behind_caddy(caddyfile, api_port) as http:
                 url = f"https://{HOST}:{https_port}"
