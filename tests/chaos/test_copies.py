@@ -16,6 +16,7 @@ PICTURE = save(gaussian_noise((64, 48), 40, 1).convert("RGB"), "JPEG")
 OTHER = save(gaussian_noise((64, 48), 40, 2).convert("RGB"), "JPEG")
 
 
+@pytest.mark.timeout(1800)  # the job alone may take 500 s
 @pytest.mark.parametrize("count", [150, pytest.param(3000, marks=pytest.mark.long)])
 async def test_all_copies_are_rejected_once(space: Space, count: int) -> None:
     async with Fleet(configured(space)) as fleet, http_session() as http:
