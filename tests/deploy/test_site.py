@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from photo_pipeline.settings import read_settings
-from support.deployment.containers import read_compose, role_services
-from support.deployment.site import WRITE_FILES, go_live, run_commands
+from support.deployment.containers import copy_deployment, read_compose, role_services
+from support.deployment.site import RESTORE_DATA, WRITE_FILES, follow, go_live, run_commands
 from support.manual import PAGES, blocks
 from support.paths import ROOT
 
@@ -65,6 +65,30 @@ def test_only_a_successful_backup_sends_the_heartbeat(checkout: Path, status: in
     ended = run_commands(checkout, programs + nightly)
 
     assert ("YOUR_HEARTBEAT_URL" in ended.stdout) is (status == 0)
+
+
+def test_restore_keeps_the_compose_options(tmp_path: Path) -> None:
+    old, new = tmp_path / "old", tmp_path / "new"
+    old.mkdir()
+    go_live(old)
+    follow(old, "deploy/compose/option remove small.yml")
+    follow(old, "deploy/compose/option add varnish.yml pgvector.yml")
+    follow(old, "printf '%s\\n' OWN_STAGES=classifier PLATES=yes PHOTO_UNSAFE_MODEL=a/b >>.env")
+    nightly = (old / "crontab").read_text().removeprefix("17 3 * * * ")
+    follow(old, "curl() { :; }; " + nightly)
+    shutil.copytree(old / "site", new / "site")
+    copy_deployment(new)
+
+    follow(new, "sudo() { :; }; " + RESTORE_DATA)
+
+    before = read_compose(folder=old)["services"]
+    after = read_compose(folder=new)["services"]
+    assert after.keys() == before.keys()
+    assert after["api"]["command"] == ["--role", "api"]
+    assert after["resize"]["command"] == ["--role", "resize,classifier"]
+    assert after["api"]["build"]["args"] == {"PLATES": "yes", "PHOTO_UNSAFE_MODEL": "a/b"}
+    root_password = before["mongo"]["environment"]["MONGO_INITDB_ROOT_PASSWORD"]
+    assert root_password not in (new / "site/compose.env").read_text()
 
 
 def test_settings_file_can_have_purges_and_a_second_key(checkout: Path, tmp_path: Path) -> None:

@@ -9,7 +9,7 @@ from support.deployment.containers import copy_deployment
 from support.manual import blocks, page
 from support.paths import ROOT
 
-WRITE_FILES, START, _, BACK_UP, *_ = blocks("sh", page("start/going-live"))
+WRITE_FILES, START, _, BACK_UP, *_, RESTORE_DATA = blocks("sh", page("start/going-live"))
 WITHOUT_ENGINE = """
 docker() {  # runs the command of "docker compose run … api init" here, and ignores all others
   while [ $# != 0 ] && [ "$1" != init ]; do shift; done
