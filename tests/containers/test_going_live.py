@@ -10,7 +10,7 @@ import re
 import shlex
 import shutil
 import ssl
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path
 from uuid import uuid4
@@ -32,6 +32,9 @@ from support.waiting import until
 HOST = "photos.example.org"
 COMMANDS = blocks("sh", page("start/going-live"))
 *SET_UP, CHECK, ADD_KEY, JOBS, IMPORT, RESTORE_SITE, RESTORE_DATA = COMMANDS
+NEW_ARCHIVE, FILL_ARCHIVE = re.findall(
+    r"`(PHOTO_ARCHIVE_URL=.*?|docker .* --missing)`", page("start/going-live")
+)
 CADDY_OPTIONS = """\
 {{
 	admin off
@@ -83,6 +86,25 @@ async def behind_caddy(caddyfile: Path, api_port: int) -> AsyncIterator[aiohttp.
 class OnLoopback(aiohttp.ThreadedResolver):
     async def resolve(self, host, port=0, family=0):
         return await super().resolve(LOOPBACK, port, family)
+
+
+async def lose_archive(shell: Callable[[str], Awaitable[str]], photo_id: str) -> None:
+    """Turn the archive on, lose all volumes, and restore the site with a new archive."""
+    await shell("sed -i /^PHOTO_ARCHIVE_URL=/d site/settings.env")
+    await shell("docker compose up --detach --wait")
+    await shell(FILL_ARCHIVE)
+    await shell("docker compose run --rm -T backup")
+    await shell("docker compose down --volumes && rm .env")
+
+    await shell(f"echo {NEW_ARCHIVE} >>site/settings.env")
+    await shell(RESTORE_DATA)
+    await shell(FILL_ARCHIVE)
+
+    async def is_archived() -> bool:
+        find = "find /var/lib/photo-pipeline/archive -ignore_readdir_race -name status.json"
+        return photo_id in await shell(f"docker compose exec -T api {find}")
+
+    await until(is_archived, within_s=120, interval_s=1)
 
 
 @pytest.mark.usefixtures("image")
@@ -150,5 +172,6 @@ async def test_site_goes_live_and_returns_after_a_loss(tmp_path: Path) -> None:
                 for photo_id in photos.ids.values():
                     assert await photos.api.status(f"/photos/{photo_id}/original") == 200
                 await shell("docker compose exec -T api photo-pipeline verify")
+            await lose_archive(shell, photos.ids["public"])
         finally:
             await shell("docker compose down --volumes --remove-orphans")

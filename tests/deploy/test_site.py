@@ -74,6 +74,7 @@ def test_restore_keeps_the_compose_options(tmp_path: Path) -> None:
     follow(old, "deploy/compose/option remove small.yml")
     follow(old, "deploy/compose/option add varnish.yml pgvector.yml")
     follow(old, "printf '%s\\n' OWN_STAGES=classifier PLATES=yes PHOTO_UNSAFE_MODEL=a/b >>.env")
+    follow(old, "echo PHOTO_API_KEY=photo_own >>.env")
     nightly = (old / "crontab").read_text().removeprefix("17 3 * * * ")
     follow(old, "curl() { :; }; " + nightly)
     shutil.copytree(old / "site", new / "site")
@@ -88,7 +89,8 @@ def test_restore_keeps_the_compose_options(tmp_path: Path) -> None:
     assert after["resize"]["command"] == ["--role", "resize,classifier"]
     assert after["api"]["build"]["args"] == {"PLATES": "yes", "PHOTO_UNSAFE_MODEL": "a/b"}
     root_password = before["mongo"]["environment"]["MONGO_INITDB_ROOT_PASSWORD"]
-    assert root_password not in (new / "site/compose.env").read_text()
+    for secret in (root_password, "photo_own"):
+        assert secret not in (new / "site/compose.env").read_text()
 
 
 def test_settings_file_can_have_purges_and_a_second_key(checkout: Path, tmp_path: Path) -> None:
