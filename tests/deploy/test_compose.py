@@ -2,6 +2,7 @@
 
 import os
 import re
+import shlex
 import shutil
 import subprocess
 from pathlib import Path
@@ -29,6 +30,7 @@ from support.deployment.containers import (
     role_services,
 )
 from support.deployment.manifests import IMAGE
+from support.manual import blocks, page
 from support.paths import ROOT
 
 SERVERS = {"rabbitmq", "mongo", "s3"}
@@ -177,6 +179,22 @@ def test_s3_is_optional_and_known_to_the_roles() -> None:
         for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"):
             assert role["environment"][name] == server["environment"][name]
     assert "-master.telemetry=false" in server["command"]
+
+
+@pytest.mark.parametrize("folder", [".", "2"], ids=["default", "after a loss"])
+def test_emptied_archive_keeps_only_its_identity(folder: str, tmp_path: Path) -> None:
+    (command,) = (b for b in blocks("sh", page("operations/containers")) if "-delete" in b)
+    _, _, expression = command.partition("/var/lib/photo-pipeline/archive \\\n")
+    volume = tmp_path / "archive"
+    identity = volume / folder / "storage-ids/one.txt"
+    original = volume / folder / "2027/01/01/photo/original/storage-ids.jpg"
+    for file in (identity, original):
+        file.parent.mkdir(parents=True)
+        file.touch()
+
+    subprocess.run(["find", volume, *shlex.split(expression)], check=True)
+
+    assert list((volume / folder).rglob("*")) == [identity.parent, identity]
 
 
 def test_only_stages_get_the_certificate(tmp_path: Path) -> None:
