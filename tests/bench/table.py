@@ -50,7 +50,7 @@ def _conditions(results: Results) -> str:
         when += f", {processor_kind(found)}"
         runs.setdefault(when, []).append(f"`{part}`")
     sentences = [
-        f"{'All figures' if len(runs) == 1 else ', '.join(parts)} were measured {when}."
+        f"`make bench` measured {'its figures' if len(runs) == 1 else ', '.join(parts)} {when}."
         for when, parts in runs.items()
     ]
     timed = (*results["pipeline"]["sets"].values(), results["models"], results["messages"])

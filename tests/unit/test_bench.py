@@ -38,8 +38,16 @@ def test_parts_of_different_runs_name_their_own_conditions() -> None:
     results = json.loads(RESULTS.read_text())
     results["s3"]["conditions"] = {"date": "2020-01-02", "machine": "another machine", "vnni": True}
     text = " ".join(BLOCKS["conditions"](results).split())
-    assert "`s3` were measured on 2020-01-02, with another machine, with VNNI." in text
-    assert "All figures" not in text
+    assert "`make bench` measured `s3` on 2020-01-02, with another machine, with VNNI." in text
+    assert "its figures" not in text
+
+
+def test_date_of_a_complete_run_covers_only_its_own_figures() -> None:
+    results = json.loads(RESULTS.read_text())
+    for part in results.values():
+        part["conditions"] = {"date": "2020-01-02", "machine": "one machine", "vnni": True}
+    text = BLOCKS["conditions"](results)
+    assert text.startswith("`make bench` measured its figures on 2020-01-02, with one machine")
 
 
 @pytest.mark.parametrize(

@@ -31,7 +31,7 @@ spec:
         protocol: amqp
         queueName: resize
         mode: QueueLength
-        value: "84"
+        value: "108"
 ---
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
@@ -56,7 +56,7 @@ spec:
         protocol: amqp
         queueName: watermark
         mode: QueueLength
-        value: "360"
+        value: "562"
 ---
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
