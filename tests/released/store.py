@@ -25,9 +25,11 @@ from PIL import Image
 
 from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
 from support import flagging_stage, tus
+from support.cars import car
 from support.certificates import make_certificate
 from support.owners import Caller, http_session
 from support.paths import SAMPLES
+from support.plate_model import plate_model_folder
 from support.servers.processes import Fleet, RoleProcess, Space, new_space
 from support.waiting import until
 from support.webhook_receiver import Receiver, receiving
@@ -39,6 +41,8 @@ LISTS = (
 )
 PERSON = {"by": "an editor"}
 TRASH = {"PHOTO_TRASH_S": "7d"}
+ALWAYS_FULL: dict[str, Any] = {"x-max-length": 0, "x-overflow": "reject-publish"}
+PLATES_S = 240  # the first photo also loads the model
 OF_LENA = (
     *("hidden_by_owner", "hidden_by_key", "hidden_by_job", "hidden_again", "published_by_job"),
     *("trashed_by_owner", "trashed_by_key", "trashed_by_job", "emptied"),
@@ -65,7 +69,7 @@ async def store(source: Path, folder: Path) -> None:
         async with embedded_servers(home / "servers") as servers, receiving() as receiver:
             space = new_space(servers, home)
             async with Fleet(space) as fleet:
-                responses = await _use(fleet, source, receiver, home, folder / "presets.toml")
+                responses = await _use(fleet, space, source, receiver, folder / "presets.toml")
             messages = await _waiting_messages(servers, space)
             client: Any = AsyncIOMotorClient(space.environment["PHOTO_MONGO_URL"])
             database = client.get_default_database()
@@ -74,6 +78,7 @@ async def store(source: Path, folder: Path) -> None:
                 for name in sorted(await database.list_collection_names())
             }
             client.close()
+        assert documents["refused_events"]
         shutil.rmtree(folder / "photos", ignore_errors=True)
         shutil.copytree(space.storage, folder / "photos")
     shutil.rmtree(folder / "review_stage/__pycache__", ignore_errors=True)
@@ -83,9 +88,10 @@ async def store(source: Path, folder: Path) -> None:
 
 
 async def _use(
-    fleet: Fleet, source: Path, receiver: Receiver, home: Path, presets: Path
+    fleet: Fleet, space: Space, source: Path, receiver: Receiver, presets: Path
 ) -> dict[str, Any]:
     """Create photos in every state, and return the release's responses about them."""
+    home = space.storage.parent
     key = _make_key(source, "stored", "--scope", "upload,read,review,operate")
     visitor_key = _make_key(source, "gallery", "--scope", "read", "--view", "visitor")
     settings = {
@@ -102,6 +108,8 @@ async def _use(
         **settings,
         **make_certificate(home / "certificate").environment,
         **_install_review_stage(source, presets),
+        "PHOTO_PLATE_MODEL": str(plate_model_folder()),
+        "PHOTO_STAGE_TIMEOUT_S": str(PLATES_S),
     }
     fleet.http.headers["Authorization"] = f"Bearer {key['key']}"
     cat, person, *_ = files = _make_files(home)
@@ -114,6 +122,7 @@ async def _use(
             return await response.json() if response.content_type == "application/json" else None
 
     ids = await _upload(fleet, api, files)
+    ids["car"] = await _blur_a_plate(fleet, api, home)
     headers = {"Idempotency-Key": "of-a-release"}
     again = await call("POST", "/upload/", data=_form(cat, preset="small"), headers=headers)
     ids["repeated"] = again["id"]
@@ -147,6 +156,7 @@ async def _use(
     await _miss_a_webhook(fleet, api, receiver, cat, ids)
     documents = {name: await call("GET", f"/photos/{i}") for name, i in ids.items()}
     await api.terminate()
+    documents["refused"] = await _refuse_an_event(fleet, space, source, environment, cat)
 
     one_at_a_time = environment | {"PHOTO_OWNER_MAX_QUEUED": "1"}
     api = await fleet.start_api("api", source=source, environment=one_at_a_time)
@@ -184,6 +194,30 @@ def _install_review_stage(source: Path, presets: Path) -> dict[str, str]:
         "PYTHONPATH": f"{source}{os.pathsep}{package}",
         "PHOTO_PRESETS_FILE": str(package / "presets.toml"),
     }
+
+
+async def _blur_a_plate(fleet: Fleet, api: RoleProcess, home: Path) -> str:
+    """Upload a car, and return its id when its licence plate is covered."""
+    file = home / "car.jpg"
+    car().reduce(2).save(file, quality=60)
+    photo_id = await fleet.upload(api, file, preset="cars")
+    photo = await fleet.outcome(api, photo_id, within_s=PLATES_S)
+    assert photo["detection"]["plates"], photo
+    return photo_id
+
+
+async def _refuse_an_event(
+    fleet: Fleet, space: Space, source: Path, environment: dict[str, str], file: Path
+) -> dict[str, Any]:
+    """Finish a photo while a listener's queue is full, and return its status document."""
+    api = await fleet.start_api("api,resize", source=source, environment=environment)
+    async with await aio_pika.connect(space.environment["PHOTO_AMQP_URL"]) as connection:
+        channel = await connection.channel()
+        full = await channel.declare_queue(exclusive=True, arguments=ALWAYS_FULL)
+        await full.bind(f"{space.prefix}processed_images")
+        photo = await fleet.outcome(api, await fleet.upload(api, file, preset="signed"))
+        await api.terminate()
+    return photo
 
 
 async def _miss_a_webhook(

@@ -3,7 +3,7 @@
 ``pin.py`` calls ``store_site.py SOURCE FOLDER``. The package of the release is in SOURCE. FOLDER
 gets these:
 
-- ``site/``: the files that ``init`` has written
+- ``site/``: the files that ``init --safeguards`` has written
 - ``init.json``: the keys that ``init`` has printed, which protect nothing but this test data
 - ``repository/``: the repository of restic
 - ``contents.json``: the release's responses, and the hashes of its files, at the time of the backup
@@ -40,7 +40,7 @@ async def store_site(source: Path, folder: Path) -> None:
     site = SITE_HOME / "site"
     repository = SITE_HOME / "repository"
     options = ("--url", URL, "--origin", ORIGIN, "--backup", str(repository), "--json")
-    printed = await _run(source, {}, "init", str(site), *options)
+    printed = await _run(source, {}, "init", str(site), "--safeguards", *options)
     admin_key = json.loads(printed)["keys"]["admin"]
     settings = {"PHOTO_SETTINGS_FILE": str(site / "settings.env")}
 
@@ -76,8 +76,10 @@ async def _use(photos: Library) -> dict[str, Any]:
         await photos.status(name)
     await photos.change("hidden", private=True)
     await photos.judge("rejected", "reject", known="spam")
+    banned = await photos.api.token("eve")
     await photos.api.json("/owners/eve", "PUT", json={"max_per_day": 0})
     return {
+        "revoked_token": banned.secret,
         "photos": {name: await photos.status(name) for name in pictures},
         "lists": {path: await photos.api.json(path) for path in LISTS},
     }
