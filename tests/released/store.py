@@ -141,14 +141,7 @@ async def _use(
     grant = {"owner": "ada", "scopes": ["upload", "read"], "private": True}
     token = await call("POST", "/tokens", json=grant)
     resumable_upload = await _interrupt_an_upload(fleet, api)
-    wanted = {"action": "reprocess", "photos": {"id": ids["reprocessed"]}, "to": "small"}
-    await call("POST", "/jobs", json=wanted)
-    await call("DELETE", "/owners/bob")
-
-    async def jobs_are_done() -> bool:
-        return {job["state"] for job in (await call("GET", "/jobs"))["items"]} == {"done"}
-
-    await until(jobs_are_done)
+    await _reprocess_and_erase(call, ids)
     await fleet.outcomes(api, [ids["reprocessed"], ids["cropped"], ids["replaced"]])
     async with fleet.http.post(f"{api.url}/session") as response:
         cookie = {name: morsel.value for name, morsel in response.cookies.items()}
@@ -317,6 +310,18 @@ async def _handle_incidents(call: Callable[..., Awaitable[Any]], ids: dict[str, 
 
     await until(copy_is_rejected)
     await call("DELETE", f"/photos/{ids['preserved']}")
+
+
+async def _reprocess_and_erase(call: Callable[..., Awaitable[Any]], ids: dict[str, str]) -> None:
+    """Let jobs reprocess a photo and erase an owner, and wait for both."""
+    wanted = {"action": "reprocess", "photos": {"id": ids["reprocessed"]}, "to": "small"}
+    await call("POST", "/jobs", json=wanted)
+    await call("DELETE", "/owners/bob")
+
+    async def jobs_are_done() -> bool:
+        return {job["state"] for job in (await call("GET", "/jobs"))["items"]} == {"done"}
+
+    await until(jobs_are_done)
 
 
 async def _hide_and_delete(api: RoleProcess, key: str, ids: dict[str, str]) -> str:
