@@ -303,45 +303,57 @@ class Replacement(_Facts):
 
 
 class Photo(OriginalFile):
-    """The status document of a photo.
+    """The status document of a photo."""
 
-    The fields from ``alt_text`` to ``data_mining`` are derived from ``layers``.
-    """
-
+    # Identity and history
     id: str = Field(alias="_id")
-    # Replaces `id` as the sort key if the id was issued before the upload, with an upload URL.
     listed_as: str | None = Field(None, exclude_if=lambda key: key is None)
+    """Replaces ``id`` as the sort key if an upload URL has issued the id before the upload."""
+    revision: int = 1
+    created_at: datetime
+    updated_at: datetime
+    timeline: tuple[TimelineEntry, ...]
+    recovered_at_revision: int | None = Field(None, exclude_if=lambda revision: revision is None)
+    """Changes that a database backup lacks may have had the revisions after this one."""
+
+    # The upload and its owner
+    folder: str | None = None
+    batch: str | None = Field(None, exclude_if=lambda batch: batch is None)
+    uploaded_by: str | None = None  # the name of a key or a person; None without access control
+    owner: str | None = Field(None, exclude_if=lambda owner: owner is None)
+    """A deleted photo keeps its owner, for the deletion event and for erasure."""
+    user_changes: int = Field(0, exclude_if=lambda count: not count)  # made with the owner's token
+    user_runs: int = Field(0, exclude_if=lambda count: not count)  # started with the owner's token
+
+    # Processing
     status: PhotoStatus = PhotoStatus.QUEUED
-    # A background upload waits until the queues are idle. It has no position and no message yet.
     background: bool = Field(default=False, exclude_if=lambda waits: not waits)
+    """A background upload waits until the queues are idle. It has no position or message yet."""
     deferred: bool = Field(default=False, exclude_if=lambda deferred: not deferred)
     """The API made this a background upload, because its owner had many unfinished photos. The
     field has no meaning without ``background``, and may outlast it."""
-    revision: int = 1
     run: int = 1
-    user_changes: int = Field(0, exclude_if=lambda count: not count)  # made with the owner's token
-    user_runs: int = Field(0, exclude_if=lambda count: not count)  # started with the owner's token
-    folder: str | None = None
-    uploaded_by: str | None = None  # the name of a key or a person; None without access control
-    # A deleted photo keeps its owner, for the deletion event and for erasure.
-    owner: str | None = Field(None, exclude_if=lambda owner: owner is None)
-    batch: str | None = Field(None, exclude_if=lambda batch: batch is None)
-    private: bool = Field(default=False, exclude_if=lambda private: not private)
-    private_by_owner: bool = Field(default=False, exclude_if=lambda by_owner: not by_owner)
-    """Only an end user has hidden the photo, so the owner's token may publish it again."""
-    hidden_by: Claims | None = Field(None, exclude_if=_is_none)
-    """Read this with ``hiding_claims``, because earlier releases do not keep it up to date."""
-    claims_version: int = Field(0, exclude_if=lambda version: not version)
-    """Counts the changes of claims that have no revision, so that concurrent changes conflict."""
     preset: Preset
-    pipeline: tuple[str, ...]
     preset_requested_at: datetime | None = Field(None, exclude_if=_is_none)
     """The time of the latest request to reprocess, or of another run that has added a
     restriction. For a job, it is the time of its creation."""
+    pipeline: tuple[str, ...]
+    stages: Mapping[str, StageSlot]
+    position: Position | None = None
+    found: SearchTerms | None = None  # results of detection, for database indexes
+    error: PhotoError | None = None
+    finished_at: datetime | None = None
+    traceparent: str
+    tracestate: str | None = None
+    owed_since: datetime | None = None  # the store sets this while a message or deletion is pending
+
+    # Edits of the picture
     edit: PhotoEdit | None = Field(None, exclude_if=lambda edit: edit is None)
     """``width``, ``height`` and ``focal_point`` refer to the edited picture."""
     last_edit: LastEdit | None = Field(None, exclude_if=lambda edit: edit is None)
     focal_point: tuple[float, float] | None = None
+
+    # Texts, as clients see them. All but `metadata` are derived from `layers`.
     metadata: Mapping[str, Any] = Field(default_factory=dict)
     alt_text: str | None = None
     title: str | None = None
@@ -355,53 +367,57 @@ class Photo(OriginalFile):
     details: Texts | None = None
     origin: Origin | None = None
     data_mining: str | None = None
+
+    # The sources of the texts
     embedded: Texts | None = None  # the texts in the file; None until it is read
     text_layers: TextLayers | None = None
-    # A copy of the texts in the form that earlier releases read and write.
     texts: Texts = Field(default_factory=dict, exclude_if=lambda texts: not texts)
+    """A copy of the texts in the form that earlier releases read and write."""
+
+    # Replacing the original
     candidate: Candidate | None = Field(None, exclude_if=lambda file: file is None)
     replacement: Replacement | None = Field(None, exclude_if=lambda request: request is None)
     replaced_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
+    file_since: int | None = Field(None, exclude_if=_is_none)
+    """The first revision that had this SHA-256. A replacement sets it, since release 0.5.0."""
     texts_dropped_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
     """The time of the latest replacement that has inherited nothing, at the client's request."""
     former_originals: tuple[FormerOriginal, ...] = Field((), exclude_if=lambda files: not files)
-    traceparent: str
-    tracestate: str | None = None
-    created_at: datetime
-    updated_at: datetime
-    finished_at: datetime | None = None
-    position: Position | None = None
+
+    # Hiding and other takedowns
+    private: bool = Field(default=False, exclude_if=lambda private: not private)
+    private_by_owner: bool = Field(default=False, exclude_if=lambda by_owner: not by_owner)
+    """Only an end user has hidden the photo, so the owner's token may publish it again."""
+    hidden_by: Claims | None = Field(None, exclude_if=_is_none)
+    """Read this with ``hiding_claims``, because earlier releases do not keep it up to date."""
+    claims_version: int = Field(0, exclude_if=lambda version: not version)
+    """Counts the changes of claims that have no revision, so that concurrent changes conflict."""
+    taken_down_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
+    """The time of the latest change with ``PurgeCause.TAKEDOWN``."""
+
+    # Moderation and reports
     moderation: Moderation | None = None
+    before_hold: Moderation | None = Field(None, exclude_if=_is_none)
+    """The verdict that the hold of an open report has replaced. A dismissal may bring it back."""
+    swapped_after: int | None = Field(None, exclude_if=lambda revision: revision is None)
+    """The last revision before the held photo got a picture that shows something new."""
+    report_count: int = Field(0, exclude_if=lambda count: not count)  # open reports and appeals
+    report_kinds: tuple[ReportKind, ...] = Field((), exclude_if=lambda kinds: not kinds)
+    counted_references: tuple[str, ...] = Field((), exclude_if=lambda hashes: not hashes)
+    """The hashed references of the latest reports that were only counted; see ``reports.py``."""
+    was_rejected: bool = Field(default=False, exclude_if=lambda rejected: not rejected)
+    """This is set on deletion, so that owners cannot lower their count of rejections."""
+
+    # Deletion, the trash and erasure
     deleted_by: Claims | None = Field(None, exclude_if=_is_none)
     """Read this with ``deletion_claims``, because earlier releases do not keep it up to date."""
     deletion_job: JobRef | None = Field(None, exclude_if=_is_none)
     """The job of the oldest claim. Release 0.5.0 names it only in the timeline."""
     deleted_again_at: datetime | None = Field(None, exclude_if=_is_none)
     """Set if somebody besides ``deletion_job`` and its repetitions wants the photo deleted."""
-    before_hold: Moderation | None = Field(None, exclude_if=_is_none)
-    """The verdict that the hold of an open report has replaced. A dismissal may bring it back."""
-    swapped_after: int | None = Field(None, exclude_if=lambda revision: revision is None)
-    """The last revision before the held photo got a picture that shows something new."""
-    file_since: int | None = Field(None, exclude_if=_is_none)
-    """The first revision that had this SHA-256. A replacement sets it, since release 0.5.0."""
-    report_count: int = Field(0, exclude_if=lambda count: not count)  # open reports and appeals
-    report_kinds: tuple[ReportKind, ...] = Field((), exclude_if=lambda kinds: not kinds)
-    counted_references: tuple[str, ...] = Field((), exclude_if=lambda hashes: not hashes)
-    """The hashed references of the latest reports that were only counted; see ``reports.py``."""
-    preservation: Preservation | None = Field(None, exclude_if=_is_none)
-    was_rejected: bool = Field(default=False, exclude_if=lambda rejected: not rejected)
-    """This is set on deletion, so that owners cannot lower their count of rejections."""
-    found: SearchTerms | None = None  # results of detection, for database indexes
-    stages: Mapping[str, StageSlot]
-    timeline: tuple[TimelineEntry, ...]
-    error: PhotoError | None = None
-    erasure: Erasure | None = Field(None, exclude_if=lambda erasure: erasure is None)
     trash: Trash | None = Field(None, exclude_if=lambda trash: trash is None)
-    taken_down_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
-    """The time of the latest change with ``PurgeCause.TAKEDOWN``."""
-    recovered_at_revision: int | None = Field(None, exclude_if=lambda revision: revision is None)
-    """Changes that a database backup lacks may have had the revisions after this one."""
-    owed_since: datetime | None = None  # the store sets this while a message or deletion is pending
+    preservation: Preservation | None = Field(None, exclude_if=_is_none)
+    erasure: Erasure | None = Field(None, exclude_if=lambda erasure: erasure is None)
 
     @property
     def sort_key(self) -> str:
