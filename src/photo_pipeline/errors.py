@@ -405,9 +405,9 @@ class MissingScopeError(AccessError, http_status=403):
 
 
 class PresetNotAllowedError(PermanentError, http_status=403):
-    """The key may only upload with another preset.
+    """The key or the token may only upload with another preset.
 
-    Remedy: Leave out `preset`, or use another key.
+    Remedy: Use a key or a token for that preset, or leave out `preset`.
     """
 
 

@@ -34,6 +34,7 @@ def reprocess(
     *terms: _Terms,
     to: str | None = None,
     from_stage: str | None = None,
+    yes: Flag = False,
     url: Url = None,
     json: Json = False,
 ) -> int:
@@ -48,10 +49,15 @@ def reprocess(
         keeps its old preset until its turn; `hide` makes photos private at once.
     from_stage
         First stage to repeat. The stages before it must be done, with the same parameters.
+    yes
+        Do not ask for confirmation, which is needed only to give all photos another preset on a
+        site with PHOTO_SAFEGUARDS=0.9.
     """
     from photo_pipeline.tools.client.jobs import run_job
 
-    return run_job("reprocess", terms, **service(url), as_json=json, to=to, from_stage=from_stage)
+    return run_job(
+        "reprocess", terms, **service(url), as_json=json, ask=not yes, to=to, from_stage=from_stage
+    )
 
 
 def hide(*terms: _Terms, yes: Flag = False, url: Url = None, json: Json = False) -> int:

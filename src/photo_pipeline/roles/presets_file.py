@@ -106,7 +106,7 @@ def make_plans(file: PresetsFile, settings: Settings) -> Plans:
     # A preset of the file replaces a shipped preset of the same name.
     tables = {**tomllib.loads(_SHIPPED.read_text(encoding="utf-8")), **file.tables}
     try:
-        presets = make_presets(tables, stages, inherit_gate=settings.access.safeguards)
+        presets = make_presets(tables, stages, inherit_gate=bool(settings.access.safeguards))
         plans = Plans(presets, stages)
         if not errors:
             _check_secrets(plans, settings)

@@ -27,6 +27,7 @@ from photo_pipeline.settings.field_types import (
     Pixels,
     PostgresUrl,
     PublicUrlSetting,
+    Safeguards,
     Seconds,
     Secrets,
     Sentences,
@@ -195,9 +196,10 @@ class AccessSettings(Section):
     strict_defaults: bool | None = None
     """Chooses between strict and legacy defaults. Use the same value for all roles. Default:
     `true`, except for installations that an earlier release created."""
-    safeguards: bool = False
-    """Keeps ordinary mistakes from publishing or destroying photos. Use the same value for all
-    roles. See docs/reference/safeguards.md."""
+    safeguards: Safeguards = False
+    """Keeps ordinary mistakes from publishing or destroying photos. Name the release whose rules
+    you accept: `0.9`, or `0.8`, which is the same as `true`. Use the same value for all roles. See
+    docs/reference/safeguards.md."""
     api_keys: str = ""
     """The lines of a key file, separated by semicolons or line breaks."""
     api_keys_file: FilePath | None = None
@@ -232,6 +234,11 @@ class AccessSettings(Section):
                 "may do, such as *=read"
             )
         return self
+
+    @property
+    def has_safeguards_0_9(self) -> bool:
+        """Whether the site has also accepted the rules that release 0.9 adds."""
+        return self.safeguards == "0.9"
 
     @property
     def signer(self) -> Signer:

@@ -84,7 +84,7 @@ def folder(tmp_path: Path) -> Path:
 
 
 async def test_guide_hides_all_photos_and_destroys_none(space: Space, folder: Path) -> None:
-    space = configured(space, PHOTO_TRASH_S="7d", PHOTO_SAFEGUARDS="true")
+    space = configured(space, PHOTO_TRASH_S="7d", PHOTO_SAFEGUARDS="0.9")
     async with Fleet(space) as fleet, http_session() as http:
         api = await fleet.start_api("api,resize,reconcile")
         operator = Caller(http, api.url, OPERATOR)
@@ -103,6 +103,9 @@ async def test_guide_hides_all_photos_and_destroys_none(space: Space, folder: Pa
         assert await send_chunk(bob, unfinished, len(PICTURE) - 1) == 401
         assert await bob.status(f"/photos/{photos.ids['trashed']}?erase=true", "DELETE") == 401
         await photos.restore("trashed")
+        new_token = await operator.token("bob")
+        assert await new_token.status(f"/photos/{photos.ids['public']}?erase=true", "DELETE") == 403
+        await photos.upload("forwarded", owner="bob")
         assert not await public_names(photos)
 
         await reader.run(commands("hidden_by_job", api.url))

@@ -46,6 +46,7 @@ class Caller:
     limits: KeyLimits = UNLIMITED
     end_user: EndUser | None = None
     key_id: str | None = None
+    is_banned: bool = False  # a ban of its owner has reduced the token's scopes
 
     @property
     def actor(self) -> Actor:

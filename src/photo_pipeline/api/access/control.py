@@ -14,7 +14,13 @@ from photo_pipeline.api.access.api_keys.keys import Keyring, digest_of
 from photo_pipeline.api.access.browser_sessions import key_of_session
 from photo_pipeline.api.access.caller import ANYBODY, UNKNOWN, Caller, Scope
 from photo_pipeline.api.access.end_users.owner_scope import acting_for, current_owner
-from photo_pipeline.api.access.end_users.owner_tokens import TOKEN_PREFIX, TOKENS, token_caller
+from photo_pipeline.api.access.end_users.owner_tokens import (
+    IS_BANNED,
+    TOKEN_PREFIX,
+    TOKENS,
+    as_banned,
+    token_caller,
+)
 from photo_pipeline.api.access.end_users.permissions import EndUser
 from photo_pipeline.api.access.end_users.upload_tokens import TOKEN, upload_url_user
 from photo_pipeline.api.access.end_users.visible_fields import visible, visible_message
@@ -91,12 +97,12 @@ def public_url_for(request: web.Request) -> PublicUrl:
     back end may pass its responses on. So an endpoint that does not call this function is safe.
     """
     public_url = request.app[PUBLIC_URL]
-    if public_url.signer.signs_private or _is_from_back_end(request):
+    if public_url.signer.signs_private or is_from_back_end(request):
         return public_url
     return public_url.signing_private()
 
 
-def _is_from_back_end(request: web.Request) -> bool:
+def is_from_back_end(request: web.Request) -> bool:
     """Return whether the caller is an API key in a header, and not in a browser's session."""
     caller = caller_of(request)
     if caller is ANYBODY or caller.end_user or caller.person:
@@ -173,7 +179,11 @@ async def _find_caller(request: web.Request, digest: bytes) -> Caller | None:
     if token is None:
         return None
     keyring = access.keyring if access.enabled else None
-    return token_caller(token, keyring)
+    caller = token_caller(token, keyring)
+    # Ask with each request, so that the order of the ban and the token does not matter.
+    if caller and await request.app[IS_BANNED](token.owner):
+        return as_banned(caller)
+    return caller
 
 
 def sent_token(request: web.Request) -> str | None:
@@ -297,6 +307,8 @@ def _refusal(caller: Caller, needed: frozenset[Scope]) -> AccessError:
     scopes = " or ".join(scope for scope in Scope if scope in needed)
     if caller is UNKNOWN:
         return NotAuthenticatedError(f"this request needs a key with the scope {scopes}")
+    if caller.is_banned:
+        return MissingScopeError(f"the owner is banned, so the token lacks the scope {scopes}")
     if caller.owner:
         return MissingScopeError(f"the token lacks the scope {scopes}")
     who = "you lack" if caller.person else f"the key {caller.name!r} lacks"

@@ -22,6 +22,7 @@ from photo_pipeline.api.services.job_photos import photos_of_job
 from photo_pipeline.api.services.search.photo_choice import (
     MAX_IDS,
     SELECTION_BYTES,
+    Confirmation,
     ambiguous_words,
     hash_of_terms,
     job_in,
@@ -31,7 +32,7 @@ from photo_pipeline.api.services.search.photo_choice import (
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.runs.confirmation import UNDO_TERMS, needs_confirmation
+from photo_pipeline.domain.runs.confirmation import UNDO_TERMS, may_select_all, may_undo_too_much
 from photo_pipeline.domain.runs.job import FAILED_IN_A_ROW, JobAction, JobState, StoredJob
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan, stage_named
 from photo_pipeline.http.problems import json_response
@@ -115,9 +116,13 @@ async def create_job(request: web.Request) -> web.Response:
     if body.action == JobAction.ARCHIVE and not await services.has_archive():
         raise _invalid("no process runs the role archive with PHOTO_ARCHIVE_URL", "action")
     action = JobAction(body.action)
-    if services.settings.access.safeguards and body.state != JobState.PAUSED:
-        _refuse_unconfirmed(action, term_names(body.photos, services))
-    photos = await photos_of_job(action, body.photos, services, now)
+    access = services.settings.access
+    is_paused = body.state == JobState.PAUSED
+    if access.safeguards and not is_paused:
+        _refuse_broad_undo(action, term_names(body.photos, services))
+    is_exempt = may_select_all(action, body.to, has_safeguards_0_9=access.has_safeguards_0_9)
+    confirmation = Confirmation(is_given=is_paused or is_exempt, remedy=_HOW_TO_CONFIRM)
+    photos = await photos_of_job(action, body.photos, confirmation, services, now)
     words = ambiguous_words(body.photos, services)
     if body.action in _REFUSE_AMBIGUOUS_WORDS:
         refuse_ambiguous_words(words, f"a job that {body.action}s")
@@ -151,16 +156,11 @@ async def create_job(request: web.Request) -> web.Response:
     return json_response(JobDocument.of(job), status=202)
 
 
-def _refuse_unconfirmed(action: JobAction, names: set[str]) -> None:
-    if not needs_confirmation(action, names):
-        return
-    if undo_term := UNDO_TERMS.get(action):
+def _refuse_broad_undo(action: JobAction, names: set[str]) -> None:
+    if may_undo_too_much(action, names):
         danger = f"this would also {action} what owners, staff and other jobs have taken down"
-        remedy = f"Send {undo_term} with the id of the job to undo, or ids"
-    else:
-        danger = f"without terms, {action} selects everybody's photos"
-        remedy = "Send a term, such as owner"
-    raise _invalid(f"{danger}. {remedy}. {_HOW_TO_CONFIRM}", "photos")
+        remedy = f"Send {UNDO_TERMS[action]} with the id of the job to undo, or ids"
+        raise _invalid(f"{danger}. {remedy}. {_HOW_TO_CONFIRM}", "photos")
 
 
 def _plan_and_first_stage(body: JobBody, plans: Plans) -> tuple[RerunPlan, str | None]:
@@ -252,7 +252,8 @@ API_DOCS[create_job] = EndpointDoc(
     "the photos of an earlier restore that has not ended, or that fails meanwhile.\n\n"
     "With `PHOTO_SAFEGUARDS`, these jobs get `400` unless you create them `paused`, and then start "
     "them with `POST /jobs/{id}`: `delete`, `hide` and `empty_trash` without terms; `unhide` and "
-    "`restore` without `ids`, `id`, or the term that undoes a job.\n\n"
+    "`restore` without `ids`, `id`, or the term that undoes a job. With `0.9`, so does every "
+    "other job without terms, except `reprocess` without `to`.\n\n"
     "`begins_in_s` lets users undo a deletion: the job exists at once, but does nothing "
     "until `begins_at`. `POST /jobs/{id}` with `stopped` cancels it before any photo changes.\n\n"
     "Photos stay unchanged until the job reprocesses them. Each gets an "
@@ -278,8 +279,8 @@ API_DOCS[create_job] = EndpointDoc(
         empty_the_trash={"action": "empty_trash", "photos": {}, "state": "paused"},
         hide_the_photos_of_an_owner={"action": "hide", "photos": {"owner": "ada"}},
         undo_a_job_that_hides={"action": "unhide", "photos": {"hidden_by_job": "13"}},
-        complete_the_archive={"action": "archive", "photos": {}},
-        fill_in_dates_and_titles={"action": "read_metadata", "photos": {}},
+        complete_the_archive={"action": "archive", "photos": {}, "state": "paused"},
+        fill_in_dates_and_titles={"action": "read_metadata", "photos": {}, "state": "paused"},
     ),
     responses={202: Response("Accepted.", JobDocument)},
     errors=(errors.UnknownPresetError, errors.UnknownStageError, errors.DetectionUnavailableError),

@@ -235,9 +235,9 @@ API_DOCS[put_owner] = EndpointDoc(
     "Set an owner's name and logo, which watermarks can show, and quotas. A missing field stays "
     "as it is, and `null` removes a value. You can upload photos for an owner without this "
     "request. A quota below the current usage deletes nothing, but refuses further photos.\n\n"
-    "To ban or suspend a user, set `max_per_day` to 0. That limit does not apply to your key, "
-    "so also forward no more uploads of the user, and issue no more tokens. With "
-    "`PHOTO_SAFEGUARDS`, the limit 0 also revokes the owner's tokens, sessions and upload URLs. "
+    "To ban or suspend a user, set `max_per_day` to 0. With `PHOTO_SAFEGUARDS`, that revokes the "
+    "owner's tokens, sessions and upload URLs. With `0.9`, their new tokens can only read, and "
+    "your key's uploads for them are private; on other sites, issue and forward none. "
     "Then create the job `hide` with the term `owner`, and keep its id. To lift the ban, set "
     "`null`, and create the job `unhide` with that id in `hidden_by_job`.",
     parameters=(_OWNER,),

@@ -57,6 +57,12 @@ class CallerDocument(BaseModel):
         description="True if the API has `PHOTO_UNDERSTANDING=search`. Otherwise missing, as it "
         "is for callers without scopes.",
     )
+    safeguards: str | None = Field(
+        None,
+        exclude_if=lambda release: release is None,
+        description="For callers with the `operate` scope: `0.9` if `PHOTO_SAFEGUARDS` has that "
+        "value. Otherwise missing.",
+    )
 
 
 @Endpoint("GET /session", PUBLIC, SESSION)
@@ -96,8 +102,10 @@ def _response(request: web.Request, caller: Caller) -> web.Response:
     scopes = [scope for scope in Scope if scope in caller.scopes]
     notice = request.app[ACCESS].notice() if Scope.OPERATE in scopes else None
     document = CallerDocument(name=caller.name, scopes=scopes, owner=caller.owner, notice=notice)
+    settings = request.app[SERVICES].settings
+    if Scope.OPERATE in scopes and settings.access.has_safeguards_0_9:
+        document.safeguards = "0.9"
     if scopes:
-        settings = request.app[SERVICES].settings
         document.trash_s = settings.store.trash_s
         document.search_by_description = settings.work.understanding == "search"
     if user := caller.end_user:

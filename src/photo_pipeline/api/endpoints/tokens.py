@@ -108,7 +108,9 @@ API_DOCS[create_token] = EndpointDoc(
     "limits of the caller's key also apply to the token.\n\n"
     "Uploads also get the `creator`, `credit`, `copyright`, `usage_terms`, `batch`, `metadata` and "
     "`private` that you set here. Other values for these fields are ignored, in uploads and in "
-    "edits.",
+    "edits.\n\n"
+    "With `PHOTO_SAFEGUARDS=0.9`, an upload gets `403` if it names a preset that would publish "
+    "less than the token's, and the token of a banned owner can only read.",
     body=json_body(
         TokenBody,
         TOKEN_BODY_BYTES,

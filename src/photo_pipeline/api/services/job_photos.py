@@ -7,6 +7,7 @@ from typing import Final
 
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.search.photo_choice import (
+    Confirmation,
     Terms,
     choose_photos,
     choose_trashed,
@@ -34,30 +35,33 @@ class JobPhotos:
 
 
 async def photos_of_job(
-    action: JobAction, terms: Terms, services: Services, now: datetime
+    action: JobAction, terms: Terms, confirmation: Confirmation, services: Services, now: datetime
 ) -> JobPhotos:
     """Return the photos that *terms* select for *action*, or raise InvalidRequestError."""
     undone = await _job_to_undo(action, terms, services)
     if undone is None:
-        return await _matching_photos(action, terms, services, now)
+        return await _matching_photos(action, terms, confirmation, services, now)
     if undone.finished_at is None or undone.needs_work:  # a stopped job ends its active photos
         # That job may change further photos until this job begins, so select all its photos.
         photos = JobPhotos(terms, _listed_ids(undone, services.all_stores.jobs))
     else:
-        photos = await _matching_photos(action, terms, services, now)
+        photos = await _matching_photos(action, terms, confirmation, services, now)
     return replace(photos, undone_claim=undone.claim)
 
 
 async def _matching_photos(
-    action: JobAction, terms: Terms, services: Services, now: datetime
+    action: JobAction, terms: Terms, confirmation: Confirmation, services: Services, now: datetime
 ) -> JobPhotos:
     if action in _ONLY_IN_TRASH:
         restoring = action is JobAction.RESTORE
-        return JobPhotos(*choose_trashed(terms, services, restoring=restoring))
+        return JobPhotos(*choose_trashed(terms, services, confirmation, restoring=restoring))
     if action in _REACH_THE_TRASH:
         deleting = action is JobAction.DELETE
-        return JobPhotos(*await choose_with_trash(terms, services, deleting=deleting, since=now))
-    return JobPhotos(*choose_photos(terms, services))
+        chosen = await choose_with_trash(
+            terms, services, confirmation, deleting=deleting, since=now
+        )
+        return JobPhotos(*chosen)
+    return JobPhotos(*choose_photos(terms, services, confirmation))
 
 
 async def _job_to_undo(action: JobAction, terms: Terms, services: Services) -> StoredJob | None:

@@ -75,6 +75,13 @@ class DailyRun:
         return self.services.settings.http.owner_max_per_day if limit is None else limit
 
 
+async def is_restricted_by_ban(services: Services, owner: str | None) -> bool:
+    """Return whether *owner* may only read, and gets only private photos from the back end."""
+    if owner is None or not services.settings.access.has_safeguards_0_9:
+        return False
+    return await services.all_stores.owners.max_per_day(owner) == 0
+
+
 def _used_up(limit: int) -> DailyLimitError:
     return DailyLimitError.until_midnight(f"the owner's limit of {limit} uploads and edits")
 

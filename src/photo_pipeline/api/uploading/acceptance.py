@@ -27,7 +27,7 @@ from photo_pipeline import errors
 from photo_pipeline.api.access.control import caller_of, received_at
 from photo_pipeline.api.access.end_users.owner_scope import current_end_user
 from photo_pipeline.api.services import SERVICES, Services
-from photo_pipeline.api.services.owner_limits import DailyRun
+from photo_pipeline.api.services.owner_limits import DailyRun, is_restricted_by_ban
 from photo_pipeline.api.services.picture_edits import preset_for_new_picture
 from photo_pipeline.api.services.runs import Ignored, ignored_fields
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
@@ -44,6 +44,7 @@ from photo_pipeline.domain.runs.new_photo import new_photo
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.trace_context import TRACE_HEADERS, trace_of
 from photo_pipeline.http.middleware import METRICS
+from photo_pipeline.http.validation import PRIVATE
 from photo_pipeline.imaging.decode.probe import Probe, probe
 from photo_pipeline.storage.blobs import Upload, Written, original_key
 from photo_pipeline.storage.mongo.access.credentials import StoredUploadUrl
@@ -81,7 +82,7 @@ async def accept_file(
     upload may have begun with another token, whose rules were weaker. Quotas and daily limits are
     counted later, together with the write that needs them.
     """
-    apply_fixed_fields(form, current_end_user())
+    apply_fixed_fields(form, services)
     if replaces:
         preset = preset_for_replacement(services, sender, replaces)
     else:
@@ -191,7 +192,7 @@ async def receive(
         await _read_upload(request, body, form, upload, url)
         fingerprint = ""
         if key:  # look for the photo before validation, because presets and limits may change
-            apply_fixed_fields(form, current_end_user())  # ignored values may differ in a retry
+            apply_fixed_fields(form, services)  # ignored values may differ in a retry
             written = await upload.written()
             fingerprint = fingerprint_of(form, written.sha256)
             earlier_photo = await _find_accepted(services, key, fingerprint, sender)
@@ -281,6 +282,9 @@ async def _new_photo(
     probed = file.probed
     trace_headers = {name: ",".join(request.headers.getall(name, ())) for name in TRACE_HEADERS}
     is_users_choice = current_end_user() is not None and not form.private_is_fixed
+    is_banned = await is_restricted_by_ban(services, form.owner)
+    if is_banned and PRIVATE in form.used and not form.private:
+        form.ignore(PRIVATE, "the owner is banned, so the photo is private")
     deferred = await _must_defer(services, form)
     return new_photo(
         id=photo_id,
@@ -301,7 +305,7 @@ async def _new_photo(
         batch=form.batch,
         background=form.background or deferred,
         deferred=deferred,
-        private=form.private,
+        private=form.private or is_banned,
         private_by_owner=form.private and is_users_choice,
         uploaded_by=sender.shown_name,
         original=original_key(photo_id, form.filename, probed.format),

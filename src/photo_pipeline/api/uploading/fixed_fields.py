@@ -6,12 +6,16 @@ from typing import Annotated, Any, Final
 
 from pydantic import AfterValidator, Field
 
+from photo_pipeline.api.access.end_users.owner_scope import current_end_user
 from photo_pipeline.api.access.end_users.permissions import EndUser
+from photo_pipeline.api.services import Services
 from photo_pipeline.api.uploading.fields import FIELD_BYTES, check_metadata
 from photo_pipeline.api.uploading.form import Form
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, SENT
+from photo_pipeline.domain.presets.preset import Presets, Serve
+from photo_pipeline.domain.presets.restrictions import Stricter, added_restrictions
 from photo_pipeline.domain.uploads.batch import parse_batch
-from photo_pipeline.errors import InvalidRequestError
+from photo_pipeline.errors import InvalidRequestError, PresetNotAllowedError, UnknownPresetError
 from photo_pipeline.http.validation import BODY_BYTES
 from photo_pipeline.imaging.metadata.items import one_line
 from photo_pipeline.text.user_input import find_word
@@ -50,13 +54,39 @@ FixedPrivate = Annotated[
 ]
 
 
-def apply_fixed_fields(form: Form, user: EndUser | None) -> None:
-    """Reset each field that *user* may not write to its fixed value, or else to its default.
+def apply_fixed_fields(form: Form, services: Services) -> None:
+    """Reset each field that the end user may not write to its fixed value, or else to its default.
 
-    *user* is None for the back end, which may write everything. A second call changes nothing.
+    The back end may write everything. A second call changes nothing. Raises PresetNotAllowedError.
     """
+    user = current_end_user()
     if user is None:
         return
+    named_preset = form.preset
+    _reset_fields(form, user)
+    _apply_fixed_texts(form, user)
+    is_preset_ignored = named_preset and named_preset != form.preset
+    if is_preset_ignored and services.settings.access.has_safeguards_0_9:
+        _refuse_stricter_preset(named_preset, form, services.plans.presets)
+
+
+def _refuse_stricter_preset(name: str | None, form: Form, presets: Presets) -> None:
+    """Raise if the ignored preset *name* would have kept pictures from the public."""
+    try:
+        named = presets.named(name)
+    except UnknownPresetError:
+        return
+    fixed = presets.named(form.preset)
+    if form.private or fixed.serve is Serve.SIGNED:
+        return
+    if Stricter.ACCESS in added_restrictions(named, fixed):
+        raise PresetNotAllowedError(
+            f"the token may only upload with the preset {fixed.name}, which would publish more "
+            f"than {named.name}; use a token that was created with the preset {named.name}"
+        )
+
+
+def _reset_fields(form: Form, user: EndUser) -> None:
     empty_form = Form()
     fixed_preset = user.fixed.get("preset")
     if form.preset and fixed_preset:
@@ -74,7 +104,6 @@ def apply_fixed_fields(form: Form, user: EndUser | None) -> None:
         setattr(form, name, fixed_value)
     if user.fixed.get("private"):
         form.private_is_fixed = True
-    _apply_fixed_texts(form, user)
 
 
 def _apply_fixed_texts(form: Form, user: EndUser) -> None:

@@ -65,13 +65,15 @@ def _chooses_presets(key: ApiKey) -> bool:
 
 
 async def check_safeguards(access: AccessSettings) -> Finding:
+    if access.has_safeguards_0_9:
+        return ok("turned on, with the rules of 0.9")
     if access.safeguards:
-        return ok("turned on")
+        return ok("turned on, with the rules of 0.8; PHOTO_SAFEGUARDS=0.9 is recommended")
     if "safeguards" in access.model_fields_set:
         return ok("turned off")
     return warning(
         "there are none, so an ordinary mistake can publish or destroy photos",
-        "read docs/reference/safeguards.md, and set PHOTO_SAFEGUARDS to true or false",
+        "read docs/reference/safeguards.md, and set PHOTO_SAFEGUARDS to 0.9 or false",
     )
 
 

@@ -15,7 +15,7 @@ from rich.progress import BarColumn, Progress, TextColumn
 
 from photo_pipeline.client import RefusedError
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.runs.confirmation import UNDO_TERMS, needs_confirmation
+from photo_pipeline.domain.runs.confirmation import UNDO_TERMS, may_select_all, may_undo_too_much
 from photo_pipeline.domain.runs.job import JobAction
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.text.user_input import find_similar, find_word
@@ -65,13 +65,11 @@ def run_job(
     selection = parse_terms(terms)
     body: Json = {"action": action, "photos": selection}
     body |= {name: value for name, value in fields.items() if value is not None}
-    is_broad = needs_confirmation(JobAction(action), selection)
-    if ask and not sys.stdin.isatty():
-        message = "--yes is required: cannot ask for confirmation without a terminal"
-        if is_broad:
-            effect = _SIDE_EFFECTS.get(action, "Without terms, this selects everybody's photos.")
-            message += f". {effect}"
-        raise SettingsError(message)
+    is_broad = _is_broad(JobAction(action), selection, fields.get("to"))
+    if ask and action == _REPROCESS:  # on other sites, scripts reprocess all photos without --yes
+        ask = is_broad and "safeguards" in asyncio.run(_read_session(url, headers))
+    if ask:
+        _require_terminal(action, is_broad=is_broad)
     err = standard_error()
     if presets := selection.get("preset"):
         asyncio.run(_warn_of_unknown_presets(url, headers, presets, err))
@@ -94,6 +92,23 @@ def run_job(
             return FAILED
         job = asyncio.run(_change(url, headers, job["id"], "running"))
     return _show_until_finished(url, headers, job, trash_s, as_json=as_json)
+
+
+def _is_broad(action: JobAction, selection: Mapping[str, object], to: str | None) -> bool:
+    """Return whether a site with the latest safeguards wants a confirmation of the job."""
+    if selection:
+        return may_undo_too_much(action, selection)
+    return not may_select_all(action, to, has_safeguards_0_9=True)
+
+
+def _require_terminal(action: str, *, is_broad: bool) -> None:
+    if sys.stdin.isatty():
+        return
+    message = "--yes is required: cannot ask for confirmation without a terminal"
+    if is_broad:
+        effect = _SIDE_EFFECTS.get(action, "Without terms, this selects everybody's photos.")
+        message += f". {effect}"
+    raise SettingsError(message)
 
 
 def _show_until_finished(
@@ -126,16 +141,19 @@ def _question(job: Json, trash_s: float) -> str:
     if job["action"] == "empty_trash":
         return f"remove {photo_count(job['total'])} from the trash? This cannot be undone."
     question = f"{job['action']} {_selected_photos(job)}?"
-    undone_job = _undone_job(job)
-    if undone_job:
-        return f"{question} This undoes job {undone_job}, and no other request."
-    if side_effect := _SIDE_EFFECTS.get(job["action"]):
-        return f"{question} {side_effect}"
+    return f"{question} {_consequence(job, trash_s)}".rstrip()
+
+
+def _consequence(job: Json, trash_s: float) -> str:
+    if undone_job := _undone_job(job):
+        return f"This undoes job {undone_job}, and no other request."
+    if job["action"] == _REPROCESS:
+        return f"They all get the preset {job['to']}. This cannot be undone."
     if job["action"] != _DELETE:
-        return question
+        return _SIDE_EFFECTS.get(job["action"], "")
     if trash_s:
-        return f"{question} The trash keeps deleted photos for {_duration(trash_s)}."
-    return f"{question} This cannot be undone."
+        return f"The trash keeps deleted photos for {_duration(trash_s)}."
+    return "This cannot be undone."
 
 
 def _undone_job(job: Json) -> str | None:
@@ -151,11 +169,15 @@ def _confirms(console: Console, question: str) -> bool:
         return False
 
 
+async def _read_session(url: str, headers: Headers) -> Json:
+    async with open_service(url, headers) as service:
+        return await service.call("GET", "session")
+
+
 async def _read_trash_s(url: str, headers: Headers) -> float:
     """Return for how long the service can restore a deleted photo; 0 if deletions are final."""
-    async with open_service(url, headers) as service:
-        caller = await service.call("GET", "session")
-    return float(caller.get("trash_s", 0))
+    session = await _read_session(url, headers)
+    return float(session.get("trash_s", 0))
 
 
 async def _warn_of_unknown_presets(

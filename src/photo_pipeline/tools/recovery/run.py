@@ -100,7 +100,7 @@ async def recover(
             other_dbs,
             skipped=len(photo_ids),
             halted_jobs=halted_jobs,
-            safeguards=settings.access.safeguards,
+            safeguards=bool(settings.access.safeguards),
         )
 
 

@@ -26,15 +26,19 @@ pytestmark = pytest.mark.mongodb
 ID = "01a20000-0000-7000-8000-000000000000"
 
 
-@pytest.fixture(params=[True, False], ids=["safeguards", "plain"])
-def safeguards(request) -> bool:
+@pytest.fixture(params=["0.9", "true", ""], ids=["0.9", "0.8", "plain"])
+def setting(request) -> str:
     return request.param
 
 
 @pytest.fixture
-def environment(safeguards) -> dict[str, str]:
-    setting = {"PHOTO_SAFEGUARDS": "true"} if safeguards else {}
-    return {"PHOTO_SIGNING_SECRETS": "s" * 32, "PHOTO_TRASH_S": "1d", **setting}
+def safeguards(setting) -> bool:
+    return bool(setting)
+
+
+@pytest.fixture
+def environment(setting) -> dict[str, str]:
+    return {"PHOTO_SIGNING_SECRETS": "s" * 32, "PHOTO_TRASH_S": "1d", "PHOTO_SAFEGUARDS": setting}
 
 
 @pytest.fixture
@@ -217,7 +221,7 @@ async def test_clear_privacy_is_accepted(key) -> None:
         assert status == 202, response
 
 
-@pytest.mark.parametrize("safeguards", [True])
+@pytest.mark.parametrize("setting", ["true"])
 async def test_ignored_privacy_is_refused_by_tus_and_upload_urls(key) -> None:
     metadata = f"isPrivate {b64encode(b'true').decode()}"
     headers = {"Tus-Resumable": "1.0.0", "Upload-Length": "9", "Upload-Metadata": metadata}

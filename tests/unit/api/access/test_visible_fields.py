@@ -44,7 +44,7 @@ HIDDEN = {
     "Replacement": "run",
     "BatchDocument": "by",
     "Counts": "review dead_letters",
-    "CallerDocument": "notice",
+    "CallerDocument": "notice safeguards",
 }
 """Add a new field here, or to ``FIELDS`` if end users may see it."""
 HIDDEN_FACTS = {

@@ -1,5 +1,7 @@
 """Recognize the tokens with which a browser or an app acts for one owner."""
 
+from collections.abc import Awaitable, Callable
+from dataclasses import replace
 from typing import Final
 
 from aiohttp import web
@@ -14,6 +16,8 @@ TOKEN_PREFIX: Final = "phototoken_"  # noqa: S105  # identifies a token without 
 TOKEN_SCOPES: Final = (Scope.UPLOAD, Scope.READ, Scope.EDIT)
 
 TOKENS: Final = web.AppKey("tokens", MongoTokens)
+BanCheck = Callable[[str], Awaitable[bool]]  # whether a ban restricts this owner's tokens
+IS_BANNED: Final[web.AppKey[BanCheck]] = web.AppKey("is_banned")
 
 
 def may_grant(caller: Caller, scope: Scope) -> bool:
@@ -39,6 +43,11 @@ def token_caller(token: StoredToken, keyring: Keyring | None) -> Caller | None:
         end_user=EndUser.of_token(token),
         key_id=token.key_id,
     )
+
+
+def as_banned(caller: Caller) -> Caller:
+    """Return the caller with a token of a banned owner, who can only read."""
+    return replace(caller, scopes=caller.scopes & {Scope.READ}, is_banned=True)
 
 
 def _may_grant_all(caller: Caller, scopes: frozenset[Scope]) -> bool:

@@ -72,7 +72,7 @@ async def _respond_to_visitor(request: web.Request) -> web.Response:
     services = request.app[SERVICES]
     photo = await services.stores.photos.get(request.match_info["id"])
     require_public(photo)
-    safeguards = services.settings.access.safeguards
+    safeguards = bool(services.settings.access.safeguards)
     view = visitor_photo(photo, request.app[PUBLIC_URL], safeguards=safeguards)
     # Not the revision, which also counts reports and other changes that visitors do not see.
     etag = sha256(view.model_dump_json().encode()).hexdigest()[:32]

@@ -19,7 +19,7 @@ from pydantic import BaseModel, Field
 from photo_pipeline import errors
 from photo_pipeline.api.access.api_keys.keys import make_token
 from photo_pipeline.api.access.caller import ANYBODY
-from photo_pipeline.api.access.control import caller_of
+from photo_pipeline.api.access.control import caller_of, is_from_back_end
 from photo_pipeline.api.access.rules import READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, PHOTO_ID, PHOTOS, header, in_path, json_body
@@ -33,6 +33,7 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.search.photo_choice import (
     MAX_IDS,
     SELECTION_BYTES,
+    Confirmation,
     ambiguous_words,
     choose_ids,
     selects_only_public,
@@ -67,6 +68,11 @@ class DownloadBody(BaseModel, frozen=True, extra="forbid"):
         min_length=1,
         max_length=100,
         description="`original`, the name of a rendition, or a size such as `w1280`.",
+    )
+    all: bool = Field(
+        default=False,
+        description="Confirms that `photos` has no terms, and so selects everybody's photos. With "
+        "`PHOTO_SAFEGUARDS=0.9`, a key gets `400` without it; tokens and sessions do not need it.",
     )
 
 
@@ -125,7 +131,7 @@ async def fetch_download(request: web.Request) -> web.StreamResponse:
 
 async def _checked_zip(request: web.Request, body: DownloadBody, ambiguous: Sequence[str]) -> Zip:
     """Return the requested ZIP. If no photo has the picture, raise the first photo's error."""
-    photo_ids = await choose_ids(body.photos, request.app[SERVICES])
+    photo_ids = await choose_ids(body.photos, request.app[SERVICES], _confirmation(request, body))
     if not photo_ids:
         notice = f"; {ambiguous[0]!r} was searched for, not excluded" if ambiguous else ""
         raise errors.UnknownPhotoError(f"no photo matches{notice}")
@@ -133,6 +139,15 @@ async def _checked_zip(request: web.Request, body: DownloadBody, ambiguous: Sequ
     zip_file = _zip(request, photo_ids, body.picture, only_public=only_public)
     await zip_file.check()
     return zip_file
+
+
+def _confirmation(request: web.Request, body: DownloadBody) -> Confirmation:
+    """Only a back end must confirm, because it may pass the file on to one of its users."""
+    access = request.app[SERVICES].settings.access
+    may_be_back_end = is_from_back_end(request) or caller_of(request) is ANYBODY
+    is_exempt = not (access.has_safeguards_0_9 and may_be_back_end)
+    remedy = 'If you mean all photos, send "all": true beside "photos"'
+    return Confirmation(is_given=body.all or is_exempt, remedy=remedy)
 
 
 def _zip(request: web.Request, photo_ids: Sequence[str], picture: str, *, only_public: bool) -> Zip:

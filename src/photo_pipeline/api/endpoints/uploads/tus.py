@@ -119,7 +119,7 @@ async def _new_upload(request: web.Request, length: int, form: Form) -> Resumabl
     caller = caller_of(request)
     sender = Sender.of_caller(caller)
     # Refuse early what ``accept_file`` would refuse after the last byte.
-    apply_fixed_fields(form, caller.end_user)
+    apply_fixed_fields(form, services)
     form.preset = sender.preset(services.plans, form.preset).name
     run = DailyRun(services, sender.owner)
     await check_limits(sender, run, form.owner, length)

@@ -370,7 +370,7 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
         without_alt_text=bool(query.alt_text),
         public=query.public,
         for_visitors=query.for_visitors,
-        safeguards=query.for_visitors and services.settings.access.safeguards,
+        safeguards=query.for_visitors and bool(services.settings.access.safeguards),
         sha256=tuple(map(str.lower, query.sha256)) or None,
         ids=tuple(map(str.lower, query.id)) or None,
         error=tuple(clean(code).lower().replace("-", "_") for code in query.error) or None,
