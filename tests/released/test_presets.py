@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.stages import load
 from released.archives import stored_by
 from released.presets import effective_presets
@@ -36,7 +37,8 @@ def test_released_presets_have_the_same_parameters_and_version(release: Path) ->
         current = presets[name]
         for field, corrected in CORRECTED.get(name, {}).items():
             assert set(current[field]) == {*released.pop(field), corrected}
-        for stage, parameters in released["stages"].items():  # as workers read them from a photo
+        stages = Preset.model_validate({"name": name, **released}).stages
+        for stage, parameters in stages.items():  # as workers read them from a photo
             assert load(stage).typed(parameters).model_dump(mode="json") == parameters
         watermark = released["stages"].get("watermark", {})
         if watermark.get("text") == "© Photo Pipeline" and not watermark["image"]:
