@@ -4,6 +4,7 @@ from urllib.parse import quote
 
 import pytest
 
+from photo_pipeline.domain.presets.preset import Preset
 from support.api import Client
 from support.pipeline import World, make_photo
 
@@ -31,6 +32,23 @@ async def test_a_rendition_is_named_after_its_upload(
         assert response.headers["Content-Disposition"] == (
             f"inline; filename=\"{ascii_only}\"; filename*=UTF-8''{quote(saved, safe='')}"
         )
+
+
+@pytest.mark.parametrize("blur", ["blur_faces", "blur_plates"])
+async def test_blurred_photo_is_not_named_after_its_upload(
+    world: World, client: Client, blur: str
+) -> None:
+    photo = make_photo(filename="Anna Meier 3b.jpg")
+    await world.accept(photo)
+    await world.run()
+    blurring = Preset(name="p", stages={**photo.preset.stages, "detect": {blur: ["one"]}})
+    done = await world.photos.get(photo.id)
+    await world.photos.become(done.model_copy(update={"preset": blurring}))
+
+    async with client.get(f"/photos/{photo.id}/one") as response:
+        assert response.content_disposition.filename == "photo-one.jpg"
+    async with client.get(f"/photos/{photo.id}/original") as response:
+        assert response.content_disposition.filename == "Anna Meier 3b.jpg"
 
 
 @pytest.mark.parametrize(

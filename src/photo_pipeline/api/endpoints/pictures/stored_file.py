@@ -11,7 +11,7 @@ from photo_pipeline.domain.photo import Photo, Rendition
 from photo_pipeline.domain.pictures.content_credentials import CONTENT_TYPE, EXTENSION, Credentials
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.pictures.on_demand import SizedPicture
-from photo_pipeline.domain.presets.stored import blurs_plates
+from photo_pipeline.domain.presets.stored import blur_lists
 from photo_pipeline.domain.uploads.file_names import with_extension, without_extension
 from photo_pipeline.http.cache_policy import CachePolicy
 from photo_pipeline.storage.blobs import safe_name, size_key
@@ -122,6 +122,6 @@ def _download_name(photo: Photo, rendition: Rendition) -> str:
 
 
 def _stem(photo: Photo) -> str:
-    if blurs_plates(photo.preset.stages):  # dealers name their files after the plate
+    if blur_lists(photo.preset.stages):  # a file is often named after the person or the plate
         return "photo"
     return without_extension(photo.filename).strip(". ")[:_MAX_STEM_LENGTH] or "photo"
