@@ -23,11 +23,14 @@ from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
 from photo_pipeline.worker.consumer import StageConsumer
 from photo_pipeline.worker.execution.stage_runner import StageRunner
 from photo_pipeline.worker.failures import Failures
+from photo_pipeline.worker.first_runs import FirstRuns
 from photo_pipeline.worker.pauses import Pauses
 from photo_pipeline.worker.recorder import Recorder
+from photo_pipeline.workflows.outbox import Outbox
 from support.fakes.blobs import FakeBlobs
 from support.fakes.executor import InlineExecutor
 from support.fakes.faults import FaultInjector, ProcessKilled
+from support.fakes.jobs import NoJobs
 from support.fakes.missing_queries import WithoutQueries
 from support.fakes.owners import FakeOwners
 from support.fakes.photos import FakePhotos
@@ -138,7 +141,8 @@ class World:
         else:
             self.photos = FakePhotos(self.injector)
             self.owners = FakeOwners()
-            self.jobs = self.tokens = WithoutQueries()
+            self.jobs = NoJobs()
+            self.tokens = WithoutQueries()
         self.blobs = FakeBlobs(self.injector)
         self.publisher = FakePublisher(self.injector)
         self.executor = InlineExecutor(stages, injector=self.injector, slow=self.slow)
@@ -164,6 +168,7 @@ class World:
         publisher = self.publisher
         recorder = Recorder(photos=self.photos, publisher=publisher)
         stages = self.stages if self.fused else {name: self.stages[name]}
+        outbox = Outbox(self.photos, self.blobs, publisher, WithoutQueries())
         return StageConsumer(
             name=name,
             runner=StageRunner(
@@ -175,6 +180,7 @@ class World:
             ),
             recorder=recorder,
             blocklist=self.blocklist,
+            first_runs=FirstRuns(self.jobs, self.blocklist, outbox, "worker-1"),
             failures=Failures(
                 recorder=recorder, publisher=publisher, worker="worker-1", retry_delays_s=DELAYS_S
             ),

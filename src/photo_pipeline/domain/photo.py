@@ -335,7 +335,7 @@ class Photo(OriginalFile):
     run: int = 1
     preset: Preset
     preset_requested_at: datetime | None = Field(None, exclude_if=_is_none)
-    """The time of the latest request to reprocess, or of another run that has added a
+    """The time of the latest request that has chosen a preset, or of another run that has added a
     restriction. For a job, it is the time of its creation."""
     pipeline: tuple[str, ...]
     stages: Mapping[str, StageSlot]

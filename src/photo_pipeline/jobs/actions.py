@@ -5,14 +5,12 @@ before it has counted the photo.
 """
 
 from collections.abc import Awaitable, Callable
-from datetime import datetime
 from typing import Final
 
 import structlog
-from cachetools import FIFOCache
 
 from photo_pipeline.domain.changes import Change
-from photo_pipeline.domain.messages import outcome_of_run, run_of_job
+from photo_pipeline.domain.messages import outcome_of_run, run_ahead_of_job, run_of_job
 from photo_pipeline.domain.moderation import only_lacks_check
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.preset import Preset
@@ -21,8 +19,8 @@ from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
 from photo_pipeline.domain.runs.reprocessing import (
     PlannedPreset,
-    RerunPlan,
-    as_requested,
+    is_same_preset,
+    made_by_job,
     plan_of_job,
     rerun,
     rerun_in_trash,
@@ -33,11 +31,10 @@ from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.photos import Photos, find_photo, update_even_in_trash
 from photo_pipeline.workflows.blocklist_matching import label_to_hold
+from photo_pipeline.workflows.job_plans import JobPlans
 from photo_pipeline.workflows.outbox import Outbox
 
 log = structlog.get_logger()
-
-MAX_PLANS: Final = 10  # Size of the cache of plans, one per job. Few jobs run at a time.
 
 SKIPPED: Final = PhotoResult(Result.SKIPPED)
 PRESERVED: Final = PhotoResult(Result.SKIPPED, preserved=True)
@@ -66,12 +63,11 @@ class Reprocess:
         outbox: Outbox,
         find_gate_problem: FindGateProblem,
     ) -> None:
-        self._jobs = jobs
         self._photos = photos
         self._blocklist = blocklist
         self._outbox = outbox
         self._find_gate_problem = find_gate_problem
-        self._plans = FIFOCache[tuple[int, datetime], RerunPlan](MAX_PLANS)
+        self._plans = JobPlans(jobs)
 
     async def __call__(
         self, job: StoredJob, active: ActivePhoto, state: tuple[int, PhotoStatus] | None
@@ -98,10 +94,14 @@ class Reprocess:
             return SKIPPED if is_still_deleted else None
         if photo.status not in TERMINAL:  # another run has just started
             return None
-        job_plan = await self._plan_of(job)
+        job_plan = await self._plans.of(job)
         photo_plan = plan_of_job(photo, job_plan, job.created_at)
+        early_run = run_ahead_of_job(photo, job.id)
         if photo_plan is None:
-            return SKIPPED
+            return _end_of_run(photo, early_run) if early_run else SKIPPED
+        # If that run had to keep the checks of the photo's own preset, the job starts another.
+        if early_run and is_same_preset(photo.preset, photo_plan.preset):
+            return _end_of_run(photo, early_run)
         return await self._rerun(job, photo, photo_plan)
 
     async def _rerun(
@@ -123,7 +123,7 @@ class Reprocess:
             return SKIPPED
         except PermanentError as error:
             return PhotoResult(Result.FAILED, error.message)
-        (change,) = _made_by(job, photo, [change])
+        (change,) = made_by_job(job, photo, [change])
         result = await self._photos.apply(photo.id, photo.run, change)
         if result.applied:
             log.info("photo.requeued", photo_id=photo.id, run=result.photo.run, job=job.id)
@@ -141,7 +141,7 @@ class Reprocess:
 
     async def _rerun_in_trash(self, job: StoredJob, tombstone: Photo) -> bool:
         """Give a restorable photo the job's preset; return whether it is still deleted."""
-        job_plan = await self._plan_of(job)
+        job_plan = await self._plans.of(job)
 
         async def decide(photo: Photo) -> list[Change]:
             if photo.status is PhotoStatus.DELETED or photo.trash is None:
@@ -151,22 +151,12 @@ class Reprocess:
                 return []
             label = await label_to_hold(photo, self._blocklist)
             changes = rerun_in_trash(photo, planned, label, at=decision_time(photo))
-            return _made_by(job, photo, changes)
+            return made_by_job(job, photo, changes)
 
         result = await update_even_in_trash(self._photos, tombstone.id, decide)
         if result.applied:
             await self._outbox.publish(result.photo)
         return result.photo.status is PhotoStatus.DELETED
-
-    async def _plan_of(self, job: StoredJob) -> RerunPlan:
-        key = job.id, job.created_at  # a database from a backup repeats ids
-        if key not in self._plans:
-            self._plans[key] = await self._jobs.plan(job.id)
-        return self._plans[key]
-
-
-def _made_by(job: StoredJob, photo: Photo, changes: list[Change]) -> list[Change]:
-    return [each.made_by(job.actor) for each in as_requested(photo, changes, job.created_at)]
 
 
 def _end_of_run(photo: Photo, run: int) -> PhotoResult:

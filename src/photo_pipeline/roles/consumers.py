@@ -33,10 +33,12 @@ from photo_pipeline.worker.dry_run import DryRuns
 from photo_pipeline.worker.execution.phrase_vectors import PhraseVectors
 from photo_pipeline.worker.execution.stage_runner import StageRunner
 from photo_pipeline.worker.failures import Failures
+from photo_pipeline.worker.first_runs import FirstRuns
 from photo_pipeline.worker.on_demand import Sizes
 from photo_pipeline.worker.pauses import Pauses
 from photo_pipeline.worker.recorder import Recorder
 from photo_pipeline.worker.sandbox.executor import Sandbox, sandbox
+from photo_pipeline.workflows.outbox import Outbox
 
 log = structlog.get_logger()
 
@@ -54,6 +56,7 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
     failures = Failures(
         recorder=recorder, publisher=publisher, worker=worker, retry_delays_s=delays_s
     )
+    first_runs = _first_runs(resources)
     signer = _open_monitored_signer(resources)
     pauses = Pauses(MongoStagePauses(resources.database), resources.metrics)
     models = StageModels(stages, pauses)
@@ -83,6 +86,7 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
                 runner=runner,
                 recorder=recorder,
                 blocklist=resources.stores.blocklist,
+                first_runs=first_runs,
                 failures=failures,
                 metrics=resources.metrics,
                 worker=worker,
@@ -109,6 +113,12 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
         # Start the download last, so that a shutdown cancels it first.
         await stack.enter_async_context(run_in_background(models.download(executor)))
         yield
+
+
+def _first_runs(resources: Resources) -> FirstRuns:
+    stores = resources.stores
+    outbox = Outbox(stores.photos, resources.blobs, resources.publisher, stores.dead_letters)
+    return FirstRuns(stores.jobs, stores.blocklist, outbox, resources.worker)
 
 
 def _open_monitored_signer(resources: Resources) -> Certificate | None:

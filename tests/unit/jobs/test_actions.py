@@ -10,9 +10,10 @@ from photo_pipeline.domain.runs.job import ActivePhoto, JobAction, PhotoResult, 
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import UnreadableImageError
-from photo_pipeline.jobs.actions import MAX_PLANS, SKIPPED, Reprocess
+from photo_pipeline.jobs.actions import SKIPPED, Reprocess
 from photo_pipeline.jobs.claims import delete_photos
 from photo_pipeline.storage.mongo.jobs import MongoJobs
+from photo_pipeline.workflows.job_plans import MAX_PLANS
 from support.fakes.jobs import no_gate_problem
 from support.fakes.outbox import outbox_of
 from support.pipeline import World, make_photo

@@ -170,10 +170,10 @@ def _plan_and_first_stage(body: JobBody, plans: Plans) -> tuple[RerunPlan, str |
             raise _invalid("only for reprocess", "to" if body.to else "from_stage")
         return RerunPlan(), None
     from_stage = stage_named(body.from_stage, plans.pipeline) if body.from_stage else None
+    presets = {each.name: _planned(each, plans) for each in plans.presets}
     if body.to:
         preset = plans.usable(plans.presets.named(body.to))
-        return RerunPlan(to=_planned(preset, plans)), from_stage
-    presets = {each.name: _planned(each, plans) for each in plans.presets}
+        return RerunPlan(to=presets[preset.name], presets=presets), from_stage
     return RerunPlan(presets=presets), from_stage
 
 

@@ -77,8 +77,21 @@ def preset_in_trash(own: Preset, new: Preset) -> Preset:
     return preset
 
 
-def preset_for_older_job(own: Preset, of_job: Preset) -> Preset:
-    """Return a preset with every restriction of a job, and of a photo's *own*, later preset."""
+def preset_for_older_job(
+    own: Preset, of_job: Preset, *, own_in_file: Preset | None = None
+) -> Preset:
+    """Return a preset with every restriction of a job, and of a photo's *own*, later preset.
+
+    The name decides about the photo's next run. It is that of the job's preset, unless only the
+    later one needs signed URLs. *own_in_file* is the preset with the name of *own*, which differs
+    from *own* if the photo has only kept its signed URLs from an earlier preset.
+    """
+    stays_signed = own.serve is Serve.SIGNED and (own_in_file or own).serve is Serve.SIGNED
+    keeps_name = stays_signed and of_job.serve is not Serve.SIGNED
+    return _named_after(own if keeps_name else of_job, _with_both(own, of_job))
+
+
+def _with_both(own: Preset, of_job: Preset) -> Preset:
     if not added_restrictions(own, of_job):
         return of_job
     if surplus_pictures(own, of_job) and not surplus_pictures(of_job, own):
@@ -90,7 +103,11 @@ def preset_for_older_job(own: Preset, of_job: Preset) -> Preset:
         preset = narrowed(preset, limit)
         if withholds_more(limit, preset):
             preset = _changed(preset, serve=Serve.SIGNED)
-    return _changed(preset, name=of_job.name, description=of_job.description)
+    return preset
+
+
+def _named_after(named: Preset, preset: Preset) -> Preset:
+    return _changed(preset, name=named.name, description=named.description)
 
 
 def combinations(new: Preset, earlier_presets: Iterable[Preset]) -> Iterator[Preset]:
@@ -99,7 +116,10 @@ def combinations(new: Preset, earlier_presets: Iterable[Preset]) -> Iterator[Pre
         restricted = _with_restrictions(new, own)
         yield restricted
         yield _changed(restricted, serve=Serve.SIGNED)  # in the trash of release 0.7.0
-        for preset in (new, preset_before_detection(own, new), preset_for_older_job(own, new)):
+        presets = [new, preset_before_detection(own, new), _named_after(new, _with_both(own, new))]
+        if new.serve is Serve.SIGNED:  # it keeps its name after an older job
+            presets.append(_named_after(new, _with_both(new, own)))
+        for preset in presets:
             yield preset
             yield preset_in_trash(own, preset)
 

@@ -47,6 +47,8 @@ _INDEXES: Final = (
     IndexModel(["action", "terms_hash"]),
     IndexModel("finished_at", expireAfterSeconds=int(JOBS_KEPT.total_seconds())),
 )
+_LIST_INDEXES: Final = (IndexModel([_PHOTOS, "job"]),)
+"""This index has a key for each photo, so changing all lists of a job at once could time out."""
 _TO_DO: Final[client.Document] = {"needs_work": True, "waiting": {"$ne": True}}
 _WITHOUT_PLAN: Final = {"plan": False}
 _NEWEST: Final = [("_id", DESCENDING)]
@@ -67,6 +69,7 @@ class MongoJobs:
 
     async def ensure_indexes(self) -> None:
         await client.create_indexes(self._jobs, _INDEXES)
+        await client.create_indexes(self._lists, _LIST_INDEXES)
 
     async def add(
         self,
@@ -188,15 +191,27 @@ class MongoJobs:
             found = await self._jobs.find(_due(now), _WITHOUT_PLAN).to_list(None)
             jobs = [_job(document) for document in found]
             for job in jobs:
-                await self._lists.update_many(
-                    {"_id": {"$in": _list_ids(job)}}, {"$rename": {_PHOTOS_FOR_LATER: _PHOTOS}}
-                )
+                for list_id in _list_ids(job):
+                    renaming = {"$rename": {_PHOTOS_FOR_LATER: _PHOTOS}}
+                    await self._lists.update_one({"_id": list_id}, renaming)
                 await self.save(job.end_waiting(now))  # after a conflict, the next call retries
 
     async def to_do(self) -> list[StoredJob]:
         """Return the jobs that need work, oldest first."""
         found = await client.find_all(self._jobs, _TO_DO, _WITHOUT_PLAN, sort=[("_id", ASCENDING)])
         return [_job(document) for document in found]
+
+    async def reprocessing(self, photo_id: str) -> list[StoredJob]:
+        """Return the running jobs that reprocess and list this photo, newest first."""
+        running = {**_TO_DO, "action": JobAction.REPROCESS, "state": JobState.RUNNING}
+        found = await client.find_all(self._jobs, running, _WITHOUT_PLAN)
+        if not found:
+            return []
+        jobs = {job.id: job for job in map(_job, found)}
+        with_photo = {_PHOTOS: photo_id, "job": {"$in": list(jobs)}}
+        lists = await client.find_all(self._lists, with_photo, ["job"])
+        job_ids = sorted({each["job"] for each in lists}, reverse=True)
+        return [jobs[job_id] for job_id in job_ids]
 
     async def unfinished(self, actions: Collection[JobAction]) -> list[StoredJob]:
         """Return the jobs with these *actions* that have not ended, oldest first."""
@@ -254,8 +269,10 @@ class MongoJobs:
                 "job": {"$nin": resumable_job_ids},
                 "at": {"$lt": utc_now() - LIST_AGE},
             }
-            result = await self._lists.delete_many(obsolete_lists)
-        return result.deleted_count
+            list_ids = await self._lists.distinct("_id", obsolete_lists)
+            for list_id in list_ids:
+                await self._lists.delete_one({"_id": list_id})
+        return len(list_ids)
 
 
 def listing_any(photo_ids: Sequence[str]) -> client.Document:

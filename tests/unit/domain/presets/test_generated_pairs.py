@@ -105,7 +105,7 @@ def test_older_job_leaves_the_restrictions_of_both(pairs: list[tuple[Preset, Pre
         assert shows_no_more(result, of_job), (own, of_job)
         assert held_photos(result) == held_photos(own) | held_photos(of_job)
         assert result.on_demand == (own.on_demand and of_job.on_demand)
-        assert both in combinations(of_job, [own])
+        assert both in [*combinations(of_job, [own]), *combinations(own, [of_job])]
 
 
 def test_pending_photo_gets_the_checks_of_both(pairs: list[tuple[Preset, Preset]]) -> None:

@@ -66,7 +66,7 @@ async def reprocess_photo(request: web.Request) -> web.Response:
 
     async def decide(photo: Photo) -> list[Change]:
         changes = await start_run(photo)
-        return as_requested(photo, changes, utc_now())
+        return as_requested(photo, changes, utc_now(), names_preset=body.preset is not None)
 
     async def start_run(photo: Photo) -> list[Change]:
         preset = services.plans.usable(current_preset(services.plans.presets, photo, body.preset))
@@ -116,7 +116,8 @@ API_DOCS[reprocess_photo] = EndpointDoc(
     "accepted while the photo is `queued` or `processing`, unless its file is being replaced. The "
     "run in progress then ends without an outcome, and the new run also repeats the stages before "
     "`from_stage` that it cannot reuse. A photo that detection has yet to judge keeps its gate and "
-    "its checks. A job that was created before the request can only add restrictions.\n\n"
+    "its checks. If the request names a preset or changes the photo's, a job that was created "
+    "before it can only add restrictions.\n\n"
     "A photo in the trash takes only such a preset or one that drops a rendition, and keeps its "
     "own restrictions too. Its run starts when it is restored.",
     parameters=(ID,),
