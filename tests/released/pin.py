@@ -7,7 +7,8 @@ they select, what receivers get, and which objects of its manifests hold data. I
 the files of ``init``, and a repository of ``backup``.
 
 For a release that is pinned already, it only records this behaviour again. After you add a case to
-request_cases.py, meanings.py or scenarios.py, run the script again for each release, oldest first.
+request_cases.py, meanings.py, scenarios.py or safeguards_program.py, run the script again for each
+release, oldest first.
 """
 
 import json
@@ -101,6 +102,8 @@ def pin_behaviour(code: Path, release: Path) -> None:
     add_new(release / "documents.txt", document_lines())
     if release.name not in BEFORE_PURGES:
         run_script("meanings.py", code / "src", release / "meanings.json")
+    if (code / "docs/reference/safeguards.md").exists():  # since 0.8.0
+        run_script("safeguards.py", code / "src", release / "safeguards.json")
 
 
 def run_script(name: str, *arguments: Path, wrapper: Sequence[str] = ()) -> None:

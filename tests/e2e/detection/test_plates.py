@@ -204,6 +204,7 @@ async def test_photo_waits_unpublished_until_the_model_arrives(
     assert ended.status == 0, ended
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("photos_in_files")
 async def test_release_0_7_publishes_nothing(
     fleet: Fleet, http: aiohttp.ClientSession, tmp_path: Path

@@ -23,10 +23,13 @@ from bson import json_util
 from photo_pipeline.client import Client
 from photo_pipeline.storage.mongo.client import Database
 from released.archives import stored_by
-from released.releases import LATEST_FIRST, RELEASES, latest_first, older, since
+from released.releases import FOLDER, LATEST_FIRST, RELEASES, latest_first, older, since
 from released.responses import SIGNATURE, find_changes
+from support import manual
+from support.mongosh import run_mongosh
 from support.owners import Caller, http_session
 from support.paths import ROOT, SAMPLES
+from support.plate_model import plate_model_folder
 from support.servers.commands import NO_UNDERSTANDING, run_command
 from support.servers.processes import Fleet, RoleProcess, Space
 from support.tus import CAT, TusClient
@@ -38,6 +41,7 @@ TRASH_ENDS = datetime.now(UTC).date() + timedelta(days=7)
 CORRECTED = {(release, "for_sale"): ["for_sale.srcset.jpeg"] for release in ("4a95f8c", "69338d9")}
 """These releases offered the blurred copy of a picture without a watermark to everybody."""
 SINCE_0_7 = latest_first(since("466932f"))
+PLATES_S = 240  # the first photo also loads the model
 
 
 class Stored:
@@ -142,6 +146,10 @@ async def _hash(fleet: Fleet, api: RoleProcess, path: str) -> str:
         return sha256(await response.read()).hexdigest()
 
 
+async def _is_empty(database: Database, collection: str) -> bool:
+    return await database[collection].find_one() is None
+
+
 def _verdict(photo: dict[str, Any]) -> str | None:
     return photo["moderation"] and str(photo["moderation"]["verdict"])
 
@@ -221,7 +229,9 @@ async def test_public_lists_exactly_what_a_visitor_gets(stored: Stored, fleet: F
 
 
 @pytest.mark.parametrize("stored", LATEST_FIRST, indirect=True)
-async def test_photos_and_messages_resume(stored: Stored, fleet: Fleet, space: Space) -> None:
+async def test_photos_and_messages_resume(
+    stored: Stored, fleet: Fleet, space: Space, database: Database
+) -> None:
     api = await fleet.start_api("all", environment=stored.settings)
     ids = {name: photo["id"] for name, photo in stored.photos.items()}
     await stored.send_messages(space)
@@ -236,6 +246,8 @@ async def test_photos_and_messages_resume(stored: Stored, fleet: Fleet, space: S
             return [json.loads(body)["type"] for body in bodies] == ["photo.hidden"] * 2
 
         await until(hiding_is_reported)  # to both receivers
+    if "refused" in ids:  # by a listener's queue
+        await until(lambda: _is_empty(database, "refused_events"))
     if "late" in ids:  # one receiver has been notified, the other has not
 
         def called() -> bool:
@@ -272,13 +284,16 @@ async def test_one_job_adds_tags_and_changes_no_size_or_verdict(
     stored: Stored, fleet: Fleet, space: Space, database: Database
 ) -> None:
     environment = {**stored.settings, **stored.review_stage(), "PHOTO_UNDERSTANDING": "tags"}
+    if "car" in stored.photos:
+        environment["PHOTO_PLATE_MODEL"] = str(plate_model_folder())
+        environment["PHOTO_STAGE_TIMEOUT_S"] = str(PLATES_S)
     api = await fleet.start_api("api,workers,reconcile", environment=environment)
     done = [photo["id"] for photo in stored.photos.values() if photo["detection"]]
     before = [await fleet.status(api, photo_id) for photo_id in done]
     had_tags = "tags" in stored.photos["done"]["detection"]  # since 0.3.0
     key = {"PHOTO_API_KEY": stored.responses["key"]} if stored.responses.get("key") else {}
     command = ("reprocess", "--status", "done", "--from-stage", "detect", "--url", api.url)
-    job = await run_command(*command, environment=key, within_s=60)
+    job = await run_command(*command, environment=key, within_s=PLATES_S)
     assert job.status == 0, job
     for old in before:
         new = await fleet.status(api, old["id"])
@@ -416,6 +431,44 @@ async def test_recover_reads_the_records_of_uploads_and_bans(
         new = await fleet.status(api, old["id"])
         for field in ("owner", "preset", "private", "sha256"):
             assert new[field] == old[field], field
+
+
+def _script_after_rollback(version: str) -> str:
+    """Return the manual's commands for a site that has once rolled back to *version*."""
+    steps = manual.section(manual.page("operations/upgrade-older"), f"From {version}")
+    (script,) = manual.blocks("js", steps)
+    return script
+
+
+@pytest.mark.parametrize("stored", [FOLDER / "466932f"], ids=["466932f"], indirect=True)
+async def test_script_gives_photos_their_presets_back_after_a_rollback_to_0_5(
+    stored: Stored, fleet: Fleet, database: Database
+) -> None:
+    await run_mongosh(database, Path(__file__).with_name("to_0_5_0.js").read_text())
+    await run_mongosh(database, _script_after_rollback("0.5.0"))
+
+    api = await fleet.start_api("api", environment=stored.settings)
+    await _ask(fleet, api, "POST", f"/photos/{stored.photos['hidden_in_trash']['id']}/restore")
+    async with http_session() as http:
+        visitor = Caller(http, api.url)
+        for name in ("draft", "hidden_by_job", "hidden_in_trash"):
+            path = f"/photos/{stored.photos[name]['id']}"
+            assert await visitor.status(f"{path}/160") == 403, name
+            published = await _ask(fleet, api, "PATCH", path, json={"private": False})
+            assert published["preset"] == "small", name
+            assert await visitor.status(f"{path}/160") == 200, name
+
+
+@pytest.mark.parametrize("stored", older("466932f"), indirect=True)
+async def test_script_forgets_the_claims_after_a_rollback_to_0_6(
+    stored: Stored, fleet: Fleet, database: Database
+) -> None:
+    await run_mongosh(database, _script_after_rollback("0.6.0"))
+
+    api = await fleet.start_api("api", environment=stored.settings)
+    body = {"action": "unhide", "photos": {"hidden_by_job": stored.responses["hide_job"]}}
+    assert (await _ask(fleet, api, "POST", "/jobs", json=body))["total"] == 0
+    assert (await fleet.status(api, stored.photos["claimed_by_job"]["id"]))["private"]
 
 
 @pytest.mark.parametrize("stored", older("4f10142"), indirect=True)

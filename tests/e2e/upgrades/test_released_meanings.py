@@ -3,13 +3,17 @@
 import json
 from pathlib import Path
 
+import pytest
+
 from released.meanings import REFUSED, TEXTS, observe
-from released.releases import FOLDER, since
+from released.releases import FOLDER, latest_first, since, source_of
+from released.safeguards import observe_safeguards
 from released.scenarios import ACCEPTED
 from support.paths import ROOT
 from support.servers.processes import Fleet
 
 V0_3, V0_4, V0_5, V0_6 = "4f10142", "91d38d4", "a18915e", "1336cac"
+V0_8 = "543e70e"
 
 DASHED_DIGITS = ("-4k", "-35mm", "-3d", "-1970s", "-2019-07")
 
@@ -121,6 +125,15 @@ async def test_requests_and_messages_keep_their_meaning(fleet: Fleet, tmp_path: 
         assert {case: today.get(case) for case in expected} == expected, release.name
     without_texts = {name: today[f"after keep_texts=false: {name}"] for name in TEXTS}
     assert without_texts == {name: _pinned(V0_4)[f"after a replacement: {name}"] for name in TEXTS}
+
+
+@pytest.mark.parametrize("release", latest_first(since(V0_8)))
+async def test_released_program_works_unchanged_with_safeguards(
+    fleet: Fleet, release: Path, tmp_path: Path
+) -> None:
+    client = source_of(release.name, tmp_path / "released")
+    today = await observe_safeguards(fleet, tmp_path, service=ROOT / "src", client=client)
+    assert today == json.loads((release / "safeguards.json").read_text())
 
 
 def test_only_contradictions_between_releases_are_exempt() -> None:

@@ -53,7 +53,7 @@ async def test_site_keeps_its_keys_gate_and_trash(
         assert await visitor.status("/photos") == 401
         assert (await visitor.upload(cat))[0] == 401
         assert (await moderator.upload(cat))[0] == 403
-        assert (await website.upload(cat, preset="web"))[0] == 403  # this preset has no gate
+        assert (await website.upload(cat, preset="web"))[0] == 403  # it may have no gate
         assert (await admin.upload(cat, preset="web"))[0] == 202
         async with website.request("GET", "/photos", headers={"Origin": ORIGIN}) as response:
             assert response.headers["Access-Control-Allow-Origin"] == ORIGIN
@@ -71,6 +71,21 @@ async def test_site_keeps_its_keys_gate_and_trash(
         assert await visitor.status(f"/photos/{passed}/320") == 410
         await website.json(f"/photos/{passed}/restore", "POST", 202)
         assert await visitor.status(f"/photos/{passed}/320") == 200
+
+
+@pytest.mark.parametrize("home", latest_first(since("543e70e")), indirect=True)
+async def test_site_keeps_its_safeguards_and_its_key_for_visitors(
+    fleet: Fleet, environment: dict[str, str], keys: dict[str, str]
+) -> None:
+    api = await fleet.start_api("api", environment=environment)
+    async with http_session() as http:
+        admin = Caller(http, api.url, keys["admin"])
+        assert await admin.status("/jobs", "POST", json={"action": "hide", "photos": {}}) == 400
+        presets = (await admin.json("/presets"))["presets"]
+        assert {preset["gate"] for preset in presets} == {"hold"}
+        visitor = Caller(http, api.url, keys["visitor"])
+        assert await visitor.status("/photos") == 200
+        assert (await visitor.upload(animation()))[0] == 403
 
 
 async def _upload(caller: Caller, picture: bytes, *, verdict: str) -> str:
@@ -96,6 +111,8 @@ async def test_backup_is_restored_whole(
         admin = Caller(http, api.url, keys["admin"])
         for path, old in contents["lists"].items():
             assert find_changes(old, await admin.json(path), path) == []
+        if revoked := contents.get("revoked_token"):  # by a ban, on a site with safeguards
+            assert await replace(admin, secret=revoked).status("/photos") == 401
         visitor = replace(admin, secret="")
         statuses = {}
         for name, old in contents["photos"].items():

@@ -16,7 +16,7 @@ import aio_pika
 import pytest
 from aio_pika.exceptions import ChannelClosed
 
-from released.releases import LATEST_FIRST
+from released.releases import LATEST_FIRST, since
 from support.paths import ROOT, SAMPLES
 from support.servers.processes import Fleet, Space
 from support.waiting import until
@@ -80,6 +80,8 @@ async def test_released_stages_and_subscribers_take_a_photo_to_its_outcome(
             "PHOTO_WEBHOOK_SECRET": "whsec_c2VjcmV0IG9mIDI0IHJhbmRvbSBieXRl",
             "PHOTO_WEBHOOK_ALLOWED_NETWORKS": "127.0.0.1/32",
         }
+        if release in since("543e70e"):  # the manual assumes the setting since 0.8.0
+            environment["PHOTO_SAFEGUARDS"] = "true"
         if program.exists():
             await stack.enter_async_context(_program(program, space, output))
         api = await fleet.start_api("all", source=source, environment=environment)

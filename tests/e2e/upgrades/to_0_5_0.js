@@ -1,4 +1,4 @@
-// The manuals of 0.6.0 and 0.7.0 gave these commands for a rollback, so such data may exist.
+// The manuals of 0.6.0 and 0.7.0 began a rollback with these commands, so such data may exist.
 db.photos.updateMany({ private: true, "preset.name": { $ne: "private-photo" } }, [
   { $set: { own_preset: { name: "$preset.name", serve: { $ifNull: ["$preset.own_serve", "$preset.serve"] } } } },
   { $set: { "preset.name": "private-photo", "preset.serve": "signed" } },
@@ -10,14 +10,3 @@ db.photos.updateMany({ private: true, "trash.fields.preset.name": { $nin: [null,
   } } },
   { $set: { "trash.fields.preset.name": "private-photo", "trash.fields.preset.serve": "signed" } },
 ]);
-db.photos.updateMany(
-  { private: true, "trash.fields.candidate": { $ne: null } },
-  { $set: { "trash.fields.candidate.preset.name": "private-photo", "trash.fields.candidate.preset.serve": "signed" } },
-);
-db.tokens.deleteMany({ "fixed.private": true });
-db.upload_addresses.deleteMany({ private: true });
-db.resumable_uploads.updateMany(
-  { "form.private": true, finished: false },
-  { $set: { holder: null, form: {} }, $currentDate: { expires_at: true } },
-);
-db.jobs.deleteMany({ action: { $in: ["hide", "unhide"] } });
