@@ -80,10 +80,10 @@ class Flag(BaseModel, frozen=True, extra="ignore"):
     checked: bool = Field(default=True, description="False if detection could not check for it.")
 
     def stored(self) -> Self:
-        """Return the form for MongoDB and RabbitMQ, in which a text flag is a rule that is met.
+        """Return the form for facts and RabbitMQ, in which a text flag is a rule that is met.
 
-        Release 0.4.0 refuses a document with another kind of flag, and would pass the photo if the
-        flag were in another field. Validation converts the flag back.
+        Subscribers of release 0.4.0 refuse an event with another kind of flag. Validation converts
+        the flag back.
         """
         if self.kind != "text":
             return self
@@ -152,7 +152,7 @@ class Moderation(BaseModel, frozen=True, extra="ignore"):
         return self.verdict in RELEASED
 
     def stored(self) -> Self:
-        """Return the form for MongoDB and RabbitMQ; see ``Flag.stored``."""
+        """Return the form for RabbitMQ; see ``Flag.stored``."""
         return self.model_copy(update={"flags": tuple(flag.stored() for flag in self.flags)})
 
 

@@ -51,7 +51,8 @@ _HAS_PUBLIC_STAGE: Final[Document] = {
     "$anyElementTrue": [{"$map": {"input": _STAGES, "as": "stage", "in": _IS_PUBLIC_STAGE}}]
 }
 
-# The preset of a private photo is stored as signed, with its true value in `own_serve`.
+# Releases 0.6.0 to 0.8.0 stored a private photo's preset as signed, with its true value in
+# `own_serve`. Both fields stay when the photo is published.
 _IS_SIGNED: Final[Document] = {
     "preset.serve": Serve.SIGNED,
     "preset.own_serve": {"$ne": Serve.PUBLIC},
