@@ -1,7 +1,8 @@
 """Plain messages for the validation errors of pydantic."""
 
 import re
-from typing import Final
+from collections.abc import Iterable, Iterator
+from typing import Final, get_args
 
 from pydantic import BaseModel, ValidationError
 from pydantic_core import ErrorDetails
@@ -25,10 +26,30 @@ def describe_errors(error: ValidationError, model: type[BaseModel]) -> str:
     described = []
     for each in error.errors(include_url=False)[:_MAX_ERRORS]:
         field = ".".join(part for part in each["loc"] if isinstance(part, str)) or "body"
-        is_unknown = each["type"] == "extra_forbidden"
-        message = unknown_field(model) if is_unknown else validation_message(each)
+        if each["type"] == "extra_forbidden":
+            message = unknown_field(_model_at(model, each["loc"][:-1]))
+        else:
+            message = validation_message(each)
         described.append(f"{field}: {message}")
     return "; ".join(described)
+
+
+def _model_at(model: type[BaseModel], path: Iterable[str | int]) -> type[BaseModel]:
+    """Return the model of the object at *path* in a document of *model*."""
+    for part in path:  # it may also be an index or a key
+        for name, field in model.model_fields.items():
+            if part == (field.alias or name):
+                model = next(_models_in(field.annotation), model)
+                break
+    return model
+
+
+def _models_in(annotation: object) -> Iterator[type[BaseModel]]:
+    """Yield the models in a type such as ``list[Model] | None``."""
+    if isinstance(annotation, type) and issubclass(annotation, BaseModel):
+        yield annotation
+    for argument in get_args(annotation):
+        yield from _models_in(argument)
 
 
 def unknown_field(model: type[BaseModel]) -> str:

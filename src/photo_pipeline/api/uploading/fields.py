@@ -27,6 +27,13 @@ MAX_METADATA_DEPTH: Final = 32  # MongoDB allows 100 levels, including the enclo
 MIN_FIELD_SIMILARITY: Final = 0.85
 """``backgroud`` is a misspelt ``background``; ``backgroundColor`` is not."""
 
+FORMAT_HINTS: Final = {
+    "metadata": "send 'metadata' as one JSON text, such as {\"listing\": 7}",
+    KEYWORDS: "send 'keywords' as one text with commas, such as red,car",
+    "focal_point": "send 'focal_point' as one text, such as 0.5,0.4",
+}
+"""By field, how to send an object or a list, which HTTP libraries split into several fields."""
+
 
 def parse_focal_point(value: str) -> tuple[float, float] | None:
     """Parse ``x,y``, fractions of width and height from the upper left corner; None if empty."""
@@ -161,9 +168,19 @@ def explain_unknown(name: str, known: Iterable[str]) -> str | None:
     """Return why the field *name* is ignored, or None if software adds it automatically."""
     if AUTOMATIC_FIELDS.fullmatch(name):
         return None
-    if similar := find_similar(name, known, cutoff=MIN_FIELD_SIMILARITY):
-        return f"unknown field; did you mean {similar!r}?"
+    if remedy := suggest_field(name, known, cutoff=MIN_FIELD_SIMILARITY):
+        return f"unknown field; {remedy}"
     return (
         "unknown field; the preset decides how a photo is processed, only 'private' hides it, "
         "and 'keywords' and 'metadata' take your own data"
     )
+
+
+def suggest_field(name: str, known: Iterable[str], *, cutoff: float) -> str | None:
+    """Return what to send instead of a field such as ``metadata[id]`` or ``captoin``, if known."""
+    outer_name, *inner_names = re.split(r"[.\[]", name)
+    if inner_names and outer_name in FORMAT_HINTS:
+        return FORMAT_HINTS[outer_name]
+    if similar := find_similar(name, known, cutoff=cutoff):
+        return f"did you mean {similar!r}?"
+    return None

@@ -47,6 +47,7 @@ class MultipartReader:
         self._delimiter = _CRLF + b"--" + boundary.encode(errors="surrogateescape")
         self._body = body
         self._started = False
+        self._has_received = False
         self._buffer = _CRLF  # lets the delimiter match a boundary at the very start of the body
 
     async def next(self) -> Part | None:
@@ -115,8 +116,11 @@ class MultipartReader:
         if not received:
             async with asyncio.timeout(STALL_S):
                 received = await self._body.readany()
+        if not received and not self._has_received:
+            raise InvalidRequestError("the body is empty; send the form again, with the photo")
         if not received:
             raise InvalidRequestError("malformed multipart body: the last boundary is missing")
+        self._has_received = True
         self._buffer = self._buffer + received if self._buffer else received
 
 

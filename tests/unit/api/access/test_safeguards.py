@@ -208,6 +208,13 @@ async def test_ignored_privacy_is_refused(world, key, safeguards, fields) -> Non
         assert not world.blobs.data
 
 
+@pytest.mark.parametrize("setting", ["true"])
+async def test_refusal_beside_a_valid_private_names_the_other_field(key) -> None:
+    _, problem = await key.upload(PHOTO, private="false", private_seller="1")
+    assert "'private_seller'" in problem["detail"]
+    assert "remove or rename that field" in problem["detail"]
+
+
 async def test_clear_privacy_is_accepted(key) -> None:
     public_only = await key.token("ada", private=False)
     for sender, fields in [
