@@ -14,7 +14,8 @@ from typing import Any, Final
 from photo_pipeline.domain.presets.detect import blurred_name
 from photo_pipeline.domain.presets.keys import FileContent
 from photo_pipeline.domain.presets.plans import Plans
-from photo_pipeline.domain.presets.preset import Serve, make_presets
+from photo_pipeline.domain.presets.preset import Serve
+from photo_pipeline.domain.presets.shared import make_site_presets
 from photo_pipeline.domain.presets.stored import StoredStages, reads_text
 from photo_pipeline.domain.presets.warnings import PresetWarning
 from photo_pipeline.errors import InvalidPresetError, SettingsError
@@ -41,6 +42,8 @@ _SET_TWICE_HINT: Final = (
     "a key or table is set twice; remove one of the two, such as the line watermark = false in a "
     "preset with a watermark"
 )
+_SHARED_TWICE: Final = "Cannot declare ('*',) twice"
+_UNQUOTED_STAR: Final = re.compile(r"^[ \t]*\[?[ \t]*\*[ \t]*[].]", re.MULTILINE)
 _CODE_FENCE: Final = re.compile(r"^\s*```.*$", re.MULTILINE)
 
 
@@ -103,10 +106,10 @@ def make_plans(file: PresetsFile, settings: Settings) -> Plans:
     """Return the shipped presets and those of *file*; raise SettingsError if one is invalid."""
     stages = load_all()
     errors = list(file.errors)
-    # A preset of the file replaces a shipped preset of the same name.
-    tables = {**tomllib.loads(_SHIPPED.read_text(encoding="utf-8")), **file.tables}
+    built_in = tomllib.loads(_SHIPPED.read_text(encoding="utf-8"))
+    inherit_gate = bool(settings.access.safeguards)
     try:
-        presets = make_presets(tables, stages, inherit_gate=bool(settings.access.safeguards))
+        presets = make_site_presets(built_in, file.tables, stages, inherit_gate=inherit_gate)
         plans = Plans(presets, stages)
         if not errors:
             _check_secrets(plans, settings)
@@ -138,8 +141,15 @@ def _parse(text: str, path: Path) -> dict[str, Any]:
     except tomllib.TOMLDecodeError as error:
         with suppress(tomllib.TOMLDecodeError):  # try again without the artefacts of pasting
             return tomllib.loads(_CODE_FENCE.sub("", text).translate(_TYPOGRAPHIC))
-        hint = _SET_TWICE_HINT if _SET_TWICE.match(str(error)) else _SYNTAX_HINT
-        raise ValueError(f"{path} is not valid TOML: {error}; {hint}") from None
+        raise ValueError(f"{path} is not valid TOML: {error}; {_hint(text, error)}") from None
+
+
+def _hint(text: str, error: tomllib.TOMLDecodeError) -> str:
+    if _UNQUOTED_STAR.search(text):
+        return 'the star needs quotes, as in ["*"]'
+    if _SHARED_TWICE in str(error):
+        return 'the header ["*"] may occur only once; add your lines below the first one'
+    return _SET_TWICE_HINT if _SET_TWICE.match(str(error)) else _SYNTAX_HINT
 
 
 def _with_files(table: Any, folder: Path, prefix: str, errors: list[str]) -> Any:

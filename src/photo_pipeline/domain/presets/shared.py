@@ -1,0 +1,82 @@
+"""The table ``["*"]`` of a presets file, which has the defaults of the site's own presets.
+
+The tables are merged when the file is read, so a photo stores only the result.
+"""
+
+from collections.abc import Collection, Iterable, Mapping
+from typing import Any, Final
+
+from photo_pipeline.domain.presets.preset import (
+    DEFAULT_PRESET,
+    OWN_PRESETS,
+    Presets,
+    validate_presets,
+)
+from photo_pipeline.domain.presets.warnings import PresetWarning
+from photo_pipeline.domain.stage import Stage
+from photo_pipeline.errors import InvalidPresetError
+from photo_pipeline.text.user_input import find_word
+
+Tables = Mapping[str, Any]
+
+_SEPARATORS: Final = (".", ":")  # one of these follows the preset's name in an error
+
+
+def make_site_presets(
+    built_in: Tables, own: Tables, stages: Mapping[str, Stage[Any]], *, inherit_gate: bool
+) -> Presets:
+    """Like ``make_presets``, for the *built_in* presets and the tables of the site's *own* file.
+
+    An own preset replaces a built-in one of the same name.
+    """
+    own = dict(own)
+    shared = own.pop(OWN_PRESETS, {})
+    if not isinstance(shared, Mapping):
+        raise InvalidPresetError(f'{OWN_PRESETS}: must be one table, with the header ["*"]')
+    if shared:
+        own.setdefault(DEFAULT_PRESET, {})
+    merged = {name: _merged_preset(shared, table) for name, table in own.items()}
+    result = validate_presets({**built_in, **merged}, stages, inherit_gate=inherit_gate)
+    # What the shared table gets wrong alone is reported once, and not for each preset.
+    alone = validate_presets({DEFAULT_PRESET: shared}, stages)
+    if result.errors:
+        errors = (_attributed(error, alone.errors, own) for error in result.errors)
+        raise InvalidPresetError("; ".join(dict.fromkeys(errors)))
+    warnings = _attributed_warnings(result.warnings, alone.warnings, own)
+    return Presets(result.presets, warnings, own_names=own)
+
+
+def _merged_preset(shared: Tables, own: Any) -> Any:
+    return _merged(shared, own) if isinstance(own, Mapping) else own  # validation refuses it
+
+
+def _merged(shared: Any, own: Any) -> Any:
+    """Merge two tables key by key, in any spelling. Every other value of *own* overrides."""
+    if not isinstance(shared, Mapping):
+        return own
+    if own is True:  # `detect = true` turns the stage on, and must not drop its checks
+        return shared
+    if not isinstance(own, Mapping):
+        return own
+    merged = {key: value for key, value in shared.items() if find_word(key, own) is None}
+    for key, value in own.items():
+        shared_key = find_word(key, shared)
+        merged[key] = value if shared_key is None else _merged(shared[shared_key], value)
+    return merged
+
+
+def _attributed(text: str, of_shared: Collection[str], own_names: Iterable[str]) -> str:
+    """Put ``*`` in place of the own preset that begins *text*, if the shared table has *text*."""
+    for name in own_names:
+        rest = text.removeprefix(name)
+        if rest.startswith(_SEPARATORS) and DEFAULT_PRESET + rest in of_shared:
+            return OWN_PRESETS + rest
+    return text
+
+
+def _attributed_warnings(
+    warnings: Iterable[PresetWarning], of_shared: Collection[PresetWarning], own: Tables
+) -> list[PresetWarning]:
+    shared_keys = [each.key for each in of_shared]
+    renamed = (each._replace(key=_attributed(each.key, shared_keys, own)) for each in warnings)
+    return list(dict.fromkeys(renamed))

@@ -1,0 +1,168 @@
+"""The table ["*"] has the defaults of a site's own presets."""
+
+import json
+import random
+from pathlib import Path
+
+import pytest
+
+from photo_pipeline.domain.presets.preset import Presets
+from photo_pipeline.errors import SettingsError
+from photo_pipeline.roles.presets_file import read_plans
+from photo_pipeline.settings import read_settings
+
+CHECKS = 'gate = "hold"\nwatermark = false\ndetect.review_text = ["phone"]\n'
+AVATAR = "[avatar]\nresize.sizes = [256]\n"
+SHARED = f'["*"]\n{CHECKS}'
+
+
+@pytest.fixture
+def read(tmp_path: Path):
+    def read(text: str) -> Presets:
+        file = tmp_path / "presets.toml"
+        file.write_bytes(text.encode())
+        variables = {"PHOTO_PRESETS_FILE": str(file), "PHOTO_SIGNING_SECRETS": "s" * 32}
+        return read_plans(read_settings(variables)).presets
+
+    return read
+
+
+def versions(presets: Presets) -> dict[str, str]:
+    return {preset.name: preset.version for preset in presets}
+
+
+def test_only_own_presets_get_the_shared_lines(read) -> None:
+    presets = read(f"{SHARED}{AVATAR}[web]\n")
+
+    checked = {each.name for each in presets if each.stages["detect"].get("review_text")}
+    assert checked == presets.own_names == {"default", "avatar", "web"}
+    assert presets.named("print-proof") == read("").named("print-proof")
+    assert "watermark" not in presets.named("default").description
+
+
+@pytest.mark.parametrize(
+    ("own", "result"),
+    [
+        ("detect.min_face = 0.8", CHECKS + "detect.min_face = 0.8"),
+        ("detect = true", CHECKS),
+        ('Detect.Review-Text = ["url"]', CHECKS.replace("phone", "url")),
+        ("detect.review_text = []", 'gate = "hold"\nwatermark = false'),
+        ('GATE = "off"\ndetect = false', "watermark = false\ndetect = false"),
+        ('watermark.text = "A"', CHECKS.replace("watermark = false", 'watermark.text = "A"')),
+        ("watermark = true", CHECKS.replace("watermark = false", "")),
+    ],
+)
+def test_tables_are_merged_and_other_values_override(read, own, result) -> None:
+    merged = read(f"{SHARED}[shop]\n{own}").named("shop")
+
+    assert merged == read(f"[shop]\n{result}").named("shop")
+
+
+def test_own_rules_are_added_to_the_shared_ones(read) -> None:
+    text = '["*"]\ndetect.rules.weapons = ["a gun"]\n[shop]\ndetect.rules.drugs = ["pills"]'
+
+    assert set(read(text).named("shop").stages["detect"]["rules"]) == {"weapons", "drugs"}
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        f"{AVATAR}{SHARED}",
+        f"['*']\n{CHECKS}{AVATAR}",
+        f'[ "*" ]\n{CHECKS}{AVATAR}',
+        f"[\u201c*\u201d]\n{CHECKS}{AVATAR}",
+        f"\ufeff{SHARED}{AVATAR}".replace("\n", "\r\n"),
+        f'["*"]\ngate = "hold"\nwatermark = false\n{AVATAR}["*".detect]\nreview_text = "phone"',
+        "".join(f'"*".{line}\n' for line in CHECKS.splitlines()) + AVATAR,
+    ],
+)
+def test_other_spellings_give_the_same_presets(read, text) -> None:
+    assert versions(read(text)) == versions(read(SHARED + AVATAR))
+
+
+@pytest.mark.parametrize(
+    ("text", "cause"),
+    [
+        (f"[*]\n{CHECKS}", "the star needs quotes"),
+        ("[*.detect]\nreview = 0.1", "the star needs quotes"),
+        ('*.gate = "hold"', "the star needs quotes"),
+        (f"{SHARED}{AVATAR}{SHARED}", "may occur only once"),
+        (f'{AVATAR}"*".gate = "hold"', r'avatar\.\*: write .* under the header \["\*"]'),
+        ('["*.detect"]\nreview = 0.1', r'under the header \["\*"]'),
+        (f'[["*"]]\n{CHECKS}', "must be one table"),
+        (f'{SHARED}[shop]\ngate = "off"\nGate = "hold"', r"shop\.Gate"),
+    ],
+)
+def test_mistake_is_named(read, text, cause) -> None:
+    with pytest.raises(SettingsError, match=cause):
+        read(text)
+
+
+@pytest.mark.parametrize(
+    ("line", "start"),
+    [
+        ('detect.reveiw_text = ["url"]', "*.detect.reveiw_text: unknown key"),
+        ('gate = "held"', "*.gate: must be"),
+        ('gat = "hold"', "*.gat: unknown key"),
+        ("detect.review = 2", "*.detect.review: must be"),
+    ],
+)
+def test_error_in_a_shared_line_names_the_star_once(read, line, start) -> None:
+    with pytest.raises(SettingsError) as raised:
+        read(f'["*"]\n{line}\n{AVATAR}[shop]\ndetect.min_face = 0.8')
+
+    message = raised.value.message
+    assert message.startswith(f"PHOTO_PRESETS_FILE: {start}")
+    assert message.count("*") == 1
+    assert not any(f"{name}." in message for name in ("default", "avatar", "shop"))
+
+
+def test_shared_line_that_does_not_suit_one_preset_names_that_preset(read) -> None:
+    with pytest.raises(SettingsError, match=r": avatar\.detect: reads rendition '640'"):
+        read(f'["*"]\ndetect.blur_faces = ["640"]\n{AVATAR}')
+
+
+def test_warning_about_a_shared_line_names_the_star_once(read) -> None:
+    presets = read(f'["*"]\nwatermark.opacity = 0.2\n{AVATAR}[shop]')
+
+    assert [warning.key for warning in presets.warnings] == ["*.watermark.opacity"]
+
+
+VALUES = {
+    "gate": ["off", "hold", "block"],
+    "serve": ["public", "signed"],
+    "on_demand": [True, False],
+    "resize.sizes": [[256], [1280, 640]],
+    "resize.metadata.keep": [["copyright"], ["creator", "caption"]],
+    "watermark.text": ["A", "B"],
+    "watermark.unmarked": ["served", "withheld"],
+    "detect.review": [0.1, 0.3],
+    "detect.review_text": [["phone"], ["phone", "url"]],
+    "detect.rules.weapons": [["a gun"], ["a knife"]],
+    "detect.rules.drugs": [["pills"]],
+}
+
+
+def as_toml(tables: dict[str, dict]) -> str:
+    lines = []
+    for name, table in tables.items():
+        lines.append(f'["{name}"]')
+        lines += [f"{key} = {json.dumps(value)}" for key, value in table.items()]
+    return "\n".join(lines)
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_shared_line_equals_that_line_in_each_preset(read, seed) -> None:
+    chance = random.Random(seed)  # noqa: S311
+
+    def random_lines() -> dict:
+        keys = chance.sample(sorted(VALUES), chance.randint(1, 5))
+        return {key: chance.choice(VALUES[key]) for key in keys}
+
+    own = {name: random_lines() for name in ("default", "avatar", "shop")}
+    shared = random_lines()
+
+    while shared:  # remove the lines one by one
+        repeated = {name: shared | lines for name, lines in own.items()}
+        assert list(read(as_toml(own | {"*": shared}))) == list(read(as_toml(repeated)))
+        shared.popitem()
