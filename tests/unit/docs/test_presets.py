@@ -9,6 +9,7 @@ from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.metadata import MAX_FIELD
 from photo_pipeline.domain.presets.preset import Serve, make_presets
+from photo_pipeline.domain.presets.shared import make_site_presets
 from photo_pipeline.imaging.decode import header, limited_reads
 from photo_pipeline.imaging.decode.animation import MAX_DECODED_PIXELS
 from photo_pipeline.imaging.decode.readers import gif, jpeg, profiles
@@ -44,8 +45,8 @@ def test_the_presets_of_the_pages_are_valid() -> None:
     del examples["docs/guides/own-check.md"]  # likewise
     del examples["docs/guides/watermarks.md"]  # it needs a logo, so tests/e2e/manual loads it
     for example in (one for each in examples.values() for one in each):
-        make_presets(tomllib.loads(example), stages)
-    (shop,) = examples["docs/reference/presets.md"]
+        make_site_presets({}, tomllib.loads(example), stages, inherit_gate=False)
+    shop, _ = examples["docs/reference/presets.md"]
     sizes = make_presets(tomllib.loads(shop), stages).named("shop").stages["resize"]["sizes"]
     assert list(sizes) == [2048, 640]
     held, _ = examples["docs/reference/moderation.md"]

@@ -51,11 +51,9 @@ class PresetsDocument(BaseModel):
 async def get_presets(request: web.Request) -> web.Response:
     """List the presets."""
     services = request.app[SERVICES]
-    presets = sorted(services.plans.presets, key=lambda preset: preset.name)
-    default: str | None = DEFAULT_PRESET
-    if allowed := caller_of(request).limits.preset:  # the caller may use only this preset
-        default = find_word(allowed, [preset.name for preset in presets])  # None if it was removed
-        presets = [preset for preset in presets if preset.name == default]
+    limits = caller_of(request).limits
+    presets = sorted(limits.allowed_presets(services.plans.presets), key=lambda each: each.name)
+    default = find_word(limits.default_preset or DEFAULT_PRESET, [each.name for each in presets])
     document = PresetsDocument(
         presets=[_document(preset, default) for preset in presets],
         max_upload_bytes=services.settings.http.max_upload_bytes,
@@ -86,7 +84,8 @@ def _without_data(text: str) -> str:
 
 
 API_DOCS[get_presets] = EndpointDoc(
-    "Return the presets that an upload can name, with all parameters of all stages. A photo keeps "
-    "the version of the preset that it was uploaded with.",
+    "Return the presets that an upload can name, with all parameters of all stages, including "
+    'those from the table `["*"]`. A photo keeps the version of the preset that it was uploaded '
+    "with.",
     responses={200: Response("The presets, sorted by name.", PresetsDocument, NO_CACHE)},
 )

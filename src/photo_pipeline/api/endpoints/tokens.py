@@ -43,8 +43,9 @@ class TokenBody(BaseModel, frozen=True, extra="forbid"):
     preset: str | None = Field(
         None,
         max_length=100,
-        description="The preset of all its uploads. Without it, an upload may name any preset "
-        "that the caller may use.",
+        description="The preset of all its uploads. Without it, the token has the preset of the "
+        "caller's key, which is `default` for a key with `preset=*`. If the key has no such limit, "
+        "an upload may name any preset.",
     )
     creator: fixed_fields.FixedText = None
     credit: fixed_fields.FixedText = None
@@ -79,7 +80,7 @@ async def create_token(request: web.Request) -> web.Response:
     scopes = tuple(scope for scope in TOKEN_SCOPES if scope in body.scopes)
     if lacking := [scope for scope in scopes if not may_grant(caller, scope)]:
         raise errors.MissingScopeError(f"the caller lacks the scope {lacking[0]} itself")
-    preset = caller.limits.preset
+    preset = caller.limits.default_preset
     if body.preset:
         preset = Sender.of_caller(caller).preset(services.plans, body.preset).name
     random_part, _ = make_token()

@@ -10,7 +10,7 @@ from photo_pipeline.api.access.api_keys.key_limits import UNLIMITED, KeyLimits
 from photo_pipeline.api.access.caller import Caller
 from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.presets.plans import Plans
-from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.presets.preset import OWN_PRESETS, Preset
 from photo_pipeline.errors import DailyLimitError, PresetNotAllowedError
 from photo_pipeline.storage.mongo.access.credentials import StoredUploadUrl
 from photo_pipeline.storage.mongo.access.upload_counts import MongoUploadCounts
@@ -55,27 +55,28 @@ class Sender:
     def check_replacement(self, plans: Plans, preset: Preset) -> None:
         """Raise unless the sender may replace the file of a photo that has *preset*.
 
-        A key that is limited to one preset may replace only photos with that preset. An end user's
+        A key with a limit of presets may replace only photos with such a preset. An end user's
         token may also replace other photos, unless the new file would then avoid the moderation
         gate of the token's preset.
         """
         if not self.limits.preset:
             return
-        fixed_preset = plans.presets.named(self.limits.preset)
+        fixed_preset = plans.presets.named(self.limits.default_preset)
         avoids_gate = preset.gate is Gate.OFF and fixed_preset.gate is not Gate.OFF
         if avoids_gate or not self.owner:
-            self.preset(plans, preset.name)  # raises unless it is the fixed preset
+            self.preset(plans, preset.name)  # raises unless the sender may use it
 
     def preset(self, plans: Plans, name: str | None) -> Preset:
         """Return the preset *name*, by default the one that the sender may use.
 
         Raises UnknownPresetError, DetectionUnavailableError, PresetNotAllowedError.
         """
-        preset = plans.presets.named(name or self.limits.preset)
-        if self.limits.preset and preset != plans.presets.named(self.limits.preset):
-            raise PresetNotAllowedError(
-                f"the key {self.name!r} may only upload with the preset {self.limits.preset}"
-            )
+        preset = plans.presets.named(name or self.limits.default_preset)
+        if preset not in self.limits.allowed_presets(plans.presets):
+            allowed = f"the preset {self.limits.preset}"
+            if self.limits.preset == OWN_PRESETS:
+                allowed = f"the site's own presets: {', '.join(sorted(plans.presets.own_names))}"
+            raise PresetNotAllowedError(f"the key {self.name!r} may only upload with {allowed}")
         return plans.usable(preset)
 
     async def check_daily_limit(self, counts: MongoUploadCounts) -> None:

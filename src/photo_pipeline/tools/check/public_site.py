@@ -12,7 +12,7 @@ from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.presets.preset import DEFAULT_PRESET
 from photo_pipeline.domain.presets.stored import WATERMARK_TEXT
 from photo_pipeline.errors import StoreUnavailableError, reading_setting
-from photo_pipeline.roles.presets_file import read_plans, read_presets_file
+from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import AccessSettings, Settings, StoreSettings
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.installation.backups import latest_backup
@@ -33,21 +33,20 @@ async def check_watermark(settings: Settings) -> Finding:
 
 async def check_gate(settings: Settings) -> Finding:
     """Warn if an uploader can avoid the site's gate by choosing a built-in preset."""
-    presets = list(read_plans(settings).presets)
+    presets = read_plans(settings).presets
     if all(preset.gate is Gate.OFF for preset in presets):
         return ok("no preset has one, so no upload waits for moderation")
-    own_names = read_presets_file(settings.process.presets_file).tables
     without_gate = [preset.name for preset in presets if preset.gate is Gate.OFF]
     if not without_gate:
         return ok("every preset has one")
-    built_in = [name for name in without_gate if name not in own_names]
+    built_in = [name for name in without_gate if name not in presets.own_names]
     names = dict.fromkeys(key.name for key in _keys(settings.access) if _chooses_presets(key))
     if not built_in or not names:
         return ok("only moderators' keys can avoid it with a built-in preset")
     return warning(
         f"uploads can avoid it with a built-in preset, such as {built_in[0]}, with these keys and "
         f"their tokens: {', '.join(names)}",
-        "add preset=NAME to each key's line; see `photo-pipeline key --help`",
+        "add preset=* or preset=NAME to each key's line; see `photo-pipeline key --help`",
     )
 
 

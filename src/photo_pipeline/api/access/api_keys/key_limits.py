@@ -4,22 +4,37 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, fields
 from typing import Final, Self
 
+from photo_pipeline.domain.presets.preset import DEFAULT_PRESET, OWN_PRESETS, Preset, Presets
 from photo_pipeline.domain.presets.rendition import NAME
 from photo_pipeline.domain.views.visitor import VISITOR
-from photo_pipeline.text.user_input import parse_word
+from photo_pipeline.text.user_input import find_word, parse_word
 
 
 @dataclass(frozen=True, slots=True)
 class KeyLimits:
     """The limits of a key; None means no limit.
 
-    ``preset`` is the only preset that the key may use. ``max_per_day`` counts photos. With
-    the ``view`` VISITOR, the key reads only what is public.
+    ``preset`` is the only preset that the key may use, or OWN_PRESETS. ``max_per_day`` counts
+    photos. With the ``view`` VISITOR, the key reads only what is public.
     """
 
     preset: str | None = None
     max_per_day: int | None = None
     view: str | None = None
+
+    @property
+    def default_preset(self) -> str | None:
+        """The preset of the uploads and tokens that name none; None if the key has no limit."""
+        return DEFAULT_PRESET if self.preset == OWN_PRESETS else self.preset
+
+    def allowed_presets(self, presets: Presets) -> list[Preset]:
+        """Return those of *presets* that the key may upload with."""
+        if self.preset is None:
+            return list(presets)
+        if self.preset == OWN_PRESETS:
+            return [each for each in presets if each.name in presets.own_names]
+        name = find_word(self.preset, [each.name for each in presets])  # None if it was removed
+        return [each for each in presets if each.name == name]
 
     @classmethod
     def parse(cls, terms: Iterable[str]) -> Self:
@@ -44,8 +59,8 @@ class KeyLimits:
 
 
 def _parse_preset(value: str) -> str:
-    if not NAME.fullmatch(value.lower()):
-        raise ValueError("preset must be the name of a preset")
+    if value != OWN_PRESETS and not NAME.fullmatch(value.lower()):
+        raise ValueError("preset must be the name of a preset, or * for all your own presets")
     return value.lower()
 
 
