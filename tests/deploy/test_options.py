@@ -89,7 +89,7 @@ def assert_intact(site: Path) -> set[str]:
     assert api.access.api_keys_file == Path("/run/site/keys")
     assert not api.access.open_to_everybody
     assert api.process.presets_file == Path("/run/site/presets.toml")
-    assert tomllib.loads((site / "site/presets.toml").read_text())["default"]["gate"] == "hold"
+    assert tomllib.loads((site / "site/presets.toml").read_text())["*"]["gate"] == "hold"
     assert services["backup"]["command"] == ["backup"]
     assert services["backup"]["environment"]["RESTIC_PASSWORD"]
     for name, service in role_services(services).items():

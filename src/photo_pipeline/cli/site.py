@@ -2,7 +2,7 @@
 
 from functools import partial
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Literal
 
 from cyclopts import Parameter
 
@@ -14,6 +14,7 @@ def init(
     folder: Path,
     *,
     url: str,
+    defaults: Literal["0.9"] | None = None,
     origin: Annotated[list[str] | None, Parameter(negative=())] = None,
     backup: str | None = None,
     safeguards: Flag = False,
@@ -30,20 +31,22 @@ def init(
         A new or empty folder for the files.
     url
         URL at which clients will reach the API, such as https://photos.example.org
+    defaults
+        Release whose defaults the site gets. Recommended: 0.9, which writes PHOTO_SAFEGUARDS=0.9,
+        one table of checks for all your presets, and one key for them. Default: the files of 0.8.
     origin
         Origin of web pages that may call the API, such as https://example.org. May be repeated.
     backup
         Repository of restic for the backups, such as s3:s3.example.net/photo-backups
     safeguards
-        Write PHOTO_SAFEGUARDS=true, so that ordinary mistakes neither publish nor destroy photos.
-        Recommended; see docs/reference/safeguards.md.
+        Add PHOTO_SAFEGUARDS=true to the files of 0.8; see docs/reference/safeguards.md.
 
     Notes
     -----
     | File | Has |
     |---|---|
     | `settings.env` | the settings; name this file in `PHOTO_SETTINGS_FILE` |
-    | `presets.toml` | the preset `default`, with `gate = "hold"`, and a watermark to uncomment |
+    | `presets.toml` | `gate = "hold"`, and the preset `default` with a watermark to uncomment |
     | `keys` | the hashes of the keys `website`, `visitor`, `moderator` and `admin` |
     | `Caddyfile` | a proxy with TLS |
     | `backup.env` | the repository and the password of the backups |
@@ -60,6 +63,7 @@ def init(
         repository=backup,
         as_json=json,
         safeguards=safeguards,
+        defaults=defaults,
     )
 
 

@@ -6,14 +6,12 @@ import secrets
 import shlex
 import sys
 from collections.abc import Mapping, Sequence
+from importlib.resources import files
 from pathlib import Path
+from string import Template
 from typing import Final
 
-from photo_pipeline.api.access.api_keys.key_limits import KeyLimits
-from photo_pipeline.api.access.api_keys.keys import key_line, make_key
-from photo_pipeline.api.access.caller import Scope
-from photo_pipeline.domain.presets.preset import DEFAULT_PRESET
-from photo_pipeline.domain.views.visitor import VISITOR
+from photo_pipeline.api.access.api_keys.keys import digest_of, make_key
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import read_settings
@@ -28,34 +26,17 @@ FILE_MODE: Final = 0o640
 BACKUP_FILE_MODE: Final = 0o600  # no role needs the backup's password
 SECRET_BYTES: Final = 32
 
-_PRESETS: Final = """\
-# How photos are processed: docs/reference/presets.md. The API reloads this file when it changes.
-
-# The preset of every upload that names no other.
-[default]
-# Doubtful photos and animations wait for a moderator: docs/guides/moderation.md.
-gate = "hold"
-
-# To protect your pictures with a watermark, uncomment the five lines below. New photos then have
-# only watermarked pictures; for stored photos, run "photo-pipeline reprocess --outdated".
-# The line "watermark = false" then belongs to a second preset, "clean". For any other watermark,
-# replace that line: docs/guides/watermarks.md.
-
-# watermark.text = "© Your name"
-# watermark.renditions = ["2048", "1280", "640", "320"]
-# watermark.unmarked = "withheld"
-
-# [clean]
-# gate = "hold"
-watermark = false
-"""
+_TEMPLATES: Final = files("photo_pipeline.tools") / "init_templates"
+"""A folder for each release's defaults. Never change what a released template does."""
+_LEGACY_DEFAULTS: Final = "0.8"
+_KEY_NAMES: Final = ("website", "visitor", "moderator", "admin")
 
 _SAFEGUARDS: Final = """\
 # Ordinary mistakes neither publish nor destroy photos: docs/reference/safeguards.md.
 PHOTO_SAFEGUARDS=true
 """
 _RECOMMENDATION: Final = (
-    f"recommended: add PHOTO_SAFEGUARDS=true to {SETTINGS_FILE}, as init --safeguards does; see "
+    f"recommended: add PHOTO_SAFEGUARDS=0.9 to {SETTINGS_FILE}, as init --defaults 0.9 does; see "
     "docs/reference/safeguards.md"
 )
 
@@ -73,8 +54,13 @@ def init_site(
     repository: str | None,
     as_json: bool,
     safeguards: bool = False,
+    defaults: str | None = None,
 ) -> int:
-    """Write the files into *folder*, print the keys, and return the exit status."""
+    """Write the files into *folder*, print the keys, and return the exit status.
+
+    *defaults* names a release. Without it, the files are those of 0.8, which have *safeguards* only
+    on request.
+    """
     if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
         raise SettingsError(f"{folder} exists and is not an empty folder; choose another")
     if repository and looks_like_host(repository):
@@ -84,30 +70,25 @@ def init_site(
         )
     folder = folder.absolute()
     public_url, allowed_origins = _parse_urls(url, origins)
-    keys = {name: make_key() for name in ("website", "visitor", "moderator", "admin")}
-    settings = _settings(folder, public_url, allowed_origins)
-    if safeguards:
-        settings += _SAFEGUARDS
-    files = {
-        SETTINGS_FILE: settings,
-        "presets.toml": _PRESETS,
-        "keys": _key_file(keys),
-        "Caddyfile": _caddyfile(public_url),
-        BACKUP_FILE: _backup_settings(absolute_repository(repository or "")),
-    }
+    keys = {name: make_key() for name in _KEY_NAMES}
+    texts = _from_templates(defaults or _LEGACY_DEFAULTS, folder, public_url, allowed_origins, keys)
+    texts["Caddyfile"] = _caddyfile(public_url)
+    texts[BACKUP_FILE] = _backup_settings(absolute_repository(repository or ""))
+    if safeguards and not defaults:
+        texts[SETTINGS_FILE] += _SAFEGUARDS
     folder.mkdir(parents=True, exist_ok=True)
     folder.chmod(FOLDER_MODE)
     try:
-        for name, text in files.items():
+        for name, text in texts.items():
             _write(folder / name, text, BACKUP_FILE_MODE if name == BACKUP_FILE else FILE_MODE)
         read_plans(read_settings({"PHOTO_SETTINGS_FILE": str(folder / SETTINGS_FILE)}))
     except BaseException:  # leave the folder empty, so that the command can be repeated
-        for name in files:
+        for name in texts:
             (folder / name).unlink(missing_ok=True)
         raise
     report = json.dumps({"keys": keys}) if as_json else _report(folder, public_url, keys)
     print(report)  # noqa: T201  # the result
-    if not safeguards:
+    if not (safeguards or defaults):
         print(_RECOMMENDATION, file=sys.stderr)  # noqa: T201
     return 0
 
@@ -123,52 +104,23 @@ def _parse_urls(url: str, origins: Sequence[str]) -> tuple[PublicUrl, Sequence[s
     return http.public_url, http.allowed_origins
 
 
-def _settings(folder: Path, url: PublicUrl, origins: Sequence[str]) -> str:
-    return f"""\
-# The settings of every role and command: docs/reference/settings.md.
-# A change needs new processes; with Compose, run "docker compose up --detach".
-
-# The URL at which clients reach the API.
-PHOTO_PUBLIC_URL={_quoted(url.text)}
-# The origins of the web pages that may call the API, separated by spaces.
-PHOTO_ALLOWED_ORIGINS={_quoted(" ".join(origins))}
-# Callers need one of the keys in this file.
-PHOTO_API_KEYS_FILE={_quoted(str(folder / "keys"))}
-# Your presets.
-PHOTO_PRESETS_FILE={_quoted(str(folder / "presets.toml"))}
-# Signs the URLs of private pictures.
-PHOTO_SIGNING_SECRETS={secrets.token_hex(SECRET_BYTES)}
-# A deleted photo can be restored for this long.
-PHOTO_TRASH_S=7d
-# Webhooks report that a photo was hidden or published again.
-PHOTO_HIDING_EVENTS=true
-# Each of your users may upload or edit this many photos a day.
-PHOTO_OWNER_MAX_PER_DAY=200
-# Your users take turns, so that a large upload does not delay the others.
-PHOTO_OWNER_MAX_QUEUED=10
-# No archive, which would store each photo twice: docs/operations/backup.md#archive.
-PHOTO_ARCHIVE_URL=
-"""
-
-
-def _key_file(keys: Mapping[str, str]) -> str:
-    website_scopes = (Scope.UPLOAD, Scope.READ, Scope.OPERATE)
-    moderator_scopes = (Scope.READ, Scope.REVIEW)
-    admin_scopes = (Scope.UPLOAD, Scope.READ, Scope.REVIEW, Scope.OPERATE)
-    only_default = KeyLimits(preset=DEFAULT_PRESET)
-    return f"""\
-# The hashes of the API keys: docs/reference/access.md#api-keys.
-# The API reloads this file when it changes.
-
-# For your back end. Its uploads and tokens get only the preset "default", and so its gate.
-{key_line("website", website_scopes, keys["website"], only_default)}
-# For your public pages. It reads only public photos, and only the fields that anybody may see.
-{key_line("visitor", (Scope.READ,), keys["visitor"], KeyLimits(view=VISITOR))}
-# For the people who review held and reported photos.
-{key_line("moderator", moderator_scopes, keys["moderator"])}
-# For you.
-{key_line("admin", admin_scopes, keys["admin"])}
-"""
+def _from_templates(
+    release: str, folder: Path, url: PublicUrl, origins: Sequence[str], keys: Mapping[str, str]
+) -> dict[str, str]:
+    """Return the texts of the files that have the defaults of *release*, by file name."""
+    values = {name: digest_of(key).hex() for name, key in keys.items()}
+    values |= {
+        "public_url": _quoted(url.text),
+        "origins": _quoted(" ".join(origins)),
+        "keys_file": _quoted(str(folder / "keys")),
+        "presets_file": _quoted(str(folder / "presets.toml")),
+        "signing_secret": secrets.token_hex(SECRET_BYTES),
+    }
+    texts = {}
+    for name in (SETTINGS_FILE, "presets.toml", "keys"):
+        template = (_TEMPLATES / release / name).read_text(encoding="utf-8")
+        texts[name] = Template(template).substitute(values)
+    return texts
 
 
 def _caddyfile(url: PublicUrl) -> str:

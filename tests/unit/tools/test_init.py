@@ -36,8 +36,9 @@ def settings_of(folder: Path) -> Settings:
     return read_settings(environment_of(folder))
 
 
-async def test_site_has_keys_a_gate_and_a_trash(tmp_path: Path, capsys) -> None:
-    init(tmp_path, origins=["https://example.org", "http://localhost:3000"])
+@pytest.mark.parametrize(("defaults", "limit"), [(None, "default"), ("0.9", "*")])
+async def test_site_has_keys_a_gate_and_a_trash(tmp_path: Path, capsys, defaults, limit) -> None:
+    init(tmp_path, origins=["https://example.org", "http://localhost:3000"], defaults=defaults)
 
     settings = settings_of(tmp_path)
     printed = json.loads(capsys.readouterr().out)["keys"]
@@ -45,7 +46,7 @@ async def test_site_has_keys_a_gate_and_a_trash(tmp_path: Path, capsys) -> None:
     assert {name: key.digest for name, key in keys.items()} == {
         name: digest_of(printed[name]) for name in ("website", "visitor", "moderator", "admin")
     }
-    assert keys["website"].limits.preset == "default"
+    assert keys["website"].limits.preset == limit
     assert (keys["visitor"].scopes, keys["visitor"].limits.view) == ({"read"}, "visitor")
     assert read_plans(settings).presets.named("default").gate is Gate.HOLD
     assert settings.http.allowed_origins == ("https://example.org", "http://localhost:3000")
@@ -64,13 +65,35 @@ async def test_safeguards_are_written_or_recommended(tmp_path: Path, capsys, saf
     settings = settings_of(tmp_path)
     assert settings.access.safeguards is safeguards
     advice = capsys.readouterr().err.splitlines()
-    assert ["--safeguards" in line for line in advice] == ([] if safeguards else [True])
+    assert ["--defaults 0.9" in line for line in advice] == ([] if safeguards else [True])
     finding = await dict(checks(["api"], settings))["safeguards"]()
     assert finding.verdict is (Severity.OK if safeguards else Severity.WARNING)
 
 
-def test_uncommented_watermark_withholds_every_clean_picture(tmp_path: Path) -> None:
-    init(tmp_path)
+@pytest.mark.parametrize("safeguards", [True, False])
+def test_defaults_name_their_safeguards(tmp_path: Path, capsys, safeguards) -> None:
+    init(tmp_path, defaults="0.9", safeguards=safeguards)
+
+    assert settings_of(tmp_path).access.has_safeguards_0_9
+    assert capsys.readouterr().err == ""
+
+
+async def test_appended_check_reaches_an_appended_preset(tmp_path: Path) -> None:
+    init(tmp_path, defaults="0.9")
+    with (tmp_path / "presets.toml").open("a") as file:
+        file.write('detect.review_text = ["phone"]\n[avatar]\nresize.sizes = [256]\n')
+
+    found = dict(checks(["api"], settings_of(tmp_path)))
+
+    for name in ("default", "avatar"):
+        finding = await found[f"preset {name}"]()
+        assert finding.text == "gate hold, serve public, no watermark, detect.review_text"
+    assert "preset web" not in found
+
+
+@pytest.mark.parametrize("defaults", [None, "0.9"])
+def test_uncommented_watermark_withholds_every_clean_picture(tmp_path: Path, defaults) -> None:
+    init(tmp_path, defaults=defaults)
     file = tmp_path / "presets.toml"
 
     file.write_text(re.sub(r"(?m)^# (?=\S+ = |\[)", "", file.read_text()))
@@ -81,7 +104,8 @@ def test_uncommented_watermark_withholds_every_clean_picture(tmp_path: Path) -> 
     for size in default.stages["resize"]["sizes"]:
         assert default.withholds(str(size), "resize")
         assert str(size) in default.stages["watermark"]["renditions"]
-    assert default.gate is presets.named("clean").gate is Gate.HOLD
+    assert {presets.named(name).gate for name in presets.own_names} == {Gate.HOLD}
+    assert presets.own_names == ({"default"} if defaults else {"default", "clean"})
     assert not presets.warnings
 
 

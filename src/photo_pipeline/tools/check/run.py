@@ -20,7 +20,7 @@ from photo_pipeline.roles.presets_file import any_preset, any_preset_reads_text,
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.settings import Settings, setting_sources
 from photo_pipeline.subscribers import load
-from photo_pipeline.tools.check import processing, public_site
+from photo_pipeline.tools.check import own_presets, processing, public_site
 from photo_pipeline.tools.check.access import check_access, check_probes
 from photo_pipeline.tools.check.finding import Check, Finding, Severity, failed, warning
 from photo_pipeline.tools.check.report import CheckReport
@@ -82,6 +82,8 @@ def _api_checks(settings: Settings) -> Iterator[tuple[str, Check]]:
     if settings.http.picture_delivery == "redirect":
         yield "pictures", partial(check_redirects, settings.store)
     yield "presets", partial(processing.check_presets, settings)
+    for preset in own_presets.merged_presets(settings):
+        yield f"preset {preset.name}", partial(own_presets.describe, preset)
     for preset_warning in preset_warnings(settings):
         yield f"presets: {preset_warning.key}", partial(processing.as_finding, preset_warning)
     if any_preset(settings, review_words):
