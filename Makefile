@@ -50,7 +50,7 @@ docs: $(VENV)/.dev ## Generate the reference pages, and build the manual into bu
 test: $(VENV)/.dev ## Run linters, type checks, the quick tests, and the main job on real servers
 	@$(call install_rabbitmq)
 	@echo "running the checks and tests side by side; each part prints its output when it ends"
-	@$(MAKE) $(IN_PARTS) check quick-and-smoke
+	@$(SHOW_PROGRESS) $(MAKE) $(IN_PARTS) check quick-and-smoke
 	@echo "all checks and tests have passed"
 
 test-quick: $(VENV)/.dev $(NODE_TOOLS) ## Run the unit tests that need no RabbitMQ, browser or large model; T=path runs a part
@@ -59,7 +59,8 @@ test-quick: $(VENV)/.dev $(NODE_TOOLS) ## Run the unit tests that need no Rabbit
 test-newest: $(VENV)/.dev ## Run the tests of "make test" on the newest supported Python; T=paths
 	@$(call install_rabbitmq)
 	python=$$($(BIN)/python .ci/install-python $(NEWEST_PYTHON)) && \
-		$(MAKE) $(IN_PARTS) quick-and-smoke PYTHON="$$python" VENV=$(VENV)-$(NEWEST_PYTHON)
+		$(SHOW_PROGRESS) $(MAKE) $(IN_PARTS) quick-and-smoke \
+		PYTHON="$$python" VENV=$(VENV)-$(NEWEST_PYTHON)
 
 test-system: system-test-programs large-models byte-code ## Run the other tests: browser, large models, failures, upgrade; T=path
 	$(PYTEST) $(SIDE_BY_SIDE) -m system $(T)
@@ -70,6 +71,7 @@ test-long: system-test-programs large-models byte-code ## Run sheer volume, slow
 # Each part has one pytest process, which imports only its own tests, and only one part starts
 # RabbitMQ. For thousands of short tests, that takes much less CPU time than pytest-xdist.
 IN_PARTS := --no-print-directory --jobs=$(TEST_PROCESSES) --keep-going --output-sync=target
+SHOW_PROGRESS := $(BIN)/python .ci/show-progress 20
 part-unit := tests/unit --ignore=tests/unit/api
 part-servers := tests/smoke tests/integration/stores tests/released tests/deploy
 part-photos := tests/unit/api/photos tests/unit/api/moderation

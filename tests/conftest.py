@@ -20,7 +20,7 @@ from support.servers.shared_database import stop_shared_database
 from support.servers.template import end_templates
 from support.waiting import until
 
-pytest_plugins = ["support.cost"]
+pytest_plugins = ["support.cost", "support.progress"]
 
 
 TESTS = Path(__file__).parent
