@@ -58,6 +58,9 @@ class Stored:
             **self.responses["settings"],
             "PHOTO_PRESETS_FILE": f"{self.folder}/presets.toml",
         }
+        if "car" in self.photos:  # its plate is covered
+            self.settings["PHOTO_PLATE_MODEL"] = str(plate_model_folder())
+            self.settings["PHOTO_STAGE_TIMEOUT_S"] = str(PLATES_S)
         urls = self.settings.get("PHOTO_WEBHOOK_URLS", "")
         self._calls = {url: receiver.url + url[url.rindex("/") :] for url in urls.split(",") if url}
         self.settings["PHOTO_WEBHOOK_URLS"] = ",".join(self._calls.values())
@@ -193,7 +196,7 @@ async def test_everything_is_served_as_before(stored: Stored, fleet: Fleet, spac
         del fleet.http.headers["Authorization"]
         assert (await _ask(fleet, api, "GET", "/session", cookies=cookie))["name"] == "stored"
     environment = space.environment | stored.settings | NO_UNDERSTANDING
-    verified = await run_command("verify", environment=environment)
+    verified = await run_command("verify", environment=environment, within_s=PLATES_S)
     assert verified.status == 0, verified
 
 
@@ -284,9 +287,6 @@ async def test_one_job_adds_tags_and_changes_no_size_or_verdict(
     stored: Stored, fleet: Fleet, space: Space, database: Database
 ) -> None:
     environment = {**stored.settings, **stored.review_stage(), "PHOTO_UNDERSTANDING": "tags"}
-    if "car" in stored.photos:
-        environment["PHOTO_PLATE_MODEL"] = str(plate_model_folder())
-        environment["PHOTO_STAGE_TIMEOUT_S"] = str(PLATES_S)
     api = await fleet.start_api("api,workers,reconcile", environment=environment)
     done = [photo["id"] for photo in stored.photos.values() if photo["detection"]]
     before = [await fleet.status(api, photo_id) for photo_id in done]

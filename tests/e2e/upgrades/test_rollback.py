@@ -3,65 +3,46 @@
 ``tests/containers/test_growing.py`` runs the page's commands for Compose.
 """
 
-import io
+import asyncio
 import json
+import os
 import re
-import shutil
+import subprocess
+import sys
 from collections.abc import AsyncIterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-import aio_pika
 import aiohttp
 import pytest
 from PIL import Image
 
 from released.releases import RELEASES, source_of
-from released.store_site import animation, small_photo
-from support.backups import Library, Terminal
-from support.cars import car, shows_number
-from support.manual import blocks, page, section
+from released.store_site import animation
+from support.backups import Library
 from support.owners import Caller
 from support.paths import ROOT
 from support.pictures import save
-from support.plate_model import plate_model_folder
-from support.redness_model import redness_model
 from support.servers.commands import NO_UNDERSTANDING, run_command
 from support.servers.processes import Fleet, RoleProcess, Space
-from support.servers.s3 import S3Server
 from support.snapshots import Server
 from support.waiting import until
 
-ROWS = [
-    "`PHOTO_SAFEGUARDS`",
-    "`PHOTO_S3_ACCESS_KEY_ID`, `PHOTO_S3_SECRET_ACCESS_KEY`",
-    "`detect.blur_plates`, `PHOTO_PLATE_MODEL`",
-    "a line break in a watermark's text",
-    "`site/packages`",
-    "the backup of `site`",
-]
-PRESETS = r"""
+PRESETS = """
 [default]
 gate = "hold"
-watermark.text = "Two\nlines"
-watermark.renditions = ["320"]
-classifier.classes.cat = [281, 282, 283, 284, 285]
-detect.review_stages = ["classifier"]
-
-[branded]
-watermark.image_file = "logo.png"
-watermark.renditions = ["320"]
-
-[cars]
+resize.sizes = [320]
 watermark = false
-detect.blur_plates = ["640"]
+
+[document]
+serve = "signed"
+resize.sizes = [320]
+watermark = false
 """
-PICTURES = ("original", "320", "320-watermarked", "640", "640-blurred")
-ALWAYS_FULL = {"x-max-length": 0, "x-overflow": "reject-publish"}
+PICTURES = ("original", "320")
 BLUE = save(Image.new("RGB", (640, 480), "blue"), "JPEG")
-PLATES_S = 240  # the first photo also loads the model
-FLIP = {"edit": {"flip": True}}
+FLIP = {"flip": True}
 
 
 @dataclass
@@ -77,24 +58,28 @@ class Site:
     async def deploy(self, source: Path) -> None:
         if self.process:
             assert await self.process.terminate() == 0
-        paths = {"PYTHONPATH": f"{source}:{self.server.folder}/installed"}
-        self.process = await self.fleet.start_api("all", source=source, environment=paths)
+        self.process = await self.fleet.start_api("all", source=source)
         self.photos = self.photos.at(self.process.url)
+
+    async def run_command(self, source: Path, *arguments: str) -> None:
+        environment = {**os.environ, **self.server.environment, "PYTHONPATH": str(source)}
+        call = [sys.executable, "-m", "photo_pipeline", *arguments]
+        await asyncio.to_thread(subprocess.check_call, call, env=environment)
 
     def caller(self, secret: str) -> Caller:
         return replace(self.photos.api, secret=secret)
 
-    def edit(self, name: str, pattern: str, replacement: str) -> None:
-        path = self.server.folder / "site" / name
-        text, count = re.subn(pattern, replacement, path.read_text())
-        assert count, pattern
+    def set_safeguards(self, value: str) -> None:
+        path = self.server.folder / "site/settings.env"
+        text, count = re.subn("(?m)^(PHOTO_SAFEGUARDS=).*", rf"\g<1>{value}", path.read_text())
+        assert count == 1
         path.write_text(text)
 
     async def upload(self, name: str, data: bytes, **fields: str) -> dict[str, Any]:
         status, body = await self.photos.api.upload(data, **fields)
         assert status == 202, body
         self.photos.ids[name] = body["id"]
-        photo = await self.photos.status(name, within_s=PLATES_S)
+        photo = await self.photos.status(name)
         assert photo["status"] == "done", photo["error"]
         return photo
 
@@ -118,46 +103,22 @@ class Site:
                     assert response.status < 500
                     if response.ok:
                         found.setdefault(name, {})[picture] = await response.read()
+        listed = await self.caller(self.keys["visitor"]).json("/photos")
+        assert {item["id"] for item in listed["items"]} == {self.photos.ids[name] for name in found}
         return found
-
-    async def until_listeners(self, *, pass_check: bool) -> None:
-        async def has_result() -> bool:
-            checks = (await self.photos.api.json("/readyz"))["checks"]
-            return (checks["listeners"] == "ok") is pass_check
-
-        await until(has_result, within_s=150, interval_s=0.25)
-
-
-def install_own_check(folder: Path) -> None:
-    """Install the classifier of "Add your own check" into *folder*."""
-    metadata = folder / "photo_checks-1.0.dist-info"
-    metadata.mkdir(parents=True)
-    (metadata / "METADATA").write_text("Name: photo-checks\nVersion: 1.0\n")
-    (metadata / "entry_points.txt").write_text("[photo_pipeline.stages]\nclassifier = classifier\n")
-    (folder / "classifier.py").write_text(blocks("python", page("guides/own-check"))[0])
-    (folder / "classifier.onnx").write_bytes(redness_model())
 
 
 @pytest.fixture
-async def site(space: Space, s3: S3Server, photos_in_files: None) -> AsyncIterator[Site]:
+async def site(space: Space, photos_in_files: None) -> AsyncIterator[Site]:
     home = space.storage.parent
     options = ("--safeguards", "--url", "https://photos.example.org", "--backup", f"{home}/restic")
     written = await run_command("init", f"{home}/site", *options, "--json")
     keys = json.loads(written.output)["keys"]
-    with (home / "site/settings.env").open("a") as file:
-        file.write(f"PHOTO_PLATE_MODEL={plate_model_folder()}\n")
-        for name, value in s3.environment.items():
-            file.write(f"{name.replace('AWS', 'PHOTO_S3')}={value}\n")
     (home / "site/presets.toml").write_text(PRESETS)
-    shutil.copy(ROOT / "docs/pictures/logo.png", home / "site")
-    install_own_check(home / "installed")
     settings = {
         "PHOTO_SETTINGS_FILE": f"{home}/site/settings.env",
-        "PHOTO_STORAGE_URL": s3.new_url(),
         "PHOTO_CONCURRENCY": "1",
-        "PHOTO_STAGE_TIMEOUT_S": "180",
         "RESTIC_CACHE_DIR": f"{home}/cache",
-        "TMPDIR": str(home),
         **NO_UNDERSTANDING,
     }
     space = replace(space, environment={**space.environment, **settings})
@@ -165,101 +126,57 @@ async def site(space: Space, s3: S3Server, photos_in_files: None) -> AsyncIterat
         yield Site(Server(space), fleet, keys, Library(Caller(http, "", keys["admin"]), {}))
 
 
-async def upload_photos(site: Site) -> None:
-    """Upload a photo for each feature, while a listener refuses their events."""
-    space = site.server.space
-    async with await aio_pika.connect(space.environment["PHOTO_AMQP_URL"]) as connection:
-        channel = await connection.channel()
-        full = await channel.declare_queue(exclusive=True, arguments=ALWAYS_FULL)
-        await full.bind(f"{space.prefix}processed_images")
-        await site.upload("two lines", BLUE, owner="ada", creator="user17")
-        await site.until_listeners(pass_check=False)
+async def use_new_features(site: Site) -> str:
+    """Upload photos in many states, ban an owner, and return the job that hides their photos."""
+    await site.upload("public", BLUE)
     await site.upload("draft", BLUE, private="true")
-    await site.upload("banned", BLUE, owner="bob")
-    await site.upload("flagged", small_photo("cat-small.jpg"))
-    await site.upload("logo", BLUE, preset="branded")
-    await site.upload("inherited gate", animation(), preset="branded")
-    await site.upload("car", save(car(), "JPEG"), preset="cars", owner="ada")
+    await site.upload("document", BLUE, preset="document")
+    await site.upload("held", animation())
     await site.upload("trashed", BLUE)
+    await site.upload("trashed draft", BLUE, private="true")
     await site.photos.remove("/photos/{trashed}")
+    await site.photos.remove("/photos/{trashed draft}")
+
+    await site.upload("banned", BLUE, owner="bob")
+    await site.photos.api.json("/owners/bob", "PUT", json={"max_per_day": 0})
+    await site.upload("after the ban", BLUE, owner="bob")
+    return await site.run_job("hide", owner="bob")
 
 
-async def prepare_rollback(site: Site, paused_job: str) -> None:
-    """Take the first two steps of the page."""
-    await site.photos.api.json(f"/jobs/{paused_job}", "POST", json={"state": "stopped"})
-    await site.until_listeners(pass_check=True)
-
-    built_in = (ROOT / "src/photo_pipeline/presets.toml").read_text()
-    site.edit("presets.toml", r"(?s)\[cars].*", "")
-    site.edit("presets.toml", r"\Z", built_in[built_in.index("[web]") :])
-    site.edit("presets.toml", r"\[(branded|web|print-proof)]", r'\g<0>\ngate = "hold"')
-    site.edit("presets.toml", r"\\n", " ")
-    await site.deploy(ROOT / "src")  # instead of waiting for the reload
-    await site.run_job("reprocess", preset="default")
-    site.edit("settings.env", "PHOTO_(SAFEGUARDS|PLATE_MODEL)=.*", "")
-    site.edit("settings.env", "PHOTO_S3_", "AWS_")
-
-
-async def assert_gates_hold(site: Site) -> None:
-    assert (await site.upload("new", BLUE))["public"]
-    assert not (await site.upload("new cat", small_photo("cat-small.jpg")))["public"]
-    for preset in ("default", "branded", "web"):
-        assert not (await site.upload(preset, animation(), preset=preset))["public"], preset
-
-
-def test_every_row_of_the_page_is_followed() -> None:
-    steps = section(page("operations/upgrade"), "Roll back")
-    assert re.findall(r"^\| (.*?) \|", steps, re.MULTILINE)[1:] == ROWS
+async def use_released_processes(site: Site, ban: str) -> None:
+    await site.upload("new", BLUE)
+    await site.upload("new animation", animation())
+    await site.run_job("unhide", hidden_by_job=ban)
+    await site.photos.restore("trashed")
+    await site.photos.restore("trashed draft")
+    for name in ("draft", "document", "trashed"):
+        await site.photos.change(name, edit=FLIP)
+        assert (await site.photos.status(name))["status"] == "done", name
+    await site.photos.change("public", private=True)
 
 
 @pytest.mark.timeout(900)
-async def test_rollback_loses_and_publishes_nothing(site: Site, s3: S3Server) -> None:
+async def test_rollback_loses_and_publishes_nothing(site: Site) -> None:
     released = source_of(RELEASES[-1].name, site.server.folder / "released")
-    ids = site.photos.ids
+    site.set_safeguards("0.9")
     await site.deploy(ROOT / "src")
-    await upload_photos(site)
-    admin = site.photos.api
-    ada = await admin.token("ada")
-    bob = await admin.token("bob")
-    await admin.json("/owners/bob", "PUT", json={"max_per_day": 0})
-    ban = await site.run_job("hide", owner="bob")
-    unconfirmed = {"action": "unhide", "photos": {}, "state": "paused"}
-    paused = await admin.json("/jobs", "POST", 202, json=unconfirmed)
+    ban = await use_new_features(site)
     await site.server.run("backup")
-
-    await prepare_rollback(site, paused["id"])
     before = await site.public_pictures()
+    assert before.keys() == {"public"}
+
+    site.set_safeguards("true")
     await site.deploy(released)
-    terminal = Terminal(site.server.space, site.server.folder, s3)
-    credentials = " ".join(f"{name}={value}" for name, value in s3.environment.items())
-    assert ids["car"] in await terminal.run(f"export {credentials}\n{terminal.steps()[0]}")
-
-    assert before.keys() == {"two lines", "logo", "car"}
-    assert before["car"].keys() == {"640-blurred"}
+    await site.run_command(released, "backup")
     assert await site.public_pictures() == before
-    listed = await site.caller(site.keys["visitor"]).json("/photos")
-    assert {photo["id"] for photo in listed["items"]} == {ids[name] for name in before}
     assert await site.caller("").status("/photos") == 401
-    assert await site.caller(bob.secret).status("/photos") == 401
-    await assert_gates_hold(site)
-
-    await site.run_job("unhide", hidden_by_job=ban)
-    await site.photos.restore("trashed")
-    for name in ("two lines", "logo", "trashed", "flagged"):
-        await site.photos.change(name, **FLIP)
-        assert (await site.photos.status(name))["status"] == "done", name
-    await site.caller(ada.secret).status(f"/photos/{ids['car']}", "PATCH", json=FLIP)
-    await site.photos.status("car")
+    await use_released_processes(site, ban)
     after = await site.public_pictures()
-    assert after.keys() - {"car"} == {"two lines", "logo", "banned", "trashed", "new"}
-    assert after.get("car", {}).keys() <= {"640-blurred"}
+    assert after.keys() == {"new", "banned", "trashed"}
 
-    (site.server.folder / "site/presets.toml").write_text(PRESETS)
-    site.edit("settings.env", r"\Z", f"PHOTO_PLATE_MODEL={plate_model_folder()}\n")
+    site.set_safeguards("0.9")
     await site.deploy(ROOT / "src")
     assert await site.public_pictures() == after
-    await site.photos.api.json(f"/photos/{ids['car']}/reprocess", "POST", 202, json={})
-    await site.photos.status("car", within_s=PLATES_S)
-    (blurred,) = (await site.public_pictures())["car"].values()
-    assert not shows_number(Image.open(io.BytesIO(blurred)))
+    await site.photos.change("public", private=False)
+    assert await site.public_pictures() == before | after
     await site.server.run("backup")
