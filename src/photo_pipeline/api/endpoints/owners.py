@@ -18,6 +18,7 @@ from photo_pipeline.api.http import paging
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.erasure import start_owner_erasure
 from photo_pipeline.api.services.job_document import JobDocument
+from photo_pipeline.api.services.owner_limits import wait_for_uploads
 from photo_pipeline.api.uploading.fields import parse_credit
 from photo_pipeline.domain.owners import MAX_NAME_LENGTH, OwnerId, StoredOwner, parse_owner
 from photo_pipeline.domain.photo import utc_now
@@ -202,6 +203,8 @@ async def put_owner(request: web.Request) -> web.StreamResponse:
         await owners.revoke(owner)
     if sets_ban or replaces_ban:  # a repeated ban too, because its first record may be missing
         await record_ban(owner, services.all_stores, services.blobs, lifted=not sets_ban)
+    if sets_ban and services.settings.access.has_safeguards_0_9:
+        await wait_for_uploads(owner, services.stores)
     return await get_owner.handler(request)
 
 

@@ -1,9 +1,6 @@
 """Start the jobs that erase an owner or a photo."""
 
-import asyncio
-from contextlib import suppress
-from typing import Final
-
+from photo_pipeline.api.services.owner_limits import wait_for_uploads
 from photo_pipeline.domain.actor import Actor
 from photo_pipeline.domain.owners import owner_hash
 from photo_pipeline.domain.runs.job import JobState, StoredJob
@@ -12,9 +9,6 @@ from photo_pipeline.storage.photos import Selection
 from photo_pipeline.storage.stores import ScopedStores
 from photo_pipeline.workflows.erasing import add_erasure_job, erase_one_photo
 
-BUSY_INTERVAL_S: Final = 0.05
-MAX_BUSY_S: Final = 30.0  # an upload keeps its quota reservation for at most this long
-
 
 async def start_owner_erasure(owner: str, stores: ScopedStores, actor: Actor) -> StoredJob:
     """Revoke the access of *owner*, remove their record, and start a job that erases their photos.
@@ -22,10 +16,7 @@ async def start_owner_erasure(owner: str, stores: ScopedStores, actor: Actor) ->
     Every step is idempotent, so a client can repeat a request that got no response.
     """
     await stores.owners.revoke(owner)
-    with suppress(TimeoutError):  # wait for uploads in progress, so that the job includes them
-        async with asyncio.timeout(MAX_BUSY_S):
-            while await stores.owners.busy(owner):  # noqa: ASYNC110  # polls other processes
-                await asyncio.sleep(BUSY_INTERVAL_S)
+    await wait_for_uploads(owner, stores)
     selection = Selection(statuses=tuple(PhotoStatus), owners=(owner,))
     terms = {"owner": owner}
     job = await add_erasure_job(terms, selection, stores, actor, hashed_owner=owner_hash(owner))

@@ -4,6 +4,7 @@ A run is one pass of a photo through the stages, as after an upload or an edit o
 Requests with an API key are neither counted nor refused, so no user can lock out the back end.
 """
 
+import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -17,11 +18,14 @@ from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.privacy import hides
 from photo_pipeline.errors import DailyLimitError, EditLimitError, StoreUnavailableError
 from photo_pipeline.storage.photos import Applied, update_even_in_trash, update_photo
+from photo_pipeline.storage.stores import ScopedStores
 
 MAX_CHANGES_PER_PHOTO: Final = 500
 """Each change adds an entry to the photo's timeline. Old entries cannot be dropped, because the
 position of an entry is its revision number."""
 MAX_RUNS_PER_PHOTO: Final = 50  # each run adds an archived copy, a recovery record and a purge
+BUSY_INTERVAL_S: Final = 0.05
+MAX_BUSY_S: Final = 30.0  # an upload keeps its quota reservation for at most this long
 
 
 @dataclass(slots=True)
@@ -80,6 +84,14 @@ async def is_restricted_by_ban(services: Services, owner: str | None) -> bool:
     if owner is None or not services.settings.access.has_safeguards_0_9:
         return False
     return await services.all_stores.owners.max_per_day(owner) == 0
+
+
+async def wait_for_uploads(owner: str, stores: ScopedStores) -> None:
+    """Wait for the uploads that are being stored for *owner*, so that a later job includes them."""
+    with suppress(TimeoutError):
+        async with asyncio.timeout(MAX_BUSY_S):
+            while await stores.owners.busy(owner):  # noqa: ASYNC110  # polls other processes
+                await asyncio.sleep(BUSY_INTERVAL_S)
 
 
 def _used_up(limit: int) -> DailyLimitError:

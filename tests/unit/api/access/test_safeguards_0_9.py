@@ -211,6 +211,36 @@ async def test_ban_restricts_only_its_owner_and_ends_when_lifted(key, photo) -> 
     assert (await token.upload(PHOTO))[0] == 202
 
 
+@only_0_9
+async def test_job_after_a_ban_includes_an_upload_that_was_being_stored(world, key, monkeypatch):
+    is_inserting = asyncio.Event()
+    may_insert = asyncio.Event()
+    insert = world.photos.insert
+    busy = world.owners.busy
+
+    async def slow_insert(photo):
+        is_inserting.set()
+        await may_insert.wait()
+        return await insert(photo)
+
+    async def release_when_asked(owner):
+        is_busy = await busy(owner)
+        may_insert.set()
+        return is_busy
+
+    monkeypatch.setattr(world.photos, "insert", slow_insert)
+    monkeypatch.setattr(world.owners, "busy", release_when_asked)
+    upload = asyncio.create_task(key.upload(PHOTO, owner="ada"))
+    await is_inserting.wait()
+
+    await ban(key)
+    job = await key.json("/jobs", "POST", 202, json={"action": "hide", "photos": {"owner": "ada"}})
+
+    may_insert.set()
+    assert (await upload)[0] == 202
+    assert job["total"] == 1
+
+
 async def is_private(key, photo_id: str) -> bool:
     return (await key.json(f"/status/{photo_id}"))["private"]
 
