@@ -84,6 +84,8 @@ class Checks:
         self.cache()
         public = [f"/photos/{photo.id}/{photo.renditions[-1]}"]
         listed = [each["url"] for each in document["renditions"]]
+        if self.service.has_safeguards and photo.private:
+            assert not any("sig=" in url for url in listed), f"a key gets links to {photo}"
         others = self._all_requests(photo)
         if not thoroughly:
             others = self._turns.sample(others, SAMPLED_REQUESTS)
@@ -273,10 +275,11 @@ class Checks:
         return responses
 
     def _observe(self, photo: Photo) -> dict[str, Any]:
-        document = self.service.eventually(lambda: self._read_outcome(photo))
+        document = self.wait_for_outcome(photo)
         status = "deleted" if photo.deleted else "done"
         assert document["status"] == status, f"{photo.word} is not {status}: {document}"
         photo.running &= photo.deleted
+        photo.was_done |= not photo.deleted
         photo.revision = document["revision"]
         assert bool(document.get("preserve_until")) == photo.preserved, f"{photo}: {document}"
         if not photo.erased:
@@ -322,6 +325,9 @@ class Checks:
             if (preset.name, preset.version) == (name, version):
                 return preset
         raise AssertionError(f"the preset is {name!r} in version {version} for {photo}")
+
+    def wait_for_outcome(self, photo: Photo) -> dict[str, Any]:
+        return self.service.eventually(lambda: self._read_outcome(photo))
 
     def _read_outcome(self, photo: Photo) -> dict[str, Any]:
         document = self.service.call(BACK_END, "GET", f"/status/{photo.id}?wait=1")

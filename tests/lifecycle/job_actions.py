@@ -18,8 +18,14 @@ from lifecycle.drawing import (
     presets_or_own,
     rarely,
 )
-from lifecycle.history import now
-from lifecycle.job_model import OPPOSITES, TRASH_ACTIONS, UNDO_TERMS, Job, Selected
+from lifecycle.job_model import (
+    OPPOSITES,
+    TRASH_ACTIONS,
+    UNDO_TERMS,
+    Job,
+    Selected,
+    needs_confirmation,
+)
 from lifecycle.model import BACK_END, OPERATOR, Photo
 from lifecycle.presets import EDITED, EDITIONS
 
@@ -55,9 +61,9 @@ class JobActions:
     def reprocess_by_job(self, number: int, preset: str) -> None:
         """Start a job. If the photo is in a run, ``reconcile`` pauses while it waits for that."""
         photo = self.pick(number % 5, may_run=True)
-        # A job starts no photo while others are queued.
+        # A job starts no photo while others are queued. For first runs, see ``correct_new_photo``.
         running = [each for each in self.library.photos if each.running]
-        if running != [photo] or self.has_stale_message:
+        if running != [photo] or self.has_stale_message or not photo.was_done:
             self.resume("detect")
         job = self.create_job("reprocess", {"ids": [photo.id]}, preset=preset)
         if photo.running and "reconcile" not in self.service.paused:
@@ -74,12 +80,14 @@ class JobActions:
 
     @has_no_job
     @precondition(lambda self: self.library.restorable)
-    @rule(owner=owners, preset=presets_or_own)
+    @rule(owner=owners | st.none(), preset=presets_or_own)
     @at_most_every(8)
-    def reprocess_owner(self, owner: int, preset: str) -> None:
+    def reprocess_owner(self, owner: int | None, preset: str) -> None:
+        """Reprocess the photos of an owner, or else all photos."""
         self.resume("detect")
         self.end_interrupted_runs(self.library.trash)
-        self.start_job("reprocess", {"owner": self.owners[owner]}, preset=preset)
+        terms = {} if owner is None else {"owner": self.owners[owner]}
+        self.start_job("reprocess", terms, preset=preset)
 
     @may_add_job
     @precondition(lambda self: self.library.living)
@@ -145,10 +153,9 @@ class JobActions:
         owner = job.terms.get("owner")
         if owner not in self.owners:
             return
-        self.service.call(OPERATOR, "PUT", f"/owners/{owner}", json={"max_per_day": 0})
-        self.jobs.bans.append((owner, now()))
+        self.ban(owner)
         self.send_again(job)
-        self.service.call(OPERATOR, "PUT", f"/owners/{owner}", json={"max_per_day": None})
+        self.lift_ban(owner)
 
     @precondition(lambda self: self.jobs.paused)
     @rule(number=job_numbers, resumes=st.booleans())
@@ -269,7 +276,10 @@ class JobActions:
         wanted = {"action": action, "photos": terms, "state": "paused" if paused else "running"}
         if preset:
             wanted["to"] = preset
-        created = self.service.call(OPERATOR, "POST", "/jobs", json=wanted)
+        if self.service.has_safeguards and not paused and needs_confirmation(action, terms, preset):
+            created = self.confirm_job(wanted)
+        else:
+            created = self.service.call(OPERATOR, "POST", "/jobs", json=wanted)
         job = Job(
             id=created["id"],
             action=action,
@@ -291,11 +301,22 @@ class JobActions:
             self.jobs.unfinished.remove(job)
         return job
 
+    def confirm_job(self, wanted: dict[str, Any]) -> dict[str, Any]:
+        """Start a job that the safeguards refuse at first, and return it as it was created."""
+        response = self.service.request(OPERATOR, "POST", "/jobs", json=wanted)
+        assert response.status == 400, f"{wanted} needs no confirmation: {response}"
+        created = self.service.call(OPERATOR, "POST", "/jobs", json=wanted | {"state": "paused"})
+        if not created["finished_at"]:
+            self.service.call(OPERATOR, "POST", f"/jobs/{created['id']}", json={"state": "running"})
+        return created
+
     def matching_photos(self, action: str, terms: dict[str, Any]) -> list[Photo]:
         candidates = self.library.trash if action in TRASH_ACTIONS else self.library.restorable
         if action == "restore":  # it waits for the running deletions
             deletions = [job for job in self.jobs.running if job.action == "delete"]
             candidates += [each for each in self.jobs.photos_of(*deletions) if not each.deleted]
+        if not terms:
+            return candidates
         if "ids" in terms:
             return [photo for photo in candidates if photo.id in terms["ids"]]
         return [photo for photo in candidates if photo.owner == terms["owner"]]

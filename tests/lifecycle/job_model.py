@@ -4,6 +4,8 @@
   request restores.
 - A job that was undone changes nothing, even if it was sent twice. No undo lifts a later ban.
 - After a job that a later request to reprocess has overtaken, visitors get what both allow.
+  A photo that this request has moved to a signed preset keeps that preset's name.
+- A photo that has never been done shows visitors nothing that its running job is to take away.
 
 Jobs run side by side. So ``outcomes`` lets them reach a photo in every order that is allowed, and
 the machine continues with the outcome that the service has chosen.
@@ -12,7 +14,7 @@ the machine continues with the outcome that the service has chosen.
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from copy import deepcopy
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import combinations, permutations
 from typing import Any, NamedTuple
 
@@ -28,6 +30,13 @@ NEED_CONSENT = ("unhide", "restore", "empty_trash", "delete", "reprocess")
 
 IN_ORDER = {("hide", "unhide"), ("delete", "restore"), ("restore", "empty_trash")}
 """If two running jobs were created in one of these orders, they act in that order."""
+
+
+def needs_confirmation(action: str, terms: dict[str, Any], preset: str) -> bool:
+    """Return whether a site with safeguards accepts this job only if it is paused."""
+    if action in ("unhide", "restore"):
+        return terms.keys().isdisjoint({"ids", *UNDO_TERMS.values()})
+    return not terms and (action != "reprocess" or bool(preset))
 
 
 class Selected(NamedTuple):
@@ -276,11 +285,26 @@ def _reprocess(job: Job, photo: Photo) -> Iterator[Step]:
     if may_skip and photo.rules.is_chosen(choice) and photo.rules.gets in preset.gets:
         yield Step(photo, ["skipped"])
     if is_overtaken or has_yielded:
-        preset = preset.keeping(photo.rules, ~Gets.NOTHING, choice)
+        is_signed = photo.rules.signed and job.presets[photo.preset].signed
+        name = photo.preset if is_signed and not preset.signed else preset.name
+        preset = replace(preset.keeping(photo.rules, ~Gets.NOTHING, choice), name=name)
     changed = deepcopy(photo)
     if photo.trashed:
-        changed.reprocess_in_trash(preset, choice)
+        changed.reprocess_in_trash(preset, choice, is_named=bool(job.preset))
         yield Step(changed, ["skipped"])
     else:
-        changed.reprocess(preset)
+        changed.reprocess(preset, is_named=bool(job.preset))
         yield Step(changed, ["done"])
+
+
+def end_first_run(photo: Photo, job: Job, choice: Choice) -> None:
+    """Let *photo* end its first run before *job* has reached it."""
+    preset = job.presets[job.preset or photo.preset]
+    takes_away = photo.rules.gets not in preset.gets
+    # Other checks may count as stricter, even if they hold none of the machine's photos.
+    has_other_checks = preset.gate and not photo.rules.is_chosen(choice)
+    if job.paused or not (takes_away or has_other_checks):
+        return
+    photo.allowed.pop("verdict", None)  # that of the run which never ends
+    photo.replace_run(preset, choice, is_undetected=photo.rules.gate)
+    photo.preset_chosen_at = job.at

@@ -57,6 +57,7 @@ from lifecycle.model import (
 from lifecycle.outside import Response
 from lifecycle.pictures import File
 from lifecycle.presets import EDITED, EDITIONS, STRICTEST, Gets, presets_of_file
+from lifecycle.safeguard_actions import SafeguardActions
 from lifecycle.service import ATTEMPTS, Service
 from lifecycle.turn_actions import TurnActions
 from photo_pipeline.tools.recovery.skipping import Period
@@ -90,7 +91,7 @@ def file_name(word: str) -> str:
     return f"size-chart-{word}.png"  # resembles the folders of on-demand sizes
 
 
-class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
+class PhotoLife(BackupActions, JobActions, SafeguardActions, TurnActions, RuleBasedStateMachine):
     """A library with two owners, from its first upload on."""
 
     def __init__(self, service: Service) -> None:
@@ -177,9 +178,12 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
         assert response.status in expected, f"{caller}: {method} {url}: {response}; {photo}"
         return response.status < 300
 
-    @initialize(first=presets, second=presets, plan=st.none() | backup_plans)
-    def begin(self, first: str, second: str, plan: BackupPlan | None = None) -> None:
+    @initialize(first=presets, second=presets, plan=st.none() | backup_plans, legacy=rarely)
+    def begin(
+        self, first: str, second: str, plan: BackupPlan | None = None, legacy: bool = False
+    ) -> None:
         assume(first != second)  # also skips the first example of Hypothesis, which only repeats
+        self.service.set_safeguards(on=not legacy)
         self.upload(owner=0, with_token=True, preset=first)
         self.upload(owner=1, with_token=True, preset=second)
         if plan:  # few lives would otherwise be long enough for a whole backup
@@ -218,15 +222,25 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
 
     @rule(owner=owners, with_token=st.booleans(), preset=presets, copied=rarely, private=rarely)
     def upload(
-        self, owner: int, with_token: bool, preset: str, copied: bool = False, private: bool = False
+        self,
+        owner: int,
+        with_token: bool,
+        preset: str,
+        copied: bool = False,
+        private: bool = False,
+        background: bool = False,
     ) -> None:
         caller, texts, fields = self.describe_upload(owner, with_token, preset, private)
         if copied:
             fields["file"] = COPIED
+        if background:
+            texts["background"] = "true"
+            fields["imported"] = True
         form = aiohttp.FormData(texts)
         form.add_field("file", fields["file"].data, filename=file_name(fields["word"]))
         response = self.service.request(caller, "POST", "/upload/", data=form)
-        assert response.status == (202 if self.library.has_room(fields["owner"]) else 403), response
+        is_allowed = self.library.has_room(fields["owner"]) and caller not in self.library.banned
+        assert response.status == (202 if is_allowed else 403), response
         if response.status == 202:
             self.add_photo(response.json()["id"], fields)
         self.check.accounts()
@@ -800,11 +814,12 @@ class PhotoLife(BackupActions, JobActions, TurnActions, RuleBasedStateMachine):
         outcomes = (202, 410) if photo.trashed else (202,)
         accepted = self.send(OPERATOR, "POST", url, photo, *outcomes, reaches_trash=True, **body)
         if photo.trashed and accepted:
-            photo.reprocess_in_trash(wanted, self.service.choice_for(photo.id))
+            choice = self.service.choice_for(photo.id)
+            photo.reprocess_in_trash(wanted, choice, is_named=bool(preset))
         elif photo.trashed:
             photo.missed_preset = wanted
         elif accepted:
-            photo.reprocess(wanted)
+            photo.reprocess(wanted, is_named=bool(preset))
         self.check.photo(photo)
 
     def complete_check(self, number: int) -> None:

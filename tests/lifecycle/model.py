@@ -135,7 +135,9 @@ class Photo:
     owner_may_restore: bool = False
     erased: bool = False  # while it is preserved, the erasure waits
     running: bool = False  # its run waits for detection; the other fields describe its outcome
-    deferred: bool = False  # its run waits for its owner's turn; it is ``running`` too
+    deferred: bool = False  # it waits for its owner's turn, or in an import; it is ``running`` too
+    imported: bool = field(default=False, compare=False)
+    was_done: bool = field(default=False, compare=False)  # so it waits for its turn in a job
     run_replaces: bool = field(default=False, compare=False)  # its latest run has a new file
     takedowns: int = 0
     new_pictures: int = field(default=0, compare=False)  # its edits and replacements
@@ -469,9 +471,14 @@ class Photo:
             return replace(combined, gets=gets & ~Gets.UNSIGNED if self.trashed else gets)
         return combined
 
-    def reprocess(self, preset: Preset) -> None:
-        self.preset_chosen_at = now()
+    def reprocess(self, preset: Preset, *, is_named: bool = True) -> None:
+        self._note_choice(preset, is_named=is_named)
         self._run_with(preset)
+
+    def _note_choice(self, preset: Preset, *, is_named: bool) -> None:
+        """A request that neither names nor changes the preset has chosen nothing."""
+        if is_named or preset.version != self.rules.version:
+            self.preset_chosen_at = now()
 
     @also_for_twins
     def _run_with(self, preset: Preset) -> None:
@@ -491,11 +498,11 @@ class Photo:
         self.reprocess(preset)
 
     @also_for_twins
-    def reprocess_in_trash(self, preset: Preset, choice: Choice) -> None:
+    def reprocess_in_trash(self, preset: Preset, choice: Choice, *, is_named: bool) -> None:
         """Take *preset*, but lose no restriction. The run waits for the restore."""
         self.missed_preset = None
-        self.preset_chosen_at = now()
         combined = self._with_restrictions(preset, choice)
+        self._note_choice(combined, is_named=is_named)
         if combined == self.rules:
             return
         self._change_preset(combined)
@@ -804,6 +811,7 @@ class Library:
     backup_has_other_presets: bool = False
     files: int = 0
     takes_turns: bool = False
+    banned: set[str] = field(default_factory=set)  # owners, on a site with safeguards
     erased_owners: set[str] = field(default_factory=set)
     erased_since_backup: set[str] = field(default_factory=set)  # also the owners who returned
     backup: dict[str, Photo] | None = None
@@ -877,12 +885,14 @@ class Library:
         photo = Photo(
             **fields, rules=rules, uploaded_with=rules, copyright=fields["file"].copyright
         )
+        if photo.owner in self.banned:  # only the back end can upload for this owner
+            hidden_by = BACK_END
         if hidden_by:
             photo.hide(by_owner=hidden_by == photo.owner)
         photo.run()
         photo.verdict = photo.rules.detected
         unfinished = [each for each in self.owned_by(photo.owner) if each.running]
-        if self.takes_turns and len(unfinished) >= MAX_QUEUED:
+        if photo.imported or (self.takes_turns and len(unfinished) >= MAX_QUEUED):
             photo.deferred = photo.running = True
         self.photos.append(photo)
         return photo

@@ -28,7 +28,7 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any, TypeVar
-from unittest.mock import patch
+from unittest.mock import AsyncMock, patch
 
 import aiohttp
 import pymongo
@@ -46,6 +46,7 @@ from photo_pipeline.api.endpoints.pictures import sizing
 from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.domain.messages import SizeMessage
+from photo_pipeline.jobs.runner import JobRunner
 from photo_pipeline.roles import run_roles
 from photo_pipeline.settings import Settings, read_settings
 from photo_pipeline.tools.recovery.run import recover
@@ -70,6 +71,7 @@ MAX_SKIPPED_S = 3.0  # see ``wait_for_next_run``; longer intervals stay as they 
 WORKERS = ("resize", "inspect", "watermark", "detect")
 OTHER_ROLES = ("api", "notify", "archive", "reconcile")
 TRASH_S = 86_400
+SAFEGUARDS = "0.9"
 
 CONSTANTS = {
     "api.endpoints.pictures.sizing:_REPEAT_AFTER_S": (0.2,) * 300,
@@ -105,6 +107,7 @@ class Service:
         self._space, self._run = space, loop.run_until_complete
         self.paused: set[str] = set()
         self.has_trash = True
+        self.has_safeguards = False
         self._defers = False
         self._roles = {role: AsyncExitStack() for role in OTHER_ROLES}
         self._detecting = asyncio.Event()
@@ -156,7 +159,9 @@ class Service:
     @property
     def _settings(self) -> Settings:
         trash_s = TRASH_S if self.has_trash else 0
-        return read_settings(self._variables | {"PHOTO_TRASH_S": str(trash_s)})
+        safeguards = SAFEGUARDS if self.has_safeguards else "false"
+        switches = {"PHOTO_TRASH_S": str(trash_s), "PHOTO_SAFEGUARDS": safeguards}
+        return read_settings(self._variables | switches)
 
     # Roles
 
@@ -205,11 +210,24 @@ class Service:
 
         return patch.object(StageConsumer, "__call__", consume)
 
+    def starving_jobs(self) -> Any:
+        """Return a patch with which jobs find no spare capacity, as during a long import."""
+        return patch.object(JobRunner, "_capacity", AsyncMock(return_value=0))
+
+    def _restart_api(self) -> None:
+        self._run(self._stop("api"))
+        self._run(self._start("api"))
+
     def set_trash(self, *, on: bool) -> None:
         if on != self.has_trash:
             self.has_trash = on
-            self._run(self._stop("api"))
-            self._run(self._start("api"))
+            self._restart_api()
+
+    def set_safeguards(self, *, on: bool) -> None:
+        """Switch the safeguards of the API and the commands. Elsewhere, they only change events."""
+        if on != self.has_safeguards:
+            self.has_safeguards = on
+            self._restart_api()
 
     def set_turns(self, *, on: bool) -> None:
         """Let the API defer uploads, or not. ``reconcile`` must be running to turn that on."""
@@ -221,8 +239,7 @@ class Service:
 
         if on != self._defers:
             self._defers = on
-            self._run(self._stop("api"))
-            self._run(self._start("api"))
+            self._restart_api()
         if on:
             self.eventually(is_announced)
 
@@ -484,6 +501,7 @@ class Service:
         for role in sorted(self.paused):
             self.resume(role)
         self.set_trash(on=True)
+        self.set_safeguards(on=False)
         self.set_turns(on=False)
         # Otherwise ``reconcile`` could write takedown records for photos that it has just read.
         self.pause("reconcile")

@@ -216,3 +216,17 @@ def test_undoing_a_job_lifts_no_ban_with_the_same_terms(life):
     life.ban_after_job(number=0)
     life.send_undo(closing)
     assert states(life) == ["in the trash", "public"]
+
+
+def test_a_photo_that_became_signed_during_a_job_stays_signed(life):
+    life.back_up(delete=True)
+    life.overtake_job(number=0, older="proofs", later="signed")
+    life.restore()
+    assert life.pick(0).rules.watermarked
+    life.reprocess(number=0, preset="")
+    assert not life.pick(0).public
+
+
+def test_a_request_that_chooses_no_preset_overtakes_no_job(life):
+    life.overtake_job(number=0, older="two-sizes", later="public")
+    assert life.pick(0).preset == "two-sizes"

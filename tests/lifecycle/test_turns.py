@@ -28,3 +28,23 @@ def test_photo_that_is_deferred_in_the_backup_finishes_after_a_restore(life):
     life.restore()
     assert photo.private
     life.finish()
+
+
+def test_imported_photo_obeys_every_request(life):
+    life.import_photo(owner=0, preset="public", requests=["hide", "delete", "transfer"])
+    life.finish()
+
+
+@pytest.mark.parametrize(
+    ("place", "own", "preset", "options"),
+    [
+        ("import", "public", "proofs", {}),
+        ("import", "public", "proofs", {"paused": True}),
+        ("turn", "public", "bare", {"in_trash": True}),
+        ("queue", "gated", "signed", {}),
+    ],
+    ids=["import", "paused", "trash", "gate"],
+)
+def test_first_run_obeys_a_running_job(life, place, own, preset, options):
+    life.correct_new_photo(owner=0, own=own, preset=preset, place=place, **options)
+    assert life.library.photos[-1].rules == life.library.presets[preset]

@@ -1,4 +1,4 @@
-"""What can happen to a photo while it waits for its owner's turn.
+"""What can happen to a photo while it waits for its owner's turn, or in an import.
 
 The promise: a deferred photo is an ordinary photo that has no picture yet. It counts against the
 quota, obeys every request, and finishes once ``reconcile`` runs, unless it is deleted by then.
@@ -9,10 +9,13 @@ from collections.abc import Sequence
 from hypothesis import strategies as st
 from hypothesis.stateful import rule
 
-from lifecycle.drawing import at_most_every, owners, presets
+from lifecycle.drawing import at_most_every, owners, presets, rarely
+from lifecycle.job_actions import has_no_job
+from lifecycle.job_model import Job, end_first_run
 from lifecycle.model import BACK_END, MAX_PHOTOS, MAX_QUEUED, OPERATOR, Photo
 
 requests = st.sampled_from(("hide", "delete", "delete", "undelete", "transfer", "erase"))
+places = st.sampled_from(("import", "import", "turn", "queue"))  # where a new photo waits
 
 
 class TurnActions:
@@ -29,9 +32,79 @@ class TurnActions:
         self, owner: int, preset: str, resumable: bool, requests: Sequence[str]
     ) -> None:
         """Upload a photo behind an unfinished one, and send *requests* while it is deferred."""
-        photo = self.defer(owner, preset, resumable=resumable)
+        if photo := self.defer(owner, preset, resumable=resumable):
+            self.send_before_turn(photo, requests)
+
+    @rule(owner=owners, preset=presets, requests=st.lists(requests, min_size=1, max_size=4))
+    @at_most_every(15)
+    def import_photo(self, owner: int, preset: str, requests: Sequence[str]) -> None:
+        """Upload a photo in the background, and send *requests* before it starts."""
+        if photo := self.begin_import(owner, preset):
+            self.send_before_turn(photo, requests)
+
+    @has_no_job
+    @rule(owner=owners, own=presets, preset=presets, place=places, paused=rarely, in_trash=rarely)
+    @at_most_every(8)
+    def correct_new_photo(
+        self,
+        owner: int,
+        own: str,
+        preset: str,
+        place: str,
+        paused: bool = False,
+        in_trash: bool = False,
+    ) -> None:
+        """Create a job for a photo that waits for its first run, and let that run end first."""
+        photo = self.keep_waiting(owner, own, place)
         if photo is None:
             return
+        in_trash &= self.service.has_trash
+        if in_trash:
+            self.send_deletion(photo, BACK_END)
+        job = self.create_job("reprocess", {"ids": [photo.id]}, preset=preset, paused=paused)
+        if in_trash:
+            self.send_undeletion(photo, BACK_END)
+        self.finish_before_job(photo, job)
+        self.resume("reconcile")
+        if paused:
+            self.change_job(job, "running")
+        self.follow_jobs()
+
+    def keep_waiting(self, owner: int, preset: str, place: str) -> Photo | None:
+        """Return a new photo, the only unfinished one, or None. ``reconcile`` is then paused."""
+        if place == "import":
+            return self.begin_import(owner, preset)
+        if place == "turn":
+            photo = self.defer(owner, preset)
+            self.resume("detect")
+            return photo
+        self.end_runs()
+        if not self.make_room(self.owners[owner], 1):
+            return None
+        self.service.pause("reconcile")
+        self.service.pause("detect")
+        has_detection = self.library.presets[preset].gate
+        self.upload(owner, with_token=True, preset=preset if has_detection else "screened")
+        return self.library.photos[-1]
+
+    def finish_before_job(self, photo: Photo, job: Job) -> None:
+        with self.service.starving_jobs():
+            self.service.resume("reconcile" if photo.deferred else "detect")
+            self.check.wait_for_outcome(photo)
+            photo.end_deferral()
+            end_first_run(photo, job, self.service.choice_for(photo.id))
+            self.check.photo(photo, thoroughly=True)
+
+    def begin_import(self, owner: int, preset: str) -> Photo | None:
+        """Return a new background upload, or None if unfinished uploads use up the quota."""
+        self.end_runs()
+        if not self.make_room(self.owners[owner], 1):
+            return None
+        self.service.pause("reconcile")
+        self.upload(owner, with_token=False, preset=preset, background=True)
+        return self.library.photos[-1]
+
+    def send_before_turn(self, photo: Photo, requests: Sequence[str]) -> None:
         for request in requests:
             if request == "erase":
                 self.erase_deferred(photo)

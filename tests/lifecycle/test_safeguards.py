@@ -1,0 +1,32 @@
+"""Scripted lives on a site with the latest safeguards."""
+
+import pytest
+
+from lifecycle.machine import PhotoLife
+from lifecycle.safeguard_actions import WRITES
+
+
+@pytest.fixture(autouse=True)
+def safeguards(life: PhotoLife) -> None:
+    life.service.set_safeguards(on=True)
+
+
+def test_ban_holds_through_new_tokens_the_back_end_and_a_restore(life):
+    life.back_up(delete=True)
+    life.ban(life.owners[0])
+    life.restrict_owner(owner=0, action="hide")
+    life.restore()
+    for attempt in (*WRITES, "upload", "forward"):
+        life.attempt_while_banned(owner=0, number=0, attempt=attempt)
+    life.lift_ban(life.owners[0])
+    life.upload(owner=0, with_token=True, preset="public")
+    assert [photo.public for photo in life.library.photos] == [False, True, False, True]
+
+
+def test_mistakes_of_the_back_end_publish_nothing(life):
+    life.forget_term(action="delete")
+    life.name_other_preset(owner=0, fixed="public", named="signed")
+    life.name_other_preset(owner=0, fixed="proofs", named="public")
+    assert [photo.preset for photo in life.library.photos] == ["public", "public", "proofs"]
+    life.reprocess_owner(owner=None, preset="signed")  # after a confirmation
+    assert not any(photo.public for photo in life.library.photos)
