@@ -6,6 +6,7 @@ from typing import Final
 
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.settings.environment import (
+    FILE_SUFFIX,
     export_other_variables,
     read_settings,
     unset_variables,
@@ -32,6 +33,24 @@ def read_settings_with_folder(data: Path) -> Settings:
         if file.exists():
             variables[name] = _read_value(name, file)
     return read_settings(variables)
+
+
+def folder_variables(settings: Settings) -> dict[str, str]:
+    """Return the variables that give another process these settings of a data folder.
+
+    Defaults are left out. So is a setting with a ``_FILE`` variable, which allows no second value.
+    """
+    secrets = (secret.get_secret_value() for secret in settings.access.signing_secrets)
+    values = {
+        "PHOTO_TRASH_S": settings.store.trash_s,
+        "PHOTO_OWNER_MAX_QUEUED": settings.http.owner_max_queued,
+        "PHOTO_SIGNING_SECRETS": ",".join(secrets),
+    }
+    return {
+        name: str(value)
+        for name, value in values.items()
+        if value and not os.environ.get(name + FILE_SUFFIX)
+    }
 
 
 def _read_value(name: str, file: Path) -> str:

@@ -31,6 +31,7 @@ from photo_pipeline.running.lifecycle import (
     stop_on_signals,
 )
 from photo_pipeline.settings import Settings
+from photo_pipeline.settings.data_folder import folder_variables
 from photo_pipeline.tools.embedded.process import Server
 from photo_pipeline.tools.embedded.servers import embedded_servers, find_binaries
 from photo_pipeline.tools.submit.command import submit
@@ -40,7 +41,7 @@ log = structlog.get_logger()
 
 SAMPLES: Final = Path(__file__).parents[1] / "samples"
 ENV_FILE: Final = "servers.env"
-"""A file in the data folder with the URLs of the embedded servers, for other processes."""
+"""A file with the servers' URLs and the folder's settings, for other processes."""
 
 
 async def run_embedded(roles: Sequence[str], settings: Settings, data: Path) -> None:
@@ -183,13 +184,14 @@ async def _raise_on_exit(server: Server, stop: asyncio.Event) -> None:
 
 
 def _write_env_file(settings: Settings, data: Path, url: str | None) -> None:
-    """Write the settings with which other processes find the servers, and print the path."""
+    """Write the settings with which other processes join this service, and print the path."""
     values = {
         "PHOTO_AMQP_URL": settings.broker.amqp_url,
         "PHOTO_MONGO_URL": settings.store.mongo_url,
         "PHOTO_STORAGE_URL": settings.store.storage_url,
         "PHOTO_TOPOLOGY_PREFIX": settings.broker.topology_prefix,
         "PHOTO_URL": url,
+        **folder_variables(settings),  # without them, a second API would delete for good
     }
     file = data / ENV_FILE
     file.unlink(missing_ok=True)

@@ -1,6 +1,7 @@
 """A data folder keeps its settings, below the environment and the settings file."""
 
 import os
+import shlex
 from unittest.mock import Mock
 
 import pytest
@@ -43,6 +44,30 @@ def test_only_embedded_servers_use_the_folder(data, monkeypatch, command, option
     monkeypatch.setattr(roles, "run_until_signal", start)
     command(data=data, **options)
     assert start.call_args.args[1] == read_settings(expected)
+
+
+def _settings_of_second_process(data):
+    """Return the settings in a shell that has read ``servers.env``."""
+    demo._write_env_file(environment.set_up(data=data), data, None)
+    words = shlex.split((data / demo.ENV_FILE).read_text())
+    exported = dict(word.split("=", 1) for word in words if word != "export")
+    return read_settings({**os.environ, **exported})
+
+
+def test_second_process_gets_the_settings_of_the_folder(data):
+    second = _settings_of_second_process(data)
+    assert second.store.trash_s == 604800
+    assert second.http.owner_max_queued == 10
+    assert second.access.signing_secrets == read_settings(KEPT).access.signing_secrets
+
+
+def test_second_process_gets_what_overrides_the_folder(data, monkeypatch):
+    (data / "own").write_text("x" * 64)
+    monkeypatch.setenv("PHOTO_SIGNING_SECRETS_FILE", str(data / "own"))
+    monkeypatch.setenv("PHOTO_TRASH_S", "30d")
+    second = _settings_of_second_process(data)
+    assert second.store.trash_s == 30 * 86_400
+    assert second.access.signing_secrets == read_settings(OTHER).access.signing_secrets
 
 
 def test_folder_without_the_files_changes_nothing(data):
