@@ -23,7 +23,7 @@ from support.programs import mongodump
 from support.servers.commands import NO_UNDERSTANDING, Ended, run_command
 from support.servers.processes import Space, new_space
 from support.servers.s3 import S3Server
-from support.servers.template import ForkedProcess, fork_command
+from support.servers.template import RESTORE_WATCH, ForkedProcess, fork_command
 from support.waiting import until
 
 RESTORE = ("recover", "--from-backup", "latest")
@@ -72,9 +72,13 @@ class Running:
 
 @dataclass(frozen=True)
 class Server:
-    """A machine with its own database, queues and storage, whose backups go to a shared place."""
+    """A machine with its own database, queues and storage, whose backups go to a shared place.
+
+    Its restores look for a running site only once, unless it *is_patient*, as a real one is.
+    """
 
     space: Space
+    is_patient: bool = False
 
     @classmethod
     def new(cls, servers: EmbeddedServers, folder: Path, repository: Path) -> "Server":
@@ -108,10 +112,12 @@ class Server:
     @property
     def environment(self) -> dict[str, str]:
         path = f"{mongodump().parent}:{os.environ['PATH']}"
-        return {**self.space.environment, **NO_UNDERSTANDING, **USUAL_NSFW_MODEL, "PATH": path}
+        variables = {**self.space.environment, **NO_UNDERSTANDING, **USUAL_NSFW_MODEL, "PATH": path}
+        return variables if self.is_patient else variables | {RESTORE_WATCH: "0"}
 
     async def run(self, *arguments: str, status: int = 0, **variables: str) -> Ended:
-        ended = await run_command(*arguments, environment=self.environment | variables)
+        environment = self.environment | variables
+        ended = await run_command(*arguments, environment=environment, within_s=300)
         assert ended.status == status, f"status {ended.status}: {ended.output}{ended.errors}"
         return ended
 
@@ -149,6 +155,9 @@ class Server:
         async with open_database(self.space.environment["PHOTO_MONGO_URL"]) as database:
             long_ago = {field: datetime(2020, 1, 1, tzinfo=UTC)}
             await database["installation"].update_one({"_id": record}, {"$set": long_ago})
+
+    async def make_heartbeat_due(self) -> None:
+        await self.set_time("storage heartbeat", "at")
 
     async def forget_stopped_roles(self) -> None:
         await self.set_time("photo storage", "used_at")

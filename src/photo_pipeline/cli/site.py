@@ -139,6 +139,9 @@ def recover(
     -----
     `recover` lists the originals that it cannot find. Copy each to the path that it prints, or
     delete the photo and upload it again. See docs/operations/backup.md.
+
+    With `--from-backup`, it refuses a database or a storage that running roles use. To find that
+    out, it may wait for 90 seconds.
     """
     from photo_pipeline.errors import SettingsError
     from photo_pipeline.tools.backup.restore import list_snapshots, restore

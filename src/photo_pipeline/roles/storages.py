@@ -12,26 +12,43 @@ from photo_pipeline.storage.backends import local_folder, open_blobs
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.comparison import StorageIdentity
 from photo_pipeline.storage.identity.confirmed_blobs import ConfirmedBlobs
+from photo_pipeline.storage.identity.heartbeat import Heartbeat
 from photo_pipeline.storage.identity.purpose import PHOTOS, Purpose
+from photo_pipeline.storage.identity.restore_marker import RestoreMarker
 from photo_pipeline.storage.identity.takedown_count import TakedownCount
 from photo_pipeline.storage.mongo.client import Database, open_database
-from photo_pipeline.storage.mongo.installation.state import PHOTO_STORAGE, MongoStorageRecords
+from photo_pipeline.storage.mongo.installation.state import (
+    PHOTO_STORAGE,
+    MongoHeartbeats,
+    MongoStorageRecords,
+)
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 
 
 def storage_identity(url: str, purpose: Purpose, database: Database) -> StorageIdentity:
     blobs = open_blobs(url)
-    return StorageIdentity(
+    records = MongoStorageRecords(database, url if purpose.one_per_url else PHOTO_STORAGE)
+    host = socket.gethostname()
+    identity = StorageIdentity(
         blobs,
-        MongoStorageRecords(database, url if purpose.one_per_url else PHOTO_STORAGE),
+        records,
         MongoPhotos(database),
         purpose=purpose,
         url=url,
-        host=socket.gethostname(),
+        host=host,
         database=database.name,
-        takedowns=TakedownCount(blobs, database) if purpose is PHOTOS else None,
-        can_be_restored=purpose is PHOTOS,
     )
+    if purpose is PHOTOS:
+        identity.takedowns = TakedownCount(blobs, database)
+        identity.restore_marker = RestoreMarker(blobs, database)
+        identity.heartbeat = Heartbeat(
+            blobs=blobs,
+            records=records,
+            heartbeats=MongoHeartbeats(database),
+            database=database.name,
+            host=host,
+        )
+    return identity
 
 
 @asynccontextmanager

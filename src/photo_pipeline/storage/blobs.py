@@ -108,6 +108,12 @@ class Blobs(Protocol):
     async def write_all(self, blobs: Mapping[str, bytes]) -> None:
         """Store *blobs* durably, faster than one by one; after an error some may be written."""
 
+    async def rewrite(self, key: str, data: bytes) -> None:
+        """Replace a small blob that exists, and delete its old versions where that is allowed.
+
+        A concurrent read or a crash may mix the old bytes with the new ones.
+        """
+
     async def size(self, key: str) -> int | None:
         """Return the size of a blob in bytes, or None if it does not exist."""
 
@@ -211,8 +217,13 @@ def is_size(key: str) -> bool:
     return is_in_recipe_folder and parts[_RECIPE_INDEX].startswith(_SIZES)
 
 
+def archived_day(day: datetime) -> str:
+    """Return the archive's folder for the uploads of *day*."""
+    return f"{day:%Y/%m/%d}"
+
+
 def archived_folder(photo: Photo) -> str:
-    return f"{photo.created_at:%Y/%m/%d}/{photo.id}"
+    return f"{archived_day(photo.created_at)}/{photo.id}"
 
 
 def archived_originals(photo: Photo, subfolder: str) -> str:

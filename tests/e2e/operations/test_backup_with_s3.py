@@ -1,18 +1,22 @@
 """``backup`` and ``recover --from-backup`` on a site whose photos are in a bucket."""
 
+import asyncio
 import json
 import os
 import shutil
+import signal
 import stat
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from typing import Never
 from uuid import uuid4
 
 import obstore
 import pytest
 from PIL import ExifTags, Image
 
+from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.backups import PRESETS, ROLES, Library
 from support.manual import blocks, page, section
@@ -130,6 +134,75 @@ async def assert_other_buckets_are_refused(server: Server, s3: S3Server) -> None
         refused = await server.run(*RESTORE, "--yes", status=1, PHOTO_STORAGE_URL=s3.url(prefix))
         assert "has no photos" in refused.errors
         assert keys_in(s3, prefix) == keys
+
+
+def objects_in(s3: S3Server, prefix: str) -> dict[str, object]:
+    """Return the version of each object but the marker, which has the site's heartbeat."""
+    objects = obstore.list(s3.store(prefix)).collect()
+    return {
+        each["path"]: (each["e_tag"], each["last_modified"])
+        for each in objects
+        if not each["path"].startswith("storage-ids/")
+    }
+
+
+async def interrupt_each_step(server: Server, number: signal.Signals) -> None:
+    """Interrupt the steps that a restore reaches beside a running site."""
+    async with server.running(*RESTORE) as restore:
+        await restore.program("restic", "snapshots")
+        restore.process.send_signal(number)
+        assert await restore.process.wait() != 0
+    async with server.running(*RESTORE) as restore:
+        await restore.until_printed("waiting 90 s")
+        restore.process.send_signal(number)
+        assert await restore.process.wait() != 0
+
+
+@pytest.mark.parametrize("in_real_time", [False, pytest.param(True, marks=pytest.mark.long)])
+async def test_second_server_restores_only_after_the_site_is_lost(
+    servers: EmbeddedServers, s3: S3Server, tmp_path: Path, *, in_real_time: bool
+) -> None:
+    prefix = uuid4().hex
+    live, second = (
+        Server.new(servers, tmp_path / name, tmp_path / "repository").with_photos_in(s3, prefix)
+        for name in ("live", "second")
+    )
+    patient = replace(second, is_patient=True)
+    statuses: list[int] = []
+    async with Fleet(live.space) as fleet, http_session() as http:
+        site = await fleet.start_api(ROLES)
+        photos = Library(Caller(http, site.url, OPERATOR), {})
+        await photos.upload("early")
+        await live.run("backup")
+        await photos.upload("late")
+        expected = await photos.seen_by_visitors()
+        objects = objects_in(s3, prefix)
+
+        async def visit() -> Never:
+            while True:
+                statuses.append(await photos.api.status(f"/photos/{photos.ids['late']}/160"))
+                await asyncio.sleep(0.1)  # limits the load
+
+        async with run_in_background(visit()):
+            for number in (signal.SIGINT, signal.SIGKILL):
+                await interrupt_each_step(patient, number)
+            async with patient.running(*RESTORE, "--yes") as restore:
+                await restore.until_printed("waiting 90 s")
+                if not in_real_time:
+                    await live.make_heartbeat_due()
+                assert await restore.process.wait() == 1
+                assert "a running site uses s3://" in restore.printed()
+        assert set(statuses) == {200}
+        assert objects_in(s3, prefix) == objects
+        assert len(keys_in(s3, prefix)) == len(objects) + 1
+        site.kill()
+        await site.process.wait()
+
+    await (patient if in_real_time else second).run(*RESTORE, "--yes")
+
+    async with Fleet(second.space) as fleet, http_session() as http:
+        api = Caller(http, (await fleet.start_api(ROLES)).url, OPERATOR)
+        assert await Library(api, photos.ids).seen_by_visitors() == expected
 
 
 @pytest.mark.long

@@ -122,6 +122,32 @@ def _refusing_versions(status: int, code: str):
     return response
 
 
+@pytest.mark.parametrize(
+    ("old_versions", "deletion_status", "expected"),
+    [(0, 204, "PUT"), (1, 204, "PUT GET DELETE"), (50, 403, "PUT GET DELETE")],
+)
+async def test_rewrite_takes_at_most_three_requests(
+    serve: Serve, old_versions: int, deletion_status: int, expected: str
+) -> None:
+    methods = []
+    old = f"<Version><Key>{KEY}</Key><VersionId>1</VersionId><IsLatest>false</IsLatest></Version>"
+
+    async def response(request: web.Request) -> web.Response:
+        methods.append(request.method)
+        if request.method == "GET":
+            return web.Response(
+                text=f"<ListVersionsResult>{old * old_versions}</ListVersionsResult>"
+            )
+        if request.method == "DELETE":
+            return web.Response(status=deletion_status)
+        version = {"x-amz-version-id": "2"} if old_versions else {}
+        return web.Response(headers={"ETag": "1", **version})
+
+    await open_blobs(f"s3://photos?endpoint={await serve(response)}").rewrite(KEY, b"bytes")
+
+    assert methods == expected.split()
+
+
 async def test_versions_that_may_not_be_deleted_are_reported(serve: Serve, space: Space) -> None:
     response = _refusing_versions(403, "AccessDenied")
     url = f"s3://photos?endpoint={await serve(response)}"

@@ -66,6 +66,16 @@ async def test_a_deletion_leaves_no_version(versioned: str) -> None:
     assert await blobs.read(others[1]) == b"bytes"
 
 
+async def test_rewritten_blob_keeps_only_its_latest_version(versioned: str) -> None:
+    blobs = open_blobs(versioned)
+    for key in (KEY, KEY, f"{KEY}.c2pa", f"{KEY}.c2pa"):
+        await blobs.write(key, b"bytes")
+    for data in (b"first", b"second"):
+        await open_blobs(versioned).rewrite(KEY, data)  # each time in another process
+        assert await _kept(versioned) == 3
+        assert await blobs.read(KEY) == data
+
+
 async def test_earlier_versions_are_deleted_too(versioned: str) -> None:
     """A bucket that has ever had versions can only suspend them."""
     blobs = open_blobs(versioned)

@@ -127,6 +127,9 @@ class FakeBlobs:
     async def drop_stale(self, before: datetime) -> int:
         return 0  # there are no temporary files
 
+    async def rewrite(self, key: str, data: bytes) -> None:
+        await self.write(key, data)
+
     async def delete(self, key: str) -> None:
         with self._injector.effect(f"delete {Path(key).name}"):
             self.data.pop(key, None)

@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from functools import cache
 from pathlib import Path
+from uuid import uuid4
 
 from motor.motor_asyncio import AsyncIOMotorClient
 
@@ -41,6 +42,18 @@ def empty_database() -> Database:
     for name in database.delegate.list_collection_names():
         database.delegate[name].delete_many({})
     return database
+
+
+@contextmanager
+def separate_database() -> Iterator[str]:
+    """Yield the URL of a new database on the same server, for code that connects by itself."""
+    client = _open_database().client.delegate
+    name = f"t{uuid4().hex[:10]}"
+    host, port = client.address
+    try:
+        yield f"mongodb://{host}:{port}/{name}"
+    finally:
+        client.drop_database(name)
 
 
 def stop_shared_database() -> None:

@@ -34,6 +34,8 @@ CHILD = "photo_pipeline.worker.sandbox.child"
 TEXT_MODEL = "photo_pipeline.search.text_model_child"
 SIGLIP_TEMPLATE = "siglip"
 """Requested in place of a module."""
+RESTORE_WATCH = "TEST_RESTORE_WATCH_S"
+"""A variable that replaces the time for which a forked restore watches the storage."""
 PR_SET_PDEATHSIG = 1  # prctl(2)
 SYS_PIDFD_OPEN = 434  # the same on x86-64 and ARM
 MODULES = (
@@ -285,6 +287,9 @@ def become(request: bytes, files: Sequence[int], channel: socket.socket) -> str:
         tempfile.tempdir = None  # read TMPDIR again
     if module == COMMAND:
         fork_children(channel)
+        if RESTORE_WATCH in environment:
+            running_site = import_module("photo_pipeline.tools.backup.running_site")
+            running_site.WATCH_S = float(environment[RESTORE_WATCH])
     else:
         channel.close()
     return module

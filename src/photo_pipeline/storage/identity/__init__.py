@@ -8,5 +8,7 @@ copy of the storage has the marker too.
 A role that finds no record writes the marker first, so no crash leaves a record without its marker.
 The first record wins, so roles that start at the same time agree.
 
+While the roles run, they write a heartbeat into the marker of the photo storage.
+
 The archive has a record for each URL, because a new URL starts a new archive.
 """

@@ -17,7 +17,6 @@ from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.errors import (
     BlobUnavailableError,
-    MissingBlobError,
     RecoveryNeededError,
     RetryableError,
     StorageDownError,
@@ -26,8 +25,10 @@ from photo_pipeline.errors import (
 from photo_pipeline.running.periodic import align_to_tick
 from photo_pipeline.storage.backends import local_folder
 from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.identity.heartbeat import Heartbeat
 from photo_pipeline.storage.identity.notes import key_of, lacks_database_name, note_for
 from photo_pipeline.storage.identity.purpose import Purpose
+from photo_pipeline.storage.identity.restore_marker import RestoreMarker, UnfinishedRestore
 from photo_pipeline.storage.identity.takedown_count import TakedownCount
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords, StorageRecord
 from photo_pipeline.storage.photos import Photos, Selection
@@ -42,9 +43,6 @@ RENEW: Final = timedelta(seconds=10)  # how often one of the roles renews the re
 
 UNUSED: Final = timedelta(seconds=30)
 """If the record was not renewed for this long, no running role uses the storage."""
-
-RESTORING: Final = "restoring.txt"
-"""A storage has this marker file until ``recover --from-backup`` has ended."""
 
 PHOTOS_TO_CHECK: Final = 20  # more than one, because some may have been deleted by hand
 
@@ -71,6 +69,12 @@ UNFINISHED_RESTORE: Final = Mismatch(
     "wait for photo-pipeline recover --from-backup, or repeat that command",
     RecoveryNeededError,
 )
+UNKNOWN_RESTORE: Final = Mismatch(
+    "a restore of a backup has begun in the photo storage, but this database has no record of it",
+    "stop photo-pipeline recover --from-backup on the other server, and delete restoring.txt from "
+    "the storage; but if the restore was meant for this database, repeat that command",
+    RecoveryNeededError,
+)
 
 
 @dataclass(eq=False, repr=False)
@@ -88,8 +92,10 @@ class StorageIdentity:
     url: str
     host: str
     database: str = ""
-    takedowns: TakedownCount | None = None  # only the photo storage has recovery records
-    can_be_restored: bool = False  # by ``recover --from-backup``, which leaves the archive alone
+    # Only the photo storage has these three, because a restore leaves the archive alone.
+    takedowns: TakedownCount | None = None
+    restore_marker: RestoreMarker | None = None
+    heartbeat: Heartbeat | None = None
     _new_id: str = field(default_factory=lambda: uuid4().hex)
     _lock: asyncio.Lock = field(default_factory=asyncio.Lock)
     _compared_at: float = float("-inf")
@@ -115,7 +121,7 @@ class StorageIdentity:
         if not self._has_result and not storage_has_failed:
             with suppress(RetryableError):
                 await self.refresh()
-        return self._problem in (RESTORED, UNFINISHED_RESTORE)
+        return self._problem in (RESTORED, UNFINISHED_RESTORE, UNKNOWN_RESTORE)
 
     async def raise_if_unusable(self) -> None:
         """Like ``raise_if_unconfirmed``, but also raise the last comparison's StorageDownError.
@@ -173,13 +179,21 @@ class StorageIdentity:
         """Compare periodically, to notice when the right volume appears or disappears."""
         while True:
             try:
-                await self.refresh()
+                with suppress(WrongStorageError):  # the comparison has logged it
+                    await self.refresh()
+                await self._send_heartbeat()
             except RetryableError as error:
                 log.debug("storage.not_confirmed", error=error.message)
             except Exception as error:
                 # Nothing else depends on this task, so a bug here must not end the process.
                 log.exception("storage.not_confirmed", error=str(error))
             await asyncio.sleep(align_to_tick(CHECK_INTERVAL_S))
+
+    async def _send_heartbeat(self) -> None:
+        """Also send one while the roles wait for anything but the restore of their own database."""
+        if self.heartbeat and self._problem in (None, RESTORED, UNKNOWN_RESTORE):
+            marker_was_seen = self._problem is not UNKNOWN_RESTORE
+            await self.heartbeat.send_if_due(marker_was_seen=marker_was_seen)
 
     async def find_mismatch(self, *, may_claim: bool = True) -> Mismatch | None:
         """Return why the roles must not use this storage with the database, or None."""
@@ -250,14 +264,10 @@ class StorageIdentity:
                 await self._write_note(record.id)
 
     async def find_unfinished_restore(self) -> Mismatch | None:
-        if not self.can_be_restored:
+        restore = await self.restore_marker.find() if self.restore_marker else None
+        if restore is None:
             return None
-        try:
-            # Not `size`: this is the first request, and S3 gives no reason when it refuses a HEAD.
-            await self.blobs.read(RESTORING)
-        except MissingBlobError:
-            return None
-        return UNFINISHED_RESTORE
+        return UNFINISHED_RESTORE if restore is UnfinishedRestore.OWN else UNKNOWN_RESTORE
 
     async def find_restore(self) -> Mismatch | None:
         """Return RESTORED if this storage has recovery records that are newer than the database."""

@@ -91,6 +91,10 @@ class ConfirmedBlobs:
         async with self._writing():
             await self._blobs.write_all(blobs)
 
+    async def rewrite(self, key: str, data: bytes) -> None:
+        async with self._writing():
+            await self._blobs.rewrite(key, data)
+
     async def size(self, key: str) -> int | None:
         await self._identity.raise_if_wrong()
         size = await self._blobs.size(key)

@@ -83,6 +83,10 @@ class FileBlobs:
         with os_errors(", ".join(blobs)):
             await asyncio.to_thread(durable.write_durably, self._root, blobs)
 
+    async def rewrite(self, key: str, data: bytes) -> None:
+        with os_errors(key):
+            await asyncio.to_thread(_rewrite, self._path(key), data)
+
     async def delete(self, key: str) -> None:
         path = self._path(key)
         with os_errors(key), suppress(FileNotFoundError):
@@ -190,6 +194,13 @@ def _store(key: str, target: Path, file: FileIO) -> None:
         os.fsync(file.fileno())
         durable.rename_durably(Path(file.name), target)
         file.close()  # not after an error: the upload deletes only a file that is still open
+
+
+def _rewrite(path: Path, data: bytes) -> None:
+    """Write in place, which works on a full disk, and creates nothing in an unmounted folder."""
+    with path.open("r+b") as file:
+        file.write(data)
+        file.truncate()
 
 
 def _discard(file: FileIO) -> None:

@@ -190,6 +190,11 @@ class S3Blobs:
         # Wait for all writes, or a late write could recreate a blob after its deletion.
         await finish_all(writes)
 
+    async def rewrite(self, key: str, data: bytes) -> None:
+        await self._put(key, data)
+        if self._keeps_versions or self._versions.are_expected:
+            await self._versions.delete_old(key)
+
     async def size(self, key: str) -> int | None:
         try:
             with s3_errors(key):

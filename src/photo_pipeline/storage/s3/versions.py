@@ -8,8 +8,10 @@ Google Cloud Storage calls versions generations, and has its own elements and pa
 
 import asyncio
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
 from http import HTTPStatus
-from typing import Final, NamedTuple
+from typing import Final
 from xml.etree import ElementTree as ET
 
 from aiohttp import ClientSession
@@ -28,12 +30,14 @@ _PAGE_PARAMETERS: Final = {
 _UNVERSIONED: Final = "null"  # the version id of an object that was written without versioning
 
 
-class _Version(NamedTuple):
+@dataclass(frozen=True, slots=True)
+class _Version:
     """A listed version; *parameter* selects its *id* in a request."""
 
     key: str
     parameter: str
     id: str
+    is_replaced: bool = field(compare=False)
 
 
 class _RefusedError(Exception):
@@ -73,6 +77,21 @@ class Versions:
         finally:
             if self.are_expected is None:
                 self.are_expected = False
+
+    async def delete_old(self, path: str) -> None:
+        """Delete the versions that the object *path* has replaced; ignore a failure.
+
+        This reads one page, and ends at the first refusal, so that versions which cannot be deleted
+        cost no further requests. The next call finds what this one has left.
+        """
+        key = self._folder.key(path)
+        with suppress(_NoVersionsError, _RefusedError, StorageDownError, *signed_requests.FAILURES):
+            async with signed_requests.open_session() as http:
+                listing = await self._send(http, "GET", "", {"versions": "", "prefix": key})
+                page = ET.fromstring(listing)  # noqa: S314
+                for version in reversed(list(_versions(page))):  # old locks end first
+                    if version.key == key and version.is_replaced:
+                        await self._delete_one(http, version)
 
     async def _delete(self, http: ClientSession, path: str) -> str | None:
         prefix = self._folder.key(path)
@@ -139,7 +158,8 @@ def _versions(page: ET.Element) -> Iterator[_Version]:
             key = element.findtext("{*}Key") or ""
             ids = _parameters(element, _ID_PARAMETERS)
             parameter = next(iter(ids), "")
-            yield _Version(key, parameter, ids.get(parameter, ""))
+            is_replaced = element.findtext("{*}IsLatest") == "false"
+            yield _Version(key, parameter, ids.get(parameter, ""), is_replaced)
 
 
 def _parameters(element: ET.Element, parameter_by_tag: Mapping[str, str]) -> dict[str, str]:

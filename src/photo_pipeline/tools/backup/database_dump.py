@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Final
 
 from photo_pipeline.errors import BackupError, EmbeddedServerError, MissingProgramError
+from photo_pipeline.storage.mongo.installation.backups import RESTORE_COLLECTION
 from photo_pipeline.tools.backup.programs import run_program, show
 from photo_pipeline.tools.embedded.conda_forge import install_program
 
@@ -43,6 +44,7 @@ async def load_database(mongorestore: Path, url: str, database: str, dump: Path)
         f"--archive={dump}",
         "--drop",  # a role that has started meanwhile may have created collections
         "--nsInclude=*.*",  # otherwise the URL would select only a database with the same name
+        f"--nsExclude=*.{RESTORE_COLLECTION}",
         "--nsFrom=$database$.$collection$",
         f"--nsTo={database}.$collection$",
     )

@@ -10,7 +10,6 @@ from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 from typing import Final, Never
 
-from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.preset import DEFAULT_PRESET
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import BackupError
@@ -19,8 +18,8 @@ from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.backends import local_folder, open_blobs
 from photo_pipeline.storage.blobs import ORIGINALS, Blobs
-from photo_pipeline.storage.identity import comparison
 from photo_pipeline.storage.identity.notes import key_of
+from photo_pipeline.storage.identity.restore_marker import RestoreMarker, UnfinishedRestore
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.installation.backups import (
     drop_collections,
@@ -28,7 +27,6 @@ from photo_pipeline.storage.mongo.installation.backups import (
 )
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.storage.mongo.server_time import synchronize_clock
 from photo_pipeline.storage.photos import Selection
 from photo_pipeline.tools.backup.bucket import fill_bucket
 from photo_pipeline.tools.backup.database_dump import find_mongo_tool, load_database
@@ -42,9 +40,9 @@ from photo_pipeline.tools.backup.folder import (
 )
 from photo_pipeline.tools.backup.programs import PROGRESS_INTERVAL_S, format_size, show
 from photo_pipeline.tools.backup.repository import LATEST, BackupSnapshot, Repository
+from photo_pipeline.tools.backup.running_site import require_no_running_site
 from photo_pipeline.tools.verify.run import NOTHING_TO_CHECK, verify
 
-_MARKER_TEXT: Final = b"photo-pipeline recover --from-backup has not ended, so the roles wait.\n"
 _IF_STORAGE_WAS_LOST: Final = (
     "if the photo storage was lost too, photos that were rejected, hidden or deleted after the "
     "snapshot are back: repeat those takedowns before visitors return"
@@ -91,13 +89,17 @@ async def restore(
     restores_photos = snapshot.has_photos and not database_only
     if not restores_photos:
         await _require_own_storage(snapshot, blobs, store.storage_url)
-    folder.mkdir(parents=True, exist_ok=True)
     async with open_database(store.mongo_url) as database:
+        marker = RestoreMarker(blobs, database)
+        unfinished = await marker.find()
+        is_repetition = unfinished is UnfinishedRestore.OWN  # all roles have waited since
+        if not is_repetition:
+            await _require_consent(database, yes=yes)
+            await require_no_running_site(database, blobs, store.storage_url)
+        folder.mkdir(parents=True, exist_ok=True)  # this and the lock are the first writes
         with only_command(folder):
-            is_repetition = await blobs.size(comparison.RESTORING) is not None
             if not is_repetition:
-                await _require_replaceable(database, yes=yes)
-            await blobs.write(comparison.RESTORING, _MARKER_TEXT)
+                await marker.create()
             try:
                 shutil.rmtree(folder / STAGING, ignore_errors=True)  # of a killed restore
                 if restores_photos:
@@ -106,8 +108,8 @@ async def restore(
                     await _restore_dump(repository, snapshot, folder)
                 _require_dump(snapshot, folder)
             except BaseException:
-                if not is_repetition:  # the database is as it was, so the roles may use it
-                    await blobs.delete(comparison.RESTORING)
+                if unfinished is None:  # the database is as it was, so the roles may use it
+                    await marker.remove()
                 raise
 
             show("loading the database")
@@ -125,7 +127,7 @@ async def restore(
             show("verifying the photos")
             status = await verify(settings, photo_id=None, jobs=1, as_json=False, quick=True)
             has_problems |= status not in (0, NOTHING_TO_CHECK)
-            await blobs.delete(comparison.RESTORING)
+            await marker.remove()
     show(_IF_STORAGE_WAS_LOST)  # always, because a repeated restore finds the files of the first
     ending = "with the problems above" if has_problems else "completely"
     print(f"restored snapshot {snapshot} {ending}; you can start the roles")  # noqa: T201
@@ -163,23 +165,13 @@ async def _require_own_storage(snapshot: BackupSnapshot, blobs: Blobs, url: str)
     )
 
 
-async def _require_replaceable(database: Database, *, yes: bool) -> None:
-    """Raise BackupError if the database has photos that nobody has given up, or roles use it."""
+async def _require_consent(database: Database, *, yes: bool) -> None:
+    """Raise BackupError if the database has photos that nobody has given up."""
     any_photo = await MongoPhotos(database).page(Selection(statuses=tuple(PhotoStatus)), 1)
     if any_photo and not yes:
         raise BackupError(
             f"the database {database.name} has photos; to replace it with the backup, add --yes"
         )
-    await synchronize_clock(database)
-    records = MongoStorageRecords(database)
-    before = await records.find()
-    if before is None or utc_now() - before.used_at >= comparison.UNUSED:
-        return
-    show(f"waiting up to {comparison.UNUSED.seconds} s, to see whether roles are running")
-    while utc_now() - before.used_at < comparison.UNUSED:
-        await asyncio.sleep(0.5)
-        if (latest := await records.find()) and latest != before:
-            raise BackupError(f"a role is running on {latest.host}; stop all roles first")
 
 
 async def _restore_dump(repository: Repository, snapshot: BackupSnapshot, folder: Path) -> None:

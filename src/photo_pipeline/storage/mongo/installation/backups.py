@@ -18,7 +18,11 @@ WITHOUT_PHOTOS: Final = (
     "to copy the bucket, see docs/operations/backup.md#other-backup-tools"
 )
 
+RESTORE_COLLECTION: Final = "unfinished_restore"
+"""The only collection that a restore neither drops nor loads."""
+
 _ID: Final = "backup"
+_RESTORE_ID: Final = "restore"
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,9 +86,23 @@ async def data_bytes(database: Database) -> int:
     return int(statistics["dataSize"])
 
 
+async def unfinished_restore_id(database: Database) -> str | None:
+    found = await find_one(database[RESTORE_COLLECTION], {"_id": _RESTORE_ID})
+    return None if found is None else found["id"]
+
+
+async def record_restore(database: Database, restore_id: str) -> None:
+    await upsert(database[RESTORE_COLLECTION], _RESTORE_ID, {"$set": {"id": restore_id}})
+
+
+async def forget_restore(database: Database) -> None:
+    with mongo_errors():
+        await database.drop_collection(RESTORE_COLLECTION)
+
+
 async def drop_collections(database: Database) -> None:
     """Drop the collections one by one, because the roles' user may not drop the database."""
     with mongo_errors(), pymongo.timeout(DROP_TIMEOUT_S):
         for name in await database.list_collection_names():
-            if not name.startswith("system."):
+            if name != RESTORE_COLLECTION and not name.startswith("system."):
                 await database.drop_collection(name)

@@ -6,10 +6,18 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.storage.mongo.client import Database, find_one, insert, mongo_errors, upsert
+from photo_pipeline.storage.mongo.client import (
+    Database,
+    find_one,
+    insert,
+    mongo_errors,
+    upsert,
+    upsert_if,
+)
 from photo_pipeline.storage.mongo.installation.first_defaults import began_strict
 
 PHOTO_STORAGE: Final = "photo storage"
+_HEARTBEAT: Final = "storage heartbeat"
 _PREFIXES: Final = "topology prefixes"
 _PAUSES: Final = "paused stages"
 
@@ -67,6 +75,25 @@ class MongoStorageRecords:
             with mongo_errors():
                 await self._collection.replace_one(unchanged, document)
         return await self.find()
+
+
+class MongoHeartbeats:
+    """The time that a role has last written into the marker of the photo storage.
+
+    It is no field of the storage's record, which roles of 0.8.0 replace as a whole.
+    """
+
+    def __init__(self, database: Database) -> None:
+        self._collection = database["installation"]
+
+    async def latest(self) -> datetime | None:
+        found = await find_one(self._collection, {"_id": _HEARTBEAT})
+        return None if found is None else found["at"]
+
+    async def put(self, at: datetime | None, *, instead_of: datetime | None) -> bool:
+        """Store *at* if the latest time is *instead_of*; return whether it was stored."""
+        unchanged = {"_id": _HEARTBEAT, "at": instead_of}
+        return await upsert_if(self._collection, unchanged, {"$set": {"at": at}})
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,0 +1,121 @@
+"""Notice that roles use the database or the storage that a restore would change.
+
+The roles of another database show only in the storage, so this module watches it for changes. It
+trusts no time in the storage: on a server whose clock is ahead, a running site would look lost.
+Nothing here writes.
+"""
+
+import asyncio
+import time
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Final
+
+from photo_pipeline.domain.photo import first_id, utc_now
+from photo_pipeline.errors import BackupError
+from photo_pipeline.storage.blobs import SHARDS, Blobs
+from photo_pipeline.storage.identity import comparison, takedown_count
+from photo_pipeline.storage.identity.notes import database_in, has_heartbeat, read_notes
+from photo_pipeline.storage.identity.restore_marker import RESTORING
+from photo_pipeline.storage.inventory import END_OF_TIME
+from photo_pipeline.storage.mongo.client import Database
+from photo_pipeline.storage.mongo.installation.state import (
+    MongoHeartbeats,
+    MongoStorageRecords,
+    StorageRecord,
+)
+from photo_pipeline.storage.mongo.server_time import synchronize_clock
+from photo_pipeline.tools.backup.programs import show
+
+WATCH_S: Final = 90.0  # ``heartbeat.INTERVAL``, and time for a role that is late
+POLL_INTERVAL_S: Final = 1.0
+RECENT: Final = timedelta(hours=1)
+"""Only photos of this age are listed, so that a large storage takes no longer. S3 refuses a clock
+that is wrong by 15 minutes."""
+CONCURRENT_LISTINGS: Final = 16
+
+_REHEARSAL: Final = (
+    "Nothing was changed. To test the backup, set PHOTO_STORAGE_URL to a copy of the storage: "
+    "see docs/operations/backup.md#rehearse-a-restore. To replace that site, stop all its roles"
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Activity:
+    """What changes in a storage even if its users send no heartbeat, like release 0.8.0."""
+
+    recent_photos: frozenset[str]
+    takedown_counts: frozenset[str]
+    has_restore_marker: bool
+
+
+async def require_no_running_site(database: Database, blobs: Blobs, url: str) -> None:
+    """Raise BackupError if roles use *database*, or the storage at *url*, which is *blobs*."""
+    await synchronize_clock(database)
+    records = MongoStorageRecords(database)
+    record = await records.find()
+    notes = await read_notes(blobs)
+    own_heartbeat = await MongoHeartbeats(database).latest()
+    # The storage's id proves nothing, because a database from a backup has it too.
+    has_other_users = any(not has_heartbeat(note, own_heartbeat) for note in notes.values())
+    # Roles do not renew their record while they wait for a restore.
+    if has_other_users or await blobs.size(RESTORING) is not None:
+        await _watch_storage(blobs, url, notes, records, record)
+    await _wait_until_unused(records, record)
+
+
+async def _watch_storage(
+    blobs: Blobs,
+    url: str,
+    notes: dict[str, bytes],
+    records: MongoStorageRecords,
+    record: StorageRecord | None,
+) -> None:
+    """Raise BackupError if the storage, whose markers were *notes*, changes within WATCH_S."""
+    show(f"waiting {WATCH_S:.0f} s, to see whether a running site still uses {url}")
+    deadline = time.monotonic() + WATCH_S
+    oldest_id = first_id(utc_now() - RECENT)
+    activity = await _read_activity(blobs, oldest_id)
+    while True:
+        is_last_look = time.monotonic() >= deadline
+        await _require_same_record(records, record)
+        for key, note in (await read_notes(blobs)).items():
+            if note != notes.get(key):
+                user = database_in(key, note)
+                raise BackupError(f"a running site uses {url} (database {user}).\n{_REHEARSAL}")
+        if is_last_look:
+            break
+        await asyncio.sleep(POLL_INTERVAL_S)
+    if await _read_activity(blobs, oldest_id) != activity:
+        raise BackupError(f"a running site uses {url}: its files have just changed.\n{_REHEARSAL}")
+
+
+async def _read_activity(blobs: Blobs, oldest_id: str) -> _Activity:
+    listings = asyncio.Semaphore(CONCURRENT_LISTINGS)
+
+    async def recent_in(shard: str) -> list[str]:
+        async with listings:
+            return [photo_id async for photo_id, _ in blobs.aged(shard, END_OF_TIME, oldest_id)]
+
+    ids_by_shard = await asyncio.gather(*map(recent_in, SHARDS))
+    return _Activity(
+        recent_photos=frozenset().union(*ids_by_shard),
+        takedown_counts=frozenset(await blobs.names(takedown_count.FOLDER)),
+        has_restore_marker=await blobs.size(RESTORING) is not None,
+    )
+
+
+async def _wait_until_unused(records: MongoStorageRecords, record: StorageRecord | None) -> None:
+    """Raise BackupError if a role renews the database's *record* before that is too old."""
+    if record is None or utc_now() - record.used_at >= comparison.UNUSED:
+        return
+    show(f"waiting up to {comparison.UNUSED.seconds} s, to see whether roles are running")
+    while utc_now() - record.used_at < comparison.UNUSED:
+        await asyncio.sleep(POLL_INTERVAL_S)
+        await _require_same_record(records, record)
+
+
+async def _require_same_record(records: MongoStorageRecords, record: StorageRecord | None) -> None:
+    latest = await records.find()
+    if latest and latest != record:
+        raise BackupError(f"a role is running on {latest.host}; stop all roles first")
