@@ -20,8 +20,10 @@ from photo_pipeline.storage.backends import open_blobs, open_picture_links
 from photo_pipeline.storage.blobs import UNLIMITED, Blobs, archived_original_key
 from photo_pipeline.storage.identity.comparison import Mismatch
 from photo_pipeline.storage.identity.confirmed_blobs import require_room
+from photo_pipeline.storage.identity.notes import other_databases
 from photo_pipeline.storage.identity.purpose import ARCHIVE, PHOTOS, Purpose
 from photo_pipeline.storage.mongo.client import open_database
+from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Selection
 from photo_pipeline.tools.check.finding import Finding, Severity, failed, ok, warning
@@ -58,10 +60,25 @@ async def check_storage(settings: Settings) -> Finding:
     finding, free_bytes = await _examine(
         url, PHOTOS, "PHOTO_STORAGE_URL", settings.store, erases=True
     )
+    if finding.verdict is not Severity.FAILED and (lost := await _lost_databases(settings.store)):
+        return warning(
+            f"the database has no photos, but {url} belongs to another database: {'; '.join(lost)}",
+            "correct PHOTO_MONGO_URL; or, if that database is lost, stop the roles and run "
+            "photo-pipeline recover --from-backup latest",
+        )
     if finding.verdict is Severity.OK and free_bytes < reserve_bytes:
         refusal = StorageReserveError(free_bytes, reserve_bytes)
         return warning(f"{url}: {refusal.reason}", refusal.remedy)
     return finding
+
+
+async def _lost_databases(store: StoreSettings) -> list[str]:
+    """Return the other databases of the storage, unless this database has photos."""
+    async with open_database(store.mongo_url) as database:
+        if await MongoPhotos(database).page(Selection(statuses=tuple(PhotoStatus)), 1):
+            return []
+        record = await MongoStorageRecords(database).find()
+    return await other_databases(open_blobs(store.storage_url), record)
 
 
 async def check_redirects(settings: StoreSettings) -> Finding:

@@ -25,6 +25,7 @@ from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords,
 from photo_pipeline.storage.mongo.owners.usage import OwnerUsage
 from photo_pipeline.storage.mongo.server_time import synchronize_clock
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
+from photo_pipeline.tools.recovery.archived_uploads import complete_until, only_in_archive
 from photo_pipeline.tools.recovery.bans import repeat_bans
 from photo_pipeline.tools.recovery.documents import DocumentRecovery, RecreatedDocuments
 from photo_pipeline.tools.recovery.dry_run import describe_recovery
@@ -142,6 +143,7 @@ async def _repair(
     photos = takedowns.stores.photos
     blobs = takedowns.blobs
     archive = takedowns.archive
+    backed_up_at = await complete_until(database)
 
     # Note the recovery before any change, so that new events do not reuse the ids of lost events.
     await takedowns.sources.note_recovery()
@@ -170,6 +172,9 @@ async def _repair(
         recreated = RecreatedDocuments(left=len(unknown_ids))
     else:
         recreated = await documents.create_all()
+    archived: dict[str, str] = {}
+    if archive and backed_up_at and not other_dbs:
+        archived = await only_in_archive(archive, takedowns.missing, since=backed_up_at)
     # Repeat the bans only now, because the database knows some owners only from later uploads.
     bans = await repeat_bans(takedowns.missing, takedowns.sources, safeguards=safeguards)
     # Recount usage: a dump reads collections one by one, so its counts may be inconsistent.
@@ -184,6 +189,8 @@ async def _repair(
     for photo_id, name in takedowns.unknown_presets.items():
         message = f"{photo_id}: held, because its preset {name!r} is unknown or has changed"
         print(message, file=sys.stderr)  # noqa: T201
+    for photo_id, folder in archived.items():
+        print(f"{photo_id}: only in the archive, in {folder}")  # noqa: T201
     results = {
         "deletions skipped": skipped,
         "transfers repeated": transfers,
@@ -197,6 +204,7 @@ async def _repair(
         "photos to reprocess because renditions were missing": replaced.runs,
         "photos to reprocess because their vector was missing": without_vector,
         "photos whose original is lost": len(replaced.lost),
+        "later uploads that only the archive has, and that were not restored": len(archived),
         "status documents created": recreated.created,
         "stored photos that cannot be read": recreated.unreadable,
         "stored photos without a status document; create them with --preset NAME": recreated.left,
