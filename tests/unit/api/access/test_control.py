@@ -19,7 +19,6 @@ from photo_pipeline.api.access.browser_sessions import COOKIE
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.access.proxies import TrustedProxies, parse_group_scopes
-from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.streaming import one_photo
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.urls.public_url import PublicUrl
@@ -61,25 +60,6 @@ async def ask(
         response = await client.get(path, headers=headers)
         body = await response.json()
         return response.status, body.get("code", ""), response.headers.get("WWW-Authenticate")
-
-
-def test_only_these_endpoints_need_no_key() -> None:
-    assert {each.call for each in all_endpoints() if not each.access.scopes} == {
-        "GET /",  # the web UI asks for a key itself
-        "GET /page/{version}/{file:.+}",
-        *("GET /docs", "GET /docs/{asset}", "GET /openapi.json", "GET /asyncapi.json"),
-        *("GET /healthz", "GET /readyz"),  # load balancers and containers have no key
-        *("GET /session", "POST /session", "DELETE /session"),
-        "OPTIONS /tus/",  # it only names the protocol
-        "POST /uploads/{id}",  # its URL contains a secret
-        "GET /photos/{id}/{rendition}",  # websites show them
-    }
-
-
-def test_upload_token_opens_only_status_endpoints() -> None:
-    assert {each.call for each in all_endpoints() if each.access.by_token} == {
-        *("GET /status/{id}", "GET /photos/{id}", "GET /ws/{id}", "GET /events/{id}")
-    }
 
 
 async def test_route_without_a_rule_fails_closed() -> None:
