@@ -8,7 +8,7 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.pictures.edit import LastEdit, PhotoEdit
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.presets.visibility import Access, Restriction
-from photo_pipeline.domain.stage import Picture
+from photo_pipeline.domain.stage import EDITED, Picture
 from photo_pipeline.settings import read_settings
 from photo_pipeline.stages import load_all
 from photo_pipeline.tools.check.processing import check_presets
@@ -55,6 +55,8 @@ APPROVED = verdict(Verdict.APPROVED)
         ({}, cropped(original_released=False), "PUBLIC PUBLIC PUBLIC"),
         ({}, cropped(original_released=False) | APPROVED, "HELD PUBLIC PUBLIC"),
         ({}, cropped(original_released=True) | APPROVED, "PUBLIC PUBLIC PUBLIC"),
+        ({}, {"edit": PhotoEdit(crop=(0, 0, 0.5, 0.5))} | APPROVED, "HELD PUBLIC PUBLIC"),
+        ({}, {"edit": PhotoEdit(flip=True)} | APPROVED, "PUBLIC PUBLIC PUBLIC"),
     ],
 )
 def test_access_follows_from_preset_verdict_and_edit(table, fields, expected):
@@ -73,6 +75,14 @@ def test_renditions_that_ignore_the_edit_are_withheld():
     photo = with_slot(photo, "resize", facts={"width": 2})  # as a release without edits stores it
     assert photo.access("1280", "resize") is Access.WITHHELD
     assert photo.access("original") is Access.PUBLIC
+
+
+def test_renditions_that_match_the_edit_are_public():
+    unedited = with_slot(make_photo(("resize",)), "resize", facts={"width": 2})
+    edited = make_photo(("resize",), **cropped(original_released=True))
+    edited = with_slot(edited, "resize", facts={"width": 1, EDITED: True})
+    assert unedited.access("1280", "resize") is Access.PUBLIC
+    assert edited.access("1280", "resize") is Access.PUBLIC
 
 
 @pytest.mark.parametrize("unblurred", ["signed", "withheld"])
