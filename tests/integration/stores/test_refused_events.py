@@ -75,3 +75,15 @@ async def test_repeated_event_shows_nothing_that_was_deleted_since(database: Dat
     assert (event.event_id, event.photo.status) == (deleted.event_id, PhotoStatus.DELETED)
     assert not event.photo.renditions
     assert await refused.store.first(1) == []
+
+
+async def test_event_is_dropped_if_another_change_has_its_revision(database: Database) -> None:
+    world = World()
+    refused = await _keep(database, world, 1)
+    (event,) = world.publisher.outcomes
+    # An older backup is restored, and the photo reaches the same revision again.
+    photo = await world.photos.get(event.photo_id)
+    await world.photos.become(photo.model_copy(update={"recovered_at_revision": 1}))
+    await refused.resend()
+    assert _offered(refused) == []
+    assert await refused.store.first(1) == []

@@ -187,6 +187,17 @@ async def test_a_redelivered_attempt_is_recorded_before_the_decode(world: World)
     assert (await world.photos.get(photo.id)).stages["first"].attempts == 1
 
 
+async def test_a_redelivered_message_runs_only_its_own_stage(world: World) -> None:
+    """So that a crash can be blamed on a stage."""
+    await world.accept(make_photo())
+    body = world.publisher.queues["first"].popleft()
+
+    assert await world.deliver("first", body, redelivered=True)
+
+    assert [world.executor.runs[stage] for stage in ("first", "second", "third")] == [1, 0, 0]
+    assert len(world.publisher.queues["second"]) == 1
+
+
 @pytest.mark.parametrize(
     "error", [UnreadableImageError("late"), BlobUnavailableError("late")], ids=["fail", "retry"]
 )

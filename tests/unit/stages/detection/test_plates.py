@@ -105,7 +105,12 @@ def test_one_search_serves_sizes_crops_and_watermarks(finder: MagentaFinder) -> 
 @pytest.mark.usefixtures("finder")
 @pytest.mark.parametrize(
     "edit",
-    [{"flip": True}, {"crop": [0.26, 0.5, 0.5, 0.5]}, {"rotate": 90, "crop": [0, 0.26, 1, 0.5]}],
+    [
+        {"flip": True},
+        {"rotate": 90},
+        {"crop": [0.26, 0.5, 0.5, 0.5]},
+        {"rotate": 90, "crop": [0, 0.26, 1, 0.5]},
+    ],
 )
 def test_edit_reveals_no_plate(edit: dict[str, Any]) -> None:
     assert_hidden(renditions(save(photo(), "PNG"), edit=edit), edit=edit)
