@@ -15,7 +15,7 @@ import pytest
 from PIL import Image
 
 from photo_pipeline.client import Client
-from released.releases import LATEST_FIRST, source_of
+from released.releases import FOLDER, LATEST_FIRST, since, source_of
 from support import manual
 from support.guides import UNDERSTANDING, Reader
 from support.paths import SAMPLES
@@ -29,6 +29,7 @@ VERSION_0_1 = ("68c151b", "4a95f8c")
 VERSION_0_2 = "69338d9"
 VERSION_0_3 = "4f10142"
 VERSION_0_4 = "91d38d4"
+VERSION_0_8 = "543e70e"
 BEFORE_0_5 = (*VERSION_0_1, VERSION_0_2, VERSION_0_3, VERSION_0_4)
 WORKERS = "resize,watermark,detect,reconcile,monitor"
 CAT, COFFEE, PERSON = (SAMPLES / f"{name}.jpg" for name in ("cat-small", "coffee-gps", "astronaut"))
@@ -140,9 +141,16 @@ async def test_upgrade_keeps_photos_and_adds_features(
     assert await _found(operator, "/photos?outdated=true") == []
     assert await _found(operator, "/review") == [ids["held"]]
 
+    await _until_recorded(space, release, ids)
+
+
+async def _until_recorded(space: Space, release: str, ids: dict[str, str]) -> None:
+    """Wait until the photos have exactly the recovery records that they need."""
     takedowns = {(ids[kind], kind) for kind in ("rejected", "deleted")}
     if release not in BEFORE_0_5:  # with each takedown, these record the photo's preset
         takedowns.add((ids["rejected"], "restricted"))
+    if FOLDER / release in since(VERSION_0_8):  # these also record the hold of a first run
+        takedowns.add((ids["held"], "restricted"))
 
     def are_recorded() -> bool:
         records = {(file.name.split(".")[0], file.name.split(".")[2]) for file in space.takedowns()}
