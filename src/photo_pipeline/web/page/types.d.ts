@@ -17,6 +17,7 @@ type KeptField =
   | "created_at"
   | "taken_at"
   | "placeholder"
+  | "picture_version"
   | "moderation"
   | "private"
   | "public"

@@ -3,7 +3,8 @@
 import { fetchJson } from "../service/api.js";
 import { asTerms, readChosen } from "../service/chosen.js";
 import { beginJob } from "../service/jobs.js";
-import { merge } from "../service/photos.js";
+import { inProgress, merge } from "../service/photos.js";
+import { changeSeenPicture } from "../service/seen-picture.js";
 import { isFixed, may, mayEdit, tokenOwner } from "../service/session.js";
 import { whyNotPublic } from "../service/visibility.js";
 import { confirmUndo } from "./confirmation.js";
@@ -20,9 +21,10 @@ export const maySetPrivate = () => mayEdit() && !isFixed("private");
 
 /** Ask whether to hide or to publish *n* chosen photos (null if unknown). *done* gets the errors by photo. */
 export function openVisibilityDialog(chosen, n, done = (_errors) => {}) {
+  const seen = seenPictures(chosen); // the photos may change behind the dialog
   const choose = (isPrivate) => async () => {
     dialog.close();
-    const errors = await setPrivate(chosen, isPrivate);
+    const errors = await setPrivate(chosen, isPrivate, seen);
     if (errors) done(errors);
   };
   const dialog = openDialog(
@@ -48,12 +50,19 @@ export function openVisibilityDialog(chosen, n, done = (_errors) => {}) {
 export const undoHidingJob = (id) =>
   confirmUndo(id, t("visibility.undoHelp"), () => setPrivate({ hidden_by_job: id }, false));
 
+/** Copies of the chosen photos whose finished picture the user may have seen, by id. Search terms name no picture. */
+function seenPictures(chosen) {
+  const shown = Array.isArray(chosen) ? chosen.filter((photo) => !photo.stale && !inProgress(photo)) : [];
+  // Events raise the `revision` of a loaded photo, but its picture is from the revision that was `read`.
+  return new Map(shown.map((photo) => [photo.id, { ...photo, revision: photo.read ?? photo.revision }]));
+}
+
 /** Set `private` of the chosen photos. Resolve to the errors by photo, or to null if the work is incomplete. */
-export async function setPrivate(chosen, isPrivate) {
+export async function setPrivate(chosen, isPrivate, seen = seenPictures(chosen)) {
   const { ids } = asTerms(chosen);
   const usesJob = may("operate") && (!ids || ids.length > MAX_REQUESTS);
   try {
-    return await (usesJob ? runJob(chosen, isPrivate) : sendRequests(chosen, isPrivate));
+    return await (usesJob ? runJob(chosen, isPrivate) : sendRequests(chosen, isPrivate, seen));
   } catch (error) {
     toast(t("operations.didNotWork", { reason: error.message }));
     return null;
@@ -71,9 +80,11 @@ async function runJob(chosen, isPrivate) {
   return job.failed || job.left ? null : new Map();
 }
 
-async function sendRequests(chosen, isPrivate) {
+async function sendRequests(chosen, isPrivate, seen) {
   async function send({ id }) {
-    const document = await fetchJson(`/photos/${id}`, { method: "PATCH", body: { private: isPrivate } });
+    const patch = (revision) => fetchJson(`/photos/${id}`, { method: "PATCH", body: { private: isPrivate }, revision });
+    const publishesSeen = !isPrivate && seen.has(id); // no change may keep a photo from being hidden
+    const document = await (publishesSeen ? changeSeenPicture(seen.get(id), patch) : patch());
     merge(document);
     // The API ignores a token's request to publish what a key has hidden.
     if (document.private !== isPrivate) throw new Error(t("visibility.refused"));

@@ -87,6 +87,7 @@ const KEPT = [
   "created_at",
   "taken_at",
   "placeholder",
+  "picture_version",
   "moderation",
   "private",
   "public",

@@ -42,7 +42,7 @@ function sourceOf(state) {
   const { photo } = state;
   if (state.isRevealed) {
     const shown = rendition(photo, Infinity);
-    const url = reviewedUrl(`/review/${photo.id}/${shown?.name ?? "original"}`, photo.replacement?.at);
+    const url = reviewedUrl(`/review/${photo.id}/${shown?.name ?? "original"}`, photo.revision);
     return { url, shown };
   }
   if (held(photo)) return {};

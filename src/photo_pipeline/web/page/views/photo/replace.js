@@ -7,6 +7,7 @@ import { reason, t } from "../../parts/text.js";
 import { button, icon, openDialog, toast } from "../../parts/ui.js";
 import { ApiError, apiUrl, reportKeyNeeded } from "../../service/api.js";
 import { inProgress, isRejected, refreshQuietly } from "../../service/photos.js";
+import { changeSeenPicture } from "../../service/seen-picture.js";
 import { pickFiles } from "../../uploads/choose.js";
 
 /** @param {Api.StatusDocument} photo */
@@ -55,7 +56,7 @@ async function replace(photo, file, form) {
   const progress = new ProgressToast(t("photo.replace.sending", { file: file.name }), 1);
   progress.show();
   try {
-    await send(photo, form, (share) => progress.show(share));
+    await changeSeenPicture(photo, (revision) => send(photo.id, revision, form, (share) => progress.show(share)));
     toast(t("photo.replace.sent", { file: file.name })); // the notice in the photo view reports the rest
     refreshQuietly(photo);
   } catch (error) {
@@ -66,10 +67,11 @@ async function replace(photo, file, form) {
 }
 
 /** Use XMLHttpRequest, because fetch does not report upload progress. */
-const send = ({ id }, form, onProgress) =>
+const send = (id, revision, form, onProgress) =>
   new Promise((resolve, reject) => {
     const request = new XMLHttpRequest();
     request.open("PUT", apiUrl(`/photos/${id}/original`));
+    request.setRequestHeader("If-Match", `"${revision}"`);
     request.responseType = "json";
     request.upload.onprogress = ({ loaded, total }) => onProgress(loaded / total);
     request.onloadend = () => {

@@ -1,7 +1,7 @@
 // Reject photos outside of the review queue, and confirm or undo rejections.
 
 import { sendEach } from "../../parts/send-each.js";
-import { t } from "../../parts/text.js";
+import { reason, t } from "../../parts/text.js";
 import { toast } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { now } from "../../service/clock.js";
@@ -97,13 +97,19 @@ async function undoBlocked(photos, blocked) {
   const { done, errors } = await sendEach(photos, t("review.rejection.progress"), async (photo) => {
     if (!blocked.includes(photo)) return photo;
     const current = await refresh(photo.id);
-    if (hasSameRejection(current, photo)) await fetchJson(`/known/${photo.id}`, { method: "DELETE" });
+    if (!undoObstacle(current, photo)) await fetchJson(`/known/${photo.id}`, { method: "DELETE" });
     return photo;
   });
   await undoRejections([...done, ...errors.keys()]); // without those that Stop has left
 }
 
-const hasSameRejection = (current, { moderation }) => isRejected(current) && current.moderation.at === moderation.at;
+/** Why the rejection of a photo that the moderator has *seen* cannot be undone in its *current* state; else null. */
+function undoObstacle(current, seen) {
+  if (!isRejected(current) || current.moderation.at !== seen.moderation.at) return t("review.rejection.overruled");
+  // Undo may publish the photo, with a picture or texts that its owner has changed since.
+  const isEdited = current.timeline.some(({ type, revision }) => type === "photo.edited" && revision > seen.revision);
+  return isEdited ? reason("precondition_failed") : null;
+}
 
 /**
  * Give rejected *photos* their earlier state. Resolve to the status documents of those that have it.
@@ -115,7 +121,8 @@ export async function undoRejections(photos) {
     const { id } = photo;
     // Without the status document, an earlier approval cannot be checked, and is not restored.
     const current = may("read") ? await refresh(id) : { ...photo, timeline: [] };
-    if (!hasSameRejection(current, photo)) throw new Error(t("review.rejection.overruled"));
+    const obstacle = undoObstacle(current, photo);
+    if (obstacle) throw new Error(obstacle);
     const verdict = wasApproved(current) && !current.report_count ? "approve" : "undecided"; // an approval closes reports
     const document = await postVerdict(id, { verdict }, current.revision);
     merge(document);

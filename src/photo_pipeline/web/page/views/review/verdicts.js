@@ -7,6 +7,7 @@ import { fetchJson } from "../../service/api.js";
 import { recount } from "../../service/counts.js";
 import { isRejected } from "../../service/photos.js";
 import { userName } from "../../service/session.js";
+import { judgedRevision, recordVerdict } from "./revisions.js";
 
 const STORED = "decided";
 const KEPT = 20; // decisions that can be undone after a reload
@@ -18,7 +19,7 @@ export const ANONYMOUS = "web page";
 
 let decided = []; // for Undo: the items of each decision
 const confirmed = new Map(); // id: {at}, when the API confirmed its verdict; Infinity until then
-const revisions = new Map(); // id: the revision that this browser's latest verdict made; LOST without a response
+const revisions = new Map(); // for Undo, by id: the revision of this browser's latest verdict; LOST without a response
 let last = Promise.resolve([]);
 let unsent = 0;
 
@@ -113,10 +114,12 @@ export const hasUnseenReports = (item, photo) => photo.report_count > (item.repo
 /** Send one verdict, unless somebody else has changed the photo. Resolve to the `photo`, or to an `error`. */
 async function sendOne(item, body, mark) {
   try {
-    const revision = await seenRevision(item);
-    const post = body.verdict === "undecided" ? postWithdrawal : postVerdict;
-    const photo = await post(item.id, body, revision);
-    if (!hasUnseenReports(item, photo)) revisions.set(item.id, photo.revision);
+    const photo =
+      body.verdict === "undecided"
+        ? await postWithdrawal(item.id, body, await decidedRevision(item))
+        : await postVerdict(item.id, body, judgedRevision(item));
+    revisions.set(item.id, photo.revision);
+    if (!hasUnseenReports(item, photo)) recordVerdict(item, photo.revision);
     mark.at = performance.now();
     return { photo };
   } catch (error) {
@@ -133,7 +136,7 @@ async function sendOne(item, body, mark) {
 }
 
 /** The revision of *item* as it was shown, or the later one that this browser's own verdict made. */
-async function seenRevision({ id, revision }) {
+async function decidedRevision({ id, revision }) {
   const own = revisions.get(id) === LOST ? (await ownDecisions()).get(id)?.revision : revisions.get(id);
   return Math.max(revision, own ?? 0);
 }

@@ -5,6 +5,7 @@ import { keyName, t } from "../../parts/text.js";
 import { button, classes, icon, keyHint, outline } from "../../parts/ui.js";
 import { useSharpest, zoomButton, zoomFrame } from "../../parts/zoom.js";
 import { apiUrl } from "../../service/api.js";
+import { lookKey, shownRevision } from "./revisions.js";
 
 const KEPT = 4;
 const PIXELS = 1280;
@@ -23,15 +24,16 @@ export function preload(item) {
 }
 
 /** The URL of an uncropped picture with this longest side, else of the next larger one, or of the largest. */
-export function pictureOf({ pictures, whole = {}, replaced_at: replaced = null }, pixels) {
+export function pictureOf(item, pixels) {
+  const { pictures, whole = {} } = item;
   const sizes = Object.entries(whole).sort(([, a], [, b]) => a - b);
   const [name] = sizes.find(([, size]) => size >= pixels) ??
     sizes.at(-1) ?? [1280 in pictures ? 1280 : Object.keys(pictures)[0]];
-  return reviewedUrl(pictures[name], replaced);
+  return reviewedUrl(pictures[name], shownRevision(item));
 }
 
-/** The URL of a picture for moderators. A *replaced* file gets another one, because a page reuses the images it has. */
-export const reviewedUrl = (path, replaced) => apiUrl(replaced ? `${path}?v=${Date.parse(replaced)}` : path);
+/** The URL of a picture for moderators. It names the *revision*, because a page reuses even no-store images. */
+export const reviewedUrl = (path, revision) => apiUrl(`${path}?v=${revision}`);
 
 /** Outline the lines of text that hold the photo. */
 function textBoxes(/** @type {Api.ReviewItem} */ { text: lines = [] }) {
@@ -74,7 +76,7 @@ export function viewer(item, shown, isOpen, unveil) {
     "div",
     { class: "viewer" },
     // The key gives each picture its own element, which cannot show the previous picture while it loads.
-    h(ReviewedPicture, { key: `${item.id} ${item.replaced_at}`, item, shown, isOpen }),
+    h(ReviewedPicture, { key: lookKey(item), item, shown, isOpen }),
     isOpen ? zoomButton(shown.zoom) : unveilButton(unveil),
   );
 }

@@ -4,6 +4,7 @@ import { h, useState } from "../../../parts/preact.js";
 import { t } from "../../../parts/text.js";
 import { button, count, openDialog, toast } from "../../../parts/ui.js";
 import { fetchJson } from "../../../service/api.js";
+import { changeSeenPicture } from "../../../service/seen-picture.js";
 import { CropFrame } from "./frame.js";
 import {
   draftOf,
@@ -85,8 +86,9 @@ function Editor({ photo, saved, close }) {
     const before = requestOf(draftOf(photo));
     if (isSame(body, before)) return close();
     if (isSame(body.edit, before.edit)) body.edit = undefined; // rounded, it might count as a new one
+    const send = (revision) => fetchJson(`/photos/${photo.id}`, { method: "PATCH", body, revision });
     try {
-      const response = await fetchJson(`/photos/${photo.id}`, { method: "PATCH", body });
+      const response = await changeSeenPicture(photo, send); // the draft would undo another user's crop
       close();
       toast(t("editor.saved", { name: photo.filename }));
       saved(response);

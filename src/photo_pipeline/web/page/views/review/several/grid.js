@@ -84,6 +84,7 @@ function OfferedPhoto({ entry, toggleAside, loaded }) {
       h("img", { ref: image, src, alt: item.filename, decoding: "async" }),
       h("span", { class: "mark" }, icon("check"), icon("cross")),
     ),
+    entry.hasChanged && entry.aside && h("p", { class: "changed", role: "alert" }, t("review.several.changed")),
     reportList(item),
     writtenTexts(item),
   );

@@ -2,6 +2,7 @@
 
 import { held } from "../../../service/photos.js";
 import { NEW_WATERMARK, SIMILAR } from "../facts.js";
+import { lookKey } from "../revisions.js";
 import { allSent, recall } from "../verdicts.js";
 import { readWaiting } from "../waiting.js";
 
@@ -28,7 +29,8 @@ const setAside = new Set(); // ids; it outlives the view
 /**
  * @typedef {object} Entry
  * @property {Api.ReviewItem} item
- * @property {boolean} aside Whether the moderator has set the photo aside.
+ * @property {boolean} aside Whether the photo is set aside.
+ * @property {boolean} hasChanged Whether the photo has changed after the moderator saw it.
  * @property {number} seenAt When the moderator had seen the photo; Infinity until then.
  * @property {HTMLImageElement} [image] Its picture, once that has loaded.
  */
@@ -39,6 +41,8 @@ export class SeveralState {
   isRead = false;
   error = null; // of the latest read
   #reads = 0;
+  /** @type {Map<string, Entry>} The latest entry of each undecided photo, which may leave the grid during a run. */
+  #latest = new Map();
 
   /** @param {"detection" | "report"} cause */
   constructor(cause) {
@@ -70,6 +74,7 @@ export class SeveralState {
   /** Remove the *approved* entries, and leave the photos that are set aside to the single review. */
   remove(approved) {
     for (const { item, aside } of this.entries) if (aside) setAside.add(item.id);
+    for (const { item } of approved) this.#latest.delete(item.id);
     this.entries = this.entries.filter((entry) => !entry.aside && !approved.includes(entry));
   }
 
@@ -82,18 +87,24 @@ export class SeveralState {
     this.error = null;
   }
 
-  /** A photo that is already shown keeps its entry, but gets the new item: a verdict names the current revision. */
   #fill(items) {
-    this.entries = items.slice(0, MAX_PHOTOS).map((item) => {
-      const entry = this.entries.find((one) => looksSame(one.item, item));
-      return Object.assign(entry ?? { aside: false, seenAt: Infinity }, { item });
-    });
+    this.entries = items.slice(0, MAX_PHOTOS).map((item) => this.#entryOf(item));
+    for (const entry of this.entries) this.#latest.set(entry.item.id, entry);
+  }
+
+  /** A photo that changes after it was seen is set aside, because nobody notices a new picture among twenty. */
+  #entryOf(item) {
+    const before = this.#latest.get(item.id);
+    if (!before) return { item, aside: false, hasChanged: false, seenAt: Infinity };
+    const isSame = looksSame(before.item, item);
+    if (isSame && this.entries.includes(before)) return Object.assign(before, { item });
+    const isOutdated = !isSame && before.seenAt < Infinity;
+    return { item, aside: before.aside || isOutdated, hasChanged: before.hasChanged || isOutdated, seenAt: Infinity };
   }
 }
 
-/** Whether the tile of one item also shows the other. After a new file or report, the moderator must look again. */
-const looksSame = (one, other) =>
-  one.id === other.id && one.replaced_at === other.replaced_at && one.report_count === other.report_count;
+/** Whether the tile of one item also shows the other. A report that is only counted makes no revision. */
+const looksSame = (one, other) => lookKey(one) === lookKey(other) && one.report_count === other.report_count;
 
 async function readOffered(cause) {
   await Promise.all([allSent(), recall()]);

@@ -62,6 +62,7 @@ export function Panel({ state, picture, actions, shortcuts }) {
       h("h1", {}, complete ? t("review.waiting", { n: items.length }) : t("review.moreThan", { n: PAGE })),
       h("p", {}, h("span", {}, item.filename), t("search.withPreset", { name: item.preset })),
     ),
+    state.hasChanged && h("p", { class: "changed", role: "alert" }, t("review.changed")),
     why(item),
     watermark(item),
     form?.verdict === "approve" && approveForm(settle, cancel),

@@ -13,6 +13,7 @@ import { hasBlocked, sentences, sideEffects } from "../outcome.js";
 import { openRejectDialog } from "../reject-dialog.js";
 import { reject as rejectPhotos } from "../rejections.js";
 import { CAUSES } from "../reports.js";
+import { judgedRevision, lookKey } from "../revisions.js";
 import { open } from "../veil.js";
 import { allSent, decide, hasIgnored, hasUnseenReports, isUndoable, latest, undo, withdraw } from "../verdicts.js";
 import { preload, viewer } from "../viewer.js";
@@ -33,7 +34,7 @@ export function SingleView({ query, id }) {
   const shortcuts = useRef(null);
   const state = useMemo(() => new ReviewState(cause, id), []);
   const item = state.shown;
-  const picture = useMemo(() => item && new ShownPicture(redraw), [item?.id, item?.replaced_at, state.unveiled]);
+  const picture = useMemo(() => item && new ShownPicture(redraw), [item && lookKey(item), state.unveiled]);
   const actions = { unveil, approve, approveWithStatement, dismiss, reject, settle, undoDecision, cancel, move };
 
   useTitle(t("review.name"));
@@ -159,7 +160,8 @@ export function SingleView({ query, id }) {
     state.unconfirmed = items;
     sent.then((confirmed) => {
       if (confirmed && state.unconfirmed === items) state.unconfirmed = [];
-      if (confirmed?.some((photo, n) => hasUnseenReports(items[n], photo))) read();
+      const hasChanged = (photo, n) => photo.revision > judgedRevision(items[n]) || hasUnseenReports(items[n], photo);
+      if (confirmed?.some(hasChanged)) read();
     });
     showResult(sent);
     return true;

@@ -1,5 +1,6 @@
 // The state of the single review: the queue of photos that wait, and the position in it.
 
+import { lookKey } from "../revisions.js";
 import { isOpen } from "../veil.js";
 import { recall, undecided } from "../verdicts.js";
 import { readOne, readWaiting } from "../waiting.js";
@@ -16,6 +17,7 @@ export class ReviewState {
   /** @type {{verdict: "approve" | "reject", item: Api.ReviewItem}} The open form for a statement or a reason. */
   form = null;
   #at = 0;
+  #changedId = null; // of the photo that has changed while it was shown
   #firstId;
   #reads = 0;
 
@@ -36,6 +38,11 @@ export class ReviewState {
   get shown() {
     if (this.error) return undefined;
     return this.form?.item ?? this.current;
+  }
+
+  /** Whether the shown photo has changed while the moderator looked at it. */
+  get hasChanged() {
+    return this.shown === this.current && this.current?.id === this.#changedId;
   }
 
   get next() {
@@ -59,6 +66,8 @@ export class ReviewState {
     const changed = this.complete !== !next || !areSame(items, this.items);
     const index = items.findIndex((item) => item.id === id);
     const gone = index < 0 ? this.current : undefined;
+    if (this.unveiled && this.current && index >= 0 && lookKey(items[index]) !== lookKey(this.current))
+      this.#changedId = id;
     this.reasons = reasons;
     this.complete = !next;
     if (changed) this.items = items;
@@ -77,6 +86,7 @@ export class ReviewState {
   move(by) {
     this.#moveTo(this.#at + by);
     this.unveiled = isOpen();
+    this.#changedId = null;
   }
 
   /** Remove a photo after its verdict. */
