@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable
 from os import environ
-from typing import Annotated
+from typing import Annotated, Literal
 
 import accounts
 import portfolio
@@ -23,6 +23,7 @@ app.include_router(reports.router)
 app.include_router(portfolio.router)
 
 Text = Annotated[str, Form(max_length=200)]
+Preset = Annotated[Literal["gallery", "avatar"], Form()]  # what users may choose
 
 
 @app.middleware("http")
@@ -53,11 +54,11 @@ async def home(request: Request, user: User) -> Response:
 
 
 @app.post("/token")
-async def issue_token(user: User) -> Token:
-    """Give access to this user's photos for an hour. Uploads are credited to the user."""
+async def issue_token(user: User, preset: Preset = "gallery") -> Token:
+    """Give access to this user's photos for an hour. Uploads get *preset* and the user's name."""
     if user is None:
         raise HTTPException(401)
-    return await photos.create_token(user.id, preset="gallery", creator=user.name)
+    return await photos.create_token(user.id, preset=preset, creator=user.name)
 
 
 @app.post("/sign-up")

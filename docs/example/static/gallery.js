@@ -10,7 +10,7 @@ const message = document.querySelector("#message");
 const progress = document.querySelector("progress");
 
 async function show(query = "") {
-  const { items, next_cursor } = await call(`/photos?status=done${query}`);
+  const { items, next_cursor } = await call(`/photos?preset=gallery&status=done${query}`);
   gallery.replaceChildren(...(query ? gallery.children : []), ...items.map(card));
   more.hidden = !next_cursor;
   more.onclick = () => show(`&cursor=${next_cursor}`).catch(report);
@@ -20,7 +20,7 @@ function card(photo) {
   const figure = document.querySelector("#card").content.firstElementChild.cloneNode(true);
   const image = figure.querySelector("img");
   figure.querySelector("a").href = `/photos/${photo.id}`;
-  // The version changes with the pictures, so browsers can keep these URLs for a year.
+  // The version changes with the pictures, so no cache has an old picture under these URLs.
   const crop = (width) => `${service}/photos/${photo.id}/w${width}-4x3?v=${photo.picture_version} ${width}w`;
   image.srcset = WIDTHS.map(crop).join(", ");
   image.alt = photo.alt_text ?? photo.filename;
@@ -37,11 +37,12 @@ function card(photo) {
 
 async function add(file) {
   message.textContent = `Uploading ${file.name}…`;
-  const id = await upload(file, (share) => (progress.value = share));
-  message.textContent = `Processing ${file.name}…`;
-  progress.removeAttribute("value");
-  const { status, error } = await call(`/status/${id}?wait=45`);
-  if (status !== "done") throw new Error(error?.message ?? "Not ready yet. Reload the page later.");
+  await upload(file, "gallery", (share) => {
+    progress.value = share;
+    if (share < 1) return;
+    message.textContent = `Processing ${file.name}…`;
+    progress.removeAttribute("value");
+  });
 }
 
 function report(error) {

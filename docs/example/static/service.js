@@ -5,17 +5,15 @@ const RENEW_AFTER_MS = 30 * 60_000; // half of a token's lifetime
 const RETRY_DELAYS_MS = [1000, 3000, 10_000];
 const RETRY_STATUSES = [0, 408, 502, 503, 504]; // 0: the connection was lost
 
-let token;
-let renewAt = 0;
+const byPreset = {}; // each token uploads with one preset, and reads all of the user's photos
 
-async function authorization() {
-  if (Date.now() >= renewAt) {
-    const response = await fetch("/token", { method: "POST" });
+async function authorization(preset = "gallery") {
+  if (Date.now() >= (byPreset[preset]?.renewAt ?? 0)) {
+    const response = await fetch("/token", { method: "POST", body: new URLSearchParams({ preset }) });
     if (!response.ok) throw new Error("Please sign in again.");
-    ({ token } = await response.json());
-    renewAt = Date.now() + RENEW_AFTER_MS;
+    byPreset[preset] = { ...(await response.json()), renewAt: Date.now() + RENEW_AFTER_MS };
   }
-  return `Bearer ${token}`;
+  return `Bearer ${byPreset[preset].token}`;
 }
 
 export async function call(path, method = "GET", json = undefined) {
@@ -25,28 +23,30 @@ export async function call(path, method = "GET", json = undefined) {
   return response.json();
 }
 
-/** Returns the photo's id. All attempts have the same Idempotency-Key, so they create one photo. */
-export async function upload(file, onProgress) {
+/** Returns the processed photo. All attempts have the same Idempotency-Key, so they create one photo. */
+export async function upload(file, preset, onProgress) {
   const key = crypto.randomUUID();
-  let xhr = await send(file, key, onProgress);
+  let xhr = await send(file, preset, key, onProgress);
   for (const delay of RETRY_DELAYS_MS) {
     if (!RETRY_STATUSES.includes(xhr.status)) break;
     await new Promise((resolve) => setTimeout(resolve, delay));
-    xhr = await send(file, key, onProgress);
+    xhr = await send(file, preset, key, onProgress);
   }
   if (xhr.status !== 202) throw new Error(xhr.response?.detail ?? "The upload failed. Please try again.");
-  return xhr.response.id;
+  const photo = await call(`/status/${xhr.response.id}?wait=45`);
+  if (photo.status !== "done") throw new Error(photo.error?.message ?? "Not ready yet. Reload the page later.");
+  return photo;
 }
 
 // Unlike fetch, XMLHttpRequest reports the progress of an upload.
-async function send(file, key, onProgress) {
+async function send(file, preset, key, onProgress) {
   const body = new FormData();
   body.append("file", file);
   const xhr = Object.assign(new XMLHttpRequest(), { responseType: "json" });
   xhr.open("POST", `${service}/upload/`);
-  xhr.setRequestHeader("Authorization", await authorization());
+  xhr.setRequestHeader("Authorization", await authorization(preset));
   xhr.setRequestHeader("Idempotency-Key", key);
-  xhr.upload.onprogress = ({ loaded, total }) => onProgress(loaded / total);
+  xhr.upload.onprogress = ({ loaded, total }) => onProgress?.(loaded / total);
   return new Promise((resolve) => {
     xhr.onloadend = () => resolve(xhr);
     xhr.send(body);

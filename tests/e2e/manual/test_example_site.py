@@ -27,6 +27,7 @@ MARKUP = "<b>Zoë</b> & Co"
 ADAS_PHOTOS = ("mountains-orientation-3.jpg", "rocket-adobe-rgb.jpg", "coffee-gps.jpg")
 OF_MODERATION = ("reports.py", "verdict.js", "photo.html")
 OF_PRIVACY = ("portfolio.py", "privacy.js", "portfolio.html")
+OF_AVATARS = ("avatar.js",)
 OF_THE_SERVICE = re.compile(
     r'photo_pipeline|PHOTO_|photos?\.|[Ww]ebhook|event\b|token|call\(|response\.json|cursor|"file"'
 )
@@ -137,6 +138,25 @@ async def hide_and_publish(owner: Page, visitor: Page) -> None:
         await visitor.locator("img").first.evaluate("image => image.decode()")
         assert "sig=" not in await visitor.content()
     assert (await visitor.request.get(f"{portfolio}?cursor=nonsense")).status == 400
+    await visitor.goto("/")
+
+
+async def change_avatar_twice(owner: Page, visitor: Page, client: Client) -> None:
+    """The second avatar replaces the first, and neither is among the user's three photos."""
+    for name in ("astronaut.jpg", "cat-small.jpg"):
+        await owner.get_by_label("Change your avatar").set_input_files(SAMPLES / name)
+        await expect(owner.get_by_label("Change your avatar")).to_have_value("")
+        await expect(owner.get_by_role("status")).to_be_empty()
+    (avatar,) = (await client.search(preset="avatar")).items
+    assert avatar.filename == "cat-small.jpg"
+    await owner.reload()
+    await visitor.goto(await owner.get_by_role("link", name="My public page").get_attribute("href"))
+    for page in (owner, visitor):
+        await expect(page.locator("#gallery img")).to_have_count(len(ADAS_PHOTOS))
+        await expect(page.locator("#avatar")).to_be_visible()
+        await page.locator("#avatar").evaluate("image => image.decode()")
+        assert avatar.id in await page.locator("#avatar").evaluate("image => image.currentSrc")
+    assert (await owner.request.post("/token", form={"preset": "default"})).status == 422
     await visitor.goto("/")
 
 
@@ -253,6 +273,7 @@ async def test_users_publish_report_appeal_and_leave(site: Site, pages: tuple[Pa
     await ada.reload()
     await expect(ada.locator("#gallery img")).to_have_count(len(ADAS_PHOTOS))
     await hide_and_publish(ada, zoe)
+    await change_avatar_twice(ada, zoe, clients["Ada Lovelace"])
     await ada.wait_for_load_state("networkidle")
     assert PASSWORD.encode() not in (site.data / "site.db").read_bytes()
 
@@ -283,18 +304,20 @@ async def test_users_publish_report_appeal_and_leave(site: Site, pages: tuple[Pa
 
 
 def test_at_most_45_lines_concern_the_service() -> None:
-    """Reports, appeals and private photos are optional, so their files do not count."""
+    """Reports, appeals, private photos and avatars are optional, so their lines do not count."""
 
     def statements(*patterns: str) -> list[str]:
         lines = [
             line.strip()
             for pattern in patterns
             for path in EXAMPLE.glob(pattern)
-            if path.name not in OF_MODERATION + OF_PRIVACY
+            if path.name not in OF_MODERATION + OF_PRIVACY + OF_AVATARS
             for line in path.read_text().splitlines()
         ]
         return [line for line in lines if line and not line.startswith(("#", "//", '"""'))]
 
     code = statements("app.py", "accounts.py", "common.py", "static/*.js", "templates/*")
     own = [line for line in code if OF_THE_SERVICE.search(line) and "secrets." not in line]
-    assert 20 < len(own + statements("presets.toml")) <= 45, "\n".join(own)
+    presets = statements("presets.toml")
+    own += presets[: presets.index("[avatar]")]
+    assert 20 < len(own) <= 45, "\n".join(own)
