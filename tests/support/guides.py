@@ -7,6 +7,7 @@
   One more tag may follow those of a list ``"tags"``, because doubtful tags depend on the processor.
 - Any other block is appended to the file that its paragraph names, such as "Save this as `a.py`:".
   Without such a name, it is an excerpt and is skipped.
+- The lines of a block's table ``["*"]`` go below that header, if the presets file already has it.
 
 Free ports replace 8000 (the API) and 3000 (the reader's site).
 """
@@ -43,6 +44,7 @@ _BLOCK: Final = re.compile(r"((?:^(?!```).+\n)*)\n```(\w+)\n((?s:.*?))^```$", re
 _FILE: Final = re.compile(r"`((?:data/site/)?[\w-]+\.(?:py|m?js|html|toml|csv))`")
 _PORT: Final = re.compile(r"(?:(?<=:)|(?<=port=)|(?<=listen\())(?:8000|3000)\b")
 _TAGS: Final = re.compile(r'("tags":\\\[[^]]+)(?=\\\])')  # in an escaped text
+_SHARED_TABLE: Final = re.compile(r'^\["\*"\].*\n(?P<lines>(?:(?!\[).*\n)*)', re.MULTILINE)
 _SHELL: Final = """
 set -aeo pipefail
 make() { if [ "$1" = run ]; then env -0 >.make-run; fi; }
@@ -152,15 +154,20 @@ class Reader:
             await api.terminate()
 
     async def _append(self, name: str, code: str) -> None:
-        with (self.folder / name).open("a") as file:
-            file.write(code)
+        file = self.folder / name
+        text = file.read_text() if file.exists() else ""
+        if not (name.endswith("presets.toml") and self._has_presets_file):
+            file.write_text(text + code)
+            return
+        before = await self.get("/presets")
+        file.write_text(with_presets(text, code))
 
         async def is_loaded() -> bool:
-            presets = (await self.get("/presets"))["presets"]
-            return tomllib.loads(code).keys() <= {preset["name"] for preset in presets}
+            after = await self.get("/presets")
+            names = {preset["name"] for preset in after["presets"]}
+            return after != before and tomllib.loads(code).keys() <= {"*", *names}
 
-        if name.endswith("presets.toml") and self._has_presets_file:
-            await until(is_loaded)
+        await until(is_loaded)
 
     async def _site_responds(self) -> bool:
         with suppress(aiohttp.ClientError):
@@ -178,6 +185,19 @@ async def reading(fleet: Fleet, folder: Path) -> AsyncIterator[Reader]:
         yield reader
     finally:
         await reader.close()
+
+
+def with_presets(text: str, block: str) -> str:
+    """Return the presets file *text* with *block*, whose shared keys replace earlier ones."""
+    old = _SHARED_TABLE.search(text)
+    new = _SHARED_TABLE.search(block)
+    if not (old and new):
+        return text + block
+    new_keys = re.findall(r"^[\w.]+ =", new["lines"], flags=re.MULTILINE)
+    old_lines = old["lines"].splitlines(keepends=True)
+    kept = "".join(line for line in old_lines if not line.startswith(tuple(new_keys)))
+    merged = text[: old.start("lines")] + kept + new["lines"] + text[old.end() :]
+    return merged + block.replace(new[0], "")
 
 
 def _matches(expected: str, printed: str) -> bool:

@@ -17,6 +17,8 @@ from support.exports import takeout_json, write_files
 from support.guides import SITE_SETUP, UNDERSTANDING, Reader, reading
 from support.manual import PAGES, blocks, page, section
 from support.node import esbuild
+from support.notices import PHONE, notice
+from support.ocr_model import ocr_model_folder
 from support.paths import ROOT, SAMPLES
 from support.servers.nginx import running_nginx
 from support.servers.ports import own_ports
@@ -35,7 +37,8 @@ def space(servers: EmbeddedServers, tmp_path_factory: pytest.TempPathFactory) ->
 async def fleet(space: Space, tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Fleet]:
     """Run the workers for all pages, and load the samples as ``make run`` does."""
     async with Fleet(space) as fleet:
-        await fleet.start("workers,search,reconcile", environment=UNDERSTANDING)
+        models = UNDERSTANDING | {"PHOTO_OCR_MODEL": str(ocr_model_folder())}
+        await fleet.start("workers,search,reconcile", environment=models)
         async with reading(fleet, tmp_path_factory.mktemp("samples")) as reader:
             await reader.run("photo-pipeline submit samples")
 
@@ -111,7 +114,7 @@ async def test_quickstart(reader: Reader, tmp_path: Path) -> None:
     assert (tmp_path / "original.jpg").read_bytes() == (SAMPLES / "coffee-gps.jpg").read_bytes()
 
 
-async def test_build_an_app(reader: Reader, page: Page) -> None:
+async def test_build_an_app(reader: Reader, page: Page, tmp_path: Path) -> None:
     await reader.follow(SITE_SETUP + PAGES["docs/guides/build-an-app.md"])
     await page.goto(reader.site, wait_until="networkidle")
     await page.locator("input").set_input_files(SAMPLES / "astronaut.jpg")
@@ -125,6 +128,30 @@ async def test_build_an_app(reader: Reader, page: Page) -> None:
     await until(webhook_arrived)
     async with reader.fleet.http.post(f"{reader.site}/webhook", data="{}") as response:
         assert response.status == 401
+
+    advert = tmp_path / "advert.png"
+    notice("Bakery", PHONE).convert("RGB").save(advert)
+    for preset in ("listing", "avatar", "document"):
+        await page.locator("select").select_option(preset)
+        await page.locator("input").set_input_files([])
+        await page.locator("input").set_input_files(advert)
+        await expect(page.locator("body")).to_contain_text(
+            f"This {preset} is not public.", timeout=DEADLINE_S * 1000
+        )
+    site = Client(reader.url, reader.variables["PHOTO_API_KEY"])
+    document, avatar, listing, public = (await site.search(owner="ada", limit=4)).items
+    for held in (avatar, listing):
+        assert (await site.status(held.id)).moderation.reason == "text found: phone"
+    visitor = Client(reader.url, (tmp_path / "data/site/visitor.key").read_text().strip())
+    ids = [document.id, avatar.id, listing.id, public.id]
+    assert [photo.id for photo in (await visitor.search_as_visitor(id=ids)).items] == [public.id]
+    for path, status in [
+        (f"{document.id}/640", 403),
+        (f"{public.id}/640", 403),
+        (f"{public.id}/640-watermarked", 200),
+    ]:
+        async with reader.fleet.http.get(f"{reader.url}/photos/{path}") as response:
+            assert response.status == status, path
 
 
 @pytest.mark.usefixtures("same_utc_day")

@@ -14,7 +14,8 @@ from photo_pipeline.imaging.decode import header, limited_reads
 from photo_pipeline.imaging.decode.animation import MAX_DECODED_PIXELS
 from photo_pipeline.imaging.decode.readers import gif, jpeg, profiles
 from photo_pipeline.stages import load
-from support.manual import PAGES, blocks, page, section
+from support.guides import with_presets
+from support.manual import PACKAGE, PAGES, blocks, page, section
 
 
 def test_the_page_lists_all_input_formats() -> None:
@@ -54,6 +55,21 @@ def test_the_presets_of_the_pages_are_valid() -> None:
     signed, sold = examples["docs/reference/access.md"]
     assert make_presets(tomllib.loads(sold), stages).named("agency").reserved
     assert make_presets(tomllib.loads(signed), stages).named("members").serve is Serve.SIGNED
+
+
+def test_the_guides_extend_the_file_of_a_site_one_after_the_other() -> None:
+    stages = {name: load(name) for name in PIPELINE}
+    text = (PACKAGE / "tools/init_templates/0.9/presets.toml").read_text()
+    for guide in ("build-an-app", "moderation", "text-in-pictures", "blurring"):
+        for block in blocks("toml", page(f"guides/{guide}")):
+            text = with_presets(text, block)
+            presets = make_site_presets({}, tomllib.loads(text), stages, inherit_gate=False)
+    for name in ("default", "listing", "avatar", "race", "cars"):
+        preset = presets.named(name)
+        assert preset.gate is Gate.HOLD
+        assert "email" in preset.stages["detect"]["review_text"]
+        assert {"weapon", "blade"} <= preset.stages["detect"]["rules"].keys()
+    assert "detect" not in presets.named("document").stages
 
 
 def test_the_example_of_blurred_faces_works_by_itself() -> None:
