@@ -185,11 +185,11 @@ async def add_own_check(machine: Machine) -> None:
 
 async def roll_back(site: Site) -> None:
     machine = site.first
-    await machine.shell("sed -i -e /^PHOTO_SAFEGUARDS=/d -e s/^PHOTO_S3_/AWS_/ site/settings.env")
+    await machine.shell("sed -i '/^PHOTO_SAFEGUARDS=/s/=.*/=true/' site/settings.env")
     for commands in ROLL_BACK:
         await machine.shell(commands)
     version = await machine.shell("docker compose exec -T api photo-pipeline --version")
-    assert version.split()[-1] in "".join(ROLL_BACK)
+    assert f"return to {version.split()[-1]}" in page("operations/upgrade")
     await site.assert_serves_only_public_photos()
     assert await site.is_served(site.accepted[0])
 

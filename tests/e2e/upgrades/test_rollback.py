@@ -21,6 +21,7 @@ from PIL import Image
 from released.releases import RELEASES, source_of
 from released.store_site import animation
 from support.backups import Library
+from support.manual import page, section
 from support.owners import Caller
 from support.paths import ROOT
 from support.pictures import save
@@ -29,6 +30,7 @@ from support.servers.processes import Fleet, RoleProcess, Space
 from support.snapshots import Server
 from support.waiting import until
 
+ROWS = ["`PHOTO_SAFEGUARDS=0.9` or `0.8`"]
 PRESETS = """
 [default]
 gate = "hold"
@@ -153,6 +155,11 @@ async def use_released_processes(site: Site, ban: str) -> None:
         await site.photos.change(name, edit=FLIP)
         assert (await site.photos.status(name))["status"] == "done", name
     await site.photos.change("public", private=True)
+
+
+def test_every_row_of_the_page_is_followed() -> None:
+    steps = section(page("operations/upgrade"), "Roll back")
+    assert re.findall(r"^\| (.*?) \|", steps, re.MULTILINE)[1:] == ROWS
 
 
 @pytest.mark.timeout(900)
