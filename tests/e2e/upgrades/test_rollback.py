@@ -30,18 +30,10 @@ from support.servers.processes import Fleet, RoleProcess, Space
 from support.snapshots import Server
 from support.waiting import until
 
-ROWS = ["`PHOTO_SAFEGUARDS=0.9` or `0.8`"]
-PRESETS = """
-[default]
-gate = "hold"
-resize.sizes = [320]
-watermark = false
-
-[document]
-serve = "signed"
-resize.sizes = [320]
-watermark = false
-"""
+ROWS = ["`PHOTO_SAFEGUARDS=0.9` or `0.8`", 'the table `["*"]`', "a key with `preset=*`"]
+SHARED_LINES = 'gate = "hold"\nresize.sizes = [320]\nwatermark = false\n'
+PRESETS = f'["*"]\n{SHARED_LINES}[document]\nserve = "signed"\n'
+RELEASED_PRESETS = f'[default]\n{SHARED_LINES}[document]\nserve = "signed"\n{SHARED_LINES}'
 PICTURES = ("original", "320")
 BLUE = save(Image.new("RGB", (640, 480), "blue"), "JPEG")
 FLIP = {"flip": True}
@@ -71,9 +63,14 @@ class Site:
     def caller(self, secret: str) -> Caller:
         return replace(self.photos.api, secret=secret)
 
-    def set_safeguards(self, value: str) -> None:
-        path = self.server.folder / "site/settings.env"
-        text, count = re.subn("(?m)^(PHOTO_SAFEGUARDS=).*", rf"\g<1>{value}", path.read_text())
+    def configure(self, *, safeguards: str, presets: str, key_limit: str) -> None:
+        (self.server.folder / "site/presets.toml").write_text(presets)
+        self._set("settings.env", "PHOTO_SAFEGUARDS", safeguards)
+        self._set("keys", "preset", key_limit)
+
+    def _set(self, file: str, name: str, value: str) -> None:
+        path = self.server.folder / "site" / file
+        text, count = re.subn(rf"\b{name}=\S+", f"{name}={value}", path.read_text())
         assert count == 1
         path.write_text(text)
 
@@ -113,8 +110,8 @@ class Site:
 @pytest.fixture
 async def site(space: Space, photos_in_files: None) -> AsyncIterator[Site]:
     home = space.storage.parent
-    options = ("--safeguards", "--url", "https://photos.example.org", "--backup", f"{home}/restic")
-    written = await run_command("init", f"{home}/site", *options, "--json")
+    options = ("--url", "https://photos.example.org", "--backup", f"{home}/restic")
+    written = await run_command("init", f"{home}/site", "--defaults", "0.9", *options, "--json")
     keys = json.loads(written.output)["keys"]
     (home / "site/presets.toml").write_text(PRESETS)
     settings = {
@@ -165,23 +162,27 @@ def test_every_row_of_the_page_is_followed() -> None:
 @pytest.mark.timeout(900)
 async def test_rollback_loses_and_publishes_nothing(site: Site) -> None:
     released = source_of(RELEASES[-1].name, site.server.folder / "released")
-    site.set_safeguards("0.9")
     await site.deploy(ROOT / "src")
     ban = await use_new_features(site)
+    token = await site.caller(site.keys["website"]).token("ada", preset="document")
     await site.server.run("backup")
     before = await site.public_pictures()
     assert before.keys() == {"public"}
 
-    site.set_safeguards("true")
+    site.configure(safeguards="true", presets=RELEASED_PRESETS, key_limit="default")
     await site.deploy(released)
     await site.run_command(released, "backup")
     assert await site.public_pictures() == before
     assert await site.caller("").status("/photos") == 401
+    assert (await site.photos.api.json("/photos?outdated=true"))["items"] == []
+    _, accepted = await site.caller(token.secret).upload(BLUE)
+    site.photos.ids["by a token"] = accepted["id"]
+    assert (await site.photos.status("by a token"))["preset"] == "document"
     await use_released_processes(site, ban)
     after = await site.public_pictures()
     assert after.keys() == {"new", "banned", "trashed"}
 
-    site.set_safeguards("0.9")
+    site.configure(safeguards="0.9", presets=PRESETS, key_limit="*")
     await site.deploy(ROOT / "src")
     assert await site.public_pictures() == after
     await site.photos.change("public", private=False)
