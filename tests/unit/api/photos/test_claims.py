@@ -403,8 +403,10 @@ async def test_older_job_skips_a_photo_after_any_later_request(site: FakeSite, l
         await site.delete(site.owner)
     if later == "request":
         await site.json("POST", "/photos/{}/reprocess", 202)
-    else:
+    elif later == "job":
         await site.run_job("reprocess", OWNER)
+    else:  # without a change, only a job that names the preset has chosen it
+        await site.run_job("reprocess", OWNER, to="default")
 
     assert (await site.finish_job(older))["skipped"] == 1
     await site.restore(site.owner)
