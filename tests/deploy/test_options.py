@@ -14,6 +14,7 @@ from support.deployment.containers import copy_deployment, read_compose, role_se
 from support.deployment.site import follow, go_live, run_commands
 from support.manual import PAGES, blocks, first_cells, page
 from support.paths import ROOT
+from support.servers.ports import own_ports
 
 OPTION = "deploy/compose/option"
 OVERRIDE = "compose.override.yml"
@@ -158,6 +159,7 @@ def test_api_refuses_to_start_without_site_yml(site: Path, keys: str) -> None:
     access = ("PHOTO_API_KEYS", "PHOTO_API_KEYS_FILE", "PHOTO_OPEN_TO_EVERYBODY")
     assert environment["PHOTO_API_KEYS_FILE"]
     variables = " ".join(f"{name}='{environment[name]}'" for name in access)
+    variables += f" PHOTO_HTTP_PORT={next(own_ports())}"  # `make run` may have the default
 
     process = run_commands(site, f'{variables} "$PYTHON" -m photo_pipeline --role api')
 
