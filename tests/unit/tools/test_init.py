@@ -91,6 +91,16 @@ async def test_appended_check_reaches_an_appended_preset(tmp_path: Path) -> None
     assert "preset web" not in found
 
 
+async def test_check_shows_that_a_misnamed_table_shares_nothing(tmp_path: Path) -> None:
+    init(tmp_path, defaults="0.9")
+    file = tmp_path / "presets.toml"
+    file.write_text(file.read_text().replace('["*"]', "[all]"))
+
+    finding = await dict(checks(["api"], settings_of(tmp_path)))["preset default"]()
+
+    assert finding.text == "gate off, serve public, watermark"
+
+
 @pytest.mark.parametrize("defaults", [None, "0.9"])
 def test_uncommented_watermark_withholds_every_clean_picture(tmp_path: Path, defaults) -> None:
     init(tmp_path, defaults=defaults)

@@ -1,10 +1,10 @@
-"""Show what each own preset does, if the site's file has the table ``["*"]``."""
+"""Show the checks and restrictions of each own preset, including its shared lines."""
 
 from typing import Final
 
-from photo_pipeline.domain.presets.preset import OWN_PRESETS, Preset
+from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.roles.presets_file import make_plans, read_presets_file
+from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import Settings
 from photo_pipeline.tools.check.finding import Finding, ok
 
@@ -15,13 +15,12 @@ _CHECKS: Final = (
 """The parameters of ``detect`` that are off by default, and hold or blur photos."""
 
 
-def merged_presets(settings: Settings) -> list[Preset]:
-    """Return the presets that have the lines of the shared table; none if a preset is invalid."""
-    file = read_presets_file(settings.process.presets_file)
-    if OWN_PRESETS not in file.tables:
+def read_own_presets(settings: Settings) -> list[Preset]:
+    """Return the site's own presets; none without a presets file, or if a preset is invalid."""
+    if settings.process.presets_file is None:
         return []
     try:
-        presets = make_plans(file, settings).presets
+        presets = read_plans(settings).presets
     except SettingsError:  # another check reports it
         return []
     return [preset for preset in presets if preset.name in presets.own_names]

@@ -82,7 +82,7 @@ def _api_checks(settings: Settings) -> Iterator[tuple[str, Check]]:
     if settings.http.picture_delivery == "redirect":
         yield "pictures", partial(check_redirects, settings.store)
     yield "presets", partial(processing.check_presets, settings)
-    for preset in own_presets.merged_presets(settings):
+    for preset in own_presets.read_own_presets(settings):
         yield f"preset {preset.name}", partial(own_presets.describe, preset)
     for preset_warning in preset_warnings(settings):
         yield f"presets: {preset_warning.key}", partial(processing.as_finding, preset_warning)
