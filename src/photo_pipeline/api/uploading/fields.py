@@ -122,6 +122,10 @@ def parse_metadata(value: str) -> dict[str, Any]:
     value = clean(value)
     if not value:
         return {}
+    if value == "[object Object]":
+        raise InvalidRequestError(
+            "metadata must be a JSON object; in JavaScript, use JSON.stringify"
+        )
     try:
         metadata = json.loads(value)
     except json.JSONDecodeError as error:

@@ -50,15 +50,22 @@ async def test_refused_object_or_list_names_its_format(
     assert remedy in problem["detail"]
 
 
+async def test_object_that_became_a_text_names_the_remedy(client: Client) -> None:
+    status, problem = await _upload(client, ("metadata", "[object Object]"))
+    assert status == 400
+    assert "JSON.stringify" in problem["detail"]
+
+
 @pytest.mark.parametrize(
     ("text", "remedy"),
     [
         (f"data:image/jpeg;base64,{b64encode(PHOTO).decode()}", "append a Blob"),
         (PHOTO.decode(errors="replace"), "append a Blob"),
         ("[object Object]", "append a Blob"),
+        ("undefined", "append a Blob"),
         ("photos/harbour.jpg", "-F file=@photo.jpg"),
     ],
-    ids=["data-url", "buffer", "object", "path"],
+    ids=["data-url", "buffer", "object", "undefined", "path"],
 )
 async def test_text_instead_of_a_file_names_the_remedy(
     client: Client, text: str, remedy: str
