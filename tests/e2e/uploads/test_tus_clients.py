@@ -149,9 +149,15 @@ async def test_web_ui_ends_an_upload_that_it_gives_up(
     (large := tmp_path / "large.jpg").write_bytes(padded_photo(5 * MB))
     await page.goto((await fleet.start_api()).url)
     await page.get_by_role("button", name="Choose photos").wait_for()
-    await page.route(
-        re.compile("/tus/."), lambda route: route.fulfill(status=413), times=1
-    )  # as a proxy
+
+    async def refuse_chunks(route) -> None:  # as a proxy
+        if route.request.method == "PATCH":
+            await route.fulfill(status=413)
+        else:
+            await route.continue_()
+
+    # With `times=1`, a request can hang if it starts while Playwright removes the route.
+    await page.route(re.compile("/tus/."), refuse_chunks)
     async with page.expect_response(lambda each: each.request.method == "DELETE") as ending:
         await drop(page, [large])
     assert (await ending.value).status == 204
