@@ -39,17 +39,17 @@ def _model_at(model: type[BaseModel], path: Iterable[str | int]) -> type[BaseMod
     for part in path:  # it may also be an index or a key
         for name, field in model.model_fields.items():
             if part == (field.alias or name):
-                model = next(_models_in(field.annotation), model)
+                model = next(models_in(field.annotation), model)
                 break
     return model
 
 
-def _models_in(annotation: object) -> Iterator[type[BaseModel]]:
+def models_in(annotation: object) -> Iterator[type[BaseModel]]:
     """Yield the models in a type such as ``list[Model] | None``."""
     if isinstance(annotation, type) and issubclass(annotation, BaseModel):
         yield annotation
     for argument in get_args(annotation):
-        yield from _models_in(argument)
+        yield from models_in(argument)
 
 
 def unknown_field(model: type[BaseModel]) -> str:

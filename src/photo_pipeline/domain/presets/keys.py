@@ -2,10 +2,11 @@
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from typing import Annotated, Any, Final, Self, TypeVar, get_args
+from typing import Annotated, Any, Final, Self, TypeVar
 
-from pydantic import BaseModel
 from pydantic.fields import FieldInfo
+
+from photo_pipeline.text.validation import models_in
 
 T = TypeVar("T")
 
@@ -74,9 +75,7 @@ def internal_keys(value: Any, annotation: Any) -> Iterator[str]:
 
 
 def _model_fields(annotation: Any) -> dict[str, FieldInfo]:
-    if isinstance(annotation, type) and issubclass(annotation, BaseModel):
-        return dict(annotation.model_fields)
     fields: dict[str, FieldInfo] = {}
-    for part in get_args(annotation):
-        fields |= _model_fields(part)
+    for model in models_in(annotation):
+        fields |= model.model_fields
     return fields
