@@ -45,8 +45,8 @@ def reprocess(
     Parameters
     ----------
     to
-        Preset to use from now on. Default: the current version of each photo's preset. A photo
-        keeps its old preset until its turn; `hide` makes photos private at once.
+        Preset to use from now on. Default: the current version of each photo's preset. A stored
+        photo keeps its old preset until its turn; `hide` makes photos private at once.
     from_stage
         First stage to repeat. The stages before it must be done, with the same parameters.
     yes

@@ -256,7 +256,8 @@ API_DOCS[create_job] = EndpointDoc(
     "other job without terms, except `reprocess` without `to`.\n\n"
     "`begins_in_s` lets users undo a deletion: the job exists at once, but does nothing "
     "until `begins_at`. `POST /jobs/{id}` with `stopped` cancels it before any photo changes.\n\n"
-    "Photos stay unchanged until the job reprocesses them. Each gets an "
+    "Stored photos stay unchanged until the job reprocesses them, but a photo that has never been "
+    "`done` gets a stricter preset before its next stage. Each gets an "
     "outcome event, as after an upload. A job stops by itself after many failures, for example "
     f"{FAILED_IN_A_ROW} in a row; `reason` says why.",
     body=parts.json_body(

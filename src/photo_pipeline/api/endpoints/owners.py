@@ -240,7 +240,8 @@ API_DOCS[put_owner] = EndpointDoc(
     "request. A quota below the current usage deletes nothing, but refuses further photos.\n\n"
     "To ban or suspend a user, set `max_per_day` to 0. With `PHOTO_SAFEGUARDS`, that revokes the "
     "owner's tokens, sessions and upload URLs. With `0.9`, their new tokens can only read, and "
-    "your key's uploads for them are private; on other sites, issue and forward none. "
+    "your key's uploads for them are private. Without `0.9`, your back end must issue no more "
+    "tokens for the user, and forward no more of their uploads. "
     "Then create the job `hide` with the term `owner`, and keep its id. To lift the ban, set "
     "`null`, and create the job `unhide` with that id in `hidden_by_job`.",
     parameters=(_OWNER,),

@@ -55,7 +55,7 @@ class Sender:
     def check_replacement(self, plans: Plans, preset: Preset) -> None:
         """Raise unless the sender may replace the file of a photo that has *preset*.
 
-        A key with a limit of presets may replace only photos with such a preset. An end user's
+        A key may replace only photos with a preset that it may upload with. An end user's
         token may also replace other photos, unless the new file would then avoid the moderation
         gate of the token's preset.
         """
