@@ -102,10 +102,11 @@ LABEL org.opencontainers.image.title="Photo Pipeline" \
       org.opencontainers.image.vendor="The Photo Pipeline developers"
 
 # Pillow needs FriBiDi for watermarks in joined or right-to-left scripts. Noto adds Urdu, Thai and the
-# scripts of India; imaging/watermark/font_files.py uses only its regular weight. restic stores the backups.
+# scripts of India; imaging/watermark/font_files.py uses only its regular weight. restic stores the backups,
+# and rclone moves the photos to a bucket.
 # hadolint ignore=DL3008
 RUN apt-get update \
- && apt-get install -y --no-install-recommends fonts-noto-core libfribidi0 restic \
+ && apt-get install -y --no-install-recommends fonts-noto-core libfribidi0 rclone restic \
  && find /usr/share/fonts/truetype/noto -type f ! -name '*-Regular.ttf' -delete \
  && rm -rf /var/lib/apt/lists/*
 
@@ -137,7 +138,8 @@ WORKDIR /tmp
 EXPOSE 8000 9000
 
 # Readiness of the role. No restart is needed: a role becomes ready again when its servers are back.
-HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 \
+# On busy cores, loading the models takes minutes.
+HEALTHCHECK --interval=10s --timeout=5s --start-period=300s --retries=3 \
   CMD ["python", "-IS", "/opt/photo-pipeline/bin/healthcheck"]
 
 # Work in progress may finish within PHOTO_SHUTDOWN_GRACE_S (30 seconds). Allow 40 for a stop.
