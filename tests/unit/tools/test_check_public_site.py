@@ -5,9 +5,10 @@ from pathlib import Path
 import pytest
 
 from photo_pipeline.settings import read_settings
-from photo_pipeline.tools.check.finding import Severity, ok, warning
+from photo_pipeline.tools.check.finding import Severity, failed, ok, warning
 from photo_pipeline.tools.check.report import CheckReport
 from photo_pipeline.tools.check.run import checks
+from photo_pipeline.tools.check.settings_list import list_settings
 
 SUBJECTS = ("watermark", "gate", "trash")
 HASH = "0" * 64
@@ -59,3 +60,20 @@ def test_report_ends_with_its_warnings(capsys: pytest.CaptureFixture[str]) -> No
 
     assert report.finish(["api"]) == 0
     assert capsys.readouterr().out.endswith("api: can start\nwarnings: access, trash\n")
+
+
+def test_brief_report_has_only_what_needs_attention(capsys: pytest.CaptureFixture[str]) -> None:
+    report = CheckReport(as_json=False, brief=True)
+    report.settings(list_settings(read_settings({}), {}))
+    report.finding("MongoDB", failed("unavailable", "start it"))
+    report.finding("gate", ok("none"))
+    report.finding("trash", warning("none", "set it"))
+
+    assert report.finish(["api"]) == 1
+    assert [" ".join(line.split()) for line in capsys.readouterr().out.splitlines()] == [
+        "MongoDB failed unavailable",
+        "to fix: start it",
+        "trash warning none",
+        "to fix: set it",
+        "checks: 1 ok, 1 with a warning, 1 failed",
+    ]

@@ -17,11 +17,12 @@ _VERDICT_WIDTH: Final = 8
 
 
 class CheckReport:
-    """The output of ``photo-pipeline check``."""
+    """The output of ``photo-pipeline check``. A *brief* text has only warnings and failures."""
 
-    def __init__(self, *, as_json: bool) -> None:
+    def __init__(self, *, as_json: bool, brief: bool = False) -> None:
         self._console = console.standard_output()
         self._as_json = as_json
+        self._brief = brief
         self._document: dict[str, Any] = {"settings": {}, "checks": {}}
         self._failed = 0
         self._warnings: list[str] = []
@@ -34,7 +35,7 @@ class CheckReport:
             style = "dim" if setting.source == DEFAULT else ""
             cells = (setting.variable, console.printable(setting.value), setting.source)
             table.add_row(*(Text(cell, style) for cell in cells))
-        if not self._as_json:
+        if not self._as_json and not self._brief:
             console.print_parts(self._console, table, Text())
 
     def waiting(self, subject: str, finding: Finding) -> None:
@@ -46,7 +47,7 @@ class CheckReport:
         elif finding.verdict is Severity.WARNING:
             self._warnings.append(subject)
         self._document["checks"][subject] = asdict(finding)
-        if self._as_json:
+        if self._as_json or (self._brief and finding.verdict is Severity.OK):
             return
         # A subject such as "running: models" is too wide, so its second part precedes the text.
         label, _, detail = subject.partition(": ")
@@ -63,6 +64,8 @@ class CheckReport:
         """Print the result; return the exit status."""
         if self._as_json:
             console.print_json(self._console, {"ready": not self._failed, **self._document})
+        elif self._brief:
+            console.print_parts(self._console, Text(self._counts()))
         else:
             names = ", ".join(roles)
             result = "would not become ready" if self._failed else "can start"
@@ -71,3 +74,8 @@ class CheckReport:
                 summary = f"warnings: {', '.join(self._warnings)}"
                 console.print_parts(self._console, Text(summary, _STYLES[Severity.WARNING]))
         return 1 if self._failed else 0
+
+    def _counts(self) -> str:
+        warnings = len(self._warnings)
+        passed = len(self._document["checks"]) - warnings - self._failed
+        return f"checks: {passed} ok, {warnings} with a warning, {self._failed} failed"

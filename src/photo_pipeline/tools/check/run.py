@@ -122,13 +122,13 @@ def _subscriber_checks(roles: Sequence[str], settings: Settings) -> Iterator[tup
 
 
 async def run_checks(
-    roles: Sequence[str], settings: Settings, *, wait_s: float, as_json: bool
+    roles: Sequence[str], settings: Settings, *, wait_s: float, as_json: bool, brief: bool
 ) -> int:
     """Print the settings and one finding for each check; return the exit status.
 
     Failed checks are retried for up to *wait_s* seconds. A ``lasting`` failure ends all retries.
     """
-    report = CheckReport(as_json=as_json)
+    report = CheckReport(as_json=as_json, brief=brief)
     report.settings(list_settings(settings, setting_sources(os.environ)))
     stop_retrying = asyncio.Event()
     if wait_s:
