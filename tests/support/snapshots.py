@@ -31,6 +31,11 @@ DATA_BACKUP = ("restic", "backup", "--host=photo-pipeline")  # not that of the s
 POLL_S = 0.005  # a program may run for only some tens of milliseconds
 
 
+def file_versions(folder: Path) -> dict[Path, int]:
+    """Return when each file and folder last changed. A short-lived lock changes its folder."""
+    return {path: path.stat().st_mtime_ns for path in folder.rglob("*")}
+
+
 @dataclass(frozen=True)
 class Running:
     """A command in the background, which prints to *output*."""

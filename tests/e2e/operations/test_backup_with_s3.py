@@ -16,7 +16,10 @@ import obstore
 import pytest
 from PIL import ExifTags, Image
 
+from photo_pipeline.errors import BackupError
 from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.tools.backup.repository import check_repository
+from photo_pipeline.tools.embedded.seaweedfs import BUCKET
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.backups import PRESETS, ROLES, Library
 from support.manual import blocks, page, section
@@ -124,6 +127,19 @@ async def test_lost_server_costs_no_upload_and_no_takedown(
         assert (await photos.status("named"))["creator"] is None
         async with photos.api.request("GET", f"/photos/{photos.ids['named']}/160") as response:
             assert REAL_NAME.encode() not in await response.read()
+
+
+async def test_wrong_access_key_is_not_taken_for_a_new_repository(s3: S3Server) -> None:
+    await until(partial(s3.writable, BACKUP_BUCKET))
+    repository = f"s3:{s3.endpoint}/{BACKUP_BUCKET}/{uuid4().hex}"
+    variables = {"RESTIC_REPOSITORY": repository, "RESTIC_PASSWORD": "word", **BACKUP_KEY}
+    assert not await check_repository(variables)
+
+    wrong_keys = [{name: "wrong"} for name in BACKUP_KEY]
+    other_bucket = {"RESTIC_REPOSITORY": f"s3:{s3.endpoint}/{BUCKET}"}
+    for mistake in (*wrong_keys, other_bucket):
+        with pytest.raises(BackupError, match=r"refuses the access key.*AWS_ACCESS_KEY_ID"):
+            await check_repository(variables | mistake)
 
 
 async def assert_other_buckets_are_refused(server: Server, s3: S3Server) -> None:

@@ -7,7 +7,7 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import IO, Final, NamedTuple
 
 from photo_pipeline.text.user_input import printable
 from photo_pipeline.tools.embedded.launch import die_with_parent
@@ -49,23 +49,25 @@ async def run_program(
     environment: Mapping[str, str] | None = None,
     folder: Path | None = None,
     text: str = "",
+    output: IO[bytes] | None = None,
     on_output: OnLine = lambda _: None,
     on_error: OnLine = lambda _: None,
 ) -> ProgramResult:
     """Run *command* with *text* as its input, and pass each line that it prints to a callback.
 
-    The program ends with this process, so that a repeated command does not compete with it.
+    The file *output* gets the standard output instead of *on_output*. The program ends with this
+    process, so that a repeated command does not compete with it.
     """
     process = await asyncio.create_subprocess_exec(
         *die_with_parent(command),
         env=environment,
         cwd=folder,
         stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
+        stdout=output or subprocess.PIPE,
         stderr=subprocess.PIPE,
         limit=MAX_LINE_BYTES,
     )
-    assert process.stdin and process.stdout and process.stderr  # noqa: S101, PT018  # pipes
+    assert process.stdin and process.stderr  # noqa: S101, PT018  # pipes
     errors: list[str] = []
 
     def keep_error(line: str) -> None:
@@ -81,7 +83,9 @@ async def run_program(
         await _stop(process)
 
 
-async def _read(stream: asyncio.StreamReader, on_line: OnLine) -> None:
+async def _read(stream: asyncio.StreamReader | None, on_line: OnLine) -> None:
+    if stream is None:
+        return
     async for data in stream:
         if line := data.decode(errors="replace").strip():
             on_line(line)

@@ -11,10 +11,10 @@ import os
 import re
 import shutil
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any, Final
+from typing import IO, Any, Final
 
 from pydantic import BaseModel, TypeAdapter
 
@@ -24,11 +24,17 @@ from photo_pipeline.errors import (
     MissingRepositoryError,
     reading_setting,
 )
-from photo_pipeline.settings.restic import REPOSITORY, absolute_repository, restic_environment
+from photo_pipeline.settings.restic import (
+    BACKUP_FILE,
+    REPOSITORY,
+    absolute_repository,
+    restic_environment,
+)
 from photo_pipeline.storage.blobs import ORIGINALS
 from photo_pipeline.text.user_input import read_text
 from photo_pipeline.tools.backup.programs import (
     PROGRESS_INTERVAL_S,
+    OnLine,
     ProgramResult,
     format_size,
     run_program,
@@ -39,6 +45,7 @@ HOST: Final = "photo-pipeline"  # fixed, because each container has another name
 SITE_HOST: Final = "photo-pipeline-site"  # of the snapshots with the site's own files
 LATEST: Final = "latest"
 OPEN_TIMEOUT_S: Final = 120.0  # restic would try to reach an unavailable server for 15 minutes
+CHECK_TIMEOUT_S: Final = 30.0  # the same limit while somebody waits at a terminal
 UNREAD_FILES: Final = 3  # the exit status of a backup that could not read some files
 MAX_PASSES: Final = 3  # of a backup that keeps missing an original
 CHECKED_SAMPLE: Final = "200M"
@@ -49,10 +56,20 @@ _STORAGE_TAG: Final = "storage="
 _NO_PHOTOS_TAG: Final = "photos=none"
 _NOT_REMOVED: Final = "unable to remove"  # restic may print this, and end with status 0
 _RETRY: Final = "retrying after"
+_RETRY_PREFIX: Final = re.compile(rf".*{_RETRY} \S+ ")
 _STACK_FRAME: Final = re.compile(r"^.+\n\s*\S+\.(go|s):\d+$", re.MULTILINE)  # function, and file
 _CREDENTIALS: Final = re.compile(r"(?<=://).*@|[,?].*")  # in a URL, or in the options of rclone
 _NO_REPOSITORY: Final = "Is there a repository at the following location?"
 _WRONG_PASSWORD: Final = "wrong password"  # noqa: S105  # a part of restic's message
+_NO_BUCKET: Final = "bucket does not exist"
+_REFUSED_KEY: Final = re.compile(
+    r"access key|access denied|request signature|signature validation|key '.*' is not valid"
+    r"|no credentials| unauthorized| forbidden",
+    re.IGNORECASE,
+)
+"""The responses of S3 services to a wrong key. restic prints only their text, and no code."""
+_NO_CONNECTION: Final = re.compile(r"dial tcp|x509: |tls: ")
+_MACHINE_VARIABLES: Final = re.compile(r"PATH|HOME|TMPDIR|SSL_CERT_\w+|(?i:\w+_proxy)")
 
 
 class BackupSnapshot(BaseModel, frozen=True):
@@ -94,11 +111,25 @@ class Repository:
 
     program: str
     environment: Mapping[str, str]
+    options: Sequence[str] = ()
+    open_timeout_s: float = OPEN_TIMEOUT_S
 
     @classmethod
     def from_environment(cls) -> "Repository":
         """Raise a SetupError if restic or one of its settings is missing."""
-        environment = restic_environment(os.environ)
+        return cls._from_variables(os.environ)
+
+    @classmethod
+    def from_backup_env(cls, backup_env: Mapping[str, str]) -> "Repository":
+        """Return the repository that *backup_env* alone opens, for a short look without a cache."""
+        names = filter(_MACHINE_VARIABLES.fullmatch, os.environ)
+        of_machine = {name: os.environ[name] for name in names}
+        repository = cls._from_variables({**of_machine, **backup_env})
+        return replace(repository, options=("--no-cache",), open_timeout_s=CHECK_TIMEOUT_S)
+
+    @classmethod
+    def _from_variables(cls, variables: Mapping[str, str]) -> "Repository":
+        environment = restic_environment(variables)
         program = shutil.which("restic")
         if program is None:
             raise MissingProgramError("restic is not installed; on Debian: apt-get install restic")
@@ -132,15 +163,48 @@ class Repository:
         """Identifies the repository without its URL, which may contain a password."""
         return hashlib.sha256(self.location.rstrip("/").encode()).hexdigest()
 
-    async def snapshots(self) -> list[BackupSnapshot]:
-        """Return the snapshots, oldest first. Raises MissingRepositoryError if there is none."""
+    async def snapshots(self, host: str = HOST) -> list[BackupSnapshot]:
+        """Return the snapshots of *host*, oldest first. Every command opens the repository so.
+
+        Raises MissingRepositoryError if there is no repository.
+        """
+        problem = f"no response in {self.open_timeout_s:.0f} s"
+
+        def on_error(line: str) -> None:
+            nonlocal problem
+            # Since 0.17, restic also retries requests that can never succeed.
+            text = _parse(line).get("message", line).partition("\n")[0]
+            reason = _RETRY_PREFIX.sub("", text)
+            if _NO_CONNECTION.search(reason) and _RETRY not in line:
+                raise self._unreachable(reason)
+            if _REFUSED_KEY.search(reason):
+                raise self._refused_key(reason)
+            if _NO_BUCKET in reason:
+                raise MissingRepositoryError(f"restic finds no repository: {reason}")
+            if _RETRY in line:
+                problem = reason
+            _show_retry(line)
+
+        arguments = ("--no-lock", "--json", f"--host={host}")
         try:
-            async with asyncio.timeout(OPEN_TIMEOUT_S):
-                lines = await self._run("snapshots", "--no-lock", "--json", f"--host={HOST}")
+            async with asyncio.timeout(self.open_timeout_s):
+                lines = await self._run("snapshots", *arguments, on_error=on_error)
         except TimeoutError:
-            raise BackupError(f"no response from {REPOSITORY} in {OPEN_TIMEOUT_S:.0f} s") from None
+            raise self._unreachable(problem) from None
         snapshots = TypeAdapter(list[BackupSnapshot] | None).validate_json(lines[-1]) or []
         return sorted(snapshots, key=lambda snapshot: snapshot.time)
+
+    def _unreachable(self, reason: str) -> BackupError:
+        return BackupError(
+            f"restic cannot reach {self.name} ({reason}); "
+            f"check the network, and {REPOSITORY} in {BACKUP_FILE}"
+        )
+
+    def _refused_key(self, reason: str) -> BackupError:
+        return BackupError(
+            f"{self.name} refuses the access key ({reason}); check the bucket's name and its key "
+            f"in {BACKUP_FILE}: for S3, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
+        )
 
     async def create(self) -> None:
         await self._run("init")
@@ -252,18 +316,41 @@ class Repository:
         # Without a lock, so that the lock of a lost machine does not delay its restore.
         await self._run("restore", "--no-lock", f"--target={target}", *filters, snapshot.id)
 
-    async def _run(self, command: str, *arguments: str) -> list[str]:
-        """Return the lines that restic prints."""
+    async def write_tar(self, snapshot: BackupSnapshot, file: IO[bytes]) -> None:
+        """Write all files of *snapshot* to *file*, as a tar archive."""
+        await self._run("dump", "--no-lock", "--quiet", snapshot.id, "/", output=file)
+
+    async def _run(
+        self,
+        command: str,
+        *arguments: str,
+        output: IO[bytes] | None = None,
+        on_error: OnLine | None = None,
+    ) -> list[str]:
+        """Return the lines that restic prints, unless they go to *output*."""
         lines: list[str] = []
         result = await run_program(
-            [self.program, command, *arguments],
+            [self.program, command, *self.options, *arguments],
             environment=self.environment,
+            output=output,
             on_output=lines.append,
-            on_error=_show_retry,
+            on_error=on_error or _show_retry,
         )
         if result.status or any(_NOT_REMOVED in line for line in result.errors):
             raise _failure(command, result)
         return lines
+
+
+async def check_repository(backup_env: Mapping[str, str]) -> bool:
+    """Return whether the repository of *backup_env* exists, and write nothing.
+
+    Raises BackupError if its server is unreachable, or if the access key or the password is wrong.
+    """
+    try:
+        await Repository.from_backup_env(backup_env).snapshots()
+    except MissingRepositoryError:
+        return False
+    return True
 
 
 def _show_retry(line: str) -> None:
@@ -290,7 +377,10 @@ def _failure(command: str, result: ProgramResult) -> BackupError:
     errors = [line for line in lines if line and _RETRY not in line]
     reason = ProgramResult(result.status, errors).reason
     if _WRONG_PASSWORD in reason:
-        return BackupError("RESTIC_PASSWORD is not the password of the repository")
+        return BackupError(
+            "RESTIC_PASSWORD is not the password of the repository; "
+            f"use the {BACKUP_FILE} that made its backups, or name another repository"
+        )
     if _NO_REPOSITORY in reason:
         return MissingRepositoryError(f"restic finds no repository: {reason}")
     return BackupError(f"restic {command} failed: {reason}")

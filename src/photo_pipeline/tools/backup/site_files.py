@@ -1,14 +1,19 @@
-"""Back up the folder that ``init`` has written, with the settings, presets, logos and keys."""
+"""Back up and extract the folder that ``init`` has written: settings, presets, logos and keys."""
 
+import os
+import tarfile
+import tempfile
+from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
+from typing import IO
 
-from photo_pipeline.errors import BackupError
+from photo_pipeline.errors import BackupError, MissingRepositoryError
 from photo_pipeline.settings import Settings
-from photo_pipeline.settings.restic import BACKUP_FILE
+from photo_pipeline.settings.restic import BACKUP_FILE, REPOSITORY
 from photo_pipeline.storage.backends import local_folder
 from photo_pipeline.tools.backup.folder import working_folder
-from photo_pipeline.tools.backup.repository import Repository
+from photo_pipeline.tools.backup.repository import SITE_HOST, Repository
 from photo_pipeline.tools.init import SETTINGS_FILE
 
 
@@ -38,6 +43,42 @@ async def back_up_site(settings: Settings, repository: Repository) -> SiteBackup
     except BackupError as error:
         return SiteBackup(f"the backup of {site} has failed", error.message)
     return SiteBackup(f"{summary.files:,} files of {site}, without {BACKUP_FILE}")
+
+
+async def extract_site_files(backup_env: Mapping[str, str], target: Path) -> None:
+    """Write the newest snapshot of the site's files into the empty folder *target*.
+
+    The files keep their modes, but get this user and the group of *target*. The repository does not
+    change. Raises BackupError, or SettingsError if *backup_env* lacks a variable.
+    """
+    repository = Repository.from_backup_env(backup_env)
+    try:
+        snapshots = await repository.snapshots(SITE_HOST)
+    except MissingRepositoryError:
+        raise MissingRepositoryError(
+            f"there is no repository at {repository.name}; correct {REPOSITORY} in {BACKUP_FILE}"
+        ) from None
+    if not snapshots:
+        raise BackupError(
+            f"{repository.name} has no snapshot of the site's files; check {REPOSITORY} in "
+            f"{BACKUP_FILE}, or see docs/operations/backup.md#the-sites-files"
+        )
+    # "restic restore" would try to give the files to their former owner and group.
+    with tempfile.TemporaryFile(dir=target) as archive:
+        await repository.write_tar(snapshots[-1], archive)
+        archive.seek(0)
+        _unpack(archive, target)
+
+
+def _unpack(archive: IO[bytes], target: Path) -> None:
+    group_id = target.stat().st_gid
+
+    def as_own_file(member: tarfile.TarInfo, folder: str) -> tarfile.TarInfo:
+        inside = tarfile.tar_filter(member, folder)  # refuses paths outside, but changes modes
+        return inside.replace(mode=member.mode, uid=os.geteuid(), gid=group_id, uname="", gname="")
+
+    with tarfile.open(fileobj=archive) as tar:
+        tar.extractall(target, filter=as_own_file)  # noqa: S202  # the filter checks the paths
 
 
 def _site_folder(settings: Settings) -> Path | None:
