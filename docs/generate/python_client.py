@@ -128,6 +128,8 @@ _METHODS = {
     },
     "Change photos": {
         "update": "PATCH /photos/{id}",
+        "cover": "POST /photos/{id}/cover",
+        "uncover": "DELETE /photos/{id}/cover",
         "replace": "PUT /photos/{id}/original",
         "reprocess": "POST /photos/{id}/reprocess",
         "hide_all": "POST /jobs",

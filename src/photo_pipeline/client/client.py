@@ -286,6 +286,20 @@ class Client:
         query = {"erase": "true"} if erase else {}
         return parse(Deletion, await self.call("DELETE", "photos", photo_id, query=query))
 
+    async def cover(self, photo_id: Id, regions: Sequence[Sequence[float]]) -> StatusDocument:
+        """Cover *regions* in every picture but the original, and start another run.
+
+        A region is left, top, width and height, as fractions of the edited picture.
+        """
+        body = {"regions": [list(region) for region in regions]}
+        return parse(
+            StatusDocument, await self.call("POST", "photos", photo_id, "cover", body=body)
+        )
+
+    async def uncover(self, photo_id: Id) -> StatusDocument:
+        """Show all covered regions again, and start another run."""
+        return parse(StatusDocument, await self.call("DELETE", "photos", photo_id, "cover"))
+
     async def restore(self, photo_id: Id) -> StatusDocument:
         """Take a photo out of the trash. A photo that is not deleted stays as it is."""
         return parse(StatusDocument, await self.call("POST", "photos", photo_id, "restore"))

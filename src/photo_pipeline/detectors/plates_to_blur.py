@@ -49,8 +49,8 @@ def find_photo_plates(original: bytes, edit: PhotoEdit | None) -> PhotoPlates:
     """Search the photo. Raises MemoryError, and BlurUnavailableError if the detector cannot run."""
     picture = _open(original, edit)
     found = _search(picture)
-    # A crop may leave too little of a plate, and small plates are missed if they lie sideways.
-    if edit and (edit.crop or edit.rotate):
+    # A crop or a cover may leave too little of a plate, and small sideways plates are missed.
+    if edit and (edit.hides_parts or edit.rotate):
         unedited = _search(_open(original, None))
         for plate in unedited.facts[PLATES]:
             if box := _visible_part(_after_edit(plate["box"], edit)):

@@ -559,8 +559,8 @@ class Photo(OriginalFile):
         return self._signs_all or self.preset.reserves(name, stage)
 
     def _shows_unjudged_parts(self, name: str) -> bool:
-        """Return whether *name* is the original, and moderation has judged only a crop of it."""
-        if name == ORIGINAL and self.moderated and self.edit and self.edit.crop:
+        """Return whether *name* is the original, and moderation has judged only a part of it."""
+        if name == ORIGINAL and self.moderated and self.edit and self.edit.hides_parts:
             return not (self.last_edit and self.last_edit.original_released)
         return False
 

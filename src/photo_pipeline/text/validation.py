@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final, get_args
 
 from pydantic import BaseModel, ValidationError
+from pydantic.json_schema import SkipJsonSchema
 from pydantic_core import ErrorDetails
 
 _NETWORK: Final = "must be a network such as 10.0.0.0/8 or fd00::/8"
@@ -53,7 +54,11 @@ def models_in(annotation: object) -> Iterator[type[BaseModel]]:
 
 
 def unknown_field(model: type[BaseModel]) -> str:
-    names = (field.alias or name for name, field in model.model_fields.items())
+    names = (
+        field.alias or name
+        for name, field in model.model_fields.items()
+        if not any(isinstance(each, SkipJsonSchema) for each in field.metadata)  # type: ignore[misc]
+    )
     return f"is unknown; known: {', '.join(names)}"
 
 

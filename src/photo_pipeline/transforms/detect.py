@@ -231,7 +231,7 @@ def _faces_before_crop(
     """Find faces to blur in the uncropped original: a crop may leave too little of a face."""
     edit = parameters.edit
     original = inputs.get(ORIGINAL)
-    if not (parameters.blur_faces and edit and edit.crop and original):
+    if not (parameters.blur_faces and edit and edit.hides_parts and original):
         return []
     found = faces_to_hide(on_grey(open_upright(original, THOROUGH.longest)), parameters.blur_score)
     edited_size = edit.size(displayed_size(original))

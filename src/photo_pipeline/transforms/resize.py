@@ -222,7 +222,8 @@ class _Source:
         )
 
     def fields(self, plan: Framed) -> Mapping[str, str]:
-        return fitted(self.kept, plan.size, is_whole=plan.region == WHOLE and not self.edit)
+        is_whole = plan.region == WHOLE and not (self.edit and self.edit.moves_pixels)
+        return fitted(self.kept, plan.size, is_whole=is_whole)
 
 
 def _read(
@@ -334,20 +335,22 @@ class _Stills:
         return replace(self._encoded[key], name=rendition.name)
 
     def _encode(self, plan: Framed, image: Image.Image) -> Picture:
-        """Encode *image*. If it is not scaled or cropped, the original limits quality and bytes."""
+        """Encode *image*. With the original's pixels, the original limits quality and bytes."""
         rendition = plan.rendition
         source = self._source
         fields = self._source.fields(plan)
         is_resampled = plan.region != WHOLE or image.size != source.displayed
+        # The size of the original's file also depends on what a cover hides.
+        is_changed = is_resampled or bool(source.edit and source.edit.cover)
         if source.framing.graphic:
             has_soft_edges = is_resampled or source.may_be_scaled
             picture = encode_graphic(
                 rendition.name, image, rendition, fields, source.gamut, scaled=has_soft_edges
             )
         else:
-            encoding = rendition if is_resampled else no_better_than(source.data, rendition, image)
+            encoding = rendition if is_changed else no_better_than(source.data, rendition, image)
             picture = encode_photo(rendition.name, image, encoding, fields, source.gamut)
-        if is_resampled:
+        if is_changed:
             return picture
         return no_larger_than(source.data, picture, image, rendition, fields, source.gamut)
 

@@ -71,6 +71,7 @@ CHANGES: Mapping[str, Request] = {
     "POST /downloads": ("", BY_ID),
     "PATCH /photos/{id}": ("", {"caption": "mine"}),
     "PATCH /photos/{id}/upload": ("", {"caption": "mine"}),
+    "POST /photos/{id}/cover": ("", {"regions": [[0, 0, 0.1, 0.1]]}),
     "POST /photos/{id}/restore": "",
     "DELETE /photos/{id}": "",
 }
@@ -92,6 +93,7 @@ WITHOUT_PHOTOS = {
 }
 REFUSED = {
     *("POST /uploads", "POST /tokens", "POST /photos/{id}/reprocess"),
+    "DELETE /photos/{id}/cover",
     *("GET /owners", "GET /owners/{owner}", "PUT /owners/{owner}", "DELETE /owners/{owner}"),
     *("GET /review", "POST /review/{id}", "GET /review/{id}/{rendition}", "GET /review/decisions"),
     "POST /photos/{id}/reports",

@@ -104,6 +104,10 @@ class User:
             await self.finished(self.edited)
         return status
 
+    async def cover(self, _: int) -> int:
+        body = {"regions": [[0, 0, 0.1, 0.1]]}
+        return await self.send("POST", f"/photos/{self.edited}/cover", body)
+
     async def replace_file(self, _: int) -> int:
         path, form = f"/photos/{self.edited}/original", {"file": io.BytesIO(CAT)}
         return await self.caller.status(path, "PUT", data=form)
@@ -156,6 +160,7 @@ REQUESTS: Mapping[str, list[tuple[Request, set[int]]]] = {
         (User.rename, {200, 403}),
     ],
     "PUT /photos/{id}/original": [(User.replace_file, {403})],  # the edits have used up its runs
+    "POST /photos/{id}/cover": [(User.cover, {403})],
     "PATCH /photos/{id}/upload": [(patch("/photos/{id}/upload", "{n}"), {200, 403})],
     "POST /tus/": [(User.begin_upload, {201, 429})],
     "PATCH /tus/{id}": [(partial(User.send_byte, method="PATCH"), {204, 409})],

@@ -32,6 +32,7 @@ MODULES: Final = (
     "photos.duplicates",
     "photos.similar",
     "photos.editing",
+    "photos.covering",
     "photos.upload_texts",
     "photos.reprocessing",
     "pictures.fetching",

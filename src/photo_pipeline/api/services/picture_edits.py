@@ -1,15 +1,15 @@
-"""The fields of ``PATCH /photos/{id}`` that change the picture, and start another run."""
+"""The edits that change a photo's picture, and start another run."""
 
 from typing import Final
 
-from pydantic import BaseModel, Field
+from pydantic import BaseModel, Field, field_validator
 
 from photo_pipeline.api.access.end_users.owner_scope import current_owner
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.runs import current_preset
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.pictures.edit import Fraction, PhotoEdit
+from photo_pipeline.domain.pictures.edit import UNEDITED, Fraction, PhotoEdit, Point
 from photo_pipeline.domain.presets.combining import preset_for_owner
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.removal.takedowns import decision_time
@@ -17,6 +17,7 @@ from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, wi
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.errors import NotFinishedError
 from photo_pipeline.storage.edit_files import edit_files
+from photo_pipeline.storage.sizes import remove_sizes
 from photo_pipeline.workflows.blocklist_matching import label_to_hold
 
 PICTURE_EDITS_MEAN: Final = (
@@ -34,7 +35,7 @@ class PictureEdits(BaseModel, frozen=True, extra="forbid"):
     edit: PhotoEdit | None = Field(
         None,
         description="Replaces the whole earlier edit, because each edit starts from the "
-        "original. Null returns to the original.",
+        "original. Null returns to the original. Covered regions stay covered.",
     )
     focal_point: tuple[Fraction, Fraction] | None = Field(
         None,
@@ -43,6 +44,13 @@ class PictureEdits(BaseModel, frozen=True, extra="forbid"):
         "crops that subject away.",
     )
 
+    @field_validator("edit")
+    @classmethod
+    def _without_cover(cls, edit: PhotoEdit | None) -> PhotoEdit | None:
+        if edit and "cover" in edit.model_fields_set:
+            raise ValueError("change the cover with POST or DELETE /photos/{id}/cover")
+        return edit
+
 
 async def picture_change(wanted: PictureEdits, photo: Photo, services: Services) -> Change | None:
     """Return the change that starts a run with the edits in *wanted*, or None if nothing differs.
@@ -50,13 +58,22 @@ async def picture_change(wanted: PictureEdits, photo: Photo, services: Services)
     Raises NotFinishedError or DetectionUnavailableError.
     """
     sent_fields = wanted.model_fields_set
-    at = decision_time(photo)
     edit = photo.edit
     if "edit" in sent_fields:
-        edit = wanted.edit.or_none() if wanted.edit else None  # an empty edit counts as None
+        # Keep the cover, because programs replace the whole edit when they rotate a photo.
+        cover = (photo.edit or UNEDITED).cover
+        edit = (wanted.edit or UNEDITED).model_copy(update={"cover": cover}).or_none()
     point = wanted.focal_point if "focal_point" in sent_fields else moved_focal_point(photo, edit)
+    return await edit_change(photo, edit, point, services)
+
+
+async def edit_change(
+    photo: Photo, edit: PhotoEdit | None, point: Point | None, services: Services
+) -> Change | None:
+    """Like ``picture_change``, for the photo's whole new *edit* and focal *point*."""
     if (edit, point) == (photo.edit, photo.focal_point):
         return None
+    at = decision_time(photo)
     edited_photo = with_edit(photo, edit, point, at=at)
     preset = preset_for_new_picture(services, photo)
     return run_edited(
@@ -68,6 +85,13 @@ async def picture_change(wanted: PictureEdits, photo: Photo, services: Services)
         outdated=edit_files(photo),  # delete the stored file of the previous edit
         at=at,
     )
+
+
+def start_run(photo: Photo, services: Services) -> None:
+    """Publish the run that a stored edit has queued, and remove the outdated on-demand sizes."""
+    removal = remove_sizes(photo.id, services.blobs, services.stores.size_uses)
+    services.background.spawn(f"remove sizes {photo.id}", removal)  # or else a periodic task does
+    services.publish(photo)
 
 
 def preset_for_new_picture(services: Services, photo: Photo) -> Preset:

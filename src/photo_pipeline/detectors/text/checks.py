@@ -171,15 +171,15 @@ def _worth_storing(
     checked_lines: Sequence[CheckedLine], parameters: DetectParameters
 ) -> Iterator[CheckedLine]:
     """Yield the photo's legible or flagged lines, and the flagged lines that only a view has."""
-    is_cropped = bool(parameters.edit and parameters.edit.crop)
+    hides_parts = bool(parameters.edit and parameters.edit.hides_parts)
     stored_texts = set()
     for each in checked_lines:
         text = each.line.text
         if each.view is None:
             is_word = len(text) > 1 or text.isdecimal()  # many shapes look like one letter
             is_kept = bool(each.flags) or (is_word and each.line.score >= MIN_STORED_SCORE)
-        elif is_cropped and not each.view.startswith(LOGO_VIEW):
-            is_kept = False  # some views, such as a DNG's previews, show what was cropped away
+        elif hides_parts and not each.view.startswith(LOGO_VIEW):
+            is_kept = False  # some views, such as a DNG's previews, show what the edit hides
         else:
             is_kept = bool(each.flags) and text not in stored_texts
         if is_kept:

@@ -57,12 +57,14 @@ def actions(
 ) -> list[str]:
     """Return the C2PA names of the actions that led to a rendition.
 
-    *edit* is the user's flip, rotation and crop, whereas *edits* are the actions that the stages
-    have reported. *uploaded* is the size of the photo after the user's edit, and *made* is the size
-    of the rendition, both in displayed pixels.
+    *edit* is the user's cover, flip, rotation and crop, whereas *edits* are the actions that the
+    stages have reported. *uploaded* is the size of the photo after the user's edit, and *made* is
+    the size of the rendition, both in displayed pixels.
     """
     user_edit = edit or UNEDITED
-    names = ["c2pa.orientation"] if user_edit.flip or user_edit.rotate else []
+    names = ["c2pa.drawing"] if user_edit.cover else []
+    if user_edit.flip or user_edit.rotate:
+        names.append("c2pa.orientation")
     width, height = made
     photo_width, photo_height = uploaded
     scale = max(width / photo_width, height / photo_height)

@@ -1,17 +1,20 @@
-"""The edit of a photo (flip, rotate and crop), and how it maps coordinates."""
+"""The edit of a photo (cover, flip, rotate and crop), and how it maps coordinates."""
 
+from collections.abc import Iterable
 from datetime import datetime
 from typing import Annotated, Any, Final, Literal, Self
 
 from pydantic import BaseModel, BeforeValidator, Field, field_validator
+from pydantic.json_schema import SkipJsonSchema
 
+from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.text.user_input import split_list
 
 Point = tuple[float, float]
 """x and y, as fractions of a picture from its upper left corner."""
 Area = tuple[float, float, float, float]
 """Left, top, right and bottom, as fractions of a picture."""
-_CropBox = tuple[float, float, float, float]
+_Box = tuple[float, float, float, float]
 """Left, top, width and height, as fractions of a picture."""
 Size = tuple[int, int]
 
@@ -21,7 +24,8 @@ UNEDITED_VIEW: Final = "unedited"
 QUARTER_TURN: Final = 90
 MAX_OVERHANG: Final = 0.001
 """How far a crop or a point may reach beyond the picture, because clients round their fractions."""
-_WHOLE: Final[_CropBox] = (0.0, 0.0, 1.0, 1.0)
+MAX_COVERED_REGIONS: Final = 50  # of one photo
+_WHOLE: Final[_Box] = (0.0, 0.0, 1.0, 1.0)
 _DIGITS: Final = 6  # rounding a fraction to this many digits moves it by less than a pixel
 
 
@@ -36,6 +40,17 @@ def _angle(value: Any) -> Any:
 
 
 Fraction = Annotated[float, Field(ge=0, le=1), BeforeValidator(_clamped)]
+FractionBox = tuple[Fraction, Fraction, Fraction, Fraction]
+
+
+def inside_picture(box: _Box) -> _Box:
+    """Return *box*, or raise ValueError if it is empty or reaches beyond the picture."""
+    left, top, width, height = box
+    if min(width, height) == 0:
+        raise ValueError("width and height must be above 0")
+    if max(left + width, top + height) > 1 + MAX_OVERHANG:
+        raise ValueError("left + width and top + height must not be above 1")
+    return box
 
 
 def parse_point(text: str) -> Point | None:
@@ -56,26 +71,72 @@ class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
     rotate: Annotated[Literal[0, 90, 180, 270], BeforeValidator(_angle)] = Field(
         0, exclude_if=lambda degrees: not degrees, description="Degrees clockwise, modulo 360."
     )
-    crop: tuple[Fraction, Fraction, Fraction, Fraction] | None = Field(
+    crop: FractionBox | None = Field(
         None,
         exclude_if=lambda crop: crop is None,
         description="Left, top, width and height, as fractions of the rotated picture.",
     )
+    # The covered regions, in fractions of the original. They are filled before all other steps.
+    # Earlier releases refuse this field, so none of their processes can publish what it covers.
+    # Their clients refuse it too, so a status document has the regions outside its ``edit``.
+    cover: SkipJsonSchema[tuple[FractionBox, ...]] = Field((), exclude_if=lambda cover: not cover)
 
     @field_validator("crop")
     @classmethod
-    def _inside(cls, crop: _CropBox | None) -> _CropBox | None:
+    def _inside(cls, crop: _Box | None) -> _Box | None:
         if crop is None or crop == _WHOLE:
             return None
-        left, top, width, height = crop
-        if min(width, height) == 0:
-            raise ValueError("width and height must be above 0")
-        if max(left + width, top + height) > 1 + MAX_OVERHANG:
-            raise ValueError("left + width and top + height must not be above 1")
-        return crop
+        return inside_picture(crop)
 
     def or_none(self) -> Self | None:
-        return self if self.flip or self.rotate or self.crop else None
+        return self if self.moves_pixels or self.cover else None
+
+    @property
+    def moves_pixels(self) -> bool:
+        return bool(self.flip or self.rotate or self.crop)
+
+    @property
+    def hides_parts(self) -> bool:
+        """Whether the original shows something that the edited picture does not."""
+        return bool(self.crop or self.cover)
+
+    @property
+    def covered_areas(self) -> list[Area]:
+        """The covered parts of the original."""
+        return [(left, top, left + width, top + height) for left, top, width, height in self.cover]
+
+    @property
+    def visible_cover(self) -> list[_Box]:
+        """The covered regions in the edited picture, without what the crop removes of them."""
+        boxes = (
+            _box_between(self.to_edited(area[:2]), self.to_edited(area[2:]))
+            for area in self.covered_areas
+        )
+        return [box for box in boxes if min(box[2:]) > 0]
+
+    def covering(self, regions: Iterable[_Box]) -> Self:
+        """Return this edit with further covered *regions* of the edited picture.
+
+        Raises InvalidRequestError for an empty region, or if the photo would have too many.
+        """
+        boxes = list(self.cover)
+        for left, top, width, height in regions:
+            corner = self.to_original((left, top))
+            opposite_corner = self.to_original((left + width, top + height))
+            box = _box_between(corner, opposite_corner)
+            if min(box[2:]) == 0:
+                raise InvalidRequestError("regions: a region is too small, or outside the picture")
+            if box not in boxes:
+                boxes.append(box)
+        if len(boxes) > MAX_COVERED_REGIONS:
+            raise InvalidRequestError(
+                f"regions: a photo can have {MAX_COVERED_REGIONS} covered regions, "
+                f"and this one has {len(self.cover)} already"
+            )
+        return self.model_copy(update={"cover": tuple(boxes)})
+
+    def uncovered(self) -> Self:
+        return self.model_copy(update={"cover": ()})
 
     def turned_size(self, original: Size) -> Size:
         """Return the size after the rotation, given the *original* size."""
@@ -93,7 +154,9 @@ class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
         return self.unturned_area((left / width, top / height, right / width, bottom / height))
 
     def shows_more_than(self, other: "PhotoEdit", original: Size) -> bool:
-        """Return whether this edit keeps a part of the original that *other* crops away."""
+        """Return whether this edit keeps a part of the original that *other* hides."""
+        if not set(other.cover) <= set(self.cover):
+            return True
         left, top, right, bottom = self.kept_area(original)
         other_left, other_top, other_right, other_bottom = other.kept_area(original)
         overhangs = (other_left - left, other_top - top, right - other_right, bottom - other_bottom)
@@ -131,6 +194,14 @@ class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
         left, right = _pixel_span(x, crop_width, width)
         top, bottom = _pixel_span(y, crop_height, height)
         return left, top, right, bottom
+
+
+def _box_between(corner: Point, opposite_corner: Point) -> _Box:
+    """Return the part of the rectangle between two corners that lies inside the picture."""
+    x1, y1, x2, y2 = (min(max(0.0, fraction), 1.0) for fraction in (*corner, *opposite_corner))
+    left = round(min(x1, x2), _DIGITS)
+    top = round(min(y1, y2), _DIGITS)
+    return left, top, round(abs(x2 - x1), _DIGITS), round(abs(y2 - y1), _DIGITS)
 
 
 def _pixel_span(start: float, length: float, side: int) -> tuple[int, int]:

@@ -139,6 +139,8 @@ def _shown(
         duration = round(source.info.get("duration", 0))
         frame = orientation.upright(plain(source.copy()), exif_orientation)
         frame = apply_edit(frame, edit, frame.size)
+        if edit and edit.cover:
+            frame = plain(frame)  # drops the alpha if all transparent pixels are covered
         width, height = frame.size
         left, top, right, bottom = crop
         region = (left * width, top * height, right * width, bottom * height)

@@ -1,5 +1,6 @@
-"""Apply an edit to pixels: flip, rotate, crop."""
+"""Apply an edit to pixels: cover, flip, rotate, crop."""
 
+from collections.abc import Iterable
 from math import ceil, floor
 from typing import Final
 
@@ -7,6 +8,7 @@ from PIL import Image
 
 from photo_pipeline.domain.pictures.edit import Area, PhotoEdit, Size
 from photo_pipeline.imaging.decode.orientation import upright
+from photo_pipeline.imaging.modes import GREY
 
 ORIENTATIONS: Final = {
     1: PhotoEdit(),
@@ -42,6 +44,22 @@ def cut(image: Image.Image, area: Area) -> Image.Image:
     return image.crop((left, top, right, bottom))
 
 
+def cover(image: Image.Image, areas: Iterable[Area], colour: tuple[int, int, int] = GREY) -> None:
+    """Paint over every pixel that touches one of the *areas*, and at least one of each area.
+
+    The *colour* is opaque, and says nothing about what it covers, as an average would. Call this
+    before resampling, whose filter would carry the covered pixels beyond the edges.
+    """
+    width, height = image.size
+    for area_left, area_top, area_right, area_bottom in areas:
+        left = min(floor(area_left * width + _ROUNDING), width - 1)
+        top = min(floor(area_top * height + _ROUNDING), height - 1)
+        right = max(ceil(area_right * width - _ROUNDING), left + 1)
+        bottom = max(ceil(area_bottom * height - _ROUNDING), top + 1)
+        value = Image.new("RGB", (1, 1), colour).convert(image.mode).getpixel((0, 0))
+        image.paste(value or 0, (left, top, right, bottom))
+
+
 def size_of(area: Area, size: Size) -> Size:
     """Return the size in pixels of *area* in a picture of *size*."""
     left, top, right, bottom = area
@@ -51,8 +69,16 @@ def size_of(area: Area, size: Size) -> Size:
     return max(1, width), max(1, height)
 
 
-def apply_edit(image: Image.Image, edit: PhotoEdit | None, original: Size) -> Image.Image:
+def apply_edit(
+    image: Image.Image,
+    edit: PhotoEdit | None,
+    original: Size,
+    cover_colour: tuple[int, int, int] = GREY,
+) -> Image.Image:
     """Edit *image*: a frame or the gain map of a photo whose displayed size is *original*."""
+    if edit is not None and edit.cover:
+        image = image.copy()
+        cover(image, edit.covered_areas, cover_colour)
     if edit is not None and edit.crop:
         area = edit.kept_area(original)
         image = cut(image, area).resize(size_of(area, image.size), Image.Resampling.BILINEAR)

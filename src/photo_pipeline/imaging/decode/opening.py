@@ -10,7 +10,7 @@ from PIL.ImageFile import ImageFile
 from PIL.JpegImagePlugin import JpegImageFile
 from PIL.TiffImagePlugin import TiffImageFile
 
-from photo_pipeline.domain.pictures.edit import PhotoEdit
+from photo_pipeline.domain.pictures.edit import Area, PhotoEdit, Size
 from photo_pipeline.domain.stage import Note
 from photo_pipeline.errors import PhotoPipelineError, UnreadableImageError
 from photo_pipeline.imaging.containers.jpeg_segments import EOI
@@ -18,9 +18,9 @@ from photo_pipeline.imaging.decode import orientation, pixel_shape
 from photo_pipeline.imaging.decode.colour import Gamut, fitting_gamut, is_usable, to_gamut
 from photo_pipeline.imaging.decode.colour_spaces.luminance import luminance
 from photo_pipeline.imaging.decode.colour_spaces.sixteen_bits import deep_colours
-from photo_pipeline.imaging.decode.edit import ORIENTATIONS, cut, size_of, turned
+from photo_pipeline.imaging.decode.edit import ORIENTATIONS, cover, cut, size_of, turned
 from photo_pipeline.imaging.decode.header import only_our_errors, reopened
-from photo_pipeline.imaging.decode.jpeg.reduced import load_reduced
+from photo_pipeline.imaging.decode.jpeg.reduced import load_reduced, spread
 from photo_pipeline.imaging.decode.jpeg.truncation import (
     FASTEST_SCALE,
     hold_back_end,
@@ -125,9 +125,10 @@ def _open(
     first_frame: bool = False,
 ) -> Opened:
     source = reopened(data)
+    covered = _covered_areas(source, edit)
     if not first_frame and is_playable(source):
         with only_our_errors():
-            source.seek(still_frame(data))
+            source.seek(still_frame(data, covered))
 
     # Read orientation and colour space from the header, and plan the crop.
     turn = orientation.orientation(source)
@@ -138,13 +139,14 @@ def _open(
     if isinstance(source, TiffImageFile):
         turn = orientation.UPRIGHT  # Pillow rotates a TIFF while decoding
     stored_crop = upright_crop and ORIENTATIONS[turn].unturned_area(upright_crop)
+    full_size = source.size
 
-    # Decode and crop the pixels.
+    # Decode, cover and crop the pixels.
     with only_our_errors():
         # A reduced JPEG would be too small for a crop, and mix its edges with what lies outside.
         decoding_box = None if stored_crop else box
         source, size, region = _decoded(source, data, decoding_box, tolerance, strict=strict)
-        image = plain(source)
+        image = _covered(plain(source), covered, reduced_from=full_size if region else None)
         if stored_crop:
             size = size_of(stored_crop, size)
             if box is not None:
@@ -154,6 +156,7 @@ def _open(
         hdr = luminance(cut(image, stored_crop) if stored_crop else image, size, profile or b"")
         if deep_colour:
             deep_colour.convert(image, data, gamut)
+            cover(image, covered)  # the conversion has read the low bytes from the file
         if stored_crop:
             image = plain(cut(image, stored_crop))  # drops the alpha if the crop is opaque
         if is_negative(source):
@@ -170,6 +173,26 @@ def _open(
     image = as_mode(image, "RGBA" if image.mode.endswith("A") else "RGB")
     image.info = {}
     return Opened(image, notes, hdr, gamut)
+
+
+def _covered_areas(source: ImageFile, edit: PhotoEdit | None) -> list[Area]:
+    """Return where the covered regions of *edit* will be in *source* once it is decoded."""
+    if edit is None:
+        return []
+    if isinstance(source, TiffImageFile):
+        return edit.covered_areas  # Pillow rotates a TIFF while decoding
+    turn = ORIENTATIONS[orientation.orientation(source)]
+    return [turn.unturned_area(area) for area in edit.covered_areas]
+
+
+def _covered(image: Image.Image, areas: list[Area], reduced_from: Size | None) -> Image.Image:
+    """Cover the *areas* of *image*, which may be a JPEG that was decoded at a smaller size."""
+    if not areas:
+        return image
+    if reduced_from:
+        areas = [spread(area, reduced_from, image.size) for area in areas]
+    cover(image, areas)
+    return plain(image)  # drops the alpha if all transparent pixels are covered
 
 
 def _lacks_only_eoi(data: bytes) -> bool:

@@ -28,6 +28,7 @@ SHAPE_TOLERANCE: Final = 0.03
 that a program without gain map support has cropped or rotated the photo."""
 TYPICAL_METADATA: Final = GainMapMetadata.checked((0, 3), [Gain(0, 3, 1, 0, 0)])
 """The metadata to assume for an iPhone's map if its headroom was stripped along with the EXIF."""
+LEAST_GAIN: Final = (0, 0, 0)  # for covered regions, which must not glow on an HDR screen
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,14 +92,6 @@ def read_gain_map(data: bytes, side: float, edit: PhotoEdit | None = None) -> Ga
         photo = reopened(data)
         if isinstance(metadata, bytes):  # the XMP of an Apple map
             image, metadata = to_standard(image, metadata, photo)
-    # Keep one channel if all channels are equal: Samsung stores a grey map as RGB.
-    if len(metadata.gains) == 1 and len({channel.tobytes() for channel in image.split()}) == 1:
-        image = image.getchannel(0)
-    else:
-        image = image.convert("RGB")
-        # Repeat a single Gain for each channel.
-        metadata = metadata._replace(gains=(metadata.gains * CHANNELS)[:CHANNELS])
-    image.info = {}
     photo_size = displayed_size(photo, orientation(photo))
     # Compare the aspect ratios by cross-multiplying, and allow one map pixel for rounding.
     photo_width, photo_height = photo_size
@@ -107,7 +100,16 @@ def read_gain_map(data: bytes, side: float, edit: PhotoEdit | None = None) -> Ga
     tolerance = SHAPE_TOLERANCE * max(map_shape, photo_shape) + max(photo_size)
     if abs(map_shape - photo_shape) > tolerance:
         raise UnreadableImageError("The gain map does not fit the photo.")
-    return GainMap(apply_edit(image, edit, photo_size), metadata)
+    image = apply_edit(image, edit, photo_size, LEAST_GAIN)
+    # Keep one channel if all channels are equal: Samsung stores a grey map as RGB.
+    if len(metadata.gains) == 1 and len({channel.tobytes() for channel in image.split()}) == 1:
+        image = image.getchannel(0)
+    else:
+        image = image.convert("RGB")
+        # Repeat a single Gain for each channel.
+        metadata = metadata._replace(gains=(metadata.gains * CHANNELS)[:CHANNELS])
+    image.info = {}
+    return GainMap(image, metadata)
 
 
 def read_any_gain_map(data: bytes, side: float, edit: PhotoEdit | None = None) -> GainMap | None:
@@ -124,14 +126,14 @@ def read_any_gain_map(data: bytes, side: float, edit: PhotoEdit | None = None) -
                 image, metadata = to_standard(image, metadata, reopened(data))
             except ValueError:
                 metadata = TYPICAL_METADATA
-    return GainMap(apply_edit(image, edit, image.size), metadata)
+    return GainMap(apply_edit(image, edit, image.size, LEAST_GAIN), metadata)
 
 
 def _read(
     data: bytes, side: float, edit: PhotoEdit | None
 ) -> tuple[Image.Image, GainMapMetadata | bytes] | None:
-    if edit and edit.crop:
-        side = inf  # a crop needs the map at full resolution
+    if edit and edit.hides_parts:
+        side = inf  # the edges of a crop or a cover need the map at full resolution
     return read_heif_map(data) if data.startswith(b"ftyp", 4) else _read_jpeg(data, side)
 
 

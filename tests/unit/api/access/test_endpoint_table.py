@@ -87,6 +87,8 @@ ADMITTED = {
     # Changes of a photo
     "PATCH /photos/{id}": EDITORS | EDITING_OWNERS,
     "PATCH /photos/{id}/upload": EDITORS | EDITING_OWNERS,
+    "POST /photos/{id}/cover": EDITORS | REVIEWERS | EDITING_OWNERS,
+    "DELETE /photos/{id}/cover": EDITORS,
     "DELETE /photos/{id}": EDITORS | EDITING_OWNERS,
     "POST /photos/{id}/restore": EDITORS | EDITING_OWNERS,
     "GET /trash/{id}/thumbnail": EDITORS | EDITING_OWNERS,

@@ -42,6 +42,7 @@ HIDDEN = {
     "PhotoError": "message",
     "StageError": "message",
     "Replacement": "run",
+    "PhotoEdit": "cover",
     "BatchDocument": "by",
     "Counts": "review dead_letters",
     "CallerDocument": "notice safeguards",

@@ -181,6 +181,7 @@ async def test_texts_and_edit_change_together_or_not_at_all(start):
     [
         ({"edit": {"rotate": 45}}, "rotate"),
         ({"edit": {"rotat": 90}}, "edit.rotat: is unknown; known: flip, rotate, crop"),
+        ({"edit": {"cover": []}}, "POST or DELETE /photos/{id}/cover"),
         ({"rotate": 90}, "rotate: is unknown; known: edit, focal_point"),
         ({"edit": {"crop": [0.5, 0, 0.6, 1]}}, "left + width"),
         ({"edit": {"crop": [0, 0, 0, 1]}}, "above 0"),

@@ -29,8 +29,8 @@ _RENDITION: Final = "name stage width height format content_type bytes sha256 ur
 _CHANGE: Final = "type revision at stage attempt error"
 
 FIELDS: Final[Mapping[str, str]] = {
-    "StatusDocument": f"{_PHOTO} waits_for sha256 edit original_size camera details stages "
-    "detection facts timeline replacement",
+    "StatusDocument": f"{_PHOTO} waits_for sha256 edit cover original_size camera details "
+    "stages detection facts timeline replacement",
     "PhotoSummary": f"{_PHOTO} stage labels tags score",
     "VisitorPhoto": "id width height renditions srcset srcset_auto picture_version placeholder "
     "alt_text title headline caption keywords creator copyright taken_at tags camera score",

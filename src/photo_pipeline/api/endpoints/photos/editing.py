@@ -47,7 +47,6 @@ from photo_pipeline.domain.texts.fields import EDITABLE, EDITABLE_DETAILS, PLAIN
 from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.imaging.metadata.items import unique_keywords
-from photo_pipeline.storage.sizes import remove_sizes
 from photo_pipeline.storage.upload_records import update_upload_record
 from photo_pipeline.workflows.takedowns import record_text_names, unless_unavailable
 
@@ -215,10 +214,7 @@ async def edit_photo(request: web.Request) -> web.Response:
     if result.applied:
         log.info("photo.edited", photo_id=photo.id, fields=sorted(body.model_fields_set))
         if run_start is not None:
-            # If this fails, a periodic task removes the outdated on-demand sizes.
-            removal = remove_sizes(photo.id, services.blobs, services.stores.size_uses)
-            services.background.spawn(f"remove sizes {photo.id}", removal)
-            services.publish(photo)
+            picture_edits.start_run(photo, services)
         else:
             _publish_edit(photo, services)
         await _record_for_recovery(photo, body, services)

@@ -49,6 +49,25 @@ def load_reduced(
     return size, region
 
 
+def spread(area: Region, full_size: tuple[int, int], reduced_size: tuple[int, int]) -> Region:
+    """Return the part of a reduced picture that depends on *area* of the full one, in fractions.
+
+    Without its highest frequencies, each pixel of a block affects all others.
+    """
+    width, height = full_size
+    reduced_width, reduced_height = reduced_size
+    scale = round(width / reduced_width)
+    padded_width = scale * reduced_width  # the last column and row may be incomplete
+    padded_height = scale * reduced_height
+    left, top, right, bottom = area
+    return (
+        (left * width - BLOCK) / padded_width,
+        (top * height - BLOCK) / padded_height,
+        (right * width + BLOCK) / padded_width,
+        (bottom * height + BLOCK) / padded_height,
+    )
+
+
 def _low_pass(source: JpegImageFile, scale: int) -> None:
     """Remove the frequencies that 1/*scale* cannot show, in the file's quantization tables.
 
