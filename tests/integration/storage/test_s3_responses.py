@@ -15,7 +15,7 @@ from photo_pipeline.storage.s3.blobs import PART_BYTES
 from photo_pipeline.tools.check.finding import Severity
 from photo_pipeline.tools.check.storages import check_archive, check_storage
 from support.servers.processes import Space
-from support.servers.s3 import CREDENTIALS
+from support.servers.s3 import BUCKET, CREDENTIALS, S3Server
 
 CHECKSUM = "x-amz-checksum-sha256"
 KEY = "originals/ab/photo-1/a.jpg"
@@ -223,6 +223,14 @@ async def test_check_gives_the_remedy_for_the_reason(
     finding = await check_storage(read_settings({**space.environment, "PHOTO_STORAGE_URL": url}))
     assert code in finding.text
     assert remedy in finding.remedy
+
+
+async def test_check_notices_the_bucket_in_the_endpoint(
+    s3_credentials: S3Server, space: Space
+) -> None:
+    url = f"s3://{BUCKET}?endpoint={s3_credentials.endpoint}/{BUCKET}"
+    finding = await check_storage(read_settings({**space.environment, "PHOTO_STORAGE_URL": url}))
+    assert finding.remedy == "remove the bucket's name from the endpoint in PHOTO_STORAGE_URL"
 
 
 async def test_server_without_tls_is_not_called_unreachable(serve: Serve) -> None:

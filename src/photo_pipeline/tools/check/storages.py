@@ -40,6 +40,7 @@ _S3_REMEDIES: Final = {
     "unknown authority": "set SSL_CERT_FILE to the CA certificate",
     "certificate": "correct the endpoint in {variable}, or the server's certificate",
     "NoSuchBucket": "create the bucket, or correct its name in {variable}",
+    "NoSuchKey": "remove the bucket's name from the endpoint in {variable}",  # on a listing
     "wrong region|AuthorizationHeaderMalformed|PermanentRedirect": (
         "correct the region in {variable}"
     ),
@@ -128,7 +129,7 @@ async def _examine(
         why_versions_remain = await blobs.why_deleted_remain() if erases else None
     except BlobUnavailableError as error:
         is_full = isinstance(error, StorageFullError)
-        remedy = _FREE_SPACE if is_full else _remedy(variable, url, error)
+        remedy = _FREE_SPACE if is_full else remedy_for(variable, url, error)
         return failed(f"{url}: {error.message}", remedy), 0
     space_text = "" if free_bytes > UNLIMITED else f", {free_bytes / GB:,.0f} GB free"
     text = f"{url}: writable{space_text}"
@@ -159,7 +160,7 @@ async def _try_to_write(blobs: Blobs) -> int:
     return await require_room(blobs)
 
 
-def _remedy(variable: str, url: str, error: BlobUnavailableError) -> str:
+def remedy_for(variable: str, url: str, error: BlobUnavailableError) -> str:
     if not url.startswith("s3:"):
         return f"correct {variable}, or give this process write access"
     for pattern, remedy in _S3_REMEDIES.items():
