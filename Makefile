@@ -221,7 +221,7 @@ servers: $(VENV)/.embedded ## Install RabbitMQ if it is missing
 system-test-programs: $(NODE_TOOLS)
 	@sh .ci/install-packages awscli caddy chromium-headless-shell curl faketime git iproute2 jq \
 		libfribidi-bin libimage-exiftool-perl nftables nginx openssl pgbouncer prometheus \
-		rabbitmq-server restic rsync varnish
+		rabbitmq-server rclone restic rsync varnish
 
 clean: ## Delete the virtual environments, caches and build results, but keep the photos
 	rm -rf $(VENV) $(VENV)-$(NEWEST_PYTHON) htmlcov .coverage*

@@ -860,6 +860,10 @@ class MissingRepositoryError(BackupError, own_code=False):
     """The repository of the backups does not exist, or restic cannot reach it."""
 
 
+class MoveError(PhotoPipelineError, own_code=False):
+    """The move of the photos to a bucket was refused, or has failed."""
+
+
 class EmbeddedServerError(SetupError):
     """An embedded server is missing or did not start."""
 

@@ -1,0 +1,1 @@
+"""Move the photos of a site from their volume to a bucket."""

@@ -1,0 +1,36 @@
+"""The file in the volume that shows an unfinished move."""
+
+from pathlib import Path
+from typing import Final, Self
+
+from pydantic import BaseModel, ValidationError
+
+from photo_pipeline.storage.local.durable import write_durably
+
+PROGRESS_FILE: Final = "moving-photos.json"
+
+
+class MoveProgress(BaseModel, frozen=True):
+    """How far the move to ``destination`` has come.
+
+    Roles rewrite the marker of their storage every minute. So a marker with another text than
+    those here shows that a site has used the bucket, or the volume, in the meantime.
+    """
+
+    destination: str
+    copied_markers: frozenset[str] = frozenset()
+    """All marker texts that this move may have written into the bucket."""
+    verified_markers: frozenset[str] | None = None
+    """The volume's marker texts when the bucket was found complete."""
+
+    @classmethod
+    def read(cls, volume: Path, destination: str) -> Self | None:
+        """Return the progress, or None unless a move to *destination* is unfinished."""
+        try:
+            progress = cls.model_validate_json((volume / PROGRESS_FILE).read_bytes())
+        except (FileNotFoundError, ValidationError):
+            return None
+        return progress if progress.destination == destination else None
+
+    def write(self, volume: Path) -> None:
+        write_durably(volume, {PROGRESS_FILE: self.model_dump_json().encode()})
