@@ -53,7 +53,7 @@ class Terminal:
     s3: S3Server | None
 
     def steps(self) -> tuple[str, str, str]:
-        recipe = section(page("operations/backup"), "Other backup tools")
+        recipe = section(page("operations/backup-tools"), "Use other tools")
         back_up, s3_back_up, restore, s3_restore, repair = blocks("sh", recipe)
         if self.s3:
             back_up = f"{back_up.splitlines()[0]}\n{s3_back_up}"
