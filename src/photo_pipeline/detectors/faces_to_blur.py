@@ -20,6 +20,7 @@ from photo_pipeline.detectors.registry import run_detectors
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.stage import Box
 from photo_pipeline.errors import BlurUnavailableError
+from photo_pipeline.imaging.blur import ellipse_around
 from photo_pipeline.imaging.scale import larger
 from photo_pipeline.moved_names import forward_moved_names
 
@@ -80,9 +81,16 @@ def _covers(box: Box, face: Box) -> bool:
 
 
 def edited_faces(faces: Sequence[Box], edit: PhotoEdit) -> tuple[Box, ...]:
-    """Return where *faces* of the original are after *edit*; boxes may reach beyond the picture."""
+    """Return where *faces* of the original are after *edit*; boxes may reach beyond the picture.
+
+    A head is left out if it is completely covered, or if the edit cannot have cut it.
+    """
     boxes = []
-    for left, top, width, height in faces:
+    for face in faces:
+        covered_share = edit.covered_share(ellipse_around(face, (1, 1)))
+        if covered_share == 1 or not (covered_share or edit.crop):
+            continue
+        left, top, width, height = face
         crown = HAIR_MARGIN * height if edit.rotate else 0
         x1, y1 = edit.to_edited((left, top - crown))
         x2, y2 = edit.to_edited((left + width, top + height))

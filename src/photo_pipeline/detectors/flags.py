@@ -14,7 +14,7 @@ from photo_pipeline.domain.moderation import Flag
 from photo_pipeline.domain.pictures.edit import UNEDITED_VIEW
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.imaging.gain_map.display import MAP_ALONE
-from photo_pipeline.imaging.views import Views
+from photo_pipeline.imaging.views import LOGO_VIEW, Views
 
 
 def add_flags(
@@ -42,6 +42,8 @@ def add_flags(
         if CODES in found.facts:
             formats = dict.fromkeys(code["format"] for code in found.facts[CODES])
             flags += [Flag(kind="code", name=name) for name in formats]
+            if parameters.edit and parameters.edit.hides_parts:
+                found.facts[CODES] = _without_other_views(found.facts[CODES])
         else:
             flags.append(Flag(kind="code", name="any", checked=False))
         if parameters.renditions_to_blur:  # the text of a code may identify a person or a car
@@ -50,6 +52,11 @@ def add_flags(
         flags += add_text(to_read, _searched(views), found, parameters)
     if flags:
         found.facts[FLAGS] = [flag.stored().model_dump() for flag in flags]
+
+
+def _without_other_views(codes: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Return the codes of the picture and the logo. A DNG's previews show what an edit hides."""
+    return [code for code in codes if "view" not in code or code["view"].startswith(LOGO_VIEW)]
 
 
 def add_small_codes(large: Image.Image, found: Detections) -> None:
@@ -87,7 +94,7 @@ def _searched(views: Views) -> dict[str, Image.Image]:
     """Return the views to search.
 
     No screen shows the bare gain map, and results from the unedited original would reveal what was
-    cropped away.
+    cropped away or covered.
     """
     skipped = (MAP_ALONE, UNEDITED_VIEW)
     return {name: picture for name, picture in views.pictures.items() if name not in skipped}

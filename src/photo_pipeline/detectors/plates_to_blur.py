@@ -53,11 +53,19 @@ def find_photo_plates(original: bytes, edit: PhotoEdit | None) -> PhotoPlates:
     if edit and (edit.hides_parts or edit.rotate):
         unedited = _search(_open(original, None))
         for plate in unedited.facts[PLATES]:
-            if box := _visible_part(_after_edit(plate["box"], edit)):
+            box = _visible_part(_after_edit(plate["box"], edit))
+            if box and _may_be_missed(plate["box"], edit):
                 found.facts[PLATES].append({**plate, "box": list(box)})
         total_ms = found.timings_ms[PLATES] + unedited.timings_ms[PLATES]
         found.timings_ms[PLATES] = round(total_ms, 1)
     return PhotoPlates(picture, found)
+
+
+def _may_be_missed(box: Box, edit: PhotoEdit) -> bool:
+    """Return whether *edit* may keep the search from finding what is left of a plate."""
+    left, top, width, height = box
+    share = edit.covered_share((left, top, left + width, top + height))
+    return share < 1 and bool(share or edit.crop or edit.rotate)
 
 
 def _after_edit(box: Box, edit: PhotoEdit) -> Box:

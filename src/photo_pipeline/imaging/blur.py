@@ -46,7 +46,7 @@ def hide(image: Image.Image, faces: Iterable[Box]) -> None:
     kept. The same picture and boxes always give the same pixels.
     """
     for box in faces:
-        _hide(image, _ellipse(box, image.size))
+        _hide(image, ellipse_around(box, image.size))
 
 
 def hide_plates(image: Image.Image, plates: Iterable[Box]) -> None:
@@ -131,7 +131,7 @@ def _surroundings(region: Image.Image, ellipse_mask: Image.Image, face: Image.Im
     return extended.convert("RGB")
 
 
-def _ellipse(box: Box, size: tuple[int, int]) -> tuple[float, float, float, float]:
+def ellipse_around(box: Box, size: tuple[int, int]) -> tuple[float, float, float, float]:
     """Return the ellipse's bounding box in pixels; it may reach beyond the picture."""
     left, top, width, height = box
     picture_width, picture_height = size

@@ -132,7 +132,7 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
         detections.update(plates.detections)
     known_faces = [
         _known_faces(large_image, detections.facts),
-        *_faces_before_crop(inputs, parameters),
+        *_faces_before_edit(inputs, parameters),
     ]
     renditions_to_blur = {name: inputs[name] for name in parameters.renditions_to_blur}
     copies = _blur_all(renditions_to_blur, known_faces, parameters, plates)
@@ -171,7 +171,7 @@ def check(
         if ORIGINAL not in inputs:  # the caller has found it damaged
             return {}
         plates = find_photo_plates(inputs[ORIGINAL], parameters.edit)
-    known_faces = _faces_before_crop(inputs, parameters)
+    known_faces = _faces_before_edit(inputs, parameters)
     expected = {}
     data = inputs.get(parameters.rendition)
     if parameters.blur_faces and data is not None:
@@ -225,10 +225,10 @@ def _picture_to_read(
     return _open_original(inputs, parameters, TEXT_SIDE)
 
 
-def _faces_before_crop(
+def _faces_before_edit(
     inputs: Mapping[str, bytes], parameters: DetectParameters
 ) -> list[KnownFaces]:
-    """Find faces to blur in the uncropped original: a crop may leave too little of a face."""
+    """Find faces to blur in the original: a crop or a cover may leave too little of a face."""
     edit = parameters.edit
     original = inputs.get(ORIGINAL)
     if not (parameters.blur_faces and edit and edit.hides_parts and original):

@@ -1,4 +1,4 @@
-"""Nothing that ``resize`` makes of a covered photo depends on what the cover hides."""
+"""Nothing that ``resize`` and ``detect`` make of a photo depends on what its cover hides."""
 
 import io
 from dataclasses import replace
@@ -12,16 +12,19 @@ from photo_pipeline.domain.stage import Subject
 from photo_pipeline.imaging.decode.opening import open_noted, open_upright
 from photo_pipeline.imaging.modes import GREY
 from photo_pipeline.stages import load
+from support.codes import photo_with_code
+from support.dng import dng
 from support.hdr_photos import gain_map, phone_photo, stored_gain_map, with_gain_map
 from support.paths import SAMPLES
 from support.pictures import as_stored, gaussian_noise, save
 
 GOLDEN = SAMPLES.parent / "tests" / "golden"
 FILES = sorted(p.name for p in GOLDEN.iterdir() if p.suffix not in {".py", ".md", ".json"})
-RESIZE = load("resize")
+RESIZE, DETECT = load("resize"), load("detect")
 REGION = (0.5, 0.25, 0.25, 0.25)
 COVER = PhotoEdit(cover=(REGION,))
 TURNED = PhotoEdit(cover=(REGION,), flip=True, rotate=90, crop=(0.1, 0.1, 0.8, 0.8))
+LOSSLESS = {"name": "x", "longest_side": 2000, "format": "png", "effort": 0}
 SQUARE = {"name": "square", "width": 24, "height": 24, "fit": "fill", "gravity": "centre"}
 
 
@@ -153,6 +156,60 @@ def test_every_format_is_covered_there_and_nowhere_else(name):
     region = np.s_[height // 4 : -(-height // 2), width // 2 : -(-3 * width // 4)]
     expected[region] = (*covered[region][0, 0, :3], 255)
     assert np.array_equal(covered, expected)
+
+
+def _detect(original, edit, **table):
+    """Return the output of ``detect`` for the rendition ``x``, and that rendition."""
+    (made,) = _resize(original, edit, sizes=[], renditions=[LOSSLESS]).pictures
+    parameters = DETECT.for_photo(DETECT.typed({"rendition": "x", **table}), Subject(edit=edit))
+    return DETECT.transform({"original": original, "x": made.data}, parameters), made
+
+
+def test_only_the_hashes_of_the_original_depend_on_the_region():
+    facts = []
+    for picture in _pair(_clouds((96, 64))):
+        output, _ = _detect(save(picture), COVER, detectors=[])
+        assert [view["name"] for view in output.facts.pop("views")] == ["unedited"]
+        del output.facts["fingerprints"]["unedited"]  # the blocklist needs both
+        facts.append(output.facts)
+    assert facts[0] == facts[1]
+    assert {"colours", "sharpness", "exposure", "perceptual_hash"} <= facts[0].keys()
+
+
+def test_covered_code_is_not_stored_from_a_preview():
+    picture = photo_with_code("a secret").crop((0, 0, 320, 240))
+    original = dng(picture, previews=[picture.reduce(2), save(picture, "JPEG", quality=95)])
+    edit = PhotoEdit(cover=((0, 0, 0.5, 0.7),))
+    for each in (edit.uncovered(), edit):
+        output, _ = _detect(original, each, detectors=["codes"], review_codes=True)
+        assert ("a secret" in str(output.facts)) == (not each.cover)
+
+
+@pytest.mark.slow
+def test_partly_covered_face_stays_blurred():
+    edit = PhotoEdit(cover=((0, 0, 1, 0.24),))  # all but the mouth
+    original = (SAMPLES / "astronaut.jpg").read_bytes()
+    output, made = _detect(original, edit, detectors=["faces"], blur_faces=["x"])
+    before, after = (open_upright(each.data).convert("L") for each in (made, output.pictures[0]))
+    mouth = (200, 135, 250, 160)
+    assert _detail(after.crop(mouth)) < _detail(before.crop(mouth)) / 3
+
+
+def _detail(image):
+    return np.abs(np.diff(np.asarray(image, int), axis=0)).mean()
+
+
+@pytest.mark.slow
+def test_covered_head_leaves_no_trace():
+    picture = open_upright((SAMPLES / "astronaut.jpg").read_bytes()).crop((0, 0, 512, 256))
+    other = picture.copy()
+    other.paste("white", (170, 60, 280, 190))
+    edit = PhotoEdit(cover=((0.2, 0, 0.5, 0.9),))
+    first, second = (
+        _detect(save(each), edit, detectors=["faces"], blur_faces=["x"])[0]
+        for each in (picture, other)
+    )
+    assert (first.pictures, first.facts["blurred"]) == (second.pictures, second.facts["blurred"])
 
 
 def test_region_covers_at_least_one_pixel():

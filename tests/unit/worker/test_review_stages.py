@@ -281,6 +281,15 @@ async def test_result_for_the_unedited_picture_is_not_reused(site: Site) -> None
 
 
 @FUSED
+async def test_stage_without_pictures_does_not_see_what_is_covered(site: Site) -> None:
+    await site.process(FLAGGED, "unlisted")
+    assert site.photo.facts("vision")[STAGE_FLAGS] == ["violence"]
+    await site.call("POST", "/photos/{id}/cover", 200, json={"regions": [[0, 0, 0.5, 0.5]]})
+    await site.world.run()
+    assert not site.photo.facts("vision").get(STAGE_FLAGS)
+
+
+@FUSED
 async def test_replacement_is_checked(site: Site) -> None:
     await site.process(HARMLESS)
     await site.replace(FLAGGED)

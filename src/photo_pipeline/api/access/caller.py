@@ -27,7 +27,7 @@ class Scope(StrEnum):
     UPLOAD = "upload"  #: upload photos
     READ = "read"  #: status documents, lists, streams and originals
     EDIT = "edit"  #: change and delete photos
-    REVIEW = "review"  #: see held photos, approve and reject them
+    REVIEW = "review"  #: see held photos, approve and reject them; cover regions
     OPERATE = "operate"  #: edit and reprocess photos; manage owners, jobs, dead letters, queues
 
 

@@ -64,18 +64,29 @@ async def picture_change(wanted: PictureEdits, photo: Photo, services: Services)
         cover = (photo.edit or UNEDITED).cover
         edit = (wanted.edit or UNEDITED).model_copy(update={"cover": cover}).or_none()
     point = wanted.focal_point if "focal_point" in sent_fields else moved_focal_point(photo, edit)
-    return await edit_change(photo, edit, point, services)
-
-
-async def edit_change(
-    photo: Photo, edit: PhotoEdit | None, point: Point | None, services: Services
-) -> Change | None:
-    """Like ``picture_change``, for the photo's whole new *edit* and focal *point*."""
     if (edit, point) == (photo.edit, photo.focal_point):
         return None
+    return await _edit_change(photo, edit, point, preset_for_new_picture(services, photo), services)
+
+
+async def cover_change(edit: PhotoEdit | None, photo: Photo, services: Services) -> Change | None:
+    """Like ``picture_change``, for an *edit* that differs from the photo's only in its cover.
+
+    Whoever asks, the photo keeps the restrictions of its preset, so that a cover publishes nothing.
+    """
+    if edit == photo.edit:
+        return None
+    preset = preset_for_owner(photo.preset, current_preset(services.plans.presets, photo))
+    return await _edit_change(
+        photo, edit, photo.focal_point, services.plans.usable(preset), services
+    )
+
+
+async def _edit_change(
+    photo: Photo, edit: PhotoEdit | None, point: Point | None, preset: Preset, services: Services
+) -> Change:
     at = decision_time(photo)
     edited_photo = with_edit(photo, edit, point, at=at)
-    preset = preset_for_new_picture(services, photo)
     return run_edited(
         photo,
         edited_photo,

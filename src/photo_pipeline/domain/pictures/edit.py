@@ -114,6 +114,17 @@ class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
         )
         return [box for box in boxes if min(box[2:]) > 0]
 
+    def covered_share(self, area: Area) -> float:
+        """Return the largest share of *area* in the original that one covered region hides."""
+        left, top, right, bottom = area
+        share = 0.0
+        for cover_left, cover_top, cover_right, cover_bottom in self.covered_areas:
+            width = min(right, cover_right) - max(left, cover_left)
+            height = min(bottom, cover_bottom) - max(top, cover_top)
+            if min(width, height) > 0:
+                share = max(share, width / (right - left) * (height / (bottom - top)))
+        return share
+
     def covering(self, regions: Iterable[_Box]) -> Self:
         """Return this edit with further covered *regions* of the edited picture.
 

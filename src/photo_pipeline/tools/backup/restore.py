@@ -44,8 +44,9 @@ from photo_pipeline.tools.backup.running_site import require_no_running_site
 from photo_pipeline.tools.verify.run import NOTHING_TO_CHECK, verify
 
 _IF_STORAGE_WAS_LOST: Final = (
-    "if the photo storage was lost too, photos that were rejected, hidden or deleted after the "
-    "snapshot are back: repeat those takedowns before visitors return"
+    "if the photo storage was lost too, photos that were rejected, hidden, covered or deleted "
+    "after the snapshot are back as they were: repeat those takedowns and covers before visitors "
+    "return"
 )
 
 _PARTS: Final = (

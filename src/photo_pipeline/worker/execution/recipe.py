@@ -45,13 +45,15 @@ def edit_of_input(
 
     ``resize`` and ``detect`` apply the edit themselves. A stage that makes no pictures gets the
     unedited original, unless its flags hold the photo. Otherwise an owner could upload a picture
-    upside down, and rotate it after the check.
+    upside down, and rotate it after the check. No stage gets what is covered, because its facts
+    could repeat it.
     """
     if photo.edit is None or name in (RESIZE, DETECT):
         return None
     if ORIGINAL not in stage.reads(parameters):
         return None
-    needs_edit = stage.writes(parameters) or name in review_stages(photo.preset.stages)
+    is_review_stage = name in review_stages(photo.preset.stages)
+    needs_edit = stage.writes(parameters) or is_review_stage or photo.edit.cover
     return photo.edit.model_dump(mode="json") if needs_edit else None
 
 

@@ -79,6 +79,27 @@ async def test_owner_can_only_add_regions(site):
     assert (await site.world.photos.get(site.photo.id)).user_runs == 1
 
 
+async def test_reprocessing_jobs_and_the_trash_keep_the_cover(site):
+    await _cover(site, REGION)
+    await site.run_job("reprocess", {"owner": "ada"}, to="other")
+    deletion = await site.run_job("delete", {"owner": "ada"})
+    await site.json("POST", COVER, 410, json={"regions": [REGION]})
+    await site.json("DELETE", COVER, 410)
+    await site.run_job("restore", {"deleted_by_job": deletion["id"]})
+    restored = await site.json("GET", "/status/{}")
+    assert (restored["status"], restored["preset"], restored["cover"]) == (
+        "done",
+        "other",
+        [REGION],
+    )
+
+
+async def test_cover_keeps_the_restrictions_that_the_preset_has_lost(site):
+    with site.world.photos.editing(site.photo.id) as document:
+        document["preset"]["serve"] = "signed"
+    assert not (await _cover(site, REGION))["public"]
+
+
 @pytest.mark.parametrize(
     ("regions", "cause"),
     [

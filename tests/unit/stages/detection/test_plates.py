@@ -110,10 +110,29 @@ def test_one_search_serves_sizes_crops_and_watermarks(finder: MagentaFinder) -> 
         {"rotate": 90},
         {"crop": [0.26, 0.5, 0.5, 0.5]},
         {"rotate": 90, "crop": [0, 0.26, 1, 0.5]},
+        {"cover": [[0, 0.5, 0.26, 0.5]]},
     ],
 )
 def test_edit_reveals_no_plate(edit: dict[str, Any]) -> None:
     assert_hidden(renditions(save(photo(), "PNG"), edit=edit), edit=edit)
+
+
+@pytest.mark.usefixtures("finder")
+def test_covered_plate_leaves_no_trace() -> None:
+    edit = {"cover": [[0.08, 0.65, 0.28, 0.2]]}
+    other = photo()
+    other.paste("white", PLATE)
+    outputs = [blur(renditions(save(each), edit=edit), edit=edit) for each in (photo(), other)]
+    assert outputs[0].pictures == outputs[1].pictures
+    assert outputs[0].facts["plates"] == []
+
+
+@pytest.mark.usefixtures("finder")
+def test_plate_beside_a_cover_gets_one_patch() -> None:
+    edit = {"cover": [[0.5, 0, 0.5, 0.5]]}
+    plain = blur(renditions(save(photo())))
+    covered = blur(renditions(save(photo()), edit=edit), edit=edit)
+    assert covered.facts["plates"] == plain.facts["plates"]
 
 
 def test_padded_rendition_needs_no_further_search(finder: MagentaFinder) -> None:

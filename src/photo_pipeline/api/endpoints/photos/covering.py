@@ -16,7 +16,7 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.revisions import require_match
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.owner_limits import update_within_limits
-from photo_pipeline.api.services.picture_edits import edit_change, start_run
+from photo_pipeline.api.services.picture_edits import cover_change, start_run
 from photo_pipeline.api.services.runs import changed_response
 from photo_pipeline.domain.changes import Change, photo_edited
 from photo_pipeline.domain.document import StatusDocument
@@ -65,7 +65,7 @@ async def _change_cover(
     async def decide(photo: Photo) -> list[Change]:
         require_match(request, photo.existing())
         edit = new_edit(photo.edit or UNEDITED).or_none()
-        run_start = await edit_change(photo, edit, photo.focal_point, services)
+        run_start = await cover_change(edit, photo, services)
         if run_start is None:
             return []
         return [photo_edited(photo, {}, by=caller_of(request).actor.name, at=utc_now()), run_start]
@@ -88,7 +88,8 @@ _ERRORS: Final = (
 API_DOCS[cover_photo] = EndpointDoc(
     "Fill regions with grey, in every picture but the original. This is an edit: the old pictures "
     "end at once, caches are purged, another run starts, and moderation judges the result. The "
-    "photo must be `done` or `failed`.\n\n"
+    "photo must be `done` or `failed`. It keeps its version of the preset, unless the current one "
+    "is stricter.\n\n"
     'Later edits keep the regions, even `"edit": null`. Only uncovering or a new file ends them. '
     "A request that adds no region changes nothing.",
     parameters=(ID, IF_MATCH),
