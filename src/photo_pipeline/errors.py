@@ -773,7 +773,7 @@ class BodyTooLargeError(BadInputError, http_status=413):
 class UnsupportedFormatError(BadInputError, http_status=415):
     """The file is not an image in a supported format.
 
-    Remedy: Convert it to an input format: see docs/reference/presets.md.
+    Remedy: Convert it to an input format: see docs/reference/input-files.md.
     """
 
 

@@ -19,7 +19,7 @@ from support.manual import PACKAGE, PAGES, blocks, page, section
 
 
 def test_the_page_lists_all_input_formats() -> None:
-    table = section(page("reference/presets"), "Input formats")
+    table = section(page("reference/input-files"), "Formats")
     rows = re.findall(r"^\| ([A-Z][^|]*) \| (`.*?`) \|", table, flags=re.MULTILINE)
     assert {title: tuple(re.findall(r"`(\w+)`", suffixes)) for title, suffixes in rows} == {
         format_.title: format_.suffixes for format_ in FORMATS.values()
@@ -27,7 +27,7 @@ def test_the_page_lists_all_input_formats() -> None:
 
 
 def test_the_page_states_the_limits_of_pictures() -> None:
-    rows = section(page("reference/presets"), "Input formats").partition("\n### Limits\n")[2]
+    rows = section(page("reference/input-files"), "Limits")
     for limit in (
         header.MAX_SIDE,
         limited_reads.MAX_READS,
@@ -47,7 +47,7 @@ def test_the_presets_of_the_pages_are_valid() -> None:
     del examples["docs/guides/watermarks.md"]  # it needs a logo, so tests/e2e/manual loads it
     for example in (one for each in examples.values() for one in each):
         make_site_presets({}, tomllib.loads(example), stages, inherit_gate=False)
-    shop, _ = examples["docs/reference/presets.md"]
+    shop, *_ = examples["docs/reference/presets.md"]
     sizes = make_presets(tomllib.loads(shop), stages).named("shop").stages["resize"]["sizes"]
     assert list(sizes) == [2048, 640]
     held, _ = examples["docs/reference/moderation.md"]
