@@ -17,8 +17,7 @@ from support.manual import blocks, page, section
 from support.paths import ROOT
 
 UNIT = (ROOT / "deploy/systemd/photo-pipeline@.service").read_text()
-PAGE = page("operations/running")
-RECIPE = section(PAGE, "systemd")
+RECIPE = page("operations/systemd")
 
 
 def option(name: str) -> str:

@@ -203,7 +203,7 @@ async def test_replaced_originals_wait_for_the_archive(space: Space, photos_in_f
 
 async def test_commands_of_the_manual_work(fleet: Fleet, tmp_path: Path) -> None:
     api = await fleet.start_api(environment={"PHOTO_TRASH_S": "7d"})
-    headings = ("Delete a photo", "Undo a deletion", "The trash")
+    headings = ("Delete a photo", "Undo a deletion", "Empty the trash")
     text = "".join(section(page("guides/deletion"), heading) for heading in headings)
     script = "".join(blocks("sh", text))
     output = await Reader(fleet, tmp_path).run(script.replace("http://localhost:8000", api.url))

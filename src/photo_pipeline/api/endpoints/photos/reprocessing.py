@@ -112,12 +112,12 @@ API_DOCS[reprocess_photo] = EndpointDoc(
     "A stage skips its work if its input, version and parameters have not changed. The renditions "
     "of the previous run stay until a stage replaces them, but the new preset decides at once who "
     "gets them. The run ends with an outcome event, as after an upload.\n\n"
-    "A preset that is stricter in access, gate or checks (see docs/reference/presets.md) is also "
-    "accepted while the photo is `queued` or `processing`, unless its file is being replaced. The "
-    "run in progress then ends without an outcome, and the new run also repeats the stages before "
-    "`from_stage` that it cannot reuse. A photo that detection has yet to judge keeps its gate and "
-    "its checks. If the request names a preset or changes the photo's, a job that was created "
-    "before it can only add restrictions.\n\n"
+    "A preset that is stricter in access, gate or checks (see docs/reference/preset-changes.md) "
+    "is also accepted while the photo is `queued` or `processing`, unless its file is being "
+    "replaced. The run in progress then ends without an outcome, and the new run also repeats the "
+    "stages before `from_stage` that it cannot reuse. A photo that detection has yet to judge "
+    "keeps its gate and its checks. If the request names a preset or changes the photo's, a job "
+    "that was created before it can only add restrictions.\n\n"
     "A photo in the trash takes only such a preset or one that drops a rendition, and keeps its "
     "own restrictions too. Its run starts when it is restored.",
     parameters=(ID,),
