@@ -1,9 +1,11 @@
 """``/photos/{id}/cover`` adds and removes regions, and no other request uncovers one."""
 
 import pytest
+from PIL import Image
 
 from photo_pipeline.domain.pictures.edit import MAX_COVERED_REGIONS
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
+from support.pictures import save
 
 pytestmark = pytest.mark.mongodb
 
@@ -11,11 +13,19 @@ COVER = "/photos/{}/cover"
 REGION = [0.5, 0.25, 0.25, 0.125]
 
 
+@pytest.fixture(autouse=True)
+async def real_original(site):
+    """Store a picture as the original, because the workers apply the edit to it."""
+    await site.world.blobs.write(site.photo.original, save(Image.new("RGB", (16, 16))))
+
+
 async def _change(site: FakeSite, method, path, body=None):
     """Send a request as the operator, and return the status document after its run."""
     await site.json(method, path, json=body)
     await site.world.run()
-    return await site.json("GET", "/status/{}")
+    document = await site.json("GET", "/status/{}")
+    assert document["status"] == "done", document["error"]
+    return document
 
 
 async def _cover(site, *regions):
@@ -81,20 +91,18 @@ async def test_owner_can_only_add_regions(site):
 
 async def test_reprocessing_jobs_and_the_trash_keep_the_cover(site):
     await _cover(site, REGION)
-    await site.run_job("reprocess", {"owner": "ada"}, to="other")
+    await site.run_job("reprocess", {"owner": "ada"}, to="signed")
     deletion = await site.run_job("delete", {"owner": "ada"})
     await site.json("POST", COVER, 410, json={"regions": [REGION]})
     await site.json("DELETE", COVER, 410)
     await site.run_job("restore", {"deleted_by_job": deletion["id"]})
     restored = await site.json("GET", "/status/{}")
-    assert (restored["status"], restored["preset"], restored["cover"]) == (
-        "done",
-        "other",
-        [REGION],
-    )
+    assert (restored["status"], restored["preset"]) == ("done", "signed")
+    assert restored["cover"] == [REGION]
 
 
 async def test_cover_keeps_the_restrictions_that_the_preset_has_lost(site):
+    assert (await _cover(site, [0, 0, 0.1, 0.1]))["public"]
     with site.world.photos.editing(site.photo.id) as document:
         document["preset"]["serve"] = "signed"
     assert not (await _cover(site, REGION))["public"]
