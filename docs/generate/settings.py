@@ -21,7 +21,8 @@ with the RabbitMQ and MongoDB URLs, the API keys and the presets.
 `PHOTO_SETTINGS_FILE` names a file with one `NAME=value` per line, so that roles and commands share
 their settings. A line may begin with `export`, and a value may have quotes. `#` begins a comment at
 the start of a line, or after a space. Nothing is expanded, and relative paths start from the
-working directory. The file may also set other variables, such as `AWS_ACCESS_KEY_ID`. A variable
+working directory. The file may also set other variables, such as `AWS_ACCESS_KEY_ID` and
+[`BACKUP_HEARTBEAT_URL`](command-line.md#backup). A variable
 of the environment overrides the file, unless it is empty. A missing file or an invalid line is an
 error. Compose reads such a file differently, so there put a value with `$` in single quotes, and
 comments on their own lines. With `--embedded`, the

@@ -9,11 +9,12 @@ from contextlib import suppress
 
 import structlog
 
-from photo_pipeline.cli.environment import prepare_process, run_service
+from photo_pipeline.cli.environment import run_service
 from photo_pipeline.roles.api import api_role
 from photo_pipeline.roles.api_processes import Assignment
 from photo_pipeline.roles.resources import open_resources
 from photo_pipeline.running.garbage import freeze_existing_objects
+from photo_pipeline.tools.process_setup import prepare_process
 
 
 async def _serve(assignment: Assignment) -> None:

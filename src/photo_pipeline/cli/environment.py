@@ -78,27 +78,11 @@ def set_up(*, quiet: bool = False, plain: bool = False, data: Path | None = None
     """
     from photo_pipeline.settings import read_settings
     from photo_pipeline.settings.data_folder import read_settings_with_folder
+    from photo_pipeline.tools.process_setup import prepare_process
 
     settings = read_settings_with_folder(data) if data else read_settings()
     prepare_process(settings, quiet=quiet, plain=plain)
     return settings
-
-
-def prepare_process(settings: "Settings", *, quiet: bool = False, plain: bool = False) -> None:
-    from photo_pipeline.detectors.inference.model_settings import use_model_settings
-    from photo_pipeline.domain.search.label_rules import allow_labels
-    from photo_pipeline.errors import reading_setting
-    from photo_pipeline.running.lifecycle import raise_open_files_limit
-    from photo_pipeline.running.log import set_up_logging
-
-    process = settings.process
-    if quiet and "log_level" not in process.model_fields_set:
-        process = process.model_copy(update={"log_level": "warning"})
-    set_up_logging(process, plain=plain and "log_format" not in process.model_fields_set)
-    raise_open_files_limit()
-    use_model_settings(settings.work, objects=False)
-    with reading_setting("PHOTO_ALLOWED_LABELS"):
-        allow_labels(settings.work.allowed_labels)
 
 
 def check_start(roles: Collection[str], settings: "Settings") -> None:

@@ -1,5 +1,6 @@
 """The commands that set up a site, back it up and restore it."""
 
+import os
 from functools import partial
 from pathlib import Path
 from typing import Annotated, Literal
@@ -67,7 +68,7 @@ def init(
     )
 
 
-def backup(*, keep: str = "14d") -> int:
+def backup(*, keep: str = "14d", daily: str | None = None) -> int:
     """Back up the database, the photos and the site's files with restic, while the roles run.
 
     RESTIC_REPOSITORY, RESTIC_PASSWORD and restic's other variables come from the environment, or
@@ -79,19 +80,36 @@ def backup(*, keep: str = "14d") -> int:
     ----------
     keep
         Remove the snapshots that are this much older than the new one; at least 1h.
+    daily
+        Keep running until SIGINT or SIGTERM, and back up every day at this time in UTC, such as
+        03:17. There is no backup at the start, and a failed backup does not end the command.
 
     Notes
     -----
+    After each backup with exit status 0, the command sends a GET request to `BACKUP_HEARTBEAT_URL`,
+    if the environment or the settings file sets it. Let a monitor alert you when these requests
+    stop. A failed request causes a warning, but does not change the exit status.
+
     The backup has neither the archive nor photos in S3. To restore it, run `recover --from-backup`.
     See docs/operations/backup.md.
     """
     from photo_pipeline.errors import reading_setting
-    from photo_pipeline.text.user_input import parse_seconds
-    from photo_pipeline.tools.backup.run import back_up
+    from photo_pipeline.tools.backup.daily import back_up_daily, parse_time_of_day
+    from photo_pipeline.tools.backup.heartbeat import read_heartbeat_url
+    from photo_pipeline.tools.backup.repository import Repository
+    from photo_pipeline.tools.backup.run import back_up, parse_keep
 
-    with reading_setting("--keep"):
-        keep_s = parse_seconds(keep)
-    return run_interruptible(back_up(set_up(quiet=True), keep_s=keep_s))
+    keep_s = parse_keep(keep)
+    environment = dict(os.environ)  # set_up adds today's values from the settings file
+    settings = set_up(quiet=True)
+    heartbeat_url = read_heartbeat_url(os.environ)
+    if daily is None:
+        return run_interruptible(back_up(settings, keep_s=keep_s, heartbeat_url=heartbeat_url))
+    with reading_setting("--daily"):
+        at = parse_time_of_day(daily)
+    Repository.from_environment()  # report a missing variable now, and not at night
+    run_async(back_up_daily(at, [f"--keep={keep}"], environment))
+    return 0
 
 
 def recover(

@@ -1,17 +1,23 @@
 """``backup`` and ``recover --from-backup`` on a site that is in use."""
 
+import asyncio
 import json
 import os
 import shutil
+import signal
 import stat
 import tarfile
 from collections.abc import AsyncIterator, Iterator
 from contextlib import contextmanager
+from datetime import time, timedelta
 from pathlib import Path
 
 import psutil
 import pytest
 
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.tools.backup import daily
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.backups import ROLES, Library
 from support.manual import blocks, page
@@ -19,6 +25,7 @@ from support.owners import OPERATOR, Caller, http_session
 from support.servers.processes import Fleet
 from support.snapshots import DATA_BACKUP, POLL_S, RESTORE, Server
 from support.waiting import until
+from support.webhook_receiver import receiving
 
 CHANGES = ("replaced", "transferred", "hidden", "deleted", "untouched")
 MOMENTS = ("dump", "originals")  # the changes happen after the backup has copied this
@@ -249,6 +256,32 @@ async def test_failures_are_named_and_destroy_nothing(
 
     assert {path: path.read_bytes() for path in repository.rglob("*") if path.is_file()} == stored
     assert await photos.seen_by_visitors() == {"kept": (200, 240)}
+
+
+async def test_daily_backup_reads_the_site_anew_and_reports_only_success(
+    old: Server, old_fleet: Fleet, repository: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with old.running("backup", "--daily", f"{utc_now() - timedelta(hours=1):%R}") as waiting:
+        await waiting.until_printed("the next backup begins at")
+        waiting.process.send_signal(signal.SIGTERM)
+        assert await waiting.process.wait() == 0
+    nights: asyncio.Queue[None] = asyncio.Queue()
+    monkeypatch.setattr(daily, "_wait_until", lambda _: nights.get())
+    await old_fleet.start("reconcile")
+    dump = old.space.storage / "database.archive"
+    schedule = daily._repeat(time(3, 17), [], old.environment)
+
+    async with receiving() as monitor, run_in_background(schedule):
+        (old.folder / "site/settings.env").write_text(f"BACKUP_HEARTBEAT_URL={monitor.url}/a%2Fb")
+        await old.run("backup", status=1, PHOTO_STORAGE_URL=(old.folder / "empty").as_uri())
+        nights.put_nowait(None)
+        await until(lambda: monitor.calls)
+        nights.put_nowait(None)
+        await until(dump.exists, interval_s=POLL_S)
+
+    assert [call.target for call in monitor.calls] == ["/a%2Fb"]
+    assert not dump.exists()
+    assert not list((repository / "locks").iterdir())
 
 
 async def test_overdue_backup_is_reported(old: Server, old_fleet: Fleet) -> None:

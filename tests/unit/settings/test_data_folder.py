@@ -10,7 +10,7 @@ from photo_pipeline import roles
 from photo_pipeline.cli import commands, environment
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.settings import read_settings
-from photo_pipeline.tools import demo
+from photo_pipeline.tools import demo, process_setup
 
 SECRET = "5e" * 32
 KEPT = {"PHOTO_TRASH_S": "7d", "PHOTO_OWNER_MAX_QUEUED": "10", "PHOTO_SIGNING_SECRETS": SECRET}
@@ -20,7 +20,7 @@ OTHER = {"PHOTO_TRASH_S": "0", "PHOTO_OWNER_MAX_QUEUED": "0", "PHOTO_SIGNING_SEC
 @pytest.fixture
 def data(tmp_path, monkeypatch):
     monkeypatch.delenv("PHOTO_UNSAFE_MODEL")
-    monkeypatch.setattr(environment, "prepare_process", Mock())
+    monkeypatch.setattr(process_setup, "prepare_process", Mock())
     (tmp_path / "trash-seconds").write_text("604800\n")
     (tmp_path / "owner-max-queued").write_text("10\n")
     (tmp_path / "signing-secret").write_text(SECRET)

@@ -302,6 +302,10 @@ class Repository:
             "--max-unused=0",  # otherwise erased photos could stay in the repository
         )
 
+    async def index_ids(self) -> set[str]:
+        """Return the ids of the index files, which change whenever data is added or pruned."""
+        return set(await self._run("list", "index", "--no-lock", "--quiet"))
+
     async def restored_bytes(self, snapshot: BackupSnapshot) -> int:
         lines = await self._run("stats", "--no-lock", "--json", snapshot.id)
         return int(json.loads(lines[-1])["total_size"])

@@ -79,12 +79,32 @@ async def restore(
     database_only: bool = False,
 ) -> int:
     """Restore the snapshot, call *recover*, verify the result, and return the exit status."""
-    store = settings.store
-    folder = working_folder(store.storage_url)
     read_plans(settings).presets.named(preset or DEFAULT_PRESET)  # fail before anything changes
     repository = Repository.from_environment()
     mongorestore = await find_mongo_tool("mongorestore")
     snapshot = _choose(await repository.snapshots(), snapshot_id)
+    has_problems = await restore_snapshot(
+        settings, repository, snapshot, mongorestore, recover, yes=yes, database_only=database_only
+    )
+    show(_IF_STORAGE_WAS_LOST)  # always, because a repeated restore finds the files of the first
+    ending = "with the problems above" if has_problems else "completely"
+    print(f"restored snapshot {snapshot} {ending}; you can start the roles")  # noqa: T201
+    return 1 if has_problems else 0
+
+
+async def restore_snapshot(
+    settings: Settings,
+    repository: Repository,
+    snapshot: BackupSnapshot,
+    mongorestore: Path,
+    recover: Callable[[], Awaitable[int]],
+    *,
+    yes: bool = False,
+    database_only: bool = False,
+) -> bool:
+    """Do the steps of ``restore``, and return whether they have printed problems."""
+    store = settings.store
+    folder = working_folder(store.storage_url)
     blobs = open_blobs(store.storage_url)
     bucket = None if local_folder(store.storage_url) else blobs
     restores_photos = snapshot.has_photos and not database_only
@@ -106,7 +126,7 @@ async def restore(
                 if restores_photos:
                     await _restore_files(repository, snapshot, folder, bucket)
                 else:
-                    await _restore_dump(repository, snapshot, folder)
+                    await restore_dump(repository, snapshot, folder)
                 _require_dump(snapshot, folder)
             except BaseException:
                 if unfinished is None:  # the database is as it was, so the roles may use it
@@ -129,10 +149,7 @@ async def restore(
             status = await verify(settings, photo_id=None, jobs=1, as_json=False, quick=True)
             has_problems |= status not in (0, NOTHING_TO_CHECK)
             await marker.remove()
-    show(_IF_STORAGE_WAS_LOST)  # always, because a repeated restore finds the files of the first
-    ending = "with the problems above" if has_problems else "completely"
-    print(f"restored snapshot {snapshot} {ending}; you can start the roles")  # noqa: T201
-    return 1 if has_problems else 0
+    return has_problems
 
 
 def _choose(snapshots: Sequence[BackupSnapshot], snapshot_id: str) -> BackupSnapshot:
@@ -175,7 +192,7 @@ async def _require_consent(database: Database, *, yes: bool) -> None:
         )
 
 
-async def _restore_dump(repository: Repository, snapshot: BackupSnapshot, folder: Path) -> None:
+async def restore_dump(repository: Repository, snapshot: BackupSnapshot, folder: Path) -> None:
     dump_bytes = await repository.file_bytes(snapshot, DUMP)
     require_space(folder, dump_bytes, "the restore")
     show(f"restoring {format_size(dump_bytes)} of snapshot {snapshot}: only the database")

@@ -5,8 +5,15 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final, TextIO
 
+from yarl import URL
+
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.errors import BackupError, MissingRepositoryError, SettingsError
+from photo_pipeline.errors import (
+    BackupError,
+    MissingRepositoryError,
+    SettingsError,
+    reading_setting,
+)
 from photo_pipeline.roles.storages import storage_identity
 from photo_pipeline.settings import Settings
 from photo_pipeline.settings.restic import (
@@ -24,6 +31,7 @@ from photo_pipeline.storage.mongo.installation.backups import (
     record_backup,
     record_problem,
 )
+from photo_pipeline.text.user_input import parse_seconds
 from photo_pipeline.tools.backup.database_dump import dump_database, find_mongo_tool
 from photo_pipeline.tools.backup.folder import (
     DUMP,
@@ -33,6 +41,7 @@ from photo_pipeline.tools.backup.folder import (
     require_space,
     working_folder,
 )
+from photo_pipeline.tools.backup.heartbeat import send_heartbeat
 from photo_pipeline.tools.backup.programs import format_size, show
 from photo_pipeline.tools.backup.repository import HOST, SITE_HOST, BackupSummary, Repository
 from photo_pipeline.tools.backup.site_files import SiteBackup, back_up_site
@@ -41,10 +50,17 @@ MIN_KEEP_S: Final = 3600  # restic counts in hours
 TROUBLESHOOTING: Final = "https://restic.readthedocs.io/en/stable/077_troubleshooting.html"
 
 
-async def back_up(settings: Settings, *, keep_s: float) -> int:
-    """Make and check a snapshot, remove those that are *keep_s* older; return the exit status."""
+def parse_keep(text: str) -> float:
+    """Return the seconds of the option ``--keep``; raise SettingsError if it is invalid."""
+    with reading_setting("--keep"):
+        keep_s = parse_seconds(text)
     if keep_s < MIN_KEEP_S:  # "30" and "6m" may mean days and months, but would remove the history
         raise SettingsError("--keep must be at least 1h; write days with their unit, such as 14d")
+    return keep_s
+
+
+async def back_up(settings: Settings, *, keep_s: float, heartbeat_url: URL | None = None) -> int:
+    """Make and check a snapshot, remove those that are *keep_s* older; return the exit status."""
     store = settings.store
     has_photos = local_folder(store.storage_url) is not None
     folder = working_folder(store.storage_url)
@@ -95,7 +111,11 @@ async def back_up(settings: Settings, *, keep_s: float) -> int:
             # An incomplete snapshot of the site must not make the whole ones expire.
             hosts = [HOST] if site.error else [HOST, SITE_HOST]
             await _remove_old_snapshots(repository, keep_s, hosts)
-    return 1 if site.error else 0
+    if site.error:
+        return 1
+    if heartbeat_url:
+        await send_heartbeat(heartbeat_url)
+    return 0
 
 
 def _warnings(repository: Repository, folder: Path) -> Iterator[str]:

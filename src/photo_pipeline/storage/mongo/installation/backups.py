@@ -11,7 +11,7 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.mongo.client import Database, find_one, mongo_errors, upsert
 
 OVERDUE: Final = timedelta(hours=48)  # a daily backup may fail once
-DROP_TIMEOUT_S: Final = 600.0  # for a collection with millions of photos
+COLLECTION_TIMEOUT_S: Final = 600.0  # to drop or count a collection with millions of photos
 
 WITHOUT_PHOTOS: Final = (
     "the photos are in S3, and not in this snapshot; "
@@ -86,6 +86,22 @@ async def data_bytes(database: Database) -> int:
     return int(statistics["dataSize"])
 
 
+async def has_documents(database: Database) -> bool:
+    with mongo_errors():
+        names = await database.list_collection_names()
+    own_names = [name for name in names if not name.startswith("system.")]
+    for name in own_names:
+        if await find_one(database[name], {}):
+            return True
+    return False
+
+
+async def count_photos(database: Database) -> int:
+    """Return the number of status documents, including those that cannot be read."""
+    with mongo_errors(), pymongo.timeout(COLLECTION_TIMEOUT_S):
+        return await database["photos"].count_documents({})
+
+
 async def unfinished_restore_id(database: Database) -> str | None:
     found = await find_one(database[RESTORE_COLLECTION], {"_id": _RESTORE_ID})
     return None if found is None else found["id"]
@@ -102,7 +118,7 @@ async def forget_restore(database: Database) -> None:
 
 async def drop_collections(database: Database) -> None:
     """Drop the collections one by one, because the roles' user may not drop the database."""
-    with mongo_errors(), pymongo.timeout(DROP_TIMEOUT_S):
+    with mongo_errors(), pymongo.timeout(COLLECTION_TIMEOUT_S):
         for name in await database.list_collection_names():
             if name != RESTORE_COLLECTION and not name.startswith("system."):
                 await database.drop_collection(name)
