@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from random import Random
 from unittest.mock import AsyncMock
+from uuid import uuid4
 
 import pytest
 from pytest_aiohttp import AiohttpServer
@@ -185,10 +186,15 @@ async def test_volume_without_a_move_is_not_retired(site: Site) -> None:
 async def test_busy_site_moves_without_a_request_for_each_copied_file(site: Site) -> None:
     blobs = FileBlobs(site.volume)
     await site.upload()
-    erased = [f"renditions/00/erased/{number}.jpg" for number in range(40)]
-    await blobs.write_all(dict.fromkeys([*erased, "originals/00/a/upload.json"], b"old"))
-    # Each attempt of rclone loses files that it has listed.
-    site.bucket.before_write = lambda: erased and (site.volume / erased.pop()).unlink()
+    renditions = [f"renditions/00/a/first/{number}.jpg" for number in range(40)]
+    await blobs.write_all(dict.fromkeys([*renditions, "originals/00/a/upload.json"], b"old"))
+
+    def reprocess() -> None:
+        """Let each attempt of rclone lose files that it has listed."""
+        (folder,) = (site.volume / "renditions/00/a").iterdir()
+        folder.rename(folder.with_name(uuid4().hex))
+
+    site.bucket.before_write = reprocess
     await site.run("copy")
     site.bucket.before_write = lambda: None
 

@@ -22,7 +22,9 @@ _SYNC_OPTIONS: Final = (
 )
 _ERROR: Final = re.compile(r"^ERROR ?: (?!Attempt \d|.*not deleting (files|directories))")
 """Matches the errors of single files and folders, but not the lines that sum them up."""
-_VANISHED: Final = re.compile(r"no such file or directory|directory not found")
+_VANISHED: Final = re.compile(r'no such file or directory|directory not found|hash differ "" vs')
+"""A file has no hash if it vanishes while rclone reads it."""
+_STATISTICS: Final = re.compile(r"NOTICE: +([1-9].* ETA .*)")  # once something is copied
 
 
 async def list_top(bucket: S3Folder) -> list[str]:
@@ -60,8 +62,8 @@ async def synchronize(
 
 
 def _show_progress(line: str) -> None:
-    if line.startswith("NOTICE:") and "ETA" in line:
-        show(" ".join(line.removeprefix("NOTICE:").split()))
+    if statistics := _STATISTICS.match(line):
+        show(statistics[1])
 
 
 def _remote(bucket: S3Folder) -> str:
