@@ -37,7 +37,9 @@ def _split_into_parts(roles: Sequence[str]) -> list[list[str]]:
     return [*parts, stages] if stages else parts
 
 
-def _open_part(roles: Sequence[str], resources: Resources) -> AbstractAsyncContextManager[ApiUrl]:
+def _open_part(
+    roles: Sequence[str], resources: Resources, stop: asyncio.Event
+) -> AbstractAsyncContextManager[ApiUrl]:
     """Return the context manager of one role, or of several stages. Only ``api`` yields a URL.
 
     Each role is imported on demand, so that a worker does not load the API.
@@ -62,7 +64,7 @@ def _open_part(roles: Sequence[str], resources: Resources) -> AbstractAsyncConte
         case _:
             from photo_pipeline.roles.consumers import stages_role
 
-            return stages_role(roles, resources)
+            return stages_role(roles, resources, stop)
 
 
 def expand_roles(wanted: str, subscribers: Collection[str] | None = None) -> tuple[str, ...]:
@@ -126,9 +128,9 @@ async def run_roles(
                 await run_until(stop, download_classifier())
                 if stop.is_set():
                     return
-            async with _open_part(part, resources) as url:
+            async with _open_part(part, resources, stop) as url:
                 urls.append(url)
-                if len(urls) == len(parts):  # this part was the last to start
+                if len(urls) == len(parts) and not stop.is_set():  # this part was the last
                     resources.health.started()
                     freeze_existing_objects()
                     api_url = next(filter(None, urls), None)

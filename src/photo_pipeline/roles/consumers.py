@@ -23,7 +23,7 @@ from photo_pipeline.roles.resources import Resources
 from photo_pipeline.roles.stage_models import StageModels, check_fallbacks
 from photo_pipeline.running.garbage import keep_freed_memory
 from photo_pipeline.running.health.checks import service_check
-from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.running.lifecycle import run_in_background, run_until
 from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
 from photo_pipeline.stages import load
 from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
@@ -44,8 +44,13 @@ log = structlog.get_logger()
 
 
 @asynccontextmanager
-async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterator[None]:
-    """Consume the queues of the stages *names*, which share their child processes."""
+async def stages_role(
+    names: Sequence[str], resources: Resources, stop: asyncio.Event
+) -> AsyncIterator[None]:
+    """Consume the queues of the stages *names*, which share their child processes.
+
+    These may take minutes to start, so *stop* ends their start.
+    """
     keep_freed_memory()
     publisher = resources.publisher
     worker = resources.worker
@@ -62,7 +67,11 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
     models = StageModels(stages, pauses)
     # The `resize` stage also makes on-demand crops, which may need a watermark.
     in_sandbox = [*names, WATERMARK] if RESIZE in names and WATERMARK not in names else names
-    async with sandbox(in_sandbox, work) as executor, AsyncExitStack() as stack:
+    async with AsyncExitStack() as stack:
+        executor = await run_until(stop, stack.enter_async_context(sandbox(in_sandbox, work)))
+        if executor is None:
+            yield
+            return
         fingerprint = classifier_fingerprint() if DETECT in stages else None  # caches it, too
         if fingerprint:
             log.info("model.chosen", model=work.unsafe_model, fingerprint=fingerprint)

@@ -47,8 +47,8 @@ CONSUMER_MARGIN_S: Final = 60.0
 connection. The margin covers the last pause between two tries, and sending the acknowledgement."""
 
 STAGE_OVERHEAD_S: Final = 180.0
-"""The time that an attempt needs besides the transform: two starts of a child process (at most 60 s
-each), and reading, storing, recording and publishing under load."""
+"""The time that an attempt needs besides the transform: two waits for a child process to start (at
+most 60 s each), and reading, storing, recording and publishing under load."""
 
 
 class Section(BaseModel):
@@ -264,8 +264,8 @@ class WorkSettings(Section):
     """The largest accepted image, in pixels. The default admits photos from 108-megapixel phones.
     """
     stage_timeout_s: Seconds = Field(60, gt=0, le=86_400)
-    """The time limit for one photo in one stage. With the default of `PHOTO_CONSUMER_TIMEOUT_S`, it
-    can be at most 690 seconds."""
+    """The time limit for one photo in one stage; loading the models does not count. With the
+    default of `PHOTO_CONSUMER_TIMEOUT_S`, it can be at most 690 seconds."""
     stage_memory_bytes: Bytes = Field(2048 * MIB, ge=256 * MIB)
     """The address space of a child process. Libraries get 96 MiB more, the image model 160 MiB,
     the OCR model 256 MiB, and the NSFW model 1.5 times its size."""

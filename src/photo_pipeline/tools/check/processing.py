@@ -109,8 +109,8 @@ async def check_stages(stages: Sequence[str], settings: WorkSettings) -> Finding
             missing_detectors = {
                 name: why for stage in stages for name, why in load(stage).missing().items()
             }
-    except RetryableError as error:
-        return failed(error.message, "give the process more memory, or lower PHOTO_CONCURRENCY")
+    except (RetryableError, TimeoutError) as error:
+        return failed(str(error), "give the process more memory, or lower PHOTO_CONCURRENCY")
     # The check of the NSFW model reports its fallback.
     if failures := [each for each in pool.load_failures if not each.fallback]:
         causes = ", ".join(f"{each.detector} ({each.cause})" for each in failures)

@@ -18,6 +18,10 @@ if TYPE_CHECKING:
 
 log = structlog.get_logger()
 
+MAX_START_WAIT_S: Final = 60.0
+"""How long a photo waits for a child process that is starting (``settings.STAGE_OVERHEAD_S``).
+The photo is then postponed without losing an attempt, and the start continues."""
+
 # A memory error leaves the child's address space fragmented, so that child is replaced too.
 _FATAL: Final = (errors.DecoderCrashedError, errors.MemoryLimitError, errors.StageTimeoutError)
 
@@ -170,12 +174,12 @@ class ChildPool:
         """
         slot = await self._free_slots.get()
         try:
-            child = await asyncio.shield(slot)
+            child = await _started_child(slot)
             lacks_model = plates and not child.has_plate_model
             if not child.alive or lacks_model or child.started_at < self._renewed_at:
                 slot = self._replace(slot)
-                child = await asyncio.shield(slot)
-        except asyncio.CancelledError:
+                child = await _started_child(slot)
+        except (asyncio.CancelledError, errors.SandboxUnavailableError):  # the start continues
             self._free_slots.put_nowait(slot)
             raise
         except Exception as error:  # such as "can't start new thread"; never lose the slot
@@ -198,6 +202,15 @@ class ChildPool:
             renewing.cancel()
         await asyncio.gather(*self._renewing, return_exceptions=True)
         await asyncio.gather(*self._stopping, *(_end(slot) for slot in self._slots))
+
+
+async def _started_child(slot: asyncio.Task[ChildProcess]) -> ChildProcess:
+    """Return the child of *slot*, or raise SandboxUnavailableError if it takes long to start."""
+    if not slot.done():
+        await asyncio.wait([slot], timeout=MAX_START_WAIT_S)
+    if not slot.done():
+        raise errors.SandboxUnavailableError("the child process is still loading its models")
+    return slot.result()
 
 
 async def _end(slot: asyncio.Task[ChildProcess]) -> None:

@@ -7,6 +7,7 @@ import socket
 from collections.abc import AsyncIterator, Iterator
 from contextlib import ExitStack, aclosing, suppress
 from pathlib import Path
+from typing import Any
 from unittest.mock import Mock
 
 import psutil
@@ -491,7 +492,33 @@ async def test_stages_that_are_not_confined_have_child_processes_of_their_own(
     assert facts[0]["pid"] == facts[2]["pid"] != facts[1]["pid"]
 
 
-async def test_slow_start_names_the_stage(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_slow_start_postpones_the_photo_is_reported_and_continues(
+    pool: Sandbox, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    first = psutil.Process(int(str((await _run(pool, "hello"))["pid"])))
+    started: list[asyncio.subprocess.Process] = []
+    spawn = asyncio.create_subprocess_exec
+
+    async def spawn_frozen(*command: str, **options: Any) -> asyncio.subprocess.Process:
+        started.append(await spawn(*command, **options))
+        started[0].send_signal(signal.SIGSTOP)
+        return started[-1]
+
+    monkeypatch.setattr("asyncio.create_subprocess_exec", spawn_frozen)
+    monkeypatch.setattr("photo_pipeline.worker.sandbox.process.SLOW_START_INTERVAL_S", 0.1)
+    first.kill()
+    await until(lambda: _gone(first.pid))
+    with structlog.testing.capture_logs() as logs, monkeypatch.context() as patch:
+        patch.setattr("photo_pipeline.worker.sandbox.pool.MAX_START_WAIT_S", 0.1)
+        with pytest.raises(SandboxUnavailableError, match="still loading"):
+            await _run(pool, "hello")
+        await until(lambda: any(each["event"] == "child.slow_start" for each in logs))
+
+    started[0].send_signal(signal.SIGCONT)
+    assert (await _run(pool, "hello"))["pid"] == started[0].pid
+
+
+async def test_hanging_start_names_the_stage(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("photo_pipeline.worker.sandbox.process.START_TIMEOUT_S", 0)
     with pytest.raises(TimeoutError, match="the process for resize has not started within 0 s"):
         await start_child(["resize"], SETTINGS, confined=True)
