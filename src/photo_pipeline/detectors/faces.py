@@ -67,14 +67,17 @@ class Effort(NamedTuple):
 
     ``longest`` is the picture's longest side in pixels, and the cost grows with its square. The
     search keeps at most ``candidates`` boxes per scale, and returns at most ``faces``.
-    ``in_doubt`` means "if in doubt, count it as a face": no floor is subtracted (see MAX_FLOOR), so
-    the search also returns doubtful large faces, which may be the heads of dogs.
+    ``in_doubt`` means "if in doubt, count it as a face": large boxes have no floor (see MAX_FLOOR),
+    so the search also returns doubtful large faces, which may be the heads of dogs.
+    ``small_floor`` is the floor of small boxes. Below 0, it lets weaker boxes count, but none whose
+    output is below MIN_SUPPORT.
     """
 
     longest: int
     candidates: int
     faces: int
     in_doubt: bool = False
+    small_floor: float = 0
 
 
 USUAL: Final = Effort(longest=704, candidates=1000, faces=100)
@@ -197,7 +200,7 @@ def _select(levels: list[_Level], min_score: float, effort: Effort) -> Candidate
     by_level = []
     for index, level in enumerate(levels):
         boxes, outputs, points = level.proposals
-        floor = 0 if effort.in_doubt else _floors(level.sides)
+        floor = _floors(level.sides, effort)
         above_floor = (outputs - floor) / (1 - floor)  # the range from floor to 1 becomes 0 to 1
         scores = _scores(above_floor.astype(np.float32))
         likely_rows = np.flatnonzero(scores >= min_score)
@@ -212,9 +215,10 @@ def _select(levels: list[_Level], min_score: float, effort: Effort) -> Candidate
     return _concatenate(by_level)
 
 
-def _floors(sides: Array) -> NDArray[np.float64]:
+def _floors(sides: Array, effort: Effort) -> NDArray[np.float64]:
     """Return what to subtract from the network's output for boxes with these *sides*."""
-    return np.interp(sides, (FLOOR_START_PX, LARGE_FACE_PX), (0, MAX_FLOOR))
+    large_floor = 0 if effort.in_doubt else MAX_FLOOR
+    return np.interp(sides, (FLOOR_START_PX, LARGE_FACE_PX), (effort.small_floor, large_floor))
 
 
 def _drop_unsupported(

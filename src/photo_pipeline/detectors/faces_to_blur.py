@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 import numpy as np
+from numpy.typing import NDArray
 from PIL import Image
 
 from photo_pipeline.detectors.detector import Detector, Facts, Thresholds
@@ -32,8 +33,11 @@ thumbnail of 320 px, this finds faces of about 4 pixels instead of 7. People rec
 faces at 7 x 10 pixels: Sinha, Balas, Ostrovsky and Russell, "Face recognition by humans: nineteen
 results" (2006)."""
 LONG_ENLARGED_TO: Final = 8192  # the limit for a whole long picture, because each piece takes time
-THOROUGH: Final = Effort(longest=2048, candidates=4000, faces=1000, in_doubt=True)
-"""This search costs three times as much as the default search."""
+THOROUGH: Final = Effort(longest=2048, candidates=8000, faces=5000, in_doubt=True, small_floor=-0.4)
+"""This search costs three times as much as the default search. The network underrates small faces,
+and a wrong small patch does little harm. So at the default ``blur_score``, a small box counts from
+an output of 0.1, and a large box from 0.36. A crowd then has up to five times as many boxes, and
+the limit on ``faces`` must still admit a crowd of a thousand clear faces."""
 TURNS: Final = (Image.Transpose.ROTATE_90, Image.Transpose.ROTATE_180, Image.Transpose.ROTATE_270)
 """Copies with these rotations are searched too, with the default effort, for people who lie down or
 are upside down. Each search finds faces that are tilted by up to about 45 degrees."""
@@ -68,16 +72,18 @@ class KnownFaces:
         ratio_difference = abs(width * other_height - height * other_width)  # cross-multiplied
         if ratio_difference > max(*self.size, *size):  # more than rounding to pixels explains
             return ()
-        return tuple(face for face in self.faces if not any(_covers(box, face) for box in found))
+        boxes = np.array(found, np.float64).reshape(-1, 4)  # a crowd has thousands
+        return tuple(face for face in self.faces if not _is_covered(face, boxes))
 
 
-def _covers(box: Box, face: Box) -> bool:
-    """Return whether *box* covers more than half of *face*."""
-    left, top, width, height = box
+def _is_covered(face: Box, boxes: NDArray[np.float64]) -> bool:
+    """Return whether one of *boxes* covers more than half of *face*."""
+    left, top, width, height = boxes.T
     face_left, face_top, face_width, face_height = face
-    common_width = max(0.0, min(left + width, face_left + face_width) - max(left, face_left))
-    common_height = max(0.0, min(top + height, face_top + face_height) - max(top, face_top))
-    return 2 * common_width * common_height > face_width * face_height
+    common_width = np.minimum(left + width, face_left + face_width) - np.maximum(left, face_left)
+    common_height = np.minimum(top + height, face_top + face_height) - np.maximum(top, face_top)
+    common_area = np.maximum(common_width, 0) * np.maximum(common_height, 0)
+    return bool((2 * common_area > face_width * face_height).any())
 
 
 def edited_faces(faces: Sequence[Box], edit: PhotoEdit) -> tuple[Box, ...]:

@@ -33,6 +33,9 @@ FADE_RADIUS_PX: Final = 1.0
 """Blur radius of the ellipse's edge, in pixels of that small picture. With a larger radius or more
 CELLS, detectors still find a face in some blurred heads."""
 MIN_MEAN_ALPHA: Final = 64  # An averaged colour with less alpha is too imprecise to use.
+USABLE_ALPHA: Final = tuple(255 if alpha >= MIN_MEAN_ALPHA else 0 for alpha in range(256))
+STRETCHED_ALPHA: Final = tuple(max(0, 2 * alpha - 255) for alpha in range(256))
+"""Tables for ``Image.point``. From functions, Pillow would compute them again for each face."""
 PLATE_FADE: Final = 0.2  # The width of a patch's soft edge, as a share of its shorter side.
 MIN_PLATE_FADE_PX: Final = 2
 
@@ -107,7 +110,7 @@ def _hide(image: Image.Image, ellipse: tuple[float, float, float, float]) -> Non
     small_mask = ellipse_mask.resize(blend_size, BOX)
     soft_mask = small_mask.filter(ImageFilter.GaussianBlur(FADE_RADIUS_PX))
     # The soft mask is half opaque at the edge of the ellipse. Stretch it, so that it is 0 there.
-    face_weight = soft_mask.point(lambda alpha: max(0, 2 * alpha - 255))
+    face_weight = soft_mask.point(STRETCHED_ALPHA)
     patch = Image.composite(face, _surroundings(region, ellipse_mask, face), face_weight)
     patch = patch.resize(region.size, BILINEAR)
     if region.mode == "RGBA":
@@ -125,7 +128,7 @@ def _surroundings(region: Image.Image, ellipse_mask: Image.Image, face: Image.Im
     # Go from coarse grids to fine ones. Each covers the previous one where it has usable colours.
     for side in (2, 4, 8, 16, BLEND_SIDE_PX):
         means = outside.resize((side, side), BOX)
-        usable_mask = means.getchannel("A").point(lambda a: 255 if a >= MIN_MEAN_ALPHA else 0)
+        usable_mask = means.getchannel("A").point(USABLE_ALPHA)
         means.putalpha(usable_mask)
         extended.alpha_composite(means.resize(face.size, BILINEAR))
     return extended.convert("RGB")

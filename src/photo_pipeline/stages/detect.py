@@ -19,6 +19,7 @@ from photo_pipeline.domain.stage import ORIGINAL, PLACEHOLDER, Output, Stage, Su
 BLUR_VERSION: Final = "5"
 """The version of the blurring. Bump it instead of the stage's if only blurred copies change."""
 PLATES_VERSION: Final = "1"  # likewise, if only the copies of presets with `blur_plates` change
+FACE_SEARCH_VERSION: Final = "1"  # likewise for `blur_faces`
 
 
 def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
@@ -146,6 +147,8 @@ def _ingredients(parameters: DetectParameters) -> Mapping[str, str]:
     ingredients = chosen(parameters.wanted)
     if parameters.renditions_to_blur:
         ingredients["blur"] = BLUR_VERSION
+    if parameters.blur_faces:
+        ingredients["face_search"] = FACE_SEARCH_VERSION
     if parameters.blur_plates:
         ingredients["plates"] = PLATES_VERSION
     return ingredients

@@ -13,7 +13,7 @@ from pydantic import ValidationError
 
 from photo_pipeline.detectors import faces_to_blur
 from photo_pipeline.detectors.faces import FACES
-from photo_pipeline.detectors.faces_to_blur import THOROUGH_FACES, faces_to_hide
+from photo_pipeline.detectors.faces_to_blur import THOROUGH, THOROUGH_FACES, faces_to_hide
 from photo_pipeline.detectors.inference.problems import ModelUnavailableError
 from photo_pipeline.domain.document import status_document
 from photo_pipeline.domain.presets.preset import make_presets
@@ -307,6 +307,25 @@ def test_faces_in_a_thumbnail_are_found() -> None:
     assert output.facts["blurred"] == {"320": 1}
 
 
+def test_a_small_face_that_is_half_hidden_is_found() -> None:
+    """The network's output for it is too weak for a large box."""
+    face = open_upright((ROOT / "samples/astronaut.jpg").read_bytes()).crop((130, 10, 330, 210))
+    ImageDraw.Draw(face).rectangle((95, 40, 170, 170), fill="grey")
+    canvas = Image.new("RGB", (1024, 416), "white")
+    canvas.paste(face.resize((34, 34), Image.Resampling.LANCZOS), (320, 224))
+    (left, top, width, height), *_ = faces_to_hide(canvas, 0.6).faces
+    centre = (left + width / 2) * 1024, (top + height / 2) * 416
+    assert centre == pytest.approx((336, 242), abs=6)
+
+
+def test_a_crowd_of_over_a_thousand_is_blurred() -> None:
+    face = open_upright(renditions("astronaut.jpg")["640"]).crop((155, 45, 295, 185))
+    tile = np.asarray(face.resize((28, 28), Image.Resampling.LANCZOS))
+    rows, columns = 30, 36
+    crowd = Image.fromarray(np.tile(tile, (rows, columns, 1)))
+    assert blurred({"1280": raw_png(crowd)}, "1280").facts["blurred"]["1280"] >= rows * columns
+
+
 def test_faces_in_a_large_rendition_are_found() -> None:
     """Eighteen pixels of 2048: too small for the usual effort."""
     canvas = Image.new("RGB", (2048, 832), "white")
@@ -329,7 +348,7 @@ def test_rotated_faces_are_found(
     photo: str, turns: int, position: Callable[[float, float], tuple[float, float]]
 ) -> None:
     ((left, top, width, height),) = faces_in_sample(photo, "640", 0)
-    ((x, y, across, down),) = faces_in_sample(photo, "640", turns)
+    (x, y, across, down), *_ = faces_in_sample(photo, "640", turns)  # the best box is first
     expected = position(left + width / 2, top + height / 2)
     assert (x + across / 2, y + down / 2) == pytest.approx(expected, abs=0.05)
 
@@ -446,11 +465,11 @@ def test_if_the_detector_fails_the_stage_fails(monkeypatch: pytest.MonkeyPatch) 
 
 
 def test_too_many_faces_make_the_stage_fail(monkeypatch: pytest.MonkeyPatch) -> None:
-    crowd = [{"box": [0.0, 0.0, 0.1, 0.1]}] * 1000
+    crowd = [{"box": [0.0, 0.0, 0.1, 0.1]}] * THOROUGH.faces
     monkeypatch.setattr(
         faces_to_blur, "THOROUGH_FACES", replace(THOROUGH_FACES, infer=lambda *_: {"faces": crowd})
     )
-    with pytest.raises(BlurUnavailableError, match="too many faces to blur: 1000"):
+    with pytest.raises(BlurUnavailableError, match="too many faces to blur"):
         blurred(renditions("coffee-gps.jpg"), "640")
 
 
@@ -471,6 +490,12 @@ def test_invalid_parameters_are_refused(parameters: dict[str, Any], message: str
 
 def _stages() -> dict[str, Any]:
     return {name: load(name) for name in ("resize", "watermark", "detect")}
+
+
+def test_face_search_is_in_the_recipe_only_if_faces_are_blurred() -> None:
+    """Reprocessing must search for faces again, but can reuse a costly search for plates."""
+    assert "face_search" in STAGE.ingredients(DetectParameters(blur_faces=("640",)))
+    assert "face_search" not in STAGE.ingredients(DetectParameters(blur_plates=("640",)))
 
 
 def test_a_preset_must_make_the_renditions_that_it_blurs() -> None:

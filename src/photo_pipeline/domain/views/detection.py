@@ -194,7 +194,9 @@ class Detection(_Result):
         default_factory=list, description="The parts of the file that could not be rendered."
     )
     blurred: dict[str, int] = Field(
-        default_factory=dict, description="The number of blurred faces, by rendition."
+        default_factory=dict,
+        description="The number of patches on possible faces, by rendition. It counts no people: "
+        "doubtful spots get a patch too, above all in crowds.",
     )
     colours: list[DominantColour] = Field(default_factory=list, description="The dominant colours.")
     sharpness: Sharpness | None = Field(None, description="How sharp the photo is.")
