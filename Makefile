@@ -122,11 +122,14 @@ bench-publish: $(VENV)/.bench ## Write the results of "make bench" into the manu
 	$(BIN)/python tests/bench/publish.py $(DATA)/bench
 	$(BIN)/python tests/bench/capacity.py
 
+SHELL_SCRIPTS = photo-pipeline $(shell grep -rlsx '\#!/bin/sh' .ci deploy)
+
 check: $(VENV)/.dev $(NODE_TOOLS) ## Run linters, type checks and import contracts
 	$(BIN)/ruff check
 	$(BIN)/ruff format --check
 	$(BIN)/mypy
 	$(BIN)/lint-imports
+	$$($(BIN)/python .ci/install-shellcheck) $(SHELL_SCRIPTS)
 	$(WITH_NODE) biome ci --error-on-warnings
 	$(BIN)/python -P tests/support/openapi_types.py build/openapi.d.ts
 	$(WITH_NODE) tsc

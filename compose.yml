@@ -72,6 +72,10 @@ x-role: &role
     PHOTO_HEALTH_HOST: 0.0.0.0
     PHOTO_HEALTH_PORT: "9000"
     PHOTO_SHUTDOWN_GRACE_S: "30"
+    # A settings file has the paths of this machine, which only the stages mount.
+    PHOTO_C2PA_CHAIN_FILE: ""
+    PHOTO_C2PA_KEY_FILE: ""
+    PHOTO_C2PA_TRUST_FILE: ""
   stop_grace_period: 40s # PHOTO_SHUTDOWN_GRACE_S, and 10 s to close connections
   volumes:
     - photos:/var/lib/photo-pipeline/photos

@@ -15,6 +15,10 @@ _INTRODUCTION = """\
 `photo-pipeline --help` lists the commands, and `photo-pipeline COMMAND --help` lists the arguments
 of one. Invalid arguments or settings give the exit status 2.
 
+In a clone, `./photo-pipeline` runs these commands in the containers of its site, or else with the
+service of `make run`. It also has the commands that install and operate a site: see
+docs/start/going-live.md.
+
 Commands with the option `--url` call a running service. Without the option, they use PHOTO_URL, or
 else PHOTO_HTTP_PORT on this machine. For the service of `make run`, `. data/servers.env` sets the
 URL.

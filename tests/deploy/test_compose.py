@@ -207,7 +207,7 @@ def test_only_stages_get_the_certificate(tmp_path: Path) -> None:
             secret["target"]: compose["secrets"][secret["source"]]["file"]
             for secret in service.get("secrets", [])
         }
-        seen = {k: mounted[v] for k, v in service["environment"].items() if "C2PA" in k}
+        seen = {k: mounted[v] for k, v in service["environment"].items() if "C2PA" in k and v}
         assert seen == (files if name in PIPELINE else {})
 
 

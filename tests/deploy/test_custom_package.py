@@ -9,7 +9,7 @@ import yaml
 
 from support.deployment.containers import CONTAINERFILE, copy_deployment, read_compose
 from support.deployment.manifests import PRODUCTION, kustomize
-from support.deployment.site import follow
+from support.deployment.recorded_clone import installed_clone
 from support.manual import blocks
 from support.paths import ROOT
 
@@ -28,16 +28,16 @@ services:
 
 
 def test_built_in_services_run_the_package(tmp_path: Path) -> None:
-    copy_deployment(tmp_path)
-    (tmp_path / "extras").mkdir()
-    before = read_compose(folder=tmp_path)["services"]
+    clone = installed_clone(tmp_path)
+    (clone.folder / "extras").mkdir()
+    clone.add_settings("DETECT_REPLICAS=2")
 
-    follow(tmp_path, blocks("sh", PAGE)[0])
+    calls = clone.succeed(blocks("sh", PAGE)[0]).calls
 
-    before["resize"]["command"] = ["--role", "resize,monochrome"]
-    before["monitor"]["command"] = ["--role", "monitor,palette"]
-    assert read_compose(folder=tmp_path)["services"] == before
-    assert (tmp_path / "site/packages/extras").is_dir()
+    assert any(call.endswith("build api") for call in calls)
+    assert clone.services()["resize"]["command"] == ["--role", "resize,monochrome"]
+    assert clone.services()["monitor"]["command"] == ["--role", "monitor,palette"]
+    assert (clone.folder / "site/packages/extras").is_dir()
 
 
 def test_override_file_of_earlier_manuals_still_works(tmp_path: Path) -> None:

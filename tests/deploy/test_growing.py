@@ -1,4 +1,4 @@
-"""The files and scripts of "Outgrow one server"; tests/containers follows the page in an engine."""
+"""The files and scripts with which 0.8.0's manual grows a site keep working."""
 
 import shutil
 from pathlib import Path
@@ -6,11 +6,19 @@ from pathlib import Path
 import pytest
 
 from support.deployment.containers import copy_deployment, read_compose, role_services
-from support.deployment.site import add_program, follow, go_live, run_commands
+from support.deployment.site import (
+    EACH_STAGE,
+    MORE_WORKERS,
+    PUBLISH,
+    SEND,
+    add_program,
+    follow,
+    go_live,
+    run_commands,
+)
 from support.manual import blocks, page
 
-_, MORE_WORKERS, EACH_STAGE, _, _, PUBLISH, SEND, *_ = blocks("sh", page("operations/growing"))
-UPGRADE = blocks("sh", page("operations/upgrade"))[0]
+UPGRADE = blocks("sh", page("operations/upgrade"))[1]
 PASSWORDS = ("RABBITMQ_PASSWORD", "MONGO_PASSWORD", "MONGO_ROOT_PASSWORD")
 MOVE = "deploy/compose/move-photos photos https://s3.example.net"
 ENGINE = """
@@ -98,6 +106,13 @@ def test_servers_yml_has_no_default(site: Path, name: str) -> None:
 def test_open_servers_are_refused(site: Path, line: str) -> None:
     process = run_commands(site, PUBLISH.replace("\n", f'\necho "{line}" >>.env\n', 1))
     assert line.partition("=")[0] in process.stderr
+    assert "servers.yml" not in (site / ".env").read_text()
+
+
+def test_public_address_is_neither_accepted_nor_offered(site: Path) -> None:
+    add_program(site, "hostname", "echo 203.0.113.7 100.64.0.1")
+    process = run_commands(site, PUBLISH.replace("10.0.0.1", "203.0.113.7"))
+    assert "which has: 100.64.0.1;" in process.stderr
     assert "servers.yml" not in (site / ".env").read_text()
 
 

@@ -12,7 +12,7 @@ import pytest
 from photo_pipeline.settings import read_settings
 from support.deployment.containers import copy_deployment, read_compose, role_services
 from support.deployment.site import follow, go_live, run_commands
-from support.manual import PAGES, blocks, first_cells, page
+from support.manual import PAGES, first_cells, page
 from support.paths import ROOT
 from support.servers.ports import own_ports
 
@@ -43,12 +43,8 @@ def _texts() -> dict[str, str]:
 
 
 def _commands(section: str) -> list[str]:
-    """Return the commands that make the changes of *section* to .env and the override file."""
-    commands = [
-        f"cat >{OWN_FILE} <<'END'\n{block}END"
-        for block in blocks("yaml", section)
-        if re.search("^services:", block, re.MULTILINE)
-    ]
+    """Return the commands that make the changes of *section* to .env."""
+    commands = []
     if "`.env`" in section or " .env" in section or section in page("operations/containers"):
         commands += [f"cat >>.env <<'END'\n{line}\nEND" for line in VARIABLE.findall(section)]
     return commands + COMMAND.findall(section)
@@ -90,7 +86,7 @@ def assert_intact(site: Path) -> set[str]:
     assert api.access.api_keys_file == Path("/run/site/keys")
     assert not api.access.open_to_everybody
     assert api.process.presets_file == Path("/run/site/presets.toml")
-    assert tomllib.loads((site / "site/presets.toml").read_text())["*"]["gate"] == "hold"
+    assert tomllib.loads((site / "site/presets.toml").read_text())["default"]["gate"] == "hold"
     assert services["backup"]["command"] == ["backup"]
     assert services["backup"]["environment"]["RESTIC_PASSWORD"]
     for name, service in role_services(services).items():
@@ -107,10 +103,9 @@ def test_no_page_replaces_the_list_of_files() -> None:
     assert not found, f"use {OPTION} instead"
 
 
-def test_every_file_has_a_command_and_a_row() -> None:
-    added = re.findall(rf"{OPTION} add (.*)", "\n".join(OPTIONS.values()))
-    assert set(" ".join(added).split()) == {*FILES, OWN_FILE} - {"worker.yml"}
-    assert set(first_cells(page("operations/containers"), "File")) == {*FILES, OWN_FILE}
+def test_every_file_of_a_site_has_a_row() -> None:
+    rows = set(first_cells(page("operations/containers"), "File"))
+    assert rows == {*FILES, OWN_FILE} - {"rehearsal.yml"}
 
 
 @pytest.mark.parametrize("name", OPTIONS)
@@ -121,9 +116,8 @@ def test_option_typed_twice_keeps_the_site(site: Path, name: str) -> None:
         assert bool(process.returncode) == ("add presets.yml" in script), process.stderr
 
     services = assert_intact(site)
-    own_roles = re.findall(r"--role, (\w+)", script)
     servers = re.findall(r"add (varnish|pgvector)\.yml", script)
-    assert {*own_roles, *servers} <= services
+    assert set(servers) <= services
 
 
 @pytest.mark.parametrize("file", [".env", "pipeline.env", "site/settings.env"])

@@ -1,4 +1,4 @@
-"""site.yml runs the site that the first commands of "Go live" write."""
+"""site.yml runs the site that the commands of 0.8.0's manual write."""
 
 import shutil
 import stat
@@ -9,8 +9,8 @@ import pytest
 
 from photo_pipeline.settings import read_settings
 from support.deployment.containers import copy_deployment, read_compose, role_services
-from support.deployment.site import RESTORE_DATA, WRITE_FILES, follow, go_live, run_commands
-from support.manual import PAGES, blocks
+from support.deployment.site import RESTORE_DATA, follow, go_live, run_commands
+from support.manual import PAGES, blocks, page
 from support.paths import ROOT
 
 
@@ -108,8 +108,8 @@ def test_passwords_stay_out_of_reach(checkout: Path) -> None:
     assert "/site" in (ROOT / ".gitignore").read_text().split()
 
 
-def test_readme_shows_the_start_of_the_page() -> None:
-    assert WRITE_FILES in blocks("sh", PAGES["README.md"])
+def test_readme_shows_the_start_of_go_live() -> None:
+    assert blocks("sh", page("start/going-live"))[0] in blocks("sh", PAGES["README.md"])
 
 
 @pytest.mark.parametrize(

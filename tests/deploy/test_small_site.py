@@ -54,7 +54,8 @@ def test_one_container_has_the_settings_and_files_of_all_roles(added: tuple[str,
     chosen = dict.fromkeys(SETTINGS, "2")
     api = _running(SMALL + more, **chosen)["api"]
     for role in role_services(_running(PER_ROLE + more, **chosen)).values():
-        assert role["environment"].items() <= api["environment"].items()
+        settings = {name: value for name, value in role["environment"].items() if value}
+        assert settings.items() <= api["environment"].items()
         assert all(volume in api["volumes"] for volume in role["volumes"])
         assert all(secret in api["secrets"] for secret in role.get("secrets", []))
         assert int(role["mem_limit"]) < int(api["mem_limit"])

@@ -3,6 +3,7 @@
 import os
 import signal
 import sys
+from collections.abc import Callable
 from typing import Final
 
 FAILED: Final = 1
@@ -10,19 +11,29 @@ FAILED: Final = 1
 
 def main() -> int:
     """Run the command line and return its exit status."""
-    if os.getpid() == 1:
-        # In a container, PID 1 ignores signals for which it has no handler. The imports below take
-        # most of a second, so handle SIGTERM now. Roles set their own handler later.
-        signal.signal(signal.SIGTERM, lambda signum, _frame: os._exit(128 + signum))
+    stop_at_sigterm()  # now, because the imports below take most of a second
     from photo_pipeline.running.garbage import collect_seldom
 
     collect_seldom()  # fewer garbage collections speed up the imports below
     from photo_pipeline.cli import commands  # noqa: F401  # the import registers the commands
-    from photo_pipeline.cli.arguments import WRONG_USE, app
+    from photo_pipeline.cli.arguments import app
+
+    return report_errors(lambda: app(sys.argv[1:], result_action="return_value") or 0)
+
+
+def stop_at_sigterm() -> None:
+    """In a container, PID 1 ignores signals for which it has no handler. Roles set their own."""
+    if os.getpid() == 1:
+        signal.signal(signal.SIGTERM, lambda signum, _frame: os._exit(128 + signum))
+
+
+def report_errors(command: Callable[[], int]) -> int:
+    """Return the exit status of *command*, and print its error without a traceback."""
+    from photo_pipeline.cli.arguments import WRONG_USE
     from photo_pipeline.errors import PhotoPipelineError, SetupError
 
     try:
-        return app(sys.argv[1:], result_action="return_value") or 0
+        return command()
     except BrokenPipeError:  # the reader closed the pipe early, as `head` does
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # discard buffered output
         return FAILED

@@ -28,7 +28,7 @@ Url = Annotated[
 ]
 
 
-def _format_error(error: CycloptsError) -> Text:
+def format_error(error: CycloptsError) -> Text:
     """Format a usage error without the box that cyclopts draws, like all other errors."""
     from photo_pipeline.tools.client.console import printable  # slow to import
 
@@ -55,7 +55,7 @@ def _convert(kind: type, tokens: Sequence[Token]) -> Any:
 app = App(
     name="photo-pipeline",
     version=__version__,
-    error_formatter=_format_error,
+    error_formatter=format_error,
     default_parameter=Parameter(converter=_convert),
     help="Resize, watermark, moderate, search and serve photos.\n\n"
     "Run a command, or run pipeline roles with --role until SIGINT or SIGTERM.\n\n"

@@ -41,9 +41,8 @@ _RECOMMENDATION: Final = (
 )
 
 _COMPOSE_STEPS: Final = """\
-Next, start the site, and continue with docs/start/going-live.md:
-  deploy/compose/option add small.yml site.yml &&
-    docker compose up --detach --wait"""
+Next, start the site. For TLS and a nightly backup, see docs/operations/containers.md#options.
+  ./photo-pipeline up"""
 
 
 def init_site(
@@ -56,7 +55,33 @@ def init_site(
     safeguards: bool = False,
     defaults: str | None = None,
 ) -> int:
-    """Write the files into *folder*, print the keys, and return the exit status.
+    """Write the files into *folder*, print the keys, and return the exit status."""
+    keys = write_site(
+        folder,
+        url=url,
+        origins=origins,
+        repository=repository,
+        safeguards=safeguards,
+        defaults=defaults,
+    )
+    public_url, _ = _parse_urls(url, origins)
+    report = json.dumps({"keys": keys}) if as_json else _report(folder.absolute(), public_url, keys)
+    print(report)  # noqa: T201  # the result
+    if not (safeguards or defaults):
+        print(_RECOMMENDATION, file=sys.stderr)  # noqa: T201
+    return 0
+
+
+def write_site(
+    folder: Path,
+    *,
+    url: str,
+    origins: Sequence[str],
+    repository: str | None,
+    safeguards: bool = False,
+    defaults: str | None = None,
+) -> dict[str, str]:
+    """Write the files into *folder*, and return the API keys by their names.
 
     *defaults* names a release. Without it, the files are those of 0.8, which have *safeguards* only
     on request.
@@ -86,11 +111,7 @@ def init_site(
         for name in texts:
             (folder / name).unlink(missing_ok=True)
         raise
-    report = json.dumps({"keys": keys}) if as_json else _report(folder, public_url, keys)
-    print(report)  # noqa: T201  # the result
-    if not (safeguards or defaults):
-        print(_RECOMMENDATION, file=sys.stderr)  # noqa: T201
-    return 0
+    return keys
 
 
 def _parse_urls(url: str, origins: Sequence[str]) -> tuple[PublicUrl, Sequence[str]]:
@@ -171,15 +192,20 @@ def _next_steps(folder: Path) -> str:
     return f"Next, start the roles and run every command with this setting:\n  {setting}"
 
 
-def _report(folder: Path, url: PublicUrl, keys: Mapping[str, str]) -> str:
+def describe_keys(keys: Mapping[str, str]) -> str:
     return f"""\
-Wrote the site's files into {folder}.
-
 Save these API keys now. They are shown only this once:
   website    {keys["website"]}  for your back end
   visitor    {keys["visitor"]}  for your back end's public pages
   moderator  {keys["moderator"]}  for your moderators
-  admin      {keys["admin"]}  for you
+  admin      {keys["admin"]}  for you"""
+
+
+def _report(folder: Path, url: PublicUrl, keys: Mapping[str, str]) -> str:
+    return f"""\
+Wrote the site's files into {folder}.
+
+{describe_keys(keys)}
 
 {_next_steps(folder)}
 

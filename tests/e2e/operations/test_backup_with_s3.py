@@ -22,7 +22,7 @@ from photo_pipeline.tools.backup.repository import check_repository
 from photo_pipeline.tools.embedded.seaweedfs import BUCKET
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.backups import PRESETS, ROLES, Library
-from support.manual import blocks, page, section
+from support.deployment.site import RESTORE_DATA, RESTORE_SITE
 from support.owners import OPERATOR, Caller, http_session
 from support.pictures import gaussian_noise, save
 from support.servers.commands import run_command
@@ -31,7 +31,6 @@ from support.servers.s3 import BACKUP_BUCKET, BACKUP_KEY, S3Server
 from support.snapshots import RESTORE, Server
 from support.waiting import until
 
-RESTORE_SITE, RESTORE_DATA = blocks("sh", section(page("start/going-live"), "After a loss"))
 WITHOUT_ADMINISTRATION = 'sudo() { [ "$1" = apt-get ] || "$@"; }\n'
 REAL_NAME = "Augusta King"
 

@@ -1,4 +1,7 @@
-"""Follow the manual's Compose commands in a copy of the deployment files, without an engine."""
+"""Run the Compose commands of 0.8.0's manual in a copy of the deployment files, without an engine.
+
+The manual no longer has them, but they must keep working.
+"""
 
 import os
 import subprocess
@@ -6,10 +9,58 @@ import sys
 from pathlib import Path
 
 from support.deployment.containers import copy_deployment
-from support.manual import blocks, page
 from support.paths import ROOT
 
-WRITE_FILES, START, _, BACK_UP, *_, RESTORE_DATA = blocks("sh", page("start/going-live"))
+WRITE_FILES = r"""
+deploy/compose/make-env >> .env
+docker compose run --build --rm --no-deps --user "$(id -u):10001" --volume "$PWD:/clone" \
+  --workdir /clone api init site --safeguards --url https://photos.example.org \
+  --origin https://example.org --backup s3:s3.example.net/photo-backups
+"""
+START = """
+deploy/compose/option add small.yml site.yml &&
+  docker compose up --detach --wait
+"""
+BACK_UP = r"""
+printf '%s\n' AWS_ACCESS_KEY_ID=YOUR_KEY_ID AWS_SECRET_ACCESS_KEY=YOUR_SECRET >> site/backup.env
+docker compose run --rm backup
+(crontab -l || true; echo "17 3 * * * cd '$PWD' && \
+grep -v -e PASSWORD= -e API_KEY= .env >site/compose.env; \
+docker compose run --rm -T backup && curl -fsS 'YOUR_HEARTBEAT_URL'") | crontab -
+"""
+RESTORE_SITE = r"""
+sudo apt-get install restic
+chmod 600 site/backup.env
+(set -a; . site/backup.env; restic restore latest --no-lock \
+  --host photo-pipeline-site --target site)
+"""
+RESTORE_DATA = """
+sudo chgrp -R 10001 site
+sudo chmod 2750 site
+deploy/compose/make-env >> .env
+deploy/compose/option add small.yml site.yml
+[ ! -f site/compose.env ] || cat site/compose.env >> .env
+docker compose build
+docker compose run --rm backup recover --from-backup latest
+docker compose up --detach --wait
+"""
+MORE_WORKERS = r"""
+printf '%s\n' PHOTO_CONCURRENCY=3 PIPELINE_MEMORY=9g >> .env
+docker compose up --detach --wait
+"""
+EACH_STAGE = r"""
+printf '%s\n' RESIZE_REPLICAS=1 WATERMARK_REPLICAS=1 DETECT_REPLICAS=2 >> .env
+deploy/compose/option remove small.yml
+docker compose up --detach --wait
+"""
+PUBLISH = """\
+echo SERVERS_ADDRESS=10.0.0.1 >> .env
+deploy/compose/option add servers.yml
+docker compose up --detach --wait
+"""
+SEND = """
+deploy/compose/pack-worker | ssh worker tar --extract --same-permissions --directory=photo-pipeline
+"""
 WITHOUT_ENGINE = """
 docker() {  # runs the command of "docker compose run … api init" here, and ignores all others
   while [ $# != 0 ] && [ "$1" != init ]; do shift; done
@@ -48,10 +99,7 @@ def add_program(checkout: Path, name: str, script: str) -> None:
 
 
 def go_live(checkout: Path) -> None:
-    """Write the site of "Go live" into the empty folder *checkout*."""
+    """Write a site of 0.8.0 into the empty folder *checkout*."""
     copy_deployment(checkout)
     add_program(checkout, "hostname", "echo 10.0.0.1")  # the manual's example
-    printed = follow(checkout, WRITE_FILES)
-    assert all(line in printed for line in START.splitlines()), "init prints other commands"
-    follow(checkout, START)
-    follow(checkout, BACK_UP)
+    follow(checkout, WRITE_FILES + START + BACK_UP)

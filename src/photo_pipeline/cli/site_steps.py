@@ -1,0 +1,196 @@
+"""The steps that ``./photo-pipeline`` runs in the image. They are no interface for other programs.
+
+Nothing is imported before it is needed, because one command runs several steps.
+"""
+
+import io
+import json
+import sys
+from contextlib import redirect_stdout
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING, Annotated, Final
+
+from cyclopts import App, Parameter
+
+from photo_pipeline.cli import report_errors, stop_at_sigterm
+from photo_pipeline.cli.arguments import app, format_error
+
+if TYPE_CHECKING:
+    from photo_pipeline.tools.site.env_file import EnvFile
+
+WITH_PROBLEMS: Final = 3  # the script has these exit statuses too
+ALREADY_DONE: Final = 4
+
+steps = App(name="./photo-pipeline", error_formatter=format_error, version_flags=())
+Passed = Annotated[str, Parameter(allow_leading_hyphen=True)]
+
+
+@steps.command
+def ready() -> None:
+    """Do nothing. An image that lacks this step must be built."""
+
+
+@steps.command
+def install(
+    *,
+    url: str,
+    backup: str,
+    origin: Annotated[list[str] | None, Parameter(negative=())] = None,
+    storage: str | None = None,
+) -> None:
+    """Write the files of a new site."""
+    from photo_pipeline.tools.site import installation
+
+    installation.install(url, origin or (), backup, storage)
+
+
+@steps.command
+def fetch_site() -> None:
+    """Write the files of a lost site; standard input has its backup.env."""
+    from photo_pipeline.tools.site import installation
+
+    installation.fetch_site(_read_backup_settings())
+
+
+@steps.command
+def after_restore() -> None:
+    """Print what the operator must do before visitors return."""
+    from photo_pipeline.tools.site.installation import steps_after_restore
+
+    print(steps_after_restore())  # noqa: T201  # the result
+
+
+@steps.command
+def prepare() -> None:
+    """Write .env.new from the settings."""
+    from photo_pipeline.tools.site import preparation
+
+    preparation.prepare()
+
+
+@steps.command
+def check_ports(own_ports: str) -> None:
+    """Refuse a port that another program uses; standard input has Compose's configuration."""
+    from photo_pipeline.tools.site.ports import refuse_taken_ports
+
+    refuse_taken_ports(sys.stdin.read(), own_ports)
+
+
+@steps.command
+def preflight(role: str) -> int:
+    """Run check. A mistake in a file is reported once, and not by each check that reads it."""
+    from photo_pipeline.cli.commands import check
+    from photo_pipeline.cli.environment import check_start, set_up
+
+    check_start(["api"] if role in ("api", "all") else [], set_up(quiet=True))
+    return check(role=role, brief=True)
+
+
+@steps.command(help_flags=())
+def recover(*arguments: Passed) -> int:
+    """Run that command, with an exit status that tells listed problems from a refusal."""
+    status = _run_command("recover", *arguments)
+    return WITH_PROBLEMS if status == 1 else status
+
+
+@steps.command(help_flags=())
+def key(file: Path, /, *arguments: Passed) -> int:
+    """Run that command, and append its line to *file*."""
+    from photo_pipeline.tools.site.clone import note
+    from photo_pipeline.tools.site.keys import append_key
+
+    if {"--help", "-h"}.intersection(arguments):
+        return _run_command("key", *arguments)
+    with redirect_stdout(io.StringIO()) as output:
+        status = _run_command("key", *arguments)
+    if status != 0:
+        return status
+    line = output.getvalue().strip()
+    if "--json" in arguments:
+        print(line)  # noqa: T201  # the result
+        line = json.loads(line)["line"]
+    append_key(file, line)
+    note(f"added its line to {file}; the API accepts the key within seconds")
+    return 0
+
+
+@steps.command
+def rehearse() -> int:
+    """Restore and check the newest backup; standard input has its backup.env."""
+    from photo_pipeline.cli.environment import run_interruptible
+    from photo_pipeline.tools.backup import rehearsal
+    from photo_pipeline.tools.process_setup import prepare_process
+    from photo_pipeline.tools.site.rehearsal import rehearsal_settings
+
+    with TemporaryDirectory() as folder:
+        settings = rehearsal_settings(_read_backup_settings(), Path(folder))
+        prepare_process(settings, quiet=True, plain=True)
+        return run_interruptible(rehearsal.rehearse(settings))
+
+
+@steps.command
+def plan_move(bucket: str, endpoint: str, region: str = "us-east-1") -> int:
+    """Get the bucket's key, and note its URL."""
+    from photo_pipeline.tools.site import growing
+
+    must_copy = growing.plan_move(bucket, endpoint, region)
+    return 0 if must_copy else ALREADY_DONE
+
+
+@steps.command
+def use_bucket(url: str) -> None:
+    """Write PHOTO_STORAGE_URL."""
+    from photo_pipeline.tools.site import growing
+
+    growing.use_bucket(url)
+
+
+@steps.command
+def check_first_machine() -> None:
+    """Refuse unless further machines could work for this site."""
+    from photo_pipeline.tools.site import growing
+
+    growing.require_first_machine()
+
+
+@steps.command
+def pack() -> None:
+    """Print the files that a further machine needs."""
+    from photo_pipeline.tools.site import growing
+
+    growing.pack(sys.stdout.buffer)
+
+
+@steps.command
+def unpack() -> None:
+    """Store the files that pack has printed."""
+    from photo_pipeline.tools.site import growing
+
+    growing.unpack(sys.stdin.buffer)
+
+
+def _read_backup_settings() -> "EnvFile":
+    from photo_pipeline.errors import reading_setting
+    from photo_pipeline.settings.restic import BACKUP_FILE
+    from photo_pipeline.text.user_input import decode_text
+    from photo_pipeline.tools.site.env_file import EnvFile
+
+    with reading_setting(BACKUP_FILE):
+        text = decode_text(sys.stdin.buffer.read())
+    return EnvFile.parse(text, BACKUP_FILE)
+
+
+def _run_command(*arguments: str) -> int:
+    from photo_pipeline.cli import commands  # noqa: F401  # the import registers the commands
+
+    return app(arguments, result_action="return_value") or 0
+
+
+def main() -> int:
+    stop_at_sigterm()
+    return report_errors(lambda: steps(sys.argv[1:], result_action="return_value") or 0)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,339 @@
+"""./photo-pipeline makes every refusal before it changes a running site, and can be repeated."""
+
+import re
+import shutil
+import socket
+import sys
+from pathlib import Path
+
+import pytest
+
+from photo_pipeline.api.access.api_keys.key_file import read_keys
+from photo_pipeline.api.access.api_keys.keys import digest_of
+from photo_pipeline.cli import site_steps
+from photo_pipeline.tools.site.clone import DOT_ENV, KEYS, SETTINGS, DotEnv
+from support.deployment.containers import read_compose
+from support.deployment.recorded_clone import (
+    ANSWERS,
+    BACKUP_SECRET,
+    HEARTBEAT_URL,
+    INSTALL,
+    RecordedClone,
+    new_clone,
+)
+from support.manual import blocks, page, section
+from support.paths import ROOT
+
+GROWING = page("operations/growing")
+MOVE = blocks("sh", section(GROWING, "Move the photos to a bucket"))[0]
+ADD_MACHINE = blocks("sh", section(GROWING, "Add a machine"))[0]
+UP = "./photo-pipeline up"
+UPGRADE = "./photo-pipeline upgrade"
+BUCKET_KEY = "photos-id\nsecret-of-the-photos\n"
+KEY = re.compile(r"photo_[\w-]{40,}")
+HEAD = "git rev-parse HEAD"
+
+
+def test_install_can_be_repeated_and_shows_no_secret(tmp_path: Path) -> None:
+    clone = new_clone(tmp_path)
+
+    failed = clone.run(INSTALL, ANSWERS, FAIL_AT="*run*backup")
+    repeated = clone.succeed(INSTALL)
+
+    assert failed.status
+    assert failed.has_order("build api", "step install", "preflight all", "compose up", "T backup")
+    assert "repeat this command" in failed.output
+    keys = KEY.findall(failed.output)
+    assert len(keys) == 4
+    assert KEY.findall(repeated.output) == keys
+    assert set(map(digest_of, keys)) <= {key.digest for key in read_keys(tmp_path / KEYS)}
+    assert not list((tmp_path / ".unfinished").iterdir())
+    secrets = [BACKUP_SECRET, HEARTBEAT_URL, *DotEnv.read(tmp_path / DOT_ENV).own.values.values()]
+    assert not any(secret in failed.output + str(failed.calls) for secret in secrets)
+    assert "already has a site" in clone.run(INSTALL, ANSWERS).output
+
+
+@pytest.mark.parametrize("command", [INSTALL, "./photo-pipeline install --from-backup compose.yml"])
+def test_install_refuses_the_data_of_another_installation(tmp_path: Path, command: str) -> None:
+    clone = new_clone(tmp_path)
+    (clone.state / "volumes").touch()
+
+    result = clone.run(command, ANSWERS)
+
+    assert "the data of another installation" in result.output
+    assert result.calls[-1] == "docker volume inspect photo-pipeline_mongo"
+
+
+def test_up_checks_before_it_starts(clone: RecordedClone) -> None:
+    clone.add_settings("PHOTO_CONCURRENCY=3", "PLATES=yes")
+    before = DOT_ENV.read_text()
+
+    refused = clone.run(UP, FAIL_AT="*preflight*")
+    assert refused.status
+    assert "the planted failure" in refused.output
+    assert not refused.touched_containers
+    assert "--no-deps" in refused.calls[-1]
+    assert DOT_ENV.read_text() == before
+
+    applied = clone.succeed(UP)
+    assert applied.has_order("step prepare", "build api", "preflight all", "compose up")
+    assert clone.services()["api"]["mem_limit"] == str(9 * 2**30)
+
+
+@pytest.mark.parametrize(
+    ("file", "line", "remedy"),
+    [
+        ("settings.env", "PHOTO_TRASH_DAYS=3", "did you mean PHOTO_TRASH_S?"),
+        ("presets.toml", "gate = hold", "quote text"),
+        ("keys", "half a line", "line"),
+    ],
+)
+def test_preflight_reports_a_mistake_once(
+    clone: RecordedClone, file: str, line: str, remedy: str
+) -> None:
+    with Path("site", file).open("a") as opened:
+        opened.write(f"{line}\n")
+    environment = clone.services()["api"]["environment"]
+    variables = {name: value.replace("/run/site", "site") for name, value in environment.items()}
+    variables |= {"PHOTO_HTTP_PORT": "0", "PHOTO_HEALTH_PORT": "0"}
+
+    result = clone.run(f'"$PYTHON" -m {site_steps.__name__} preflight all', **variables)
+
+    assert result.status == 2
+    (message,) = result.output.splitlines()
+    assert remedy in message
+
+
+@pytest.mark.slow
+def test_taken_port_leaves_the_site_running(clone: RecordedClone) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        clone.add_settings(f"API_PORT={server.getsockname()[1]}", "SITE_OPTIONS=")
+        result = clone.run(UP, REAL_PORTS="yes")
+    assert "set API_PORT" in result.output
+    assert not result.touched_containers
+
+
+@pytest.mark.slow
+def test_default_password_in_a_volume_keeps_the_servers_closed(clone: RecordedClone) -> None:
+    (clone.state / "default-passwords").touch()
+    clone.add_settings("SERVERS_ADDRESS=10.0.0.1")
+    assert "still accepts its default password" in clone.run(UP).output
+    assert "ports" not in clone.services()["mongo"]
+
+
+@pytest.mark.parametrize(
+    ("variables", "remedy"),
+    [
+        ({"PATH": "only"}, "Docker is missing"),
+        ({"COMPOSE_VERSION": "2.25.0"}, "Compose 2.26 or newer"),
+        ({"FAIL_AT": "docker version"}, "cannot reach Docker"),
+        ({"COMPOSE_FILE": "compose.yml"}, "unset it"),
+    ],
+)
+def test_unusable_docker_gives_one_message(
+    clone: RecordedClone, variables: dict[str, str], remedy: str
+) -> None:
+    Path("only").mkdir()
+    for program in ("dirname", "realpath"):
+        Path("only", program).symlink_to(shutil.which(program))
+    result = clone.run(UP, **variables)
+    (message,) = result.output.splitlines()
+    assert result.status == 1
+    assert remedy in message
+
+
+def test_upgrade_stops_the_site_last(clone: RecordedClone, tmp_path: Path) -> None:
+    clone.publish_release(tmp_path / "origin")
+    before = clone.succeed(HEAD).output
+
+    failed = clone.run(UPGRADE, FAIL_AT="*build --pull*")
+    assert failed.status
+    assert not failed.touched_containers
+    assert failed.calls[-1].startswith(
+        "docker tag localhost/photo-pipeline:previous photo-pipeline:"
+    )
+    assert clone.succeed(HEAD).output == before
+
+    result = clone.succeed(UPGRADE)
+    steps = (
+        "T backup",
+        " pull ",
+        "build --pull",
+        "preflight",
+        "compose stop",
+        "compose up",
+        "prune",
+    )
+    assert result.has_order(*steps, "check --brief")
+    assert set(result.calls[result.position(" pull ")].split()[3:]) == {
+        "rabbitmq",
+        "mongo",
+        "caddy",
+    }
+    assert clone.succeed(HEAD).output != before
+
+
+def test_restore_publishes_nothing_before_up(clone: RecordedClone, tmp_path: Path) -> None:
+    saved = tmp_path / "my backup.env"
+    saved.write_text(Path("site/backup.env").read_text(), newline="\r\n")
+    lost_key = DotEnv.read().get("PHOTO_API_KEY")
+    new = new_clone(tmp_path / "new")
+    restore = "./photo-pipeline install --from-backup '../my backup.env'"
+
+    failed = new.run(restore, FAIL_AT="*recover*", BACKED_UP_SITE=str(clone.folder / "site"))
+    assert failed.status
+    assert "the restore is unfinished" in new.run(UP).output  # or an empty site would be backed up
+    result = new.succeed(restore, FAIL_AT="*recover*", FAIL_WITH=str(site_steps.WITH_PROBLEMS))
+
+    started = result.calls[result.position("compose up")].split()
+    assert "api" in started
+    assert {"caddy", "nightly"}.isdisjoint(started)
+    assert "Ban, reject, hide, cover and delete again" in result.output
+    assert new.services().keys() == clone.services().keys()
+    assert (new.folder / "site/backup.env").read_bytes() == Path("site/backup.env").read_bytes()
+    assert digest_of(lost_key) not in {key.digest for key in read_keys(new.folder / KEYS)}
+
+
+def test_failed_move_resumes_the_site_with_its_volume(clone: RecordedClone) -> None:
+    failed = clone.run(MOVE, BUCKET_KEY, FAIL_AT="* finish *")
+    assert failed.has_order(
+        "preflight", "backup copy", "stop api nightly", "backup finish", "start api"
+    )
+    assert "PHOTO_STORAGE_URL" not in SETTINGS.read_text()
+    assert "secret-of-the-photos" not in failed.output + str(failed.calls)
+
+
+@pytest.mark.slow
+def test_move_never_copies_again_once_the_site_has_the_bucket(clone: RecordedClone) -> None:
+    assert "repeat this command" in clone.run(MOVE, BUCKET_KEY, FAIL_AT="* retire *").output
+
+    result = clone.succeed(MOVE)
+
+    assert result.has_order("backup retire", "compose up", "T backup")
+    assert not any("backup copy" in call for call in result.calls)
+    assert clone.services()["api"]["environment"]["PHOTO_STORAGE_URL"].startswith("s3://photos?")
+
+
+@pytest.mark.slow
+def test_further_machine_gets_the_settings_but_no_other_secrets(clone: RecordedClone) -> None:
+    worker = RecordedClone(clone.folder.with_name("worker") / "photo-pipeline")
+    clone.succeed("git clone --quiet . ../worker/photo-pipeline")
+    shutil.copytree("deploy", worker.folder / "deploy")
+    worker.add_programs()
+    assert "first run: ./photo-pipeline move-photos" in clone.run(ADD_MACHINE).output
+    clone.add_settings("PHOTO_STORAGE_URL=s3://photos", "PHOTO_CONCURRENCY=2")
+    shutil.copy("site/backup.env", "site/backup.env~")
+    Path("pipeline.env").write_text("VISION_KEY=key\n")
+
+    clone.succeed(ADD_MACHINE)
+
+    first = clone.services()
+    (service,) = read_compose(folder=worker.folder, COMPOSE_PROFILES="tools")["services"].values()
+    assert worker.is_running
+    assert service["command"] == ["--role", "workers"]
+    assert service["environment"] == first["api"]["environment"]
+    assert service["mem_limit"] == first["api"]["mem_limit"]
+    files = [worker.folder / ".env", *(worker.folder / "site").iterdir()]
+    sent = "".join(path.read_text() for path in files)
+    env = DotEnv.read()
+    for secret in (BACKUP_SECRET, env.get("MONGO_ROOT_PASSWORD"), env.get("PHOTO_API_KEY")):
+        assert secret not in sent
+    assert "a site of its own" in clone.run("./photo-pipeline join").output
+
+
+@pytest.mark.parametrize(("status", "runs"), [(0, False), (3, False), (1, True), (2, True)])
+def test_only_a_refused_recovery_starts_the_roles_again(
+    clone: RecordedClone, status: int, runs: bool
+) -> None:
+    result = clone.run("./photo-pipeline recover --yes", FAIL_AT="*recover*", FAIL_WITH=str(status))
+    assert result.has_order("stop api nightly", "backup recover --yes")
+    assert clone.is_running is runs
+    assert bool(result.status) is bool(status)
+
+
+@pytest.mark.parametrize(
+    "arguments", ["recover --dry-run", "recover --help", "backup", "restic ls"]
+)
+def test_other_commands_stop_nothing(clone: RecordedClone, arguments: str) -> None:
+    assert not clone.succeed(f"./photo-pipeline {arguments}").touched_containers
+
+
+def test_command_sees_its_folders_and_gets_the_key_unseen(clone: RecordedClone) -> None:
+    library = clone.folder.with_name("my library")
+    library.mkdir()
+
+    result = clone.succeed("./photo-pipeline submit '../my library' --journal=/tmp/new.jsonl /2019")
+
+    call = result.calls[-1]
+    assert f"--volume {library}:{library} " in call
+    assert f"--workdir {clone.folder} " in call
+    assert call.endswith(f"api submit {library} --journal=/host/tmp/new.jsonl /2019")
+    key = DotEnv.read().get("PHOTO_API_KEY")
+    assert (clone.state / "key").read_text() == f"{key}\n"
+    assert key not in call
+
+
+def test_key_is_added_once_also_with_the_released_redirection(clone: RecordedClone) -> None:
+    result = clone.succeed("./photo-pipeline key importer --scope upload --preset '*' >>site/keys")
+    (key,) = KEY.findall(result.output)
+    assert KEYS.read_text().count(digest_of(key).hex()) == 1
+
+
+def test_clone_without_a_site_uses_the_trial(tmp_path: Path) -> None:
+    clone = new_clone(tmp_path)
+    assert "make run" in clone.run("./photo-pipeline jobs").output
+    (tmp_path / ".venv").symlink_to(sys.prefix)
+    clone.succeed("./photo-pipeline init data/site --defaults 0.9 --url http://localhost:8000")
+    (tmp_path / "data/servers.env").write_text("export PHOTO_URL=http://127.0.0.1:1\n")
+
+    result = clone.run("./photo-pipeline key importer --scope read; ./photo-pipeline jobs")
+
+    assert "importer read" in (tmp_path / "data/site/keys").read_text()
+    assert "127.0.0.1:1" in result.output
+    assert not result.calls
+    assert "has no site" in clone.run(UP).output
+
+
+def test_script_and_steps_agree_on_exit_statuses() -> None:
+    script = (ROOT / "photo-pipeline").read_text()
+    assert f"\nWITH_PROBLEMS={site_steps.WITH_PROBLEMS}" in script
+    assert f"\nALREADY_DONE={site_steps.ALREADY_DONE}" in script
+
+
+@pytest.mark.long
+@pytest.mark.timeout(3600)
+@pytest.mark.parametrize("signal", ["INT", "KILL"])
+@pytest.mark.parametrize("name", ["install", "restore", "up", "upgrade", "rehearse", "move-photos"])
+def test_repetition_completes_a_command_that_was_interrupted_at_any_call(
+    clone: RecordedClone, tmp_path: Path, name: str, signal: str
+) -> None:
+    command, answers = {
+        "install": (INSTALL, ANSWERS),
+        "restore": (f"./photo-pipeline install --from-backup '{clone.folder}/site/backup.env'", ""),
+        "move-photos": (MOVE, BUCKET_KEY),
+    }.get(name, (f"./photo-pipeline {name}", ""))
+    variables = {"BACKED_UP_SITE": str(clone.folder / "site")}
+    clone.add_settings("PHOTO_CONCURRENCY=2")
+    clone.publish_release(tmp_path / "origin")
+    start = new_clone(tmp_path / "new") if name in ("install", "restore") else clone
+    whole = start.copy_to(tmp_path / "whole")
+    calls = whole.succeed(command, answers, **variables).calls
+
+    for number in range(1, len(calls) + 1):
+        copy = start.copy_to(tmp_path / str(number))
+        first = copy.run(
+            f"exec {command}", answers, INTERRUPT_AT=str(number), SIGNAL=signal, **variables
+        )
+        if signal == "INT" and start.is_running and not copy.is_running:
+            assert "repeat this command" in first.output, calls[number - 1]
+        second = copy.succeed(command, answers, **variables)
+
+        assert copy.is_running, calls[number - 1]
+        assert copy.services().keys() == whole.services().keys()
+        assert copy.services()["api"]["mem_limit"] == whole.services()["api"]["mem_limit"]
+        assert copy.succeed(HEAD).output == whole.succeed(HEAD).output
+        assert not list(copy.folder.glob(".unfinished/*"))
+        removals = [
+            call for call in first.calls + second.calls if re.search(" down| volume rm", call)
+        ]
+        assert all("--project-name photo-pipeline-rehearsal" in call for call in removals)
