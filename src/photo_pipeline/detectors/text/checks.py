@@ -19,6 +19,7 @@ from photo_pipeline.detectors.text.reader import (
     Line,
     Reading,
 )
+from photo_pipeline.domain.facts.detect import FLAGGED_LINES
 from photo_pipeline.domain.moderation import Flag
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.domain.presets.placeholders import COPYRIGHT_SIGN
@@ -46,7 +47,7 @@ def add_text(
     found: Detections,
     parameters: DetectParameters,
 ) -> list[Flag]:
-    """Add the fact ``text`` and its report to *found*, and return the flags for the text."""
+    """Add the lines and the detector's report to *found*, and return the flags for the text."""
     wanted_flags: list[str] = [*parameters.review_text]
     if parameters.review_words:
         wanted_flags.append(WORD)
@@ -59,8 +60,8 @@ def add_text(
     ]
     # Remove the detector's raw reading from the facts. Only selected lines are stored.
     has_run = found.facts.pop(TEXT.name, None) is not None
-    if has_run and not parameters.renditions_to_blur:  # a badge or a plate identifies a person
-        found.facts[TEXT.name] = _lines_to_store(checked_lines, parameters)
+    if has_run:
+        found.facts |= _text_facts(checked_lines, parameters)
     raised_flags = {name for each in checked_lines for name in each.flags}
     raised_flags |= _check_watermark(parameters)
     is_complete = has_run and all(reading.is_complete for reading in readings.values())
@@ -149,6 +150,22 @@ def _check_watermark(parameters: DetectParameters) -> set[str]:
     drawn = [simplified(COPYRIGHT_SIGN.sub("", text), ()) for text in typed]
     rows = [[text] for text in (*typed, *drawn)]
     return set().union(*_flags_by_text(rows, parameters))
+
+
+def _text_facts(
+    checked_lines: Sequence[CheckedLine], parameters: DetectParameters
+) -> dict[str, list[dict[str, Any]]]:
+    """Return the lines to store. With blurring, return only where the flagged lines are."""
+    lines = _lines_to_store(checked_lines, parameters)
+    if not parameters.renditions_to_blur:
+        return {TEXT.name: lines}
+    # The text of a badge or a plate identifies a person.
+    flagged_lines: list[dict[str, Any]] = [
+        {name: line[name] for name in ("box", "flags", "view") if name in line}
+        for line in lines
+        if "flags" in line
+    ]
+    return {FLAGGED_LINES: flagged_lines} if flagged_lines else {}
 
 
 def _lines_to_store(

@@ -21,6 +21,7 @@ DOUBTFUL_FACES: Final = "doubtful_faces"
 FINGERPRINTS: Final = "fingerprints"
 MAIN_VIEW: Final = "main"  # the ordinary picture, among the picture fingerprints
 FLAGS: Final = "flags"
+FLAGGED_LINES: Final = "flagged_lines"
 EXTRA_TAGS_MISSING: Final = "extra_tags_missing"
 
 ReportName = Literal["labels", "faces", "unsafe", "objects", "tags", "codes", "rules", "text"]
@@ -50,6 +51,14 @@ class TextFact(TypedDict):
     score: float
     box: Sequence[float]
     flags: NotRequired[Sequence[str]]
+    view: NotRequired[str]
+
+
+class FlaggedLineFact(TypedDict):
+    """A flagged line without its text, which a preset that blurs does not store."""
+
+    box: Sequence[float]
+    flags: Sequence[str]
     view: NotRequired[str]
 
 
@@ -180,6 +189,10 @@ class DetectFacts:
     @property
     def text(self) -> Sequence[TextFact]:
         return self.stored.get(TEXT) or ()
+
+    @property
+    def flagged_lines(self) -> Sequence[FlaggedLineFact]:
+        return self.stored.get(FLAGGED_LINES) or ()
 
     @property
     def flags(self) -> Sequence[object]:

@@ -91,6 +91,16 @@ class DetectedText(_Result):
     )
 
 
+class FlaggedLine(_Result):
+    """A line of text that raises a flag, without its text."""
+
+    box: Box
+    flags: list[str] = Field(description="The names of the flags that this line raises.")
+    view: str | None = Field(
+        None, description="The view that `box` refers to. Missing for the ordinary picture."
+    )
+
+
 class UnsafeScore(_Result):
     """How likely the photo is pornographic, in its worst view."""
 
@@ -178,6 +188,10 @@ class Detection(_Result):
     codes: list[DetectedCode] = Field(default_factory=list, description="QR codes and barcodes.")
     text: list[DetectedText] = Field(
         default_factory=list, description="The lines of text, if the preset reads text."
+    )
+    flagged_lines: list[FlaggedLine] = Field(
+        default_factory=list,
+        description="Replaces `text` if the preset blurs. End users do not see it.",
     )
     flags: list[Flag] = Field(
         default_factory=list,

@@ -20,7 +20,7 @@ from photo_pipeline.domain.status import VERDICT_EVENTS
 from photo_pipeline.domain.texts.camera import Camera
 from photo_pipeline.domain.texts.fields import AI_SYSTEM, AI_SYSTEM_VERSION
 from photo_pipeline.domain.tolerant_model import TolerantModel
-from photo_pipeline.domain.views.detection import DetectedText, RulePoint
+from photo_pipeline.domain.views.detection import DetectedText, FlaggedLine, RulePoint
 from photo_pipeline.domain.views.reports import (
     REPORT_COUNT_MEANS,
     REPORTS_MEANS,
@@ -168,6 +168,9 @@ class ReviewItem(TolerantModel, extra="ignore"):
     text: list[DetectedText] = Field(
         default_factory=list, description="The text in the picture. Empty if the preset blurs."
     )
+    flagged_lines: list[FlaggedLine] = Field(
+        default_factory=list, description="Replaces `text` if the preset blurs."
+    )
     watermark_texts: list[str] = Field(
         default_factory=list, description="The texts that users have put into the watermark."
     )
@@ -217,6 +220,7 @@ def review_item(
         "rules": rules,
         "codes": detection.codes,
         "text": detection.text,
+        "flagged_lines": detection.flagged_lines,
         "watermark_texts": photo.watermarking.user_texts,
         "logo_picture": photo.watermarking.logo_rendition,
         "decisions": list(map(DecisionDocument.of_entry, decisions[-document.MAX_DECISIONS :])),

@@ -143,7 +143,16 @@ def test_a_cropped_photo_stores_no_text_of_its_views() -> None:
 
 
 def test_blurred_photo_is_checked_but_stores_no_text() -> None:
-    assert _check(_read(PHONE), blur_faces=["1280"]) == ([FOUND], None)
+    found = registry.Detections()
+    parameters = DetectParameters(review_text="phone", blur_faces=["1280"])
+    views = {"logo": _read("Ada", "+44 7700 900123")}
+    assert add_text(_read(PHONE, "Bakery"), views, found, parameters) == [FOUND]
+    assert found.facts == {
+        "flagged_lines": [
+            {"box": [0, 0, 0.5, 0.01], "flags": ["phone"]},
+            {"box": [0, 0.01, 0.5, 0.01], "flags": ["phone"], "view": "logo"},
+        ]
+    }
 
 
 @pytest.mark.parametrize("typed", [PHONE, "202©555©0143", "202🦊555🦊0143"])

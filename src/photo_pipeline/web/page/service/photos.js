@@ -68,6 +68,16 @@ export function detectedNames(data) {
   return names("tags").length ? names("tags") : names("labels");
 }
 
+/**
+ * The lines of text that hold a photo. A preset that blurs stores them without their `text`.
+ * @param {Api.ReviewItem | Api.Detection} found
+ * @returns {(Api.FlaggedLine & {text?: string})[]}
+ */
+export function flaggedLines({ text = [], flagged_lines: withoutText = [] }) {
+  const lines = [...text, ...withoutText];
+  return lines.filter(({ flags }) => flags?.length > 0);
+}
+
 /* Merging responses: list items and status documents. */
 
 /** @type {KeptField[]} */

@@ -8,7 +8,7 @@ import { clock, dayAndTime, listed, shortDay } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { fieldText } from "../../service/fields.js";
 import { galleryUrl } from "../../service/lists.js";
-import { held } from "../../service/photos.js";
+import { flaggedLines, held } from "../../service/photos.js";
 import { may } from "../../service/session.js";
 import { preservedText } from "./preservation.js";
 import { quote, reportList, statementNode } from "./reports.js";
@@ -102,8 +102,8 @@ function findings(item) {
 const isUnreadText = (/** @type {Api.Flag} */ { kind, checked }) => kind === "text" && !checked;
 
 /** A line that was read, and the view that shows it if the picture does not. */
-const readLine = ({ text, view = null }) => [
-  h("p", { class: "code-text", dir: "auto" }, text),
+const readLine = ({ text = null, view = null }) => [
+  text && h("p", { class: "code-text", dir: "auto" }, text),
   view && h("p", {}, view.startsWith("logo") ? t("review.why.textInLogo") : t("review.why.textInView", { view })),
 ];
 
@@ -112,12 +112,15 @@ const readLine = ({ text, view = null }) => [
  * @param {Api.Flag} flag
  * @param {Api.ReviewItem} item
  */
-function flagged({ kind, name, checked }, { rules = [], codes = [], text: lines = [] }) {
+function flagged({ kind, name, checked }, item) {
+  const { rules = [], codes = [] } = item;
   if (!checked) return h("p", {}, t(`review.why.${kind}NotChecked`, { name }));
   if (kind === "text") {
-    const quoted = lines.filter(({ flags }) => flags.includes(name)).slice(0, MAX_QUOTED_LINES);
+    const lines = flaggedLines(item).filter(({ flags }) => flags.includes(name));
+    const quoted = lines.slice(0, MAX_QUOTED_LINES);
     return [
       h("p", {}, t(`review.why.text.${name}`)),
+      lines.some(({ text, view }) => !text && !view) && h("p", {}, t("review.why.textOutlined")),
       quoted.length > 0 ? quoted.map(readLine) : h("p", {}, t("review.why.textElsewhere")),
     ];
   }

@@ -5,6 +5,7 @@ import { keyName, t } from "../../parts/text.js";
 import { button, classes, icon, keyHint, outline } from "../../parts/ui.js";
 import { useSharpest, zoomButton, zoomFrame } from "../../parts/zoom.js";
 import { apiUrl } from "../../service/api.js";
+import { flaggedLines } from "../../service/photos.js";
 import { lookKey, shownRevision } from "./revisions.js";
 
 const KEPT = 4;
@@ -36,8 +37,9 @@ export function pictureOf(item, pixels) {
 export const reviewedUrl = (path, revision) => apiUrl(`${path}?v=${revision}`);
 
 /** Outline the lines of text that hold the photo. */
-function textBoxes(/** @type {Api.ReviewItem} */ { text: lines = [] }) {
-  const boxes = lines.filter(({ flags, view }) => flags.length > 0 && !view).map(({ box }) => outline(box));
+function textBoxes(/** @type {Api.ReviewItem} */ item) {
+  const lines = flaggedLines(item).filter(({ view }) => !view);
+  const boxes = lines.map(({ box }) => outline(box));
   return boxes.length > 0 && h("div", { class: "text-boxes" }, boxes);
 }
 
