@@ -40,3 +40,16 @@ test("a photo stays aside when it returns to the grid after a run", async (conte
   await list(context, state, itemOf("returns", 9));
   assert.equal(state.entries[0].aside, true);
 });
+
+test("a covered photo is not offered while its tile would show the original", async (context) => {
+  const state = new SeveralState("detection");
+  const covered = (id, status, whole) => ({ ...itemOf(id, 5), cover: [[0, 0, 1, 1]], status, whole });
+  const items = [
+    covered("running", "processing", { 1280: 1280 }),
+    covered("only crops", "done", { original: 2000 }),
+    covered("ready", "done", { 1280: 1280 }),
+  ];
+  await list(context, state, ...items);
+  const offered = state.entries.map(({ item }) => item.id);
+  assert.deepEqual(offered, ["ready"]);
+});

@@ -18,6 +18,7 @@ for (const [fields, pixels, hasOriginal] of [
   [{}, 2000, false],
   [{ content_type: "image/tiff" }, 4000, false],
   [{ edit: { rotate: 180 } }, 4000, false],
+  [{ cover: [[0, 0, 0.5, 0.5]] }, 4000, false],
   [{ facts: { resize: { animated: true } } }, 4000, false],
 ]) {
   test(`zoom to ${pixels} pixels with ${JSON.stringify(fields)}`, () => {

@@ -80,7 +80,7 @@ async def test_token_opens_its_owners_gallery(
         await expect(page.get_by_label("Creator")).not_to_be_editable()  # the token fixes it
         await expect(page.get_by_text("only when the photo is reprocessed")).to_be_visible()
         await expect(page.locator(".toolbar div > :visible")).to_have_text(
-            ["Edit", "Replace", "Copy as HTML", "Original", "Delete"]
+            ["Edit", "Replace", "Copy as HTML", "Cover", "Original", "Delete"]
         )
         await page.get_by_role("button", name="Delete").click()
         assert await violations(page) == []

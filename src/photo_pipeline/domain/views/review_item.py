@@ -11,12 +11,13 @@ from photo_pipeline.domain.facts.detect import UNSAFE, DetectFacts
 from photo_pipeline.domain.moderation import WAITING, Moderation, Verdict
 from photo_pipeline.domain.owners import OWNER_MEANS
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Rendition, TimelineEntry
+from photo_pipeline.domain.pictures.edit import UNEDITED, PhotoEdit
 from photo_pipeline.domain.presets.stored import analysed_picture
 from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.reports import ReviewCause, causes_of, open_reports
 from photo_pipeline.domain.search.label_rules import shown_facts
-from photo_pipeline.domain.stage import ORIGINAL
-from photo_pipeline.domain.status import VERDICT_EVENTS
+from photo_pipeline.domain.stage import ORIGINAL, Box
+from photo_pipeline.domain.status import VERDICT_EVENTS, PhotoStatus
 from photo_pipeline.domain.texts.camera import Camera
 from photo_pipeline.domain.texts.fields import AI_SYSTEM, AI_SYSTEM_VERSION
 from photo_pipeline.domain.tolerant_model import TolerantModel
@@ -98,8 +99,15 @@ class ReviewItem(TolerantModel, extra="ignore"):
     filename: str = Field(description="The name of the uploaded file.")
     preset: str = Field(description="The name of the photo's preset.")
     revision: int = Field(description="Grows with every change of the photo.")
+    status: PhotoStatus | None = Field(None, description="How far processing has come.")
     width: int = Field(description="In pixels.")
     height: int = Field(description="In pixels.")
+    edit: PhotoEdit | None = Field(
+        None, description="The flip, rotation and crop, which the picture `original` lacks."
+    )
+    cover: list[Box] | None = Field(
+        None, description="The covered regions, or null. The picture `original` still shows them."
+    )
     created_at: datetime = Field(description="When the photo was uploaded.")
     replaced_at: datetime | None = Field(
         None, description="When the file was last replaced. Earlier decisions were about another."
@@ -198,8 +206,11 @@ def review_item(
     rules = [MetRule.model_validate(rule) for rule in detection.rules]
     if not _shows_analysed_picture(photo, whole):
         rules = [rule.model_copy(update={"point": None}) for rule in rules]
+    edit = photo.edit or UNEDITED
     fields = {
         **dict(photo),
+        "edit": edit.uncovered().or_none(),
+        "cover": edit.visible_cover if edit.cover else None,
         "preset": photo.preset.name,
         "deleted_at": photo.deletion.at if photo.trash else None,
         "restorable_until": photo.restorable_until,

@@ -49,7 +49,7 @@ HIDDEN = {
 }
 """Add a new field here, or to ``FIELDS`` if end users may see it."""
 HIDDEN_FACTS = {
-    "detect": "unsafe rules flags detectors extra_tags_missing",
+    "detect": "unsafe rules flags flagged_lines detectors extra_tags_missing",
     "detect.tags": "point",  # rules share the model of tags, labels and groups
     **dict.fromkeys(("detect.labels", "detect.groups"), "detail point"),
     "detect.views": "unsafe",

@@ -29,11 +29,13 @@ export const emptyView = (iconName, title, text, action, details = null) =>
 /** Join those class names that are not false. */
 export const classes = (...names) => names.filter(Boolean).join(" ");
 
-/** The outline of a *box* in a picture; its left, top, width and height are shares of the picture. */
-export function outline(box) {
+/** The style that places a *box* in a picture; its left, top, width and height are shares of the picture. */
+export function boxStyle(box) {
   const [left, top, width, height] = box.map((share) => `${share * 100}%`);
-  return h("i", { class: "box", style: { left, top, width, height } });
+  return { left, top, width, height };
 }
+
+export const outline = (box) => h("i", { class: "box", style: boxStyle(box) });
 
 /** The hint at a shortcut within a button. */
 export const keyHint = (key) => h("kbd", { "aria-hidden": "true" }, key);

@@ -97,6 +97,11 @@ export class Zoom {
     return this.on && this.#show(this.scale, { x: this.middle.x + x * step, y: this.middle.y + y * step });
   }
 
+  /** Bring *point* of an enlarged picture to the middle of the frame. */
+  centreOn(point) {
+    this.#show(this.scale, point);
+  }
+
   /** Show *point* of the picture at this *offset* from the middle of the frame, as far as its edges allow. */
   #show(wantedScale, point = this.middle, offset = { x: 0, y: 0 }) {
     const scale = clamp(wantedScale, 1, MAX_SCALE);

@@ -49,6 +49,11 @@ export const isRejected = (photo) => photo.moderation?.verdict === "rejected";
 
 export const isUncropped = (one, photo) => Math.abs(one.width / one.height - photo.width / photo.height) < 0.02;
 
+/** Whether a picture has the aspect ratio of *photo*, except for rounding to pixels. */
+export function hasShapeOf(photo, { width, height }) {
+  return Math.abs(width * photo.height - height * photo.width) <= Math.max(photo.width, photo.height);
+}
+
 /** The rendition to show at a width of so many pixels: the smallest that is large enough. */
 export function rendition(photo, pixels) {
   const whole = photo.renditions.filter((one) => isUncropped(one, photo));
@@ -71,7 +76,7 @@ export function detectedNames(data) {
 /**
  * The lines of text that hold a photo. A preset that blurs stores them without their `text`.
  * @param {Api.ReviewItem | Api.Detection} found
- * @returns {(Api.FlaggedLine & {text?: string})[]}
+ * @returns {Partial<Api.DetectedText>[]}
  */
 export function flaggedLines({ text = [], flagged_lines: withoutText = [] }) {
   const lines = [...text, ...withoutText];

@@ -1,16 +1,19 @@
-// The actions for a photo: edit, replace, copy as HTML, reject, preserve, reprocess, download the original, delete.
+// The actions for a photo: edit, cover, replace, copy as HTML, reject, preserve, reprocess, download, delete.
 
 import { openPresetDialog } from "../../parts/preset-dialog.js";
 import { t } from "../../parts/text.js";
 import { button, linkButton, openDialog, toast } from "../../parts/ui.js";
 import { apiUrl, post } from "../../service/api.js";
 import { draftOf } from "../../service/drafts.js";
-import { held, inProgress, isRejected } from "../../service/photos.js";
+import { flaggedLines, held, inProgress, isRejected } from "../../service/photos.js";
+import { changeSeenPicture } from "../../service/seen-picture.js";
 import { may, mayEdit } from "../../service/session.js";
 import { openEmbed } from "../../sharing/embed.js";
 import { openPreserveDialog } from "../review/preservation.js";
 import { openRejectDialog } from "../review/reject-dialog.js";
 import { reject } from "../review/rejections.js";
+import { openCover } from "./cover/cover.js";
+import { wholePictureUrl } from "./cover/picture.js";
 import { openEditor } from "./editor/editor.js";
 import { chooseReplacement } from "./replace.js";
 
@@ -25,8 +28,10 @@ export function actions(state, remove, edited) {
   const action = (name, text, iconName, run, kind = "quiet") =>
     button(text, { key: name, kind, "data-name": name, onClick: () => run(state.document) }, iconName);
   const preserve = (latest) => openPreserveDialog(latest, (document) => state.accept(document));
+  const mayCover = isIdle && !held(photo) && (mayEdit() || may("review"));
   const second = (kind) =>
     [
+      mayCover && action("cover", t("cover.open"), "cover", (latest) => cover(latest, edited), kind),
       may("review") && action("preserve", t("review.preserve.open"), "shield", preserve, kind),
       isIdle && may("operate") && action("again", t("photo.again"), "again", reprocess, kind),
       photo.links.original &&
@@ -56,6 +61,20 @@ export function actions(state, remove, edited) {
 function openMenu(items) {
   const menu = openDialog({ class: "menu", "aria-label": t("gallery.more") }, items);
   menu.addEventListener("click", () => menu.close(), true); // before the item opens its own dialog
+}
+
+/** @param {Api.StatusDocument} photo */
+function cover(photo, saved) {
+  const subject = {
+    photo,
+    url: wholePictureUrl(photo),
+    lines: flaggedLines(photo.detection ?? {}),
+    ifUnchanged: (send) => changeSeenPicture(photo, send),
+  };
+  openCover(subject, (changed) => {
+    toast(t(changed.cover ? "cover.saved" : "cover.uncovered", { name: photo.filename }));
+    saved(changed);
+  });
 }
 
 /** The alt text may still be on its way to the API. */

@@ -30,6 +30,7 @@ export function photoKeys(state, root, { turnTo, remove, editTexts }) {
     f: press("faces"),
     t: handled(editTexts),
     e: press("edit"),
+    c: press("cover"),
     h: press("embed"),
     p: press("again"),
     r: press("reject"),

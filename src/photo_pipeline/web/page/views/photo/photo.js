@@ -73,7 +73,7 @@ export function PhotoView({ id }) {
 
   function edited(document) {
     state.accept(document);
-    focusHeading(); // the editor's button is hidden during the run
+    focusHeading(); // the dialog's button is hidden during the run
   }
 
   function content() {

@@ -1,7 +1,7 @@
 // Choose the pictures that the zoom loads.
 
 import { apiUrl } from "../../service/api.js";
-import { isUncropped, rendition } from "../../service/photos.js";
+import { hasShapeOf, isUncropped, rendition } from "../../service/photos.js";
 import { pictureUrl } from "../../service/visibility.js";
 
 const BROWSER_TYPES = ["image/jpeg", "image/png", "image/webp"];
@@ -15,14 +15,13 @@ export function sharperUrls(photo, shown, pixels) {
   return urls;
 }
 
-/** The original has neither an edit nor a crop, and an animated one would start to play. */
+/** The original has no edit, cover or crop, and an animated one would start to play. */
 function isOriginalAlike(photo, shown) {
   if (!photo.links.original || !BROWSER_TYPES.includes(photo.content_type)) return false;
-  return !photo.edit && !photo.facts?.resize?.animated && isUncropped(shown, photo);
+  return !photo.edit && !photo.cover && !photo.facts?.resize?.animated && isUncropped(shown, photo);
 }
 
 /** Whether a loaded *image* has the photo's proportions. Browsers ignore some orientations, such as that in XMP. */
 export function hasProportionsOf(photo, image) {
-  const expectedHeight = (image.naturalWidth * photo.height) / photo.width;
-  return Math.abs(image.naturalHeight - expectedHeight) <= 1;
+  return hasShapeOf(photo, { width: image.naturalWidth, height: image.naturalHeight });
 }

@@ -117,11 +117,12 @@ function flagged({ kind, name, checked }, item) {
   if (!checked) return h("p", {}, t(`review.why.${kind}NotChecked`, { name }));
   if (kind === "text") {
     const lines = flaggedLines(item).filter(({ flags }) => flags.includes(name));
+    const elsewhere = t(item.cover ? "review.why.textCovered" : "review.why.textElsewhere");
     const quoted = lines.slice(0, MAX_QUOTED_LINES);
     return [
       h("p", {}, t(`review.why.text.${name}`)),
       lines.some(({ text, view }) => !text && !view) && h("p", {}, t("review.why.textOutlined")),
-      quoted.length > 0 ? quoted.map(readLine) : h("p", {}, t("review.why.textElsewhere")),
+      quoted.length > 0 ? quoted.map(readLine) : h("p", {}, elsewhere),
     ];
   }
   if (kind === "code")

@@ -5,7 +5,7 @@ import { keyName, t } from "../../parts/text.js";
 import { button, classes, icon, keyHint, outline } from "../../parts/ui.js";
 import { useSharpest, zoomButton, zoomFrame } from "../../parts/zoom.js";
 import { apiUrl } from "../../service/api.js";
-import { flaggedLines } from "../../service/photos.js";
+import { flaggedLines, inProgress } from "../../service/photos.js";
 import { lookKey, shownRevision } from "./revisions.js";
 
 const KEPT = 4;
@@ -33,11 +33,19 @@ export function pictureOf(item, pixels) {
   return reviewedUrl(pictures[name], shownRevision(item));
 }
 
+/** Whether no rendition shows the whole photo. The original stands in, which has neither the edit nor the cover. */
+export const showsOriginal = (/** @type {Api.ReviewItem} */ { whole = {} }) => "original" in whole;
+
+/** Whether the pictures of a covered photo are still being made. Once they are public, a moderator must see them. */
+export const awaitsCover = (/** @type {Api.ReviewItem} */ item) =>
+  Boolean(item.cover) && inProgress(item) && !item.public && !item.deleted_at;
+
 /** The URL of a picture for moderators. It names the *revision*, because a page reuses even no-store images. */
 export const reviewedUrl = (path, revision) => apiUrl(`${path}?v=${revision}`);
 
 /** Outline the lines of text that hold the photo. */
 function textBoxes(/** @type {Api.ReviewItem} */ item) {
+  if (item.edit && showsOriginal(item)) return null; // the boxes refer to the edited picture
   const lines = flaggedLines(item).filter(({ view }) => !view);
   const boxes = lines.map(({ box }) => outline(box));
   return boxes.length > 0 && h("div", { class: "text-boxes" }, boxes);
@@ -70,6 +78,10 @@ function rulePoints(/** @type {Api.ReviewItem} */ { rules = [] }) {
  * @param {import("./single/shown-picture.js").ShownPicture} shown
  */
 export function viewer(item, shown, isOpen, unveil) {
+  if (awaitsCover(item)) {
+    const status = h("p", { role: "status", tabindex: -1 }, t("review.covering"));
+    return h("div", { class: "viewer" }, h("div", { class: "nothing" }, icon("wait"), status));
+  }
   if (shown.broken) {
     const again = button(t("common.tryAgain"), { onClick: () => shown.retry() }, "again");
     return h("div", { class: "viewer" }, h("div", { class: "nothing" }, icon("alert"), t("review.broken"), again));

@@ -4,6 +4,7 @@ import { held } from "../../../service/photos.js";
 import { NEW_WATERMARK, SIMILAR } from "../facts.js";
 import { lookKey } from "../revisions.js";
 import { allSent, recall } from "../verdicts.js";
+import { awaitsCover, showsOriginal } from "../viewer.js";
 import { readWaiting } from "../waiting.js";
 
 const MAX_PHOTOS = 20;
@@ -20,6 +21,7 @@ const isHarmless = ({ moderation: { verdict, band, score, reason, flags = [] } }
 
 /** Whether to offer *item* for *cause*. A reported photo is offered only if it is not held, so a dismissal publishes nothing. */
 function isOffered(item, cause) {
+  if (awaitsCover(item) || (item.cover && showsOriginal(item))) return false; // its tile would lack the cover
   if (cause === "report") return !held(item) && !item.deleted_at;
   return !item.report_count && isHarmless(item);
 }

@@ -8,7 +8,7 @@ const DIGITS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
  * @param {preact.RefObject<{choose(n: number): boolean, toggleBlocklist(): boolean}>} rejectForm The shortcuts of the form for a rejection, while that is open.
  */
 export function reviewKeys(state, pictureZoom, rejectForm, actions) {
-  const { unveil, approve, approveWithStatement, dismiss, reject, undoDecision, cancel, move } = actions;
+  const { unveil, approve, approveWithStatement, dismiss, reject, cover, undoDecision, cancel, move } = actions;
   const pan = (x, y) => pictureZoom?.pan(x, y);
   const zoom = ({ key }) => {
     if (state.form || !state.unveiled || !state.shown) return false;
@@ -27,6 +27,7 @@ export function reviewKeys(state, pictureZoom, rejectForm, actions) {
     s: approveWithStatement,
     d: dismiss,
     r: reject,
+    c: cover,
     z: undoDecision,
     k: () => rejectForm.current?.toggleBlocklist(),
     "+": zoom,

@@ -5,12 +5,14 @@ import { t } from "../../../parts/text.js";
 import { button, emptyView, icon, keyHint, linkButton } from "../../../parts/ui.js";
 import { approveForm } from "../approve-form.js";
 import { dismissedKind, isApprovable, isDismissible } from "../choices.js";
+import { isCoverable, originalNotice } from "../covering.js";
 import { facts, watermark, why, writtenTexts } from "../facts.js";
 import { sentences } from "../outcome.js";
 import { RejectForm } from "../reject-form.js";
 import { CAUSES, causeFilter } from "../reports.js";
 import { tabs, undoText } from "../tabs.js";
 import { latest } from "../verdicts.js";
+import { awaitsCover } from "../viewer.js";
 import { PAGE } from "../waiting.js";
 
 /**
@@ -30,7 +32,8 @@ export function Panel({ state, picture, actions, shortcuts }) {
   }, [version, form]);
 
   function choice(name, iconName, key, kind, text = t(`review.${name}`)) {
-    const isPossible = !state.unveiled || picture.ready || (picture.broken && name === "reject");
+    const hasNoPicture = picture.broken || awaitsCover(item);
+    const isPossible = hasNoPicture ? name === "reject" : !state.unveiled || picture.ready;
     return h(
       "button",
       { type: "button", class: kind, "data-name": name, "aria-disabled": !isPossible, onClick: actions[name] },
@@ -42,12 +45,14 @@ export function Panel({ state, picture, actions, shortcuts }) {
 
   function choices() {
     const reject = choice("reject", "cross", "R");
+    const cover = isCoverable(item) && choice("cover", "cover", "C", "quiet covering", t("cover.open"));
     const dismissText = t(`review.dismiss.${dismissedKind(item)}`, { n: item.report_count });
-    if (!isApprovable(item)) return [reject, choice("dismiss", "check", "D", "main", dismissText)];
+    if (!isApprovable(item)) return [reject, choice("dismiss", "check", "D", "main", dismissText), cover];
     return [
       reject,
       choice("approve", "check", "A", "main"),
       choice("approveWithStatement", "statement", "S", "quiet with-statement"),
+      cover,
       isDismissible(item) && choice("dismiss", "hidden", "D", "quiet dismissal", dismissText),
     ];
   }
@@ -62,7 +67,9 @@ export function Panel({ state, picture, actions, shortcuts }) {
       h("h1", {}, complete ? t("review.waiting", { n: items.length }) : t("review.moreThan", { n: PAGE })),
       h("p", {}, h("span", {}, item.filename), t("search.withPreset", { name: item.preset })),
     ),
-    state.hasChanged && h("p", { class: "changed", role: "alert" }, t("review.changed")),
+    state.change === "changed" && h("p", { class: "changed", role: "alert" }, t("review.changed")),
+    state.change === "covered" && h("p", { class: "covered", role: "alert" }, t("review.covered")),
+    originalNotice(item, state.unveiled),
     why(item),
     watermark(item),
     form?.verdict === "approve" && approveForm(settle, cancel),

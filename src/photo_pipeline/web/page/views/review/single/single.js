@@ -9,6 +9,7 @@ import { useTitle } from "../../../parts/title.js";
 import { toast } from "../../../parts/ui.js";
 import { isRejected } from "../../../service/photos.js";
 import { dismissedKind, isApprovable, isDismissible } from "../choices.js";
+import { coverItem, isCoverable } from "../covering.js";
 import { hasBlocked, sentences, sideEffects } from "../outcome.js";
 import { openRejectDialog } from "../reject-dialog.js";
 import { reject as rejectPhotos } from "../rejections.js";
@@ -16,7 +17,7 @@ import { CAUSES } from "../reports.js";
 import { judgedRevision, lookKey } from "../revisions.js";
 import { open } from "../veil.js";
 import { allSent, decide, hasIgnored, hasUnseenReports, isUndoable, latest, undo, withdraw } from "../verdicts.js";
-import { preload, viewer } from "../viewer.js";
+import { awaitsCover, preload, viewer } from "../viewer.js";
 import { onChanges } from "../waiting.js";
 import { reviewKeys } from "./keys.js";
 import { emptyQueue, Panel } from "./panel.js";
@@ -24,6 +25,7 @@ import { ShownPicture } from "./shown-picture.js";
 import { ReviewState } from "./state.js";
 
 const CORRECTION_MS = 30_000; // a dismissal has no Undo, so its toast stays longer
+const POLL_INTERVAL_MS = 1000; // during the run of a cover; many moderators get no events
 
 /** @param {Route} route */
 export function SingleView({ query, id }) {
@@ -35,7 +37,7 @@ export function SingleView({ query, id }) {
   const state = useMemo(() => new ReviewState(cause, id), []);
   const item = state.shown;
   const picture = useMemo(() => item && new ShownPicture(redraw), [item && lookKey(item), state.unveiled]);
-  const actions = { unveil, approve, approveWithStatement, dismiss, reject, settle, undoDecision, cancel, move };
+  const actions = { unveil, approve, approveWithStatement, dismiss, reject, cover, settle, undoDecision, cancel, move };
 
   useTitle(t("review.name"));
   useKeys(reviewKeys(state, picture?.zoom, shortcuts, actions));
@@ -48,6 +50,11 @@ export function SingleView({ query, id }) {
   useLayoutEffect(() => {
     if (state.next) preload(state.next);
   }, [state.next]);
+  useLayoutEffect(() => {
+    if (!item || !awaitsCover(item) || state.form) return undefined;
+    const timer = setTimeout(read, POLL_INTERVAL_MS);
+    return () => clearTimeout(timer);
+  });
 
   async function read() {
     try {
@@ -63,7 +70,7 @@ export function SingleView({ query, id }) {
 
   /** With the focus on the picture, Space and Enter decide nothing. */
   function focusPicture() {
-    root.current.querySelector(".picture img")?.focus({ preventScroll: true });
+    root.current.querySelector(".picture img, .nothing [tabindex]")?.focus({ preventScroll: true });
   }
 
   function scrollToPicture() {
@@ -107,7 +114,18 @@ export function SingleView({ query, id }) {
   function reject(event) {
     if (state.form || !item) return false;
     if (!state.unveiled) return unveil();
-    if (picture.broken || picture.judged(event)) openForm("reject", "button");
+    if (picture.broken || awaitsCover(item) || picture.judged(event)) openForm("reject", "button");
+    return true;
+  }
+
+  function cover() {
+    if (state.form || !item || !isCoverable(item)) return false;
+    if (!state.unveiled) return unveil();
+    coverItem(item, (document) => {
+      state.startRun(document);
+      afterRender(scrollToPicture);
+      read();
+    });
     return true;
   }
 

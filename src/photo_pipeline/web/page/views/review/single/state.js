@@ -3,6 +3,7 @@
 import { lookKey } from "../revisions.js";
 import { isOpen } from "../veil.js";
 import { recall, undecided } from "../verdicts.js";
+import { awaitsCover, showsOriginal } from "../viewer.js";
 import { readOne, readWaiting } from "../waiting.js";
 
 export class ReviewState {
@@ -17,7 +18,7 @@ export class ReviewState {
   /** @type {{verdict: "approve" | "reject", item: Api.ReviewItem}} The open form for a statement or a reason. */
   form = null;
   #at = 0;
-  #changedId = null; // of the photo that has changed while it was shown
+  #change = null; // the `id` of the photo that has changed while it was shown, and the `kind` of that change
   #firstId;
   #reads = 0;
 
@@ -40,9 +41,10 @@ export class ReviewState {
     return this.form?.item ?? this.current;
   }
 
-  /** Whether the shown photo has changed while the moderator looked at it. */
-  get hasChanged() {
-    return this.shown === this.current && this.current?.id === this.#changedId;
+  /** @returns {"changed" | "covered"} What has happened to the shown photo while the moderator looked at it, if anything. */
+  get change() {
+    const isOfShown = this.shown === this.current && this.current?.id === this.#change?.id;
+    return isOfShown ? this.#change?.kind : null;
   }
 
   get next() {
@@ -67,7 +69,7 @@ export class ReviewState {
     const index = items.findIndex((item) => item.id === id);
     const gone = index < 0 ? this.current : undefined;
     if (this.unveiled && this.current && index >= 0 && lookKey(items[index]) !== lookKey(this.current))
-      this.#changedId = id;
+      this.#change = { id, kind: kindOfChange(this.current, items[index]) };
     this.reasons = reasons;
     this.complete = !next;
     if (changed) this.items = items;
@@ -86,7 +88,15 @@ export class ReviewState {
   move(by) {
     this.#moveTo(this.#at + by);
     this.unveiled = isOpen();
-    this.#changedId = null;
+    this.#change = null;
+  }
+
+  /** Take the response to a cover at once, so that the old picture is gone before the queue is read again. */
+  startRun(/** @type {Api.StatusDocument} */ { id, revision, status, cover }) {
+    const queued = { revision, status, cover, public: false, text: [], flagged_lines: [] };
+    const isOutdated = (item) => item.id === id && item.revision < revision;
+    this.items = this.items.map((item) => (isOutdated(item) ? { ...item, ...queued } : item));
+    this.#change = null;
   }
 
   /** Remove a photo after its verdict. */
@@ -107,6 +117,13 @@ export class ReviewState {
     this.#at = Math.max(0, Math.min(this.items.length - 1, index));
     if (this.form?.item.id !== this.current?.id) this.form = null;
   }
+}
+
+/** The steps of a cover's run need no notice, and its result is no surprise. */
+function kindOfChange(before, after) {
+  if (awaitsCover(after)) return null;
+  const isResult = awaitsCover(before) && after.cover && !showsOriginal(after);
+  return isResult ? "covered" : "changed";
 }
 
 /** A report that is only counted makes no revision. */
