@@ -1,3 +1,4 @@
+import { offerCover } from "./cover.js";
 import { showPrivacy } from "./privacy.js";
 import { call, service, upload } from "./service.js";
 import { showVerdict } from "./verdict.js";
@@ -27,11 +28,13 @@ function card(photo) {
   if (photo.placeholder) image.style.backgroundImage = `url(${photo.placeholder})`;
   image.onload = () => image.style.removeProperty("background-image");
   if (photo.creator) figure.querySelector("span").textContent = `Photo: ${photo.creator}`;
-  figure.querySelector("button").onclick = () => {
+  figure.querySelector("[name=delete]").onclick = () => {
     if (confirm(`Delete ${photo.filename}?`)) call(`/photos/${photo.id}`, "DELETE").then(() => figure.remove(), report);
   };
   showVerdict(figure, photo);
-  showPrivacy(figure, photo, (changed) => figure.replaceWith(card(changed)), report);
+  const showChanged = (changed) => figure.replaceWith(card(changed));
+  showPrivacy(figure, photo, showChanged, report);
+  offerCover(figure, photo, showChanged, report);
   return figure;
 }
 

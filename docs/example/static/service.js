@@ -16,8 +16,9 @@ async function authorization(preset = "gallery") {
   return `Bearer ${byPreset[preset].token}`;
 }
 
-export async function call(path, method = "GET", json = undefined) {
-  const headers = { Authorization: await authorization(), ...(json && { "Content-Type": "application/json" }) };
+export async function call(path, method = "GET", json = undefined, moreHeaders = {}) {
+  const headers = { Authorization: await authorization(), ...moreHeaders };
+  if (json) headers["Content-Type"] = "application/json";
   const response = await fetch(service + path, { method, headers, body: JSON.stringify(json) });
   if (!response.ok) throw new Error((await response.json()).detail);
   return response.json();

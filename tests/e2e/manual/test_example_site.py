@@ -28,6 +28,7 @@ ADAS_PHOTOS = ("mountains-orientation-3.jpg", "rocket-adobe-rgb.jpg", "coffee-gp
 OF_MODERATION = ("reports.py", "verdict.js", "photo.html")
 OF_PRIVACY = ("portfolio.py", "privacy.js", "portfolio.html")
 OF_AVATARS = ("avatar.js",)
+OF_COVERS = ("cover.js",)
 OF_THE_SERVICE = re.compile(
     r'photo_pipeline|PHOTO_|photos?\.|[Ww]ebhook|event\b|token|call\(|response\.json|cursor|"file"'
 )
@@ -117,6 +118,25 @@ async def retry_renew_and_delete(page: Page, client: Client) -> None:
     await page.get_by_role("button", name="Delete", exact=True).first.click()
     await expect(page.locator("#gallery img")).to_have_count(1)
     assert len((await client.search()).items) == 1
+
+
+async def cover_a_region(page: Page, client: Client) -> None:
+    """Cover the lower right quarter of the first photo, with a drag that leaves the picture."""
+    card = page.locator("#gallery img").first
+    before = await card.get_attribute("srcset")
+    await page.get_by_role("button", name="Cover").first.click()
+    picture = page.get_by_alt_text("The whole picture")
+    await picture.evaluate("image => image.decode()")
+    await picture.hover()
+    await page.mouse.down()
+    await page.mouse.move(page.viewport_size["width"] - 1, page.viewport_size["height"] - 1)
+    await page.mouse.up()
+    await page.get_by_role("dialog").get_by_role("button", name="Cover").click()
+    await expect(card).not_to_have_attribute("srcset", before)
+    await card.evaluate("image => image.decode()")
+    photo = await client.status((await client.search()).items[0].id)
+    (region,) = photo.cover
+    assert region == pytest.approx([0.5, 0.5, 0.5, 0.5], abs=0.01)
 
 
 async def hide_and_publish(owner: Page, visitor: Page) -> None:
@@ -273,6 +293,7 @@ async def test_users_publish_report_appeal_and_leave(site: Site, pages: tuple[Pa
     await ada.reload()
     await expect(ada.locator("#gallery img")).to_have_count(len(ADAS_PHOTOS))
     await hide_and_publish(ada, zoe)
+    await cover_a_region(ada, clients["Ada Lovelace"])
     await change_avatar_twice(ada, zoe, clients["Ada Lovelace"])
     await ada.wait_for_load_state("networkidle")
     assert PASSWORD.encode() not in (site.data / "site.db").read_bytes()
@@ -304,14 +325,14 @@ async def test_users_publish_report_appeal_and_leave(site: Site, pages: tuple[Pa
 
 
 def test_at_most_45_lines_concern_the_service() -> None:
-    """Reports, appeals, private photos and avatars are optional, so their lines do not count."""
+    """Reports, appeals, private photos, avatars and covers are optional, so they do not count."""
 
     def statements(*patterns: str) -> list[str]:
         lines = [
             line.strip()
             for pattern in patterns
             for path in EXAMPLE.glob(pattern)
-            if path.name not in OF_MODERATION + OF_PRIVACY + OF_AVATARS
+            if path.name not in OF_MODERATION + OF_PRIVACY + OF_AVATARS + OF_COVERS
             for line in path.read_text().splitlines()
         ]
         return [line for line in lines if line and not line.startswith(("#", "//", '"""'))]
