@@ -35,7 +35,8 @@ IN_S3: Final = {
 @pytest.fixture(scope="session")
 def image() -> None:
     """Build the image here, with more arguments; for `up --build` it then comes from the cache."""
-    name = read_compose(ROOT / "compose.yml")["services"]["api"]["image"]
+    own_name = os.environ.get("PIPELINE_IMAGE", "")
+    name = read_compose(ROOT / "compose.yml", PIPELINE_IMAGE=own_name)["services"]["api"]["image"]
     more = shlex.split(os.environ.get(BUILD_ARGUMENTS_VARIABLE, ""))
     run("docker", "build", *more, "--tag", name, "--file", "Containerfile", ".")
     size = json.loads(run("docker", "image", "inspect", name))[0]["Size"]

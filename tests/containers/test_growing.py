@@ -1,6 +1,7 @@
 """A site of the last release is upgraded, and follows "Outgrow one server" while users upload.
 
-At the end, it is rolled back to that release.
+At the end, it is rolled back to that release. As on a server, the upgrade removes the engine's
+older images of this project.
 
 The second machine is another engine in a network namespace. It has no internet access, so it gets
 the first machine's image instead of building its own.
@@ -8,7 +9,6 @@ the first machine's image instead of building its own.
 
 import asyncio
 import os
-import re
 import shutil
 import time
 from collections import Counter
@@ -25,15 +25,19 @@ from PIL import Image
 
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.tools.embedded.ports import free_ports
+from photo_pipeline.tools.embedded.seaweedfs import CREDENTIALS
 from released.releases import RELEASES
 from released.store_site import animation
 from support.deployment.machines import (
     FIRST_ADDRESS,
-    WITHOUT_ADMINISTRATION,
+    Machine,
     containers_cut_off,
+    new_project,
+    printed_keys,
     reachable_at,
     second_machine,
 )
+from support.deployment.site import BACK_UP, START, WRITE_FILES, add_program
 from support.manual import blocks, page, section
 from support.owners import Caller
 from support.paths import ROOT, SAMPLES
@@ -45,11 +49,11 @@ from support.servers.s3 import BACKUP_BUCKET, BACKUP_KEY, s3_server
 from support.waiting import until
 
 GROWING = blocks("sh", page("operations/growing"))
-LOOK, MORE_WORKERS, EACH_STAGE, MOVE, DELETE_OLD, PUBLISH, SEND, START_WORKERS, _ = GROWING
-UPGRADE = blocks("sh", page("operations/upgrade"))[0]
+LOOK, MORE_WORKERS, EACH_STAGE, MOVE, DELETE_OLD, ADD_MACHINE, _ = GROWING
+(UPGRADE,) = blocks("sh", section(page("operations/upgrade"), "From 0.8.0"))
 ROLL_BACK = blocks("sh", section(page("operations/upgrade"), "Roll back"))
 OWN_CHECK = page("guides/own-check")
-SSH = 'ssh() { (cd ..; shift; "$@"); }\n'
+IMAGE = "$(docker compose --file deploy/base/image.yml config --images)"
 PATIENCE_S = 600
 UPLOAD_INTERVAL_S = 10
 
@@ -57,26 +61,6 @@ pytestmark = [
     pytest.mark.skipif(os.geteuid() != 0, reason="a second engine needs root"),
     pytest.mark.timeout(3600),
 ]
-
-
-@dataclass
-class Machine:
-    """A clone with an engine; *own_values* replace the examples in commands."""
-
-    checkout: Path
-    environment: dict[str, str]
-    own_values: dict[str, str]
-
-    async def clone(self, commit: str) -> None:
-        run("git", "clone", "--quiet", str(ROOT), str(self.checkout))
-        shutil.copytree(ROOT / "deploy/models", self.checkout / "deploy/models", dirs_exist_ok=True)
-        await self.shell(f"git reset --quiet --hard {commit}")
-
-    async def shell(self, commands: str) -> str:
-        for printed, own in self.own_values.items():
-            commands = commands.replace(printed, own)
-        script = f"{WITHOUT_ADMINISTRATION}{SSH}cd {self.checkout}\n{commands}"
-        return await asyncio.to_thread(run, "sh", "-ec", script, environment=self.environment)
 
 
 @dataclass
@@ -136,9 +120,13 @@ class Site:
 
     async def assert_intact(self) -> None:
         await self.assert_serves_only_public_photos()
-        if self.has_own_check:  # the safeguards came with it
-            assert (await self.admin.upload(animation(), privat="true"))[0] == 400
-        await self.first.shell("docker compose run --rm -T backup")
+        assert (await self.admin.upload(animation(), privat="true"))[0] == 400  # a safeguard
+        await self.assert_cron_backs_up()
+
+    async def assert_cron_backs_up(self) -> None:
+        (line,) = (await self.first.shell("cat ../crontab")).splitlines()
+        await self.first.shell(line.removeprefix("17 3 * * * "))
+        await self.first.shell("rm ../heartbeat")  # fails if the line has sent none
 
     async def assert_serves_only_public_photos(self) -> None:
         public = await self.upload()
@@ -162,12 +150,39 @@ class Site:
         return (await self.admin.json("/queues"))["stages"][0]["consumers"]
 
 
+async def clone(machine: Machine, commit: str) -> None:
+    run("git", "clone", "--quiet", str(ROOT), str(machine.checkout))
+    shutil.copytree(ROOT / "deploy/models", machine.checkout / "deploy/models", dirs_exist_ok=True)
+    await machine.shell(f"git reset --quiet --hard {commit}")
+
+
 async def go_live(machine: Machine) -> str:
-    """Follow the page of the checked-out release, without Caddy; return the key `admin`."""
-    released = (machine.checkout / "docs/start/going-live.md").read_text()
-    write_files, start, _, back_up, *_ = blocks("sh", released)
-    output = await machine.shell(write_files + start + back_up)
-    return re.findall(r"^  admin +(photo_\S+)", output, flags=re.MULTILINE)[0]
+    """Follow the manual of 0.8.0, without Caddy; return the key `admin`."""
+    output = await machine.shell(WRITE_FILES + START + BACK_UP)
+    return printed_keys(output)["admin"]
+
+
+async def upgrade(machine: Machine) -> None:
+    """The site is adopted, and gets neither a second proxy nor a second nightly backup."""
+    passwords = await machine.shell("grep PASSWORD= .env")
+    port = await machine.shell("grep ^API_PORT= .env")
+    show(await machine.shell(UPGRADE))
+    assert await machine.shell("grep PASSWORD= .env") == passwords
+    assert await machine.shell("grep ^API_PORT= site/settings.env") == port
+    assert await machine.running_services() == {"api", "rabbitmq", "mongo"}
+    await machine.shell("./photo-pipeline jobs")  # with the new key `console`
+
+
+async def add_machine(first: Machine, second: Machine) -> None:
+    """Let `ssh` lead to the other engine, which loads the image and skips its build."""
+    engine = second.environment["DOCKER_HOST"]
+    await first.shell(f'docker save "{IMAGE}" | docker --host {engine} load')
+    docker = f'case "$*" in *" build api") ;; *) exec {shutil.which("docker")} "$@" ;; esac'
+    add_program(second.checkout, "docker", docker)
+    variables = f"DOCKER_HOST={engine} PATH={second.checkout}/programs:$PATH"
+    add_program(first.checkout, "ssh", f'cd {second.checkout.parent} && shift && {variables} "$@"')
+    await first.shell(f"PATH=$PWD/programs:$PATH\n{ADD_MACHINE}")
+    await second.shell("./photo-pipeline status")
 
 
 async def add_own_check(machine: Machine) -> None:
@@ -190,7 +205,7 @@ async def roll_back(site: Site) -> None:
         await machine.shell(commands)
     version = await machine.shell("docker compose exec -T api photo-pipeline --version")
     assert f"return to {version.split()[-1]}" in page("operations/upgrade")
-    await site.assert_serves_only_public_photos()
+    await site.assert_intact()
     assert await site.is_served(site.accepted[0])
 
 
@@ -218,23 +233,21 @@ async def cut_off_in_mid_work(site: Site, host: Host, worker: str) -> None:
 async def grow(site: Site, second: Machine, host: Host) -> None:
     first = site.first
     async with site.step("upgrade"):
-        await first.shell(UPGRADE)
+        await upgrade(first)
     async with site.step("own check and safeguards"):
         await add_own_check(first)
-        await first.shell("echo PHOTO_SAFEGUARDS=true >>site/settings.env")
-        await first.shell("docker compose up --detach --wait")
+        await first.shell("echo PHOTO_SAFEGUARDS=0.9 >>site/settings.env")
+        await first.shell("./photo-pipeline up")
         site.has_own_check = True
     assert len((await first.shell("docker compose ps --quiet")).split()) == 3
     assert '"stage":"resize"' in await first.shell("unset -f curl\n" + LOOK)
     async with site.step("more workers"):
         await first.shell(MORE_WORKERS)
     async with site.step("bucket"):
-        await first.shell(MOVE + DELETE_OLD)
+        await first.shell(MOVE, *CREDENTIALS.values())
+        await first.shell(DELETE_OLD)
     async with site.step("second machine"):
-        await first.shell(PUBLISH + SEND)
-        engine = second.environment["DOCKER_HOST"]
-        await first.shell(f'docker save "$(make -s image-name)" | docker --host {engine} load')
-        await second.shell(START_WORKERS.replace("--build", "--no-build"))
+        await add_machine(first, second)
     worker = (await second.shell("docker compose exec -T api hostname")).strip()
     assert len(await site.finishers(await site.burst())) == 2
     async with site.step("cut"):
@@ -243,17 +256,12 @@ async def grow(site: Site, second: Machine, host: Host) -> None:
     await second.shell("docker compose down")
     async with site.step("each stage by itself"):
         await first.shell(EACH_STAGE)
+    assert len((await first.shell("docker compose ps --quiet detect")).split()) == 2
 
 
 async def test_site_is_upgraded_and_grows(tmp_path: Path) -> None:
     api_port, management_port = free_ports(2)
-    environment = os.environ | {
-        "COMPOSE_PROJECT_NAME": f"compose-check-{uuid4().hex[:8]}",
-        "API_PORT": str(api_port),
-        "MANAGEMENT_PORT": str(management_port),
-        "PHOTO_UNSAFE_MODEL": "",
-        "AWS_CA_BUNDLE": "",  # it makes rclone 1.60 fail, and a real sudo removes it
-    }
+    environment = new_project()
     async with AsyncExitStack() as stack:
         host, engine = await stack.enter_async_context(second_machine())
         s3 = await stack.enter_async_context(s3_server(tmp_path / "s3"))
@@ -270,13 +278,13 @@ async def test_site_is_upgraded_and_grows(tmp_path: Path) -> None:
         first = Machine(tmp_path / "first", environment, values)
         second = Machine(tmp_path / "photo-pipeline", environment | {"DOCKER_HOST": engine}, values)
         for machine, commit in ((first, RELEASES[-1].name), (second, "HEAD")):
-            await machine.clone(commit)
+            await clone(machine, commit)
             stack.push_async_callback(machine.shell, "docker compose down --volumes")
             stack.push_async_callback(machine.shell, "docker compose logs >containers.log")
 
         values["YOUR_KEY_ID"], values["YOUR_SECRET"] = BACKUP_KEY.values()
+        await first.choose_ports(api_port, management_port)
         values["YOUR_ADMIN_KEY"] = await go_live(first)
-        values["YOUR_KEY_ID"], values["YOUR_SECRET"] = s3.environment.values()
         site = Site(first, Caller(http, f"http://127.0.0.1:{api_port}", values["YOUR_ADMIN_KEY"]))
         await site.assert_intact()
 
@@ -284,5 +292,5 @@ async def test_site_is_upgraded_and_grows(tmp_path: Path) -> None:
             await grow(site, second, host)
 
         await site.finishers(site.accepted)
-        show(await first.shell("docker compose run --rm -T reconcile verify --quick"))
+        show(await first.shell("./photo-pipeline verify --quick"))
         await roll_back(site)

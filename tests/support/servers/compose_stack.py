@@ -73,13 +73,13 @@ class Stack:
         return {name: state for name, state in states.items() if state != "healthy"}
 
 
-def run(*command: str, environment: Mapping[str, str] | None = None) -> str:
+def run(*command: str, environment: Mapping[str, str] | None = None, stdin: str = "") -> str:
     """Run *command* and return its output; fail with the output if it fails."""
     result = subprocess.run(
         command,
         env=environment,
         cwd=ROOT,
-        stdin=subprocess.DEVNULL,
+        input=stdin,
         check=False,
         capture_output=True,
         text=True,
