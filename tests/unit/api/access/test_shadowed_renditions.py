@@ -27,7 +27,9 @@ async def _finished(world: World, rendition: str, serve: Serve = Serve.PUBLIC) -
     return photo.id
 
 
-@pytest.mark.parametrize(("name", "without_rendition"), [("similar", 401), ("upload", 405)])
+@pytest.mark.parametrize(
+    ("name", "without_rendition"), [("similar", 401), ("upload", 405), ("cover", 405)]
+)
 async def test_rendition_takes_precedence_and_keeps_its_access_rule(
     world: World, name: str, without_rendition: int
 ) -> None:
