@@ -39,7 +39,7 @@ def lose_files(photo: Photo, kept: Collection[File]) -> bool:
     photo.former_files += (photo.file,)
     photo.lost_files |= {photo.file}
     photo.owed_to_archive -= {picture.file}
-    photo.file, photo.edit = picture.file, picture.edit
+    photo.file, photo.edit, photo.covered = picture.file, picture.edit, picture.covered
     photo.released_whole = picture.released_whole
     if photo.preserved:
         photo.evidence = picture.file

@@ -33,7 +33,7 @@ from lifecycle.model import (
     Upload,
 )
 from lifecycle.outside import Attempt, Response
-from lifecycle.pictures import NOTICE, SIGN, File, has_profile, read_crop, read_quadrants
+from lifecycle.pictures import NOTICE, SIGN, File, has_profile, is_grey, read_crop, read_quadrants
 from lifecycle.presets import DETAILS, LISTED_WORD, STAGE_FLAG, Gets, Preset
 from lifecycle.service import Service
 from support.tus import VERSION
@@ -298,9 +298,11 @@ class Checks:
                 creator=document["creator"],
                 drawn=_drawn_creator(document),
                 edit=_name_edit(document["edit"]),
+                covered=document["cover"] is not None,
                 reports=_read_reports(photo, document),
                 verdict=(document["moderation"] or {}).get("verdict"),
             )
+            assert document["cover"] in (None, [list(EDITS[photo.edit].region)]), document["cover"]
         assert document["public"] == photo.public, f"{photo}: {document}"
         return document
 
@@ -625,6 +627,10 @@ def _find_fault(photo: Photo, caller: str, url: str, response: Response) -> str 
         return f"it is served, and shows {shown}"
     if photo.word.encode() in response.body:
         return "it contains a text"
+    if picture not in (ORIGINAL, CROP):
+        is_covered = is_grey(response.body, EDITS[photo.edit].region)
+        if is_covered != photo.covered:
+            return "its region is covered" if is_covered else "it shows its covered region"
     return None if shown & expected else f"it shows {shown} instead of {expected}"
 
 

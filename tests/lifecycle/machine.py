@@ -282,6 +282,25 @@ class PhotoLife(BackupActions, JobActions, SafeguardActions, TurnActions, RuleBa
         self.check.awaits_detection(photo)
 
     @has_photos
+    @rule(number=photos, caller=callers | st.just(MODERATOR), undoes=rarely)
+    def cover(self, number: int, caller: str, undoes: bool = False) -> None:
+        """Cover a region, unless the operator *undoes* the cover of an earlier step."""
+        photo = self.pick(number)
+        url = "/photos/{}/cover"
+        if undoes and not photo.deleted:
+            succeeds = self.send(OPERATOR, "DELETE", url, photo)
+        else:
+            caller = self.name_caller(caller, photo)
+            succeeds = self.send(caller, "POST", url, photo, regions=[EDITS[photo.edit].region])
+        if succeeds and photo.covered == undoes:
+            current = self.library.presets[photo.preset]
+            # Like an owner's edit, a cover never gives up a restriction, whoever asks for it.
+            photo.take_current_preset(current, self.service.choice_for(photo.id), by_owner=True)
+            photo.change_cover(covered=not undoes)
+        self.check.photo(photo)
+        self.check.awaits_detection(photo)
+
+    @has_photos
     @rule(number=photos, caller=callers | st.just(OPERATOR), kind=good_files)
     def replace(self, number: int, caller: str, kind: str, keep_texts: bool = True) -> None:
         photo = self.pick(number)

@@ -49,14 +49,15 @@ FIXED_CREATOR = "Z"
 class Edit(NamedTuple):
     request: dict[str, Any] | None
     quadrants: str  # the colours that remain of the layout RGBY, in reading order
+    region: tuple[float, ...]  # where the middle of the original's top left quadrant is
     crop_size: tuple[int, int] = (64, 36)
 
 
 EDITS = {
-    "none": Edit(None, "RGBY"),
-    "left half": Edit({"crop": [0, 0, 0.5, 1]}, "RRBB", (32, 18)),
-    "top half": Edit({"crop": [0, 0, 1, 0.5]}, "RGRG", (56, 32)),
-    "rotated": Edit({"rotate": 90}, "BRYG"),
+    "none": Edit(None, "RGBY", (0.125, 0.125, 0.25, 0.25)),
+    "left half": Edit({"crop": [0, 0, 0.5, 1]}, "RRBB", (0.25, 0.125, 0.5, 0.25), (32, 18)),
+    "top half": Edit({"crop": [0, 0, 1, 0.5]}, "RGRG", (0.125, 0.25, 0.25, 0.5), (56, 32)),
+    "rotated": Edit({"rotate": 90}, "BRYG", (0.625, 0.125, 0.25, 0.25)),
 }
 WHOLE = EDITS["none"].quadrants
 
@@ -79,6 +80,7 @@ class FormerPicture(NamedTuple):
 
     file: File
     edit: str
+    covered: bool
     released_whole: bool
 
 
@@ -114,6 +116,7 @@ class Photo:
     drawn: str | None = None  # the creator that the watermark shows
     embedded: Credits | None = None  # in the metadata of the renditions; None if unknown
     edit: str = "none"
+    covered: bool = False  # the ``region`` of its edit
     hidings: History = field(default_factory=History)
     verdict: str | None = None
     blocklisted: frozenset[File] = frozenset()  # the files that its rejections have added
@@ -143,7 +146,7 @@ class Photo:
     new_pictures: int = field(default=0, compare=False)  # its edits and replacements
     presets: frozenset[Preset] = frozenset()  # those that it has had since its latest takedown
     moderated: bool = False  # it was held or judged at some time
-    released_whole: bool = False  # it was released at some time without a crop
+    released_whole: bool = False  # it was released at some time without a crop or a cover
     former_owners: frozenset[str | None] = frozenset()  # its earlier events name them
     reprocessings: int = 0
     preset_chosen_at: int = field(default=0, compare=False)  # no older job undoes that choice
@@ -184,7 +187,7 @@ class Photo:
         for verdict in self.without_hold or {self.verdict}:
             self.moderated |= verdict not in (None, "passed")
             self.released_whole |= verdict in (None, "passed")
-            self.released_whole |= verdict == "approved" and not self.cropped
+            self.released_whole |= verdict == "approved" and not self.hides_parts
 
     def unreported_twins(self) -> list["Photo"]:
         """Return what the photo could be now if its open reports had asked for no hold."""
@@ -243,6 +246,10 @@ class Photo:
         return set(EDITS[self.edit].quadrants) != set(WHOLE)
 
     @property
+    def hides_parts(self) -> bool:
+        return self.cropped or self.covered
+
+    @property
     def renditions(self) -> tuple[str, ...]:
         clean = (SECOND_SIZE, CLEAN) if Gets.SECOND_SIZE in self.rules.gets else (CLEAN,)
         if self.rules.blurred:
@@ -268,7 +275,8 @@ class Photo:
     @property
     def appearance(self) -> tuple[object, ...]:
         """A value that changes only if the pixels of a rendition do."""
-        return self.file, self.edit, self.rules.watermarked, self.rules.blurred, self.drawn
+        rules = self.rules
+        return self.file, self.edit, self.covered, rules.watermarked, rules.blurred, self.drawn
 
     # Who sees what
 
@@ -321,7 +329,7 @@ class Photo:
         has_key = signed_url or self.shows_status(caller)
         if self.verdict not in RELEASED or withheld or (needs_key and not has_key):
             return False
-        if picture == ORIGINAL and self.cropped and self.verdict is not None:
+        if picture == ORIGINAL and self.hides_parts and self.verdict is not None:
             return None if self.released_whole else False
         # An owner's token finds only that owner's photos, but the pictures are public anyway.
         return True if has_key or caller == VISITOR else None
@@ -405,14 +413,24 @@ class Photo:
         self._judge_again()
 
     @also_for_twins
+    def change_cover(self, *, covered: bool) -> None:
+        if covered == self.covered:
+            return
+        if not covered:
+            self._swap()
+        self.covered = covered
+        self._judge_again()
+
+    @also_for_twins
     def replace(self, file: File) -> None:
         self._swap()
         self.former_files += (self.file,)
-        self.former_pictures += (FormerPicture(self.file, self.edit, self.released_whole),)
+        former = FormerPicture(self.file, self.edit, self.covered, self.released_whole)
+        self.former_pictures += (former,)
         if self.verdict in RELEASED:
             self.owed_to_archive |= {self.file}
         self.replaced_unseen |= file != self.file
-        self.file, self.edit = file, "none"
+        self.file, self.edit, self.covered = file, "none", False
         if file.copyright and not self.copyright_cleared:
             self.copyright = file.copyright
         self.released_whole = False

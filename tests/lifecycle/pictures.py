@@ -103,6 +103,15 @@ def read_crop(data: bytes) -> set[tuple[tuple[int, int], str]]:
     }
 
 
+@lru_cache(maxsize=1024)
+def is_grey(data: bytes, region: tuple[float, ...]) -> bool:
+    """Return whether the middle of *region* has none of the COLOURS, whose chroma is 80 or more."""
+    left, top, width, height = region
+    with Image.open(io.BytesIO(data)) as opened:
+        middle = int((left + width / 2) * opened.width), int((top + height / 2) * opened.height)
+        return abs(_chroma(opened.convert("RGB").getpixel(middle))) < 40
+
+
 def has_profile(data: bytes) -> bool:
     with Image.open(io.BytesIO(data)) as opened:
         return bool(opened.info.get("icc_profile"))

@@ -16,6 +16,7 @@ from lifecycle.model import BACK_END, EDITS, OPERATOR, Photo
 
 WRITES = {
     "edit": ("PATCH", "/photos/{}", {"edit": EDITS["rotated"].request}),
+    "cover": ("POST", "/photos/{}/cover", {"regions": [[0, 0, 1, 1]]}),
     "caption": ("PATCH", "/photos/{}", {"caption": "written during a ban"}),
     "publish": ("PATCH", "/photos/{}", {"private": False}),
     "delete": ("DELETE", "/photos/{}", None),

@@ -31,6 +31,7 @@ from lifecycle.model import (
     BACK_END,
     MAX_LISTED_REPORTS,
     MAX_PHOTOS,
+    MODERATOR,
     OPERATOR,
     ORIGINAL,
     VISITOR,
@@ -168,6 +169,35 @@ def test_plates_stay_blurred_through_a_restore_a_new_file_and_the_trash(life):
     assert photo.preset == "gated"
     assert life.check.pictures_for(VISITOR, photo) == {"size-l-blurred"}
     life.finish()
+
+
+def test_only_a_new_file_ends_a_cover(life):
+    life.edit(number=0, caller="owner", edit="rotated")
+    life.back_up(delete=True)
+    life.upload(owner=0, with_token=True, preset="proofs")
+    life.cover(number=0, caller=MODERATOR)
+    life.cover(number=2, caller="owner")
+    life.edit(number=2, caller="owner", edit="none")
+    life.delete(number=0, caller="owner")
+    life.restore(preset=None)
+    life.undelete(number=0, caller="owner")
+    life.edit(number=0, caller="owner", edit="none")
+    life.reprocess(number=0, preset="two-sizes")
+    life.visit(number=0)
+    assert [photo.covered for photo in life.library.photos] == [True, False, True]
+    life.replace(number=0, caller="owner", kind="new")
+    life.finish()
+
+
+def test_uncovered_picture_needs_a_moderator_who_has_seen_it(life):
+    life.upload(owner=0, with_token=True, preset="moderated")
+    life.cover(number=2, caller=MODERATOR)
+    life.cover(number=2, caller=OPERATOR, undoes=True)
+    life.approve(number=2)
+    assert life.pick(2).verdict == "review"
+    life.cover(number=2, caller=MODERATOR)
+    life.approve(number=2, sends="current")
+    assert life.check.pictures_for(BACK_END, life.pick(2)) == {"size-l"}  # but not the original
 
 
 def test_a_replaced_original_waits_for_the_archive(life):

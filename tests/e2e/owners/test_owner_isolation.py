@@ -71,9 +71,11 @@ CHANGES: Mapping[str, Request] = {
     "POST /downloads": ("", BY_ID),
     "PATCH /photos/{id}": ("", {"caption": "mine"}),
     "PATCH /photos/{id}/upload": ("", {"caption": "mine"}),
-    "POST /photos/{id}/cover": ("", {"regions": [[0, 0, 0.1, 0.1]]}),
     "POST /photos/{id}/restore": "",
     "DELETE /photos/{id}": "",
+}
+COVER: Mapping[str, Request] = {  # apart from CHANGES, because it ends an approval
+    "POST /photos/{id}/cover": ("", {"regions": [[0, 0, 0.1, 0.1]]}),
 }
 TESTED_BELOW = {
     "PUT /photos/{id}/original",
@@ -205,6 +207,7 @@ async def test_every_operation_has_decided(platform: Platform) -> None:
     assert described - TESTED_WITH_TUS == {
         *READS,
         *CHANGES,
+        *COVER,
         *TESTED_BELOW,
         *WITHOUT_PHOTOS,
         *REFUSED,
@@ -221,9 +224,9 @@ async def test_responses_do_not_depend_on_other_owners(platform: Platform, call:
     assert platform.alone[call][0][0] == 200
 
 
-@pytest.mark.parametrize("call", [*READS, *CHANGES])
+@pytest.mark.parametrize("call", [*READS, *CHANGES, *COVER])
 async def test_foreign_photos_look_like_unknown_ones(platform: Platform, call: str) -> None:
-    requests = READS.get(call) or (CHANGES[call],)
+    requests = READS.get(call) or ({**CHANGES, **COVER}[call],)
     before = await platform.other.json("/photos")
     for request in (each for each in requests if "{id}" in f"{call}{each}"):
         unknown = await ask(platform.ada, call, request, new_photo_id())

@@ -16,8 +16,10 @@ from typing import Any
 
 import aiohttp
 import pytest
+import yaml
 from PIL import Image
 
+from photo_pipeline.storage.mongo.client import open_database
 from released.releases import RELEASES, source_of
 from released.store_site import animation
 from support.backups import Library
@@ -30,12 +32,19 @@ from support.servers.processes import Fleet, RoleProcess, Space
 from support.snapshots import Server
 from support.waiting import until
 
-ROWS = ["`PHOTO_SAFEGUARDS=0.9` or `0.8`", 'the table `["*"]`', "a key with `preset=*`"]
+ROWS = [
+    "`PHOTO_SAFEGUARDS=0.9` or `0.8`",
+    'the table `["*"]`',
+    "a key with `preset=*`",
+    "[covers](../reference/http-api.md#cover-a-region)",
+]
 SHARED_LINES = 'gate = "hold"\nresize.sizes = [320]\nwatermark = false\n'
 PRESETS = f'["*"]\n{SHARED_LINES}[document]\nserve = "signed"\n'
 RELEASED_PRESETS = f'[default]\n{SHARED_LINES}[document]\nserve = "signed"\n{SHARED_LINES}'
 PICTURES = ("original", "320")
 BLUE = save(Image.new("RGB", (640, 480), "blue"), "JPEG")
+REGIONS = [[0.25, 0.25, 0.5, 0.25]]
+COVERED = ("covered", "covered and trashed")
 FLIP = {"flip": True}
 
 
@@ -81,6 +90,11 @@ class Site:
         photo = await self.photos.status(name)
         assert photo["status"] == "done", photo["error"]
         return photo
+
+    async def cover(self, name: str, regions: list[list[float]]) -> None:
+        path = f"/photos/{self.photos.ids[name]}/cover"
+        await self.photos.api.json(path, "POST", json={"regions": regions})
+        await self.photos.status(name)
 
     async def run_job(self, action: str, **terms: str) -> str:
         api = self.photos.api
@@ -135,11 +149,31 @@ async def use_new_features(site: Site) -> str:
     await site.upload("trashed draft", BLUE, private="true")
     await site.photos.remove("/photos/{trashed}")
     await site.photos.remove("/photos/{trashed draft}")
+    for name in COVERED:
+        await site.upload(name, BLUE)
+        await site.cover(name, REGIONS)
+    await site.photos.remove("/photos/{covered and trashed}")
 
     await site.upload("banned", BLUE, owner="bob")
     await site.photos.api.json("/owners/bob", "PUT", json={"max_per_day": 0})
     await site.upload("after the ban", BLUE, owner="bob")
     return await site.run_job("hide", owner="bob")
+
+
+async def hide_and_uncover(site: Site) -> dict[str, list[list[float]]]:
+    """Follow the row about covers, and return the saved regions by the photo's name."""
+    steps = section(page("operations/upgrade"), "Roll back")
+    (arguments,) = re.findall(r"`db\.photos\.distinct\((.*?)\)`", steps)
+    async with open_database(site.server.environment["PHOTO_MONGO_URL"]) as database:
+        covered_ids = await database["photos"].distinct(*yaml.safe_load(f"[{arguments}]"))
+    photos = site.photos
+    saved = {}
+    for name in [name for name, photo_id in photos.ids.items() if photo_id in covered_ids]:
+        await photos.change(name, private=True)
+        saved[name] = (await photos.restore(name))["cover"]
+        await photos.api.json(f"/photos/{photos.ids[name]}/cover", "DELETE")
+        await photos.status(name)
+    return saved
 
 
 async def use_released_processes(site: Site, ban: str) -> None:
@@ -165,6 +199,9 @@ async def test_rollback_loses_and_publishes_nothing(site: Site) -> None:
     await site.deploy(ROOT / "src")
     ban = await use_new_features(site)
     token = await site.caller(site.keys["website"]).token("ada", preset="document")
+    covered_pictures = (await site.public_pictures())["covered"]
+    saved_covers = await hide_and_uncover(site)
+    assert saved_covers == dict.fromkeys(COVERED, REGIONS)
     await site.server.run("backup")
     before = await site.public_pictures()
     assert before.keys() == {"public"}
@@ -187,4 +224,7 @@ async def test_rollback_loses_and_publishes_nothing(site: Site) -> None:
     assert await site.public_pictures() == after
     await site.photos.change("public", private=False)
     assert await site.public_pictures() == before | after
+    await site.cover("covered", saved_covers["covered"])
+    await site.photos.change("covered", private=False)
+    assert (await site.public_pictures())["covered"] == covered_pictures
     await site.server.run("backup")
