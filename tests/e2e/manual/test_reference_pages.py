@@ -21,8 +21,8 @@ async def test_examples_of_the_http_api_work(fleet: Fleet, tmp_path: Path) -> No
     api = await fleet.start_api("api,workers")
     reader, text = Reader(fleet, tmp_path, forks=True), page("reference/http-api")
     out = await run_commands(reader, api, text)
-    first, repeat = re.findall(r'"id":"([^"]+)","status":"queued"', out)[:2]
-    assert first == repeat
+    plain, first, repeat = re.findall(r'"id":"([^"]+)","status":"queued"', out)[:3]
+    assert plain != first == repeat
     assert '"items":[{"id":"order-7"' in out
     assert re.findall(r'^data: {"type": ?"([\w.]+)"', out, re.MULTILINE)[-1] == "photo.done"
 

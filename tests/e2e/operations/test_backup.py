@@ -302,7 +302,7 @@ async def test_overdue_backup_is_reported(old: Server, old_fleet: Fleet) -> None
 def restic_recipe(word: str) -> str:
     """Return the manual's command of restic with this *word*, for a machine without Compose."""
     (block,) = (each for each in blocks("sh", page("operations/backup")) if f" {word} " in each)
-    return RESTIC + block.partition("--entrypoint restic backup")[2]
+    return RESTIC + block.partition("./photo-pipeline restic")[2]
 
 
 async def test_small_losses_need_no_full_restore_and_damage_is_noticed(

@@ -15,7 +15,7 @@ COLLECTION_TIMEOUT_S: Final = 600.0  # to drop or count a collection with millio
 
 WITHOUT_PHOTOS: Final = (
     "the photos are in S3, and not in this snapshot; "
-    "to copy the bucket, see docs/operations/backup.md#other-backup-tools"
+    "to copy the bucket, see docs/operations/backup-tools.md#back-up"
 )
 
 RESTORE_COLLECTION: Final = "unfinished_restore"
