@@ -3,13 +3,16 @@
 services:
   caddy:
     image: docker.io/library/caddy:2
-    # With the option varnish, ./photo-pipeline sets the target.
-    command: [caddy, reverse-proxy, --from, "${PHOTO_PUBLIC_URL:?set it in site/settings.env}", --to, "${PROXY_TARGET:-api:8000}"]
+    # ./photo-pipeline derives both variables from the site's settings.
+    command: [caddy, reverse-proxy, --from, "${PROXY_URL:?run ./photo-pipeline up}", --to, "${PROXY_TARGET:-api:8000}"]
     environment:
       XDG_CONFIG_HOME: /data
     volumes: ["certificates:/data"]
     ports: ["80:80", "443:443", "443:443/udp"]
     networks: [outside]
+    healthcheck: # so that `up` notices if Caddy ends at once
+      test: [CMD, caddy, version]
+      interval: 10s
     restart: unless-stopped
     read_only: true
     cap_drop: [ALL]

@@ -15,5 +15,7 @@ services:
     volumes:
       - {type: bind, source: ./site, target: /run/site, read_only: true}
     networks: [inside, outside]
-    healthcheck: {disable: true}
+    healthcheck: # `up --wait` of Compose 2.26 fails if a service has disabled its check
+      test: [CMD, "true"]
+      interval: 10s
     mem_limit: 2g

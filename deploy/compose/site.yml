@@ -1,6 +1,4 @@
-# Runs the site that `photo-pipeline init site` has written: docs/start/going-live.md.
-#
-#   deploy/compose/option add small.yml site.yml
+# Runs the site that `./photo-pipeline install` has written: docs/start/going-live.md.
 #
 # Without small.yml, each role gets its own containers. Group 10001 must be able to read the folder `site`.
 
@@ -27,7 +25,7 @@ services:
   reconcile: *site
   search: *site
 
-  # Only on request: `docker compose run --rm backup`, or with `recover --from-backup latest` appended.
+  # Only on request: for the commands `backup`, `recover`, `verify` and `restic`. nightly.yml repeats this service.
   backup:
     <<: *site
     extends: {file: compose.yml, service: archive} # `recover` also reads the archive, if there is one

@@ -1,5 +1,5 @@
 # Runs only the stages, with the servers of the first machine: docs/operations/growing.md#add-a-machine.
-# It follows small.yml and site.yml, in the .env that pack-worker writes.
+# It follows small.yml and site.yml, in the .env that `./photo-pipeline add-machine` sends.
 
 services:
   api:

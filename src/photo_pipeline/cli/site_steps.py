@@ -6,7 +6,7 @@ Nothing is imported before it is needed, because one command runs several steps.
 import io
 import json
 import sys
-from contextlib import redirect_stdout
+from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Annotated, Final
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 WITH_PROBLEMS: Final = 3  # the script has these exit statuses too
 ALREADY_DONE: Final = 4
+PATIENCE: Final = "20s"  # the servers of a busy site may miss the time limit of one check
 
 steps = App(name="./photo-pipeline", error_formatter=format_error, version_flags=())
 Passed = Annotated[str, Parameter(allow_leading_hyphen=True)]
@@ -84,7 +85,8 @@ def preflight(role: str) -> int:
     from photo_pipeline.cli.environment import check_start, set_up
 
     check_start(["api"] if role in ("api", "all") else [], set_up(quiet=True))
-    return check(role=role, brief=True)
+    with redirect_stderr(io.StringIO()):  # it would announce each failure before the report does
+        return check(role=role, brief=True, wait=PATIENCE)
 
 
 @steps.command(help_flags=())

@@ -55,7 +55,7 @@ def test_nightly_differs_from_backup_only_in_its_schedule(clone: RecordedClone) 
     services = apply_settings()
     nightly, backup = services["nightly"], services["backup"]
     differences = {key for key in nightly | backup if nightly.get(key) != backup.get(key)}
-    assert differences == {"command", "profiles", "restart"}
+    assert differences == {"command", "profiles", "restart", "healthcheck"}
 
 
 def test_secrets_stay_where_they_are_needed(clone: RecordedClone) -> None:
@@ -115,6 +115,18 @@ def test_varnish_stands_between_caddy_and_the_api(clone: RecordedClone) -> None:
     assert services["caddy"]["command"][-1] == "varnish:8080"
     assert services["api"]["environment"]["ADDED_PURGE_URLS"].split() == ["http://varnish:6092"]
     assert services["api"]["environment"]["PHOTO_PURGE_URLS"] == "https://cdn.example"
+
+
+def test_caddy_gets_the_url_without_a_slash(clone: RecordedClone) -> None:
+    clone.add_settings("PHOTO_PUBLIC_URL=https://photos.example.net/")
+    assert "https://photos.example.net" in apply_settings()["caddy"]["command"]
+
+
+def test_no_lasting_service_disables_its_health_check(clone: RecordedClone) -> None:
+    """With such a service, ``up --wait`` of Compose 2.26 always fails."""
+    services = clone.services()
+    del services["mongo-set-up"]
+    assert not any(each.get("healthcheck", {}).get("disable") for each in services.values())
 
 
 def test_pgvector_separates_the_roles(clone: RecordedClone) -> None:
@@ -181,6 +193,12 @@ def test_mistake_names_its_remedy(clone: RecordedClone, lines: str, remedy: str)
         prepare()
     assert remedy in raised.value.message
     assert DOT_ENV.read_text() == before
+
+
+def test_copied_site_gets_no_default_passwords(clone: RecordedClone) -> None:
+    DOT_ENV.unlink()
+    with pytest.raises(SettingsError, match="make-env"):
+        prepare()
 
 
 def test_address_of_another_machine_is_refused(clone: RecordedClone) -> None:

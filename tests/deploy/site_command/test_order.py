@@ -53,7 +53,10 @@ def test_install_can_be_repeated_and_shows_no_secret(tmp_path: Path) -> None:
     assert "already has a site" in clone.run(INSTALL, ANSWERS).output
 
 
-@pytest.mark.parametrize("command", [INSTALL, "./photo-pipeline install --from-backup compose.yml"])
+@pytest.mark.parametrize(
+    "command",
+    [INSTALL, "./photo-pipeline install --from-backup compose.yml", "./photo-pipeline join"],
+)
 def test_install_refuses_the_data_of_another_installation(tmp_path: Path, command: str) -> None:
     clone = new_clone(tmp_path)
     (clone.state / "volumes").touch()
@@ -187,6 +190,7 @@ def test_restore_publishes_nothing_before_up(clone: RecordedClone, tmp_path: Pat
 
     started = result.calls[result.position("compose up")].split()
     assert "api" in started
+    assert (new.state / "address").read_text() == "127.0.0.2\n"  # no proxy of the host calls it
     assert {"caddy", "nightly"}.isdisjoint(started)
     assert "Ban, reject, hide, cover and delete again" in result.output
     assert new.services().keys() == clone.services().keys()
@@ -332,7 +336,7 @@ def test_repetition_completes_a_command_that_was_interrupted_at_any_call(
         assert copy.services().keys() == whole.services().keys()
         assert copy.services()["api"]["mem_limit"] == whole.services()["api"]["mem_limit"]
         assert copy.succeed(HEAD).output == whole.succeed(HEAD).output
-        assert not list(copy.folder.glob(".unfinished/*"))
+        assert {path.name for path in copy.folder.glob(".unfinished/*")} <= {"restored"}
         removals = [
             call for call in first.calls + second.calls if re.search(" down| volume rm", call)
         ]

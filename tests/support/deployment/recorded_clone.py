@@ -45,7 +45,9 @@ case $call in
     shift
     exec "$PYTHON" -m support.deployment.steps_without_servers "$@" ;;
   *" build "*) touch "$state/image" ;;
-  "docker compose up "* | "docker compose start "*) touch "$state/volumes" "$state/running" ;;
+  "docker compose up "* | "docker compose start "*)
+    touch "$state/volumes" "$state/running"
+    echo "${API_ADDRESS:-}" >"$state/address" ;;
   "docker compose stop"*) rm -f "$state/running" ;;
   "docker compose ps --services"*) [ ! -e "$state/running" ] || printf '%s\n' api mongo nightly ;;
   "docker compose ps --format"*) ;;

@@ -6,6 +6,7 @@ from typing import Final
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.tools.site.clone import IN_CONTAINER, SETTINGS
 from photo_pipeline.tools.site.compose_files import (
+    CADDY,
     COMPOSE_FILE,
     VARNISH,
     WORKER,
@@ -32,6 +33,8 @@ def derived_lines(settings: EnvFile, files: Sequence[str], own: EnvFile) -> EnvF
     derived.set("PHOTO_API_KEYS_FILE", str(IN_CONTAINER / "keys"))
     for name, value in memory_limits(settings).items():
         derived.set(name, value)
+    if CADDY in files:
+        derived.set("PROXY_URL", settings.get("PHOTO_PUBLIC_URL").rstrip("/"))  # Caddy refuses "/"
     if VARNISH in files:
         derived.set("PROXY_TARGET", "varnish:8080")
     names = built_in_variables() | variables_of(files) | {CONCURRENCY}

@@ -29,7 +29,7 @@ from photo_pipeline.tools.site.compose_files import (
 from photo_pipeline.tools.site.derivation import derived_lines
 from photo_pipeline.tools.site.env_file import PRIVATE_MODE, EnvFile, replace_file
 from photo_pipeline.tools.site.keys import CONSOLE_KEY
-from photo_pipeline.tools.site.questions import add_storage_key
+from photo_pipeline.tools.site.questions import add_storage_key, has_storage_key
 
 _PIPELINE_ENV: Final = Path("pipeline.env")
 _ONLY_ON_FIRST_MACHINE: Final = ("MONGO_ROOT_PASSWORD", "PGVECTOR_PASSWORD", CONSOLE_KEY)
@@ -45,11 +45,11 @@ def plan_move(bucket: str, endpoint: str, region: str) -> bool:
     storage = settings.get(STORAGE_URL)
     if storage.startswith("s3:") and storage != url:
         raise SettingsError(f"the photos are already in a bucket: {storage}")
-    if storage != url and not settings.get("PHOTO_S3_ACCESS_KEY_ID"):
+    if storage != url and not has_storage_key(settings, url):
         add_storage_key(settings, url)
         settings.save(SETTINGS)
     UNFINISHED.mkdir(exist_ok=True)
-    replace_file(UNFINISHED / "move-photos", url)
+    replace_file(UNFINISHED / "bucket-url", url)
     return storage != url
 
 

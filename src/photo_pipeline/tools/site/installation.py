@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from photo_pipeline.errors import SettingsError, reading_setting
+from photo_pipeline.errors import BackupError, SettingsError, reading_setting
 from photo_pipeline.settings.restic import BACKUP_FILE, REPOSITORY
 from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.tools.backup.heartbeat import HEARTBEAT_URL, read_heartbeat_url
@@ -116,7 +116,13 @@ def _add_backup_key(path: Path) -> None:
         key = ask_access_key("the backups' bucket")
         backup.set("AWS_ACCESS_KEY_ID", key.id)
         backup.set("AWS_SECRET_ACCESS_KEY", key.secret)
-    asyncio.run(check_repository(backup.values))
+    try:
+        asyncio.run(check_repository(backup.values))
+    except BackupError as error:
+        raise SettingsError(
+            f"{error.message}\n{BACKUP_FILE} is made from --backup and your answers, so correct "
+            "those. If the bucket has the backups of a lost site, use --from-backup"
+        ) from None
     backup.save(path)
 
 
@@ -210,4 +216,5 @@ def steps_after_restore() -> str:
         steps.append(f"Add nightly to {OPTIONS} in {SETTINGS}, or this server makes no backups.")
     steps.append("Publish the site with: ./photo-pipeline up")
     numbered = (f"  {number}. {step}" for number, step in enumerate(steps, start=1))
-    return "\n".join(["", "The site runs, but only this machine can reach it. Next:", *numbered])
+    heading = "\nThe site runs, but only for this machine, at 127.0.0.2. Next:"
+    return "\n".join([heading, *numbered])

@@ -4,13 +4,17 @@ import asyncio
 import os
 import sys
 from getpass import getpass
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from photo_pipeline.errors import BlobUnavailableError, SettingsError
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.text.user_input import clean
 from photo_pipeline.tools.check.storages import remedy_for
+from photo_pipeline.tools.site.clone import SETTINGS, note
 from photo_pipeline.tools.site.env_file import EnvFile
+
+_KEY_ID: Final = "PHOTO_S3_ACCESS_KEY_ID"
+_SECRET: Final = "PHOTO_S3_SECRET_ACCESS_KEY"  # noqa: S105  # a setting's name
 
 
 class AccessKey(NamedTuple):
@@ -40,15 +44,32 @@ def ask_access_key(bucket: str) -> AccessKey:
     return key
 
 
+def has_storage_key(settings: EnvFile, url: str) -> bool:
+    """Return whether *settings* have a key that can write to the bucket at *url*."""
+    key = AccessKey(settings.get(_KEY_ID), settings.get(_SECRET))
+    if not key.id or not key.secret:
+        return False
+    try:
+        _try_to_write(url, key)
+    except BlobUnavailableError as error:
+        note(f"the key in {SETTINGS} cannot write to that bucket ({error.message})")
+        return False
+    return True
+
+
 def add_storage_key(settings: EnvFile, url: str) -> None:
     """Ask for the key of the bucket at *url*, and add it to *settings* if it can write there."""
     key = ask_access_key("the photos' bucket")
-    os.environ["PHOTO_S3_ACCESS_KEY_ID"] = key.id  # the storage reads its key from here
-    os.environ["PHOTO_S3_SECRET_ACCESS_KEY"] = key.secret
     try:
-        asyncio.run(open_blobs(url).check())
+        _try_to_write(url, key)
     except BlobUnavailableError as error:
         remedy = remedy_for("the bucket's URL", url, error)
         raise SettingsError(f"cannot write to {url} ({error.message}); {remedy}") from None
-    settings.set("PHOTO_S3_ACCESS_KEY_ID", key.id, comment="The key of the photos' bucket.")
-    settings.set("PHOTO_S3_SECRET_ACCESS_KEY", key.secret)
+    settings.set(_KEY_ID, key.id, comment="The key of the photos' bucket.")
+    settings.set(_SECRET, key.secret)
+
+
+def _try_to_write(url: str, key: AccessKey) -> None:
+    os.environ[_KEY_ID] = key.id  # the storage reads its key from here
+    os.environ[_SECRET] = key.secret
+    asyncio.run(open_blobs(url).check())

@@ -39,6 +39,11 @@ _MIN_SIMILARITY: Final = 0.9  # high, because an own package may read any variab
 def refuse_mistakes(settings: EnvFile, files: Sequence[str], running: DotEnv) -> None:
     """Raise SettingsError. What the *running* site already does stays allowed."""
     running_files = listed_files(running.get(COMPOSE_FILE))
+    if not running_files and not running.get("RABBITMQ_PASSWORD"):
+        raise SettingsError(
+            ".env has no passwords, so the servers would keep their public defaults; run "
+            "deploy/compose/make-env >> .env"
+        )
     _refuse_misspelt_names(settings)
     read_heartbeat_url(settings.values)
     if CADDY in files and not suits_caddy(settings.get("PHOTO_PUBLIC_URL")):
