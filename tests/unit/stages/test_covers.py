@@ -93,13 +93,10 @@ def test_reduced_decoding_spreads_nothing_within_a_block():
 
 
 def test_size_of_the_file_does_not_change_the_quality():
-    plain, noisy = _pair(Image.linear_gradient("L").resize((320, 256)).convert("RGB"), margin=17)
-    grain = gaussian_noise((150, 256), 9).convert("RGB")
-    for each in (plain, noisy):
-        each.paste(grain)
-    files = [save(each, "JPEG", quality=40, optimize=True) for each in (plain, noisy)]
-    webp = {"name": "webp", "longest_side": 320, "format": "webp"}
-    _assert_same_output(files, COVER, sizes=[320], renditions=[webp])
+    pair = _pair(_clouds((640, 512)), margin=17)
+    files = [save(each, "JPEG", quality=20, optimize=True) for each in pair]
+    webp = {"name": "webp", "longest_side": 640, "format": "webp"}
+    _assert_same_output(files, COVER, sizes=[640], renditions=[webp])
 
 
 def test_transparency_in_the_region_leaves_no_trace():

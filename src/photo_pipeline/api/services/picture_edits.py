@@ -77,9 +77,8 @@ async def cover_change(edit: PhotoEdit | None, photo: Photo, services: Services)
     if edit == photo.edit:
         return None
     preset = preset_for_owner(photo.preset, current_preset(services.plans.presets, photo))
-    return await _edit_change(
-        photo, edit, photo.focal_point, services.plans.usable(preset), services
-    )
+    preset = services.plans.usable(preset)
+    return await _edit_change(photo, edit, photo.focal_point, preset, services)
 
 
 async def _edit_change(
