@@ -3,8 +3,9 @@
 services:
   caddy:
     image: docker.io/library/caddy:2
-    # ./photo-pipeline derives both variables from the site's settings.
-    command: [caddy, reverse-proxy, --from, "${PROXY_URL:?run ./photo-pipeline up}", --to, "${PROXY_TARGET:-api:8000}"]
+    # ./photo-pipeline derives both variables from the site's settings. A derived variable needs a default, because
+    # an upgrade builds with the .env of the previous release.
+    command: [caddy, reverse-proxy, --from, "${PROXY_URL:-}", --to, "${PROXY_TARGET:-api:8000}"]
     environment:
       XDG_CONFIG_HOME: /data
     volumes: ["certificates:/data"]
