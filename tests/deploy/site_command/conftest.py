@@ -1,3 +1,5 @@
+"""The sites that the tests of ./photo-pipeline begin with."""
+
 import shutil
 from pathlib import Path
 

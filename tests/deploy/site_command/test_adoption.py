@@ -70,6 +70,7 @@ CHANGES = {
     "unused address": lines(".env", "SERVERS_ADDRESS=10.0.0.1"),
     "project": lines(".env", "COMPOSE_PROJECT_NAME=ours", "RABBITMQ_VERSION=4.2"),
 }
+QUICK = ("none", "each stage", "ignored lines", "three files", "unused address", "own check")
 
 
 def services_now() -> dict:
@@ -128,7 +129,10 @@ def assert_adopted_unchanged() -> None:
     assert_same(before, apply_settings())
 
 
-@pytest.mark.parametrize("change", CHANGES)
+@pytest.mark.parametrize(
+    "change",
+    [name if name in QUICK else pytest.param(name, marks=pytest.mark.slow) for name in CHANGES],
+)
 def test_adoption_changes_no_value(old_site: Path, change: str) -> None:
     follow(old_site, CHANGES[change])
     assert_adopted_unchanged()
@@ -162,6 +166,7 @@ def test_options_that_were_just_written_are_added(old_site: Path) -> None:
 @pytest.mark.parametrize(
     "change", ["each stage", "varnish", "servers", "own check", "api processes"]
 )
+@pytest.mark.slow
 def test_released_lines_keep_working_after_the_adoption(old_site: Path, change: str) -> None:
     apply_settings()
     follow(old_site, CHANGES[change])

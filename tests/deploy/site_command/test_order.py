@@ -34,6 +34,7 @@ KEY = re.compile(r"photo_[\w-]{40,}")
 HEAD = "git rev-parse HEAD"
 
 
+@pytest.mark.slow
 def test_install_can_be_repeated_and_shows_no_secret(tmp_path: Path) -> None:
     clone = new_clone(tmp_path)
 
@@ -91,6 +92,7 @@ def test_up_checks_before_it_starts(clone: RecordedClone) -> None:
         ("keys", "half a line", "line"),
     ],
 )
+@pytest.mark.slow
 def test_preflight_reports_a_mistake_once(
     clone: RecordedClone, file: str, line: str, remedy: str
 ) -> None:
@@ -277,12 +279,14 @@ def test_command_sees_its_folders_and_gets_the_key_unseen(clone: RecordedClone) 
     assert key not in call
 
 
+@pytest.mark.slow
 def test_key_is_added_once_also_with_the_released_redirection(clone: RecordedClone) -> None:
     result = clone.succeed("./photo-pipeline key importer --scope upload --preset '*' >>site/keys")
     (key,) = KEY.findall(result.output)
     assert KEYS.read_text().count(digest_of(key).hex()) == 1
 
 
+@pytest.mark.slow
 def test_clone_without_a_site_uses_the_trial(tmp_path: Path) -> None:
     clone = new_clone(tmp_path)
     assert "make run" in clone.run("./photo-pipeline jobs").output
