@@ -1,16 +1,15 @@
 """Measure the blurring of licence plates through the running service.
 
-    python tests/bench/plates.py BENCHMARK PHOTOS [--cars 80] [--sheet cars.jpg]
+    python tests/bench/plates.py [BENCHMARK PHOTOS] [--motorcycles FOLDER] [--sheet plates.jpg]
 
 BENCHMARK is the folder ``endtoend`` of github.com/openalpr/benchmarks. PHOTOS has JPEG photos of
-COCO 2017 and their ``instances*.json``. PHOTO_UNSAFE_MODEL and PHOTO_MODELS_DIR apply.
+COCO 2017 and their ``instances*.json``. FOLDER is ``test`` of
+github.com/telattar/Egyptian-motorcycle-license-plate-dataset. PHOTO_UNSAFE_MODEL, PHOTO_MODELS_DIR
+and PHOTO_UNDERSTANDING apply.
 """
 
 import argparse
 import asyncio
-import io
-import json
-import os
 import sys
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
@@ -18,14 +17,23 @@ from statistics import mean, median
 from tempfile import TemporaryDirectory
 from typing import Final, NamedTuple
 
-import aiohttp
 from PIL import Image, ImageOps
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench import ours
-from bench.processes import Role, family, pss_mb
-from bench.quality.plate_photos import COLLAGES, PANORAMAS, Scene, annotations, car, grids
+from bench.processes import family, pss_mb
+from bench.quality.coco import photos_without
+from bench.quality.plate_photos import (
+    COLLAGES,
+    PANORAMAS,
+    Scene,
+    annotations,
+    car,
+    grids,
+    motorcycles,
+)
+from bench.quality.service import Service, blurring_service
 from bench.servers import bench_servers
 from photo_pipeline.imaging.scale import Region
 from support.cars import shows_number
@@ -40,7 +48,6 @@ resize.sizes = [2048]
 watermark = false
 detect.blur_plates = ["2048"]
 """
-MODEL_SETTINGS: Final = ("PHOTO_UNSAFE_MODEL", "PHOTO_MODELS_DIR")
 VEHICLES: Final = {"car", "bus", "truck", "motorcycle"}
 MIN_WIDTH: Final = 40  # pixels of a plate in a collage or panorama
 CELL: Final = (400, 250)
@@ -69,26 +76,15 @@ def _area(region: Sequence[float]) -> float:
 
 
 def without_vehicles(folder: Path) -> Iterator[Scene]:
-    paths = {path.name: path for path in folder.rglob("*.jpg")}
-    for file in sorted(folder.rglob("instances*.json")):
-        coco = json.loads(file.read_bytes())
-        kinds = {each["id"] for each in coco["categories"] if each["name"] in VEHICLES}
-        skipped = {each["image_id"] for each in coco["annotations"] if each["category_id"] in kinds}
-        for image in coco["images"]:
-            if image["id"] not in skipped and image["file_name"] in paths:
-                yield Scene(Image.open(paths.pop(image["file_name"])).convert("RGB"), {})
+    for path in photos_without(VEHICLES, folder):
+        yield Scene(Image.open(path).convert("RGB"), {})
 
 
-async def blur(
-    scenes: Iterable[Scene], api: Role, http: aiohttp.ClientSession, file: Path
-) -> list[Blurring]:
+async def blur(scenes: Iterable[Scene], service: Service, file: Path) -> list[Blurring]:
     results = []
     for scene in scenes:
         scene.picture.save(file, quality=95)
-        (document,) = await ours.processed(api, [file], http, "plates")
-        (copy,) = document["renditions"]
-        served = Image.open(io.BytesIO(await ours.fetch(api.url + copy["url"], http)))
-        detection = document["detection"]
+        served, detection = await service.publish(file, "plates")
         patches = [_in_pixels(each["box"], scene.picture.size) for each in detection["plates"]]
         results.append(Blurring(scene, served, patches, detection["timings_ms"]["plates"]))
     return results
@@ -121,6 +117,15 @@ def report(name: str, results: Sequence[Blurring], min_width: int = 0) -> None:
     )
 
 
+def report_motorcycles(results: Sequence[Blurring]) -> None:
+    """Print how many plates are covered. The annotations have no numbers to compare with OCR."""
+    covered = [result.covers(plate) for result in results for plate in result.scene.plates]
+    print(
+        f"motorcycles: {sum(covered)} of {len(covered)} plates covered in {len(results)} photos; "
+        f"{median(each.cpu_ms for each in results):.0f} ms of CPU"
+    )
+
+
 def report_false_alarms(results: Sequence[Blurring]) -> None:
     patched = sum(bool(each.patches) for each in results)
     one_run_ms = median(each.cpu_ms for each in results)  # most photos need one run
@@ -140,40 +145,59 @@ def contact_sheet(results: Sequence[Blurring]) -> Image.Image:
     return sheet
 
 
-async def measure(arguments: argparse.Namespace, folder: Path) -> None:
-    files = annotations(arguments.benchmark)
-    upload = folder / "upload.jpg"
-    async with bench_servers(folder) as servers, aiohttp.ClientSession() as http:
-        environment = ours.in_space(servers, folder, "plates") | {"PHOTO_CONCURRENCY": "1"}
-        environment |= {name: os.environ.get(name, "") for name in MODEL_SETTINGS}
-        Path(environment["PHOTO_PRESETS_FILE"]).write_text(PRESETS)
-        async with ours.pipeline(["resize,detect"], environment, servers, http) as pipeline:
-            api = pipeline.api
-            (worker,) = pipeline.workers.pids
-            photos = [file.with_suffix(".jpg") for file in files[:5]]
-            for preset in ("default", "plates"):
-                documents = await ours.processed(api, photos, http, preset)
-                cpu_ms = median(sum(each["detection"]["timings_ms"].values()) for each in documents)
-                print(f"{preset}: {pss_mb(family(worker)):.0f} MB, detectors {cpu_ms:.0f} ms")
+def _covers_all(result: Blurring) -> bool:
+    return all(map(result.covers, result.scene.plates))
 
-            cars = await blur(map(car, files[: arguments.cars]), api, http, upload)
-            if arguments.sheet:
-                contact_sheet(cars).save(arguments.sheet, quality=90)
-            report("one car", cars)
-            for name, shapes in (("collages", COLLAGES), ("panoramas", PANORAMAS)):
-                scenes = grids(files[::-1], shapes * 2)
-                report(name, await blur(scenes, api, http, upload), MIN_WIDTH)
-            report_false_alarms(await blur(without_vehicles(arguments.photos), api, http, upload))
+
+async def measure_cars(
+    arguments: argparse.Namespace, service: Service, upload: Path
+) -> list[Blurring]:
+    """Print the cost, the recall and the false alarms. Return the results for single cars."""
+    files = annotations(arguments.benchmark)
+    photos = [file.with_suffix(".jpg") for file in files[:5]]
+    for preset in ("default", "plates"):
+        documents = await ours.processed(service.api, photos, service.http, preset)
+        cpu_ms = median(sum(each["detection"]["timings_ms"].values()) for each in documents)
+        print(f"{preset}: {pss_mb(family(service.detect_pid)):.0f} MB, detectors {cpu_ms:.0f} ms")
+
+    cars = await blur(map(car, files[: arguments.cars]), service, upload)
+    report("one car", cars)
+    for name, shapes in (("collages", COLLAGES), ("panoramas", PANORAMAS)):
+        scenes = grids(files[::-1], shapes * 2)
+        report(name, await blur(scenes, service, upload), MIN_WIDTH)
+    report_false_alarms(await blur(without_vehicles(arguments.photos), service, upload))
+    return cars
+
+
+async def measure(arguments: argparse.Namespace, folder: Path) -> None:
+    upload = folder / "upload.jpg"
+    vehicles = []
+    async with (
+        bench_servers(folder) as servers,
+        blurring_service(servers, folder / "plates", PRESETS) as service,
+    ):
+        if arguments.benchmark:
+            vehicles += await measure_cars(arguments, service, upload)
+        if arguments.motorcycles:
+            results = await blur(motorcycles(arguments.motorcycles), service, upload)
+            report_motorcycles(results)
+            vehicles += results
+    if arguments.sheet:
+        contact_sheet(sorted(vehicles, key=_covers_all)).save(arguments.sheet, quality=90)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("benchmark", type=Path)
-    parser.add_argument("photos", type=Path)
+    parser.add_argument("benchmark", type=Path, nargs="?")
+    parser.add_argument("photos", type=Path, nargs="?")
     parser.add_argument("--cars", type=int, default=80, help="the number of photos of one car")
-    parser.add_argument("--sheet", type=Path, help="where to save a contact sheet of 40 cars")
+    parser.add_argument("--motorcycles", type=Path, metavar="FOLDER")
+    parser.add_argument("--sheet", type=Path, help="where to save 40 copies, with the misses first")
+    arguments = parser.parse_args()
+    if not (arguments.photos if arguments.benchmark else arguments.motorcycles):
+        parser.error("give BENCHMARK and PHOTOS, or --motorcycles")
     with TemporaryDirectory() as folder:
-        asyncio.run(measure(parser.parse_args(), Path(folder)))
+        asyncio.run(measure(arguments, Path(folder)))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Read the cars of OpenALPR's benchmark, and compose collages and panoramas of them."""
+"""Read annotated photos of cars and motorcycles, and compose collages and panoramas of cars."""
 
 import random
 from collections.abc import Iterator, Sequence
@@ -34,6 +34,26 @@ def car(annotation: Path) -> Scene:
     left, top, width, height = map(int, box)
     picture = Image.open(annotation.with_suffix(".jpg")).convert("RGB")
     return Scene(picture, {(left, top, left + width, top + height): number})
+
+
+def motorcycles(folder: Path) -> Iterator[Scene]:
+    """Yield the photos of a data set in YOLO's format, whose annotations have no numbers."""
+    for path in sorted((folder / "images").glob("*.jpg")):
+        picture = Image.open(path).convert("RGB")
+        lines = (folder / "labels" / f"{path.stem}.txt").read_text().splitlines()
+        yield Scene(picture, {_yolo_region(line, picture.size): "" for line in lines})
+
+
+def _yolo_region(line: str, size: tuple[int, int]) -> Region:
+    """Return the bounding box of a line with a class, and then a box or a polygon's corners."""
+    _, *fractions = map(float, line.split())
+    xs = [fraction * size[0] for fraction in fractions[0::2]]
+    ys = [fraction * size[1] for fraction in fractions[1::2]]
+    if len(xs) > 2:
+        return min(xs), min(ys), max(xs), max(ys)
+    centre_x, width = xs
+    centre_y, height = ys
+    return centre_x - width / 2, centre_y - height / 2, centre_x + width / 2, centre_y + height / 2
 
 
 def grids(files: Sequence[Path], shapes: Sequence[tuple[int, int]]) -> Iterator[Scene]:
