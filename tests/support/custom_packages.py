@@ -7,12 +7,16 @@ import sys
 import venv
 from pathlib import Path
 
+from support.exports import write_files
+from support.guides import API_SCRIPT
+from support.manual import blocks
 from support.paths import ROOT
 from support.servers.processes import Fleet, RoleProcess
 
 STEP = re.compile(
-    r"(?:(Create|Append to)\s`(\w+/[^`]+)`[^`]*?)?```(?:sh|toml|python)\n(.*?)```", re.DOTALL
+    r"(?:(Create|Append to)\s`([\w$]+/[^`]+)`[^`]*?)?```(?:sh|toml|python)\n(.*?)```", re.DOTALL
 )
+SITE = "data/site"
 
 
 def _steps(page: str, heading: str) -> list[tuple[str, str, str]]:
@@ -42,7 +46,8 @@ class PackageReader:
     async def follow(self, heading: str) -> None:
         for action, path, text in _steps(self._page, heading):
             if action:
-                with (self.folder / path).open("a" if action == "Append to" else "x") as file:
+                mode = "a" if action == "Append to" else "x"
+                with (self.folder / path.replace("$SITE", SITE)).open(mode) as file:
                     file.write(text)
                 continue
             *commands, last = text.splitlines()
@@ -52,12 +57,25 @@ class PackageReader:
             else:
                 await self._run(text)
 
+    async def add_site(self) -> None:
+        """Write a site without keys, and the guides' script ``api``."""
+        files = {
+            f"{SITE}/settings.env": f"PHOTO_PRESETS_FILE={self.folder / SITE}/presets.toml\n",
+            f"{SITE}/presets.toml": "[default]\n",
+            "data/keys/website.key": "",
+        }
+        write_files(self.folder, files)
+        (commands,) = blocks("sh", API_SCRIPT)
+        await self._run(commands.partition("\n./api ")[0])
+
     async def _start(self, command: str) -> None:
         """Start what ``make run`` starts, on the servers of the tests."""
         if self.service:
             assert await self.service.terminate() == 0
-        settings = dict(re.findall(r"([A-Z_]+)=(\S+)", command))
-        settings["PHOTO_PRESETS_FILE"] = str(self.folder / settings["PHOTO_PRESETS_FILE"])
+        settings = {
+            name: str(self.folder / value) if name.endswith("_FILE") else value
+            for name, value in re.findall(r"([A-Z_]+)=(\S+)", command)
+        }
         editable = [
             line
             for file in self._site.glob("*.pth")
@@ -70,13 +88,15 @@ class PackageReader:
         )
 
     async def _run(self, script: str) -> None:
+        # The build backend is there already, and nothing is to come from elsewhere.
+        variables = {"PIP_NO_BUILD_ISOLATION": "0", "PIP_NO_INDEX": "1", "SITE": SITE}
         if self.service:
+            variables["PHOTO_URL"] = self.service.url
             script = script.replace("http://localhost:8000", self.service.url)
         process = await asyncio.create_subprocess_exec(
             *("bash", "-euo", "pipefail", "-c", script),
             cwd=self.folder,
-            # The build backend is there already, and nothing is to come from elsewhere.
-            env=os.environ | {"PIP_NO_BUILD_ISOLATION": "0", "PIP_NO_INDEX": "1"},
+            env=os.environ | variables,
             stdout=asyncio.subprocess.PIPE,
             stderr=asyncio.subprocess.STDOUT,
         )

@@ -1,8 +1,10 @@
 """Follow a page of the manual block by block, as its reader would.
 
-- A ``sh`` block runs in bash, in a folder with ``samples``, ``docs`` and ``.venv``. Later
-  blocks see its variables. A block that ends with ``&`` starts the reader's site.
+- A ``sh`` block runs in bash, in a folder with ``samples``, ``docs``, ``.venv`` and the script
+  ``photo-pipeline``. Later blocks see its variables. A block that ends with ``&`` starts the
+  reader's site.
 - ``make run`` restarts the API with the shell's settings. Other targets have their own tests.
+- A link to "Apply a setting" restarts the API, if the site's settings have changed.
 - A ``json`` or ``text`` block is the output of the preceding commands; ``…`` stands for any text.
   One more tag may follow those of a list ``"tags"``, because doubtful tags depend on the processor.
 - Any other block is appended to the file that its paragraph names, such as "Save this as `a.py`:".
@@ -28,7 +30,7 @@ import aiohttp
 from photo_pipeline.settings import with_settings_file
 from support.manual import DOCS, page, section
 from support.models import USUAL_NSFW_MODEL
-from support.paths import SAMPLES
+from support.paths import ROOT, SAMPLES
 from support.servers.commands import forking_functions
 from support.servers.ports import own_ports
 from support.servers.processes import Fleet, RoleProcess
@@ -37,11 +39,18 @@ from support.waiting import until
 MAX_BLOCK_S: Final = 240
 UNDERSTANDING: Final = {"PHOTO_UNDERSTANDING": "search"}
 """As in ``make run``."""
-SITE_SETUP: Final = section(page("start/quickstart"), "Add API keys")
-"""The setup that the guides with API keys share."""
+GUIDE_SETUP: Final = page("start/guide-setup")
+API_SCRIPT: Final = section(GUIDE_SETUP, "Call the API")
 
+_SITE_SETUP: Final = (
+    section(page("start/quickstart"), "Add API keys")
+    + section(GUIDE_SETUP, "On the quickstart's site")
+    + API_SCRIPT
+)
+_SETTINGS_FILE: Final = "data/site/settings.env"
+_APPLY_LINK: Final = "guide-setup.md#apply-a-setting"
 _BLOCK: Final = re.compile(r"((?:^(?!```).+\n)*)\n```(\w+)\n((?s:.*?))^```$", re.MULTILINE)
-_FILE: Final = re.compile(r"`((?:data/site/)?[\w-]+\.(?:py|m?js|html|toml|csv))`")
+_FILE: Final = re.compile(r"`((?:\$SITE/)?[\w-]+\.(?:py|m?js|html|toml|csv))`")
 _PORT: Final = re.compile(r"(?:(?<=:)|(?<=port=)|(?<=listen\())(?:8000|3000)\b")
 _TAGS: Final = re.compile(r'("tags":\\\[[^]]+)(?=\\\])')  # in an escaped text
 _SHARED_TABLE: Final = re.compile(r'^\["\*"\].*\n(?P<lines>(?:(?!\[).*\n)*)', re.MULTILINE)
@@ -70,23 +79,33 @@ class Reader:
         }
         self._api: RoleProcess | None = None
         self._has_presets_file = False
+        self._applied_settings = ""
         self._groups: list[int] = []
         (folder / "samples").symlink_to(SAMPLES)
         (folder / "docs").symlink_to(DOCS)
         (folder / ".venv").symlink_to(sys.prefix)
+        script = (ROOT / "photo-pipeline").read_text()
+        script = script.replace("$clone/.venv/bin/photo-pipeline", "$clone/.program")
+        _write_program(folder / "photo-pipeline", script)
 
     async def follow(self, text: str) -> str:
         """Carry out all blocks of *text*, and return what the commands print."""
         outputs = []
         text = _PORT.sub(lambda port: self._ports[port[0]], text)
-        for paragraph, language, code in _BLOCK.findall(text):
+        position = 0
+        for block in _BLOCK.finditer(text):
+            paragraph, language, code = block.groups()
+            if _APPLY_LINK in text[position : block.end()]:
+                await self._apply_settings()
+            position = block.end()
             if language == "sh":
                 outputs.append(await self.run(code))
             elif language in {"json", "text"}:
                 assert _matches(code, outputs[-1]), f"expected:\n{code}printed:\n{outputs[-1]}"
             elif names := _FILE.findall(paragraph):
-                await self._append(names[-1], code)
+                await self._append(names[-1].replace("$SITE", "data/site"), code)
         assert outputs, "the text has no commands"
+        assert len(outputs) == text.count("```sh\n"), "a block was skipped"
         return "".join(outputs)
 
     async def run(self, commands: str) -> str:
@@ -94,6 +113,7 @@ class Reader:
         # Not pipes, which a program in the background would keep open.
         output, errors = (self.folder / f".{name}-{len(self._groups)}" for name in ("out", "err"))
         async with forking_functions() if self.forks else nullcontext("") as functions:
+            _write_program(self.folder / ".program", f'#!/bin/bash\n{functions}photo-pipeline "$@"')
             with output.open("wb") as stdout, errors.open("wb") as stderr:
                 shell = await asyncio.create_subprocess_exec(
                     *("bash", "-c", functions + _SHELL + commands),
@@ -121,7 +141,7 @@ class Reader:
 
     async def get(self, path: str) -> Any:
         """Return the JSON at *path* of the API, with the site's key ``admin`` or the shell's."""
-        admin = self.folder / "data/site/admin.key"
+        admin = self.folder / "data/keys/admin.key"
         key = admin.read_text().strip() if admin.exists() else self.variables.get("PHOTO_API_KEY")
         headers = {"Authorization": f"Bearer {key}"} if key else {}
         async with self.fleet.http.get(self.url + path, headers=headers) as response:
@@ -136,6 +156,7 @@ class Reader:
             for name, value in variables.items()
             if name.startswith("PHOTO_")
         }
+        self._applied_settings = self._site_settings()
         names = with_settings_file(settings).keys()
         self._has_presets_file = "PHOTO_PRESETS_FILE" in names
         roles = "api,notify" if names & {"PHOTO_WEBHOOK_URLS", "PHOTO_PURGE_URLS"} else "api"
@@ -147,6 +168,14 @@ class Reader:
             with suppress(ProcessLookupError):
                 os.killpg(group, signal.SIGKILL)
         await self._stop_api()
+
+    def _site_settings(self) -> str:
+        file = self.folder / _SETTINGS_FILE
+        return file.read_text() if file.exists() else ""
+
+    async def _apply_settings(self) -> None:
+        if self._site_settings() != self._applied_settings:
+            await self.start_api(self.variables | {"PHOTO_SETTINGS_FILE": _SETTINGS_FILE})
 
     async def _stop_api(self) -> None:
         if api := self._api:
@@ -187,6 +216,17 @@ async def reading(fleet: Fleet, folder: Path) -> AsyncIterator[Reader]:
         await reader.close()
 
 
+@asynccontextmanager
+async def reading_guides(fleet: Fleet, folder: Path) -> AsyncIterator[Reader]:
+    """Yield a reader who has followed the setup for the guides, on the quickstart's site."""
+    reader = Reader(fleet, folder, forks=True)
+    try:
+        await reader.follow(_SITE_SETUP)
+        yield reader
+    finally:
+        await reader.close()
+
+
 def with_presets(text: str, block: str) -> str:
     """Return the presets file *text* with *block*, whose shared keys replace earlier ones."""
     old = _SHARED_TABLE.search(text)
@@ -204,6 +244,11 @@ def _matches(expected: str, printed: str) -> bool:
     parts = "".join(expected.split()).split("…")
     pattern = _TAGS.sub(r'\1(?:,"[^"]+")?', ".*".join(map(re.escape, parts)))
     return re.fullmatch(pattern, "".join(printed.split())) is not None
+
+
+def _write_program(file: Path, text: str) -> None:
+    file.write_text(text)
+    file.chmod(0o755)
 
 
 def _read_variables(file: Path) -> dict[str, str]:

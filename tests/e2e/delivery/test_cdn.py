@@ -14,7 +14,7 @@ import pytest
 from aiohttp import web
 from yarl import URL
 
-from support.guides import reading
+from support.guides import reading_guides
 from support.manual import page
 from support.owners import Caller
 from support.paths import SAMPLES
@@ -161,14 +161,14 @@ async def test_a_failed_purge_is_retried_beside_webhooks(fleet: Fleet) -> None:
 async def test_the_guide(fleet: Fleet, tmp_path: Path) -> None:
     await fleet.start("workers")
     (tmp_path / "reader").mkdir()
-    async with reading(fleet, tmp_path / "reader") as reader:
+    async with reading_guides(fleet, tmp_path / "reader") as reader:
         copy_configuration(reader.folder / "deploy/varnish", URL(reader.url).port or 0)
         text = page("guides/cdn").replace(":8080", ":3000")
         before, after = text.replace(":6092", f":{next(own_ports())}").split("A moment later")
         await reader.follow(before)
 
         async def is_purged() -> bool:
-            async with aiohttp.request("GET", reader.site + reader.variables["URL"]) as response:
+            async with aiohttp.request("GET", reader.variables["URL"]) as response:
                 return response.status == 410
 
         await until(is_purged)

@@ -14,7 +14,7 @@ from playwright.async_api import Page, Route, expect
 from photo_pipeline.client import Client, RefusedError
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.exports import takeout_json, write_files
-from support.guides import SITE_SETUP, UNDERSTANDING, Reader, reading
+from support.guides import UNDERSTANDING, Reader, reading, reading_guides
 from support.manual import PAGES, blocks, page, section
 from support.node import esbuild
 from support.notices import PHONE, notice
@@ -26,6 +26,21 @@ from support.servers.processes import Fleet, Space, new_space
 from support.waiting import DEADLINE_S, until
 
 CAT = SAMPLES / "cat-small.jpg"
+USE_LEAKED_KEY = """
+./photo-pipeline key example-shop --scope upload,read,operate --preset '*' --json |
+  jq -r .key >data/keys/leaked.key
+until [ "$(./api leaked /session | jq -r .name)" = example-shop ]; do sleep 0.2; done
+./api leaked /tokens -d '{"owner": "example-ada", "scopes": ["read", "edit"]}' |
+  jq -r .token >data/keys/token.key
+URL=$(./api leaked /uploads -d '{}' | jq -r .url)
+./api leaked /jobs -d '{"action": "delete", "photos": {"owner": "example-ada"},
+  "begins_in_s": 3600}'
+"""
+USE_LEAKED_KEY_AGAIN = """
+until [ "$(./api leaked /photos | jq -r .code)" = not_authenticated ]; do sleep 0.2; done
+./api token /photos | jq -r .code
+curl -sS -F file=@samples/cat-small.jpg "$URL" | jq -r .code
+"""
 
 
 @pytest.fixture(scope="module")
@@ -51,8 +66,15 @@ async def fleet(space: Space, tmp_path_factory: pytest.TempPathFactory) -> Async
 
 
 @pytest.fixture
-async def reader(fleet: Fleet, tmp_path: Path) -> AsyncIterator[Reader]:
+async def newcomer(fleet: Fleet, tmp_path: Path) -> AsyncIterator[Reader]:
+    """A reader whose service has no keys."""
     async with reading(fleet, tmp_path) as reader:
+        yield reader
+
+
+@pytest.fixture
+async def reader(fleet: Fleet, tmp_path: Path) -> AsyncIterator[Reader]:
+    async with reading_guides(fleet, tmp_path) as reader:
         yield reader
 
 
@@ -62,9 +84,9 @@ def size(path: Path) -> tuple[int, int]:
 
 
 async def test_search(reader: Reader) -> None:
-    """It comes first, because it reprocesses all photos and lacks the presets of other pages."""
+    """It comes first, because other pages add photos that its searches would find."""
     output = await reader.follow(page("guides/search"))
-    assert output.endswith("13 done, 0 failed, 0 skipped, 0 left\n")
+    assert output.endswith("1 done, 0 failed, 0 skipped, 0 left\n")
 
 
 def write_servers_env(reader: Reader, space: Space) -> None:
@@ -80,34 +102,35 @@ def in_background(text: str) -> str:
     return text.replace(commands, f"{commands.rstrip()} &\nPID=$!\n")
 
 
-async def test_readme(reader: Reader, space: Space) -> None:
+async def test_readme(newcomer: Reader, space: Space) -> None:
     """tests/unit/docs/test_readme.py checks the commands for Compose and Kubernetes."""
     readme = PAGES["README.md"]
     _, stage, websocket, listener = section(readme, "The pipeline").split("\n### ")
     listener = listener.replace('"processed_images"', f'"{space.prefix}processed_images"')
-    write_servers_env(reader, space)
-    reader.forks = False
-    reader.variables["PYTHONUNBUFFERED"] = "1"  # as in a terminal
+    write_servers_env(newcomer, space)
+    newcomer.forks = False
+    newcomer.variables["PYTHONUNBUFFERED"] = "1"  # as in a terminal
 
-    await reader.follow(in_background(listener))
-    await until(lambda: "listening\n" in reader.printed())
-    await reader.follow(readme.partition("\n## The pipeline\n")[0] + websocket)
+    await newcomer.follow(in_background(listener))
+    await until(lambda: "listening\n" in newcomer.printed())
+    await newcomer.follow(readme.partition("\n## The pipeline\n")[0] + websocket)
     (outcome,) = re.findall(r"prints `(.+?)`", listener)
-    await until(lambda: outcome in reader.printed())
+    await until(lambda: outcome in newcomer.printed())
 
     async def has_resize_workers(count: int) -> bool:
-        stages = (await reader.get("/queues"))["stages"]
+        stages = (await newcomer.get("/queues"))["stages"]
         return any((each["stage"], each["consumers"]) == ("resize", count) for each in stages)
 
-    await reader.follow(in_background(stage))
+    await newcomer.follow(in_background(stage))
     await until(lambda: has_resize_workers(2))
-    await reader.run("kill $PID")
+    await newcomer.run("kill $PID")
     await until(lambda: has_resize_workers(1))
 
 
-async def test_quickstart(reader: Reader, tmp_path: Path) -> None:
-    reader.forks = False  # one page runs the installed program
-    await reader.follow(page("start/quickstart").replace(SITE_SETUP, ""))  # the guides follow that
+async def test_quickstart(newcomer: Reader, tmp_path: Path) -> None:
+    newcomer.forks = False  # one page runs the installed program
+    before_keys, _ = page("start/quickstart").split("## Add API keys")  # the guides follow the rest
+    await newcomer.follow(before_keys)
     assert size(tmp_path / "watermarked.jpg") == (600, 400)
     assert size(tmp_path / "small.webp") == (480, 320)
     assert size(tmp_path / "finished/mountains-orientation-3-card.jpg") == (400, 300)
@@ -115,7 +138,7 @@ async def test_quickstart(reader: Reader, tmp_path: Path) -> None:
 
 
 async def test_build_an_app(reader: Reader, page: Page, tmp_path: Path) -> None:
-    await reader.follow(SITE_SETUP + PAGES["docs/guides/build-an-app.md"])
+    await reader.follow(PAGES["docs/guides/build-an-app.md"])
     await page.goto(reader.site, wait_until="networkidle")
     await page.locator("input").set_input_files(SAMPLES / "astronaut.jpg")
     await expect(page.locator("img")).to_have_js_property(
@@ -123,7 +146,7 @@ async def test_build_an_app(reader: Reader, page: Page, tmp_path: Path) -> None:
     )
 
     def webhook_arrived() -> bool:
-        return "photo.done ada astronaut.jpg\n" in reader.printed()
+        return "photo.done example-ada astronaut.jpg\n" in reader.printed()
 
     await until(webhook_arrived)
     async with reader.fleet.http.post(f"{reader.site}/webhook", data="{}") as response:
@@ -139,10 +162,10 @@ async def test_build_an_app(reader: Reader, page: Page, tmp_path: Path) -> None:
             f"This {preset} is not public.", timeout=DEADLINE_S * 1000
         )
     site = Client(reader.url, reader.variables["PHOTO_API_KEY"])
-    document, avatar, listing, public = (await site.search(owner="ada", limit=4)).items
+    document, avatar, listing, public = (await site.search(owner="example-ada", limit=4)).items
     for held in (avatar, listing):
         assert (await site.status(held.id)).moderation.reason == "text found: phone"
-    visitor = Client(reader.url, (tmp_path / "data/site/visitor.key").read_text().strip())
+    visitor = Client(reader.url, (tmp_path / "data/keys/visitor.key").read_text().strip())
     ids = [document.id, avatar.id, listing.id, public.id]
     assert [photo.id for photo in (await visitor.search_as_visitor(id=ids)).items] == [public.id]
     for path, status in [
@@ -157,8 +180,8 @@ async def test_build_an_app(reader: Reader, page: Page, tmp_path: Path) -> None:
 @pytest.mark.usefixtures("same_utc_day")
 async def test_javascript(reader: Reader, page: Page, tmp_path: Path) -> None:
     (tmp_path / "node_modules").symlink_to(ROOT / "node_modules")
-    setup = SITE_SETUP + section(PAGES["docs/guides/build-an-app.md"], "Configure webhooks")
-    await reader.follow(setup + PAGES["docs/guides/javascript.md"].replace('"ada"', "4711"))
+    setup = section(PAGES["docs/guides/build-an-app.md"], "Configure webhooks")
+    await reader.follow(setup + PAGES["docs/guides/javascript.md"].replace('"example-ada"', "4711"))
     client, requests = Client(reader.url, reader.variables["PHOTO_API_KEY"]), []
     page.on("request", lambda request: requests.append(f"{request.method} {request.url}"))
     await page.goto(reader.site)
@@ -202,7 +225,8 @@ async def test_javascript(reader: Reader, page: Page, tmp_path: Path) -> None:
         const urls = images.map(({ src }) => loader({ src, width: 384 }));
         console.log(JSON.stringify(images.map((props, n) => [props, urls[n]])));
     """)
-    for props, url in json.loads(await reader.run("node next.mjs")):
+    images = await reader.run("NEXT_PUBLIC_PHOTO_URL=$PHOTO_URL node next.mjs")
+    for props, url in json.loads(images):
         assert props["blurDataURL"] == photo.placeholder
         assert url.endswith(f"?v={photo.picture_version}")
 
@@ -216,7 +240,7 @@ async def test_javascript(reader: Reader, page: Page, tmp_path: Path) -> None:
         assert (width, height) == (384, pytest.approx(props["height"] * 384 / 640, abs=1))
 
 
-async def test_uppy_xhr_options(reader: Reader, page: Page) -> None:
+async def test_uppy_xhr_options(newcomer: Reader, page: Page) -> None:
     (snippet,) = re.findall(r"```js\n(uppy.*?)```", PAGES["docs/reference/http-api.md"], re.DOTALL)
     script = f"""
         import Uppy from "@uppy/core";
@@ -230,7 +254,7 @@ async def test_uppy_xhr_options(reader: Reader, page: Page) -> None:
           return successful[0]?.response.body.id ?? failed[0].error;
         }};
     """
-    await page.goto(f"{reader.url}/healthz")
+    await page.goto(f"{newcomer.url}/healthz")
     await page.evaluate(esbuild("--bundle", stdin=script))
     responses = []
 
@@ -266,7 +290,7 @@ async def test_watermarks(reader: Reader, tmp_path: Path) -> None:
 
 
 async def test_moderation(reader: Reader) -> None:
-    await reader.follow(SITE_SETUP + page("guides/moderation"))
+    await reader.follow(page("guides/moderation"))
     photo = await reader.get(f"/status/{reader.variables['ID']}")
     assert (photo["status"], photo["moderation"]["verdict"]) == ("done", "rejected")
 
@@ -300,54 +324,77 @@ async def test_import_a_library(reader: Reader, tmp_path: Path) -> None:
             assert (response.status, response.url.parts[2]) == (200, photo["id"])
 
 
-async def test_erase_a_user(reader: Reader) -> None:
-    await reader.follow(section(page("guides/deletion"), "Erase a user"))
-    photo = await reader.get(f"/status/{reader.variables['ID']}")
-    assert (photo["status"], photo["filename"], photo["owner"]) == ("deleted", "", None)
+async def test_deletion(reader: Reader) -> None:
+    before, drafts = page("guides/deletion").split("## Remove abandoned uploads")
+    output = await reader.follow(before)
+    assert output.splitlines()[1] == '"cat-small.jpg"', "it was in the trash"
+    jobs = re.findall(r'"action":"(\w+)".*?"state":"(\w+)"', output)
+    assert [action for action, _ in jobs] == ["restore", "delete", "empty_trash"]
+    assert ("delete", "stopped") in jobs
+    erased = await reader.get(f"/status/{reader.variables['ID']}")
+    assert (erased["status"], erased["filename"], erased["owner"]) == ("deleted", "", None)
+    (restored,) = (await reader.get("/photos?owner=example-dora"))["items"]
+
+    async def is_deleted(photo_id: str) -> bool:
+        return (await reader.get(f"/status/{photo_id}"))["status"] == "deleted"
+
+    upload, _, clean_up = blocks("sh", drafts)
+    await reader.run(upload)
+    abandoned = reader.variables["ID"]
+    await reader.follow(drafts)
+    assert not await is_deleted(abandoned), "it is still too new"
+    await reader.run(clean_up.replace("2 days ago", "today"))
+    assert await is_deleted(abandoned)
+    assert not await is_deleted(reader.variables["ID"])
+    assert not await is_deleted(restored["id"])
 
 
 async def test_handle_incidents(servers: EmbeddedServers, tmp_path: Path) -> None:
     """It has a library of its own, because it takes down every copy of a sample."""
     folder = tmp_path / "reader"
     folder.mkdir()
-    guide = SITE_SETUP + page("guides/handle-incidents")
-    async with Fleet(new_space(servers, tmp_path)) as fleet, reading(fleet, folder) as reader:
+    incidents, leak = page("guides/handle-incidents").split("## A leaked key")
+    fleet = Fleet(new_space(servers, tmp_path))
+    async with fleet, reading_guides(fleet, folder) as reader:
         await fleet.start("workers,reconcile")
-        await reader.follow(guide)
-        assert len(list(folder.glob(".out-*"))) == guide.count("```sh")
+        await reader.follow(incidents)
+        await reader.run(USE_LEAKED_KEY)
+        assert await reader.follow(leak) == '["delete","stopped"]\n'
+        codes = await reader.run(USE_LEAKED_KEY_AGAIN)
+        assert codes.split() == ["not_authenticated", "unknown_upload_address"]
         assert (folder / "appealed.jpg").read_bytes() == CAT.read_bytes()
 
         # The guide shows no output for the commands that have these effects.
-        new_key = (folder / "data/site/shop-2.key").read_text().strip()
+        new_key = (folder / "data/keys/example-shop-2.key").read_text().strip()
         site, moderator = (
-            Client(reader.url, (folder / f"data/site/{name}.key").read_text().strip())
+            Client(reader.url, (folder / f"data/keys/{name}.key").read_text().strip())
             for name in ("website", "moderator")  # the other guides still need these keys
         )
-        assert (await Client(reader.url, new_key).call("GET", "session"))["name"] == "shop-2"
+        session = await Client(reader.url, new_key).call("GET", "session")
+        assert session["name"] == "example-shop-2"
         assert (await moderator.call("GET", "known"))["items"] == []
         assert [each async for each in moderator.review_queue()] == []
         jobs = (await site.call("GET", "jobs"))["items"]
         assert [job["state"] for job in jobs if job["begins_at"]] == ["stopped"]
         remaining = [reader.variables[name] for name in ("COFFEE", "ID", "COPY")]
         assert [each.id async for each in site.photos()] == remaining
-        bob = Client(reader.url, (await site.create_token("bob")).token)
+        bob = Client(reader.url, (await site.create_token("example-bob")).token)
         await bob.upload(CAT)  # the ban is lifted
-        await site.set_owner("bob", max_per_day=0)
+        await site.set_owner("example-bob", max_per_day=0)
         with pytest.raises(RefusedError, match="token is not valid"):
             await bob.upload(CAT)
 
 
 async def test_private_photos(reader: Reader) -> None:
-    guide = SITE_SETUP + page("guides/private-photos")
-    await reader.follow(guide)
-    assert len(list(reader.folder.glob(".out-*"))) == guide.count("```sh")
+    await reader.follow(page("guides/private-photos"))
+    assert (reader.folder / "data/keys").stat().st_mode & 0o077 == 0
 
     # The guide only names these calls.
     client = Client(reader.url, reader.variables["PHOTO_API_KEY"])
     for start_job, public_count in ((client.unhide_all, 2), (client.hide_all, 0)):
-        job = await client.wait_for_job((await start_job(owner="lena", confirm=True)).id)
+        job = await client.wait_for_job((await start_job(owner="example-lena", confirm=True)).id)
         assert (job.state, job.failed) == ("done", 0)
-        assert len((await client.search(owner="lena", public=True)).items) == public_count
+        assert len((await client.search(owner="example-lena", public=True)).items) == public_count
 
 
 async def test_troubleshooting(reader: Reader, space: Space) -> None:
@@ -357,11 +404,11 @@ async def test_troubleshooting(reader: Reader, space: Space) -> None:
     assert '{"stage":"resize","ready":0,"consumers":1,"paused":false}' in output
 
 
-async def test_installation(reader: Reader, tmp_path: Path) -> None:
+async def test_installation(newcomer: Reader, tmp_path: Path) -> None:
     shutil.copytree(ROOT / "src", tmp_path / "src")
     for name in ("pyproject.toml", "README.md", "LICENSE"):
         shutil.copy(ROOT / name, tmp_path)
-    del reader.variables["PHOTO_HTTP_PORT"]
-    reader.forks = False
-    assert "3 photos: 3 done" in await reader.follow(page("start/install"))
-    await reader.follow(section(page("reference/python-client"), "Installation"))
+    del newcomer.variables["PHOTO_HTTP_PORT"]
+    newcomer.forks = False
+    assert "3 photos: 3 done" in await newcomer.follow(page("start/install"))
+    await newcomer.follow(section(page("reference/python-client"), "Installation"))

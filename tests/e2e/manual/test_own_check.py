@@ -18,6 +18,11 @@ async def _is_served(fleet: Fleet, api: RoleProcess, photo_id: str) -> bool:
         return response.status == 200
 
 
+async def _has_preset(fleet: Fleet, api: RoleProcess, name: str) -> bool:
+    async with fleet.http.get(f"{api.url}/presets") as response:
+        return any(preset["name"] == name for preset in (await response.json())["presets"])
+
+
 async def _flags_in_review(fleet: Fleet, api: RoleProcess) -> list[str]:
     async with fleet.http.get(f"{api.url}/review") as response:
         items = (await response.json())["items"]
@@ -33,13 +38,17 @@ async def test_both_checks_publish_only_what_they_pass(tmp_path: Path, fleet: Fl
         settings = f"VISION_TIMEOUT_S=2 VISION_URL={vision.url}"
         guide = page("guides/own-check").replace("VISION_URL=http://127.0.0.1:8001/v1", settings)
         reader = PackageReader(guide, folder, fleet)
+        await reader.add_site()
         await reader.follow("Create the package")
         await reader.follow("A classifier in the sandbox")
         (folder / "checks/photo_checks/classifier.onnx").write_bytes(redness_model())
         await reader.follow("A vision model behind an API")
-        await reader.follow("Try the checks")
+        await reader.follow("Install the package")
         api = reader.service
         assert api is not None
+        await reader.follow("Add the presets")
+        await until(lambda: _has_preset(fleet, api, "asked"))
+        await reader.follow("Try the checks")
         assert reader.output.split() == ["review", "review"]
         assert await _flags_in_review(fleet, api) == ["classifier/cat", "vision/cat"]
 

@@ -55,10 +55,7 @@ async def test_examples_of_jobs_work(fleet: Fleet, tmp_path: Path) -> None:
         await fleet.outcome(api, ids[-1])
 
     reader = Reader(fleet, tmp_path, forks=True)
-    deletion = page("guides/deletion")
-    text = page("reference/jobs") + section(deletion, "Delay a deletion")
-    drafts = section(deletion, "Remove abandoned uploads")
-    out = await run_commands(reader, api, text)
+    out = await run_commands(reader, api, page("reference/jobs"))
     results = [line for line in out.splitlines() if line.endswith(" 0 left")]
     *others, emptied, read, missing = results
     assert others == ["1 done, 0 failed, 0 skipped, 0 left"] * 4, out
@@ -66,20 +63,10 @@ async def test_examples_of_jobs_work(fleet: Fleet, tmp_path: Path) -> None:
     assert read == "0 done, 0 failed, 2 skipped, 0 left"  # new photos have their metadata
     assert " 0 failed, " in missing  # the archive may have copied the photos already
     jobs = re.findall(r'"action":"(\w+)".*?"state":"(\w+)","total":1,', out)
-    assert [action for action, _ in jobs] == ["reprocess", "delete"], out
-    assert jobs[-1] == ("delete", "stopped")
+    assert [action for action, _ in jobs] == ["reprocess"], out
     documents = [await fleet.outcome(api, photo_id) for photo_id in ids[:2]]
     documents.append(await fleet.status(api, ids[2]))
     assert [(each["status"], each["preset"]) for each in documents] == [
         *[("done", "web")] * 2,
         ("deleted", "default"),
     ]
-
-    upload, confirm, clean_up = (f"```sh\n{block}```" for block in blocks("sh", drafts))
-    await run_commands(reader, api, upload)
-    abandoned = reader.variables["ID"]
-    await run_commands(reader, api, f"{upload}\n{confirm}\n{clean_up}")
-    assert (await fleet.outcome(api, abandoned))["status"] == "done", "it is still too new"
-    await run_commands(reader, api, clean_up.replace("2 days ago", "today"))
-    assert (await fleet.status(api, abandoned))["status"] == "deleted"
-    assert (await fleet.outcome(api, reader.variables["ID"]))["status"] == "done"

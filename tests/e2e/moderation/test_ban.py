@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from support.backups import Library
-from support.guides import SITE_SETUP, Reader
+from support.guides import API_SCRIPT, Reader
 from support.manual import blocks, page
 from support.owners import OPERATOR, Caller, http_session
 from support.pictures import gaussian_noise, save
@@ -36,9 +36,9 @@ until [ "$(./api website /jobs/$JOB | jq -r .state)" = done ]; do sleep 1; done
 
 def commands(part: str, url: str) -> str:
     """Return the block of the guide or its setup that has *part*, for the API at *url*."""
-    guide = SITE_SETUP + page("guides/handle-incidents")
+    guide = API_SCRIPT + page("guides/handle-incidents")
     (block,) = (each for each in blocks("sh", guide) if part in each)
-    return block.replace("http://localhost:8000", url)
+    return f"PHOTO_URL={url}\n" + block.replace("example-bob", "bob")
 
 
 async def send_chunk(user: Caller, path: str, start: int, stop: int | None = None) -> int:
@@ -78,8 +78,8 @@ async def public_names(photos: Library) -> set[str]:
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
     folder = tmp_path / "reader"
-    (folder / "data/site").mkdir(parents=True)
-    (folder / "data/site/website.key").write_text(OPERATOR)
+    (folder / "data/keys").mkdir(parents=True)
+    (folder / "data/keys/website.key").write_text(OPERATOR)
     return folder
 
 

@@ -11,8 +11,6 @@ from uuid import uuid4
 import pytest
 
 from support.backups import ROLES, Library
-from support.guides import Reader
-from support.manual import blocks, page, section
 from support.owners import OPERATOR, Caller, http_session
 from support.pictures import gaussian_noise, save
 from support.servers.processes import Fleet, Space
@@ -199,15 +197,3 @@ async def test_replaced_originals_wait_for_the_archive(space: Space, photos_in_f
         await fleet.start("archive")
         await until(lambda: checksums(space.storage.with_name("archive")) == set(accepted))
         await until(lambda: checksums(space.storage) == {accepted[-1]})
-
-
-async def test_commands_of_the_manual_work(fleet: Fleet, tmp_path: Path) -> None:
-    api = await fleet.start_api(environment={"PHOTO_TRASH_S": "7d"})
-    headings = ("Delete a photo", "Undo a deletion", "Empty the trash")
-    text = "".join(section(page("guides/deletion"), heading) for heading in headings)
-    script = "".join(blocks("sh", text))
-    output = await Reader(fleet, tmp_path).run(script.replace("http://localhost:8000", api.url))
-    _, filename, status, job, emptying = output.splitlines()
-    assert '"action":"empty_trash"' in emptying
-    assert (filename, status) == ('"cat-small.jpg"', '"queued"')
-    assert '"action":"restore"' in job

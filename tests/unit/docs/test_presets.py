@@ -68,7 +68,8 @@ def test_the_guides_extend_the_file_of_a_site_one_after_the_other() -> None:
         preset = presets.named(name)
         assert preset.gate is Gate.HOLD
         assert "email" in preset.stages["detect"]["review_text"]
-        assert {"weapon", "blade"} <= preset.stages["detect"]["rules"].keys()
+        assert {"gun", "blade"} <= preset.stages["detect"]["rules"].keys()
+        assert "pet" not in preset.stages["detect"]["rules"]
     assert "detect" not in presets.named("document").stages
 
 
