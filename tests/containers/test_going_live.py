@@ -22,6 +22,7 @@ from aiohttp.test_utils import RawTestServer
 
 from photo_pipeline.tools.embedded.ports import LOOPBACK, free_ports
 from photo_pipeline.tools.embedded.seaweedfs import BUCKET
+from photo_pipeline.tools.site.ports import is_taken
 from support.backups import Library
 from support.deployment.machines import Machine, new_project, printed_keys, reachable_at
 from support.manual import blocks, page
@@ -200,8 +201,10 @@ async def lose_server(machine: Machine, new_folder: Path) -> None:
     machine.checkout = clone(new_folder)
 
 
-async def restore(machine: Machine) -> None:
+async def restore(machine: Machine, api_port: int) -> None:
+    """No proxy reaches the restored site before `up`."""
     show(await machine.shell(RESTORE))
+    assert not is_taken(api_port, LOOPBACK)
     assert await machine.running_services() == {"api", "rabbitmq", "mongo"}
     await machine.shell(PUBLISH)
     assert "nightly" in await machine.running_services()
@@ -278,7 +281,7 @@ async def test_site_goes_live_and_returns_after_a_loss(tmp_path: Path) -> None:
         assert heartbeats == ["/ping"]  # of the backup, and not of the rehearsal
 
         await lose_server(machine, tmp_path / "second")
-        await restore(machine)
+        await restore(machine, api_port)
         async with proxy.visit(keys["website"]) as api:
             await compare(replace(photos, api=api), before)
         await machine.shell("./photo-pipeline verify")
