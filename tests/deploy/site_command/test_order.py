@@ -31,6 +31,7 @@ UP = "./photo-pipeline up"
 UPGRADE = "./photo-pipeline upgrade"
 BUCKET_KEY = "photos-id\nsecret-of-the-photos\n"
 KEY = re.compile(r"photo_[\w-]{40,}")
+ONLY_READS = re.compile(r" (config|version|ps|images|inspect|ready|check-ports|preflight)\b")
 HEAD = "git rev-parse HEAD"
 
 
@@ -194,6 +195,7 @@ def test_restore_publishes_nothing_before_up(clone: RecordedClone, tmp_path: Pat
     assert "api" in started
     assert (new.state / "address").read_text() == "127.0.0.2\n"  # no proxy of the host calls it
     assert {"caddy", "nightly"}.isdisjoint(started)
+    assert "finish the restore first" in new.run(UPGRADE).output
     assert "Ban, reject, hide, cover and delete again" in result.output
     assert new.services().keys() == clone.services().keys()
     assert (new.folder / "site/backup.env").read_bytes() == Path("site/backup.env").read_bytes()
@@ -327,16 +329,18 @@ def test_repetition_completes_a_command_that_was_interrupted_at_any_call(
     whole = start.copy_to(tmp_path / "whole")
     calls = whole.succeed(command, answers, **variables).calls
 
-    for number in range(1, len(calls) + 1):
+    for number, call in enumerate(calls, start=1):
+        if number > 1 and ONLY_READS.search(calls[number - 2]):
+            continue  # the state is that of the previous interruption
         copy = start.copy_to(tmp_path / str(number))
         first = copy.run(
             f"exec {command}", answers, INTERRUPT_AT=str(number), SIGNAL=signal, **variables
         )
         if signal == "INT" and start.is_running and not copy.is_running:
-            assert "repeat this command" in first.output, calls[number - 1]
+            assert "repeat this command" in first.output, call
         second = copy.succeed(command, answers, **variables)
 
-        assert copy.is_running, calls[number - 1]
+        assert copy.is_running, call
         assert copy.services().keys() == whole.services().keys()
         assert copy.services()["api"]["mem_limit"] == whole.services()["api"]["mem_limit"]
         assert copy.succeed(HEAD).output == whole.succeed(HEAD).output

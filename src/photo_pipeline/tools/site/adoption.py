@@ -32,7 +32,7 @@ from photo_pipeline.tools.site.compose_files import (
     variables_of,
 )
 from photo_pipeline.tools.site.derivation import CONCURRENCY, PURGE_URLS, memory_limits
-from photo_pipeline.tools.site.env_file import EnvFile, Line
+from photo_pipeline.tools.site.env_file import EnvFile, EnvLine
 
 _DEFAULT_REPLICAS: Final = "3"  # of resize, in compose.yml
 _GUARD: Final = "PHOTO_API_KEYS_FILE"
@@ -115,7 +115,7 @@ def _move_lines(env: DotEnv, settings: EnvFile, files: Sequence[str]) -> None:
     env.own.lines = [line for line in env.own.lines if not _explains_guard(line)]
 
 
-def _explains_guard(line: Line) -> bool:
+def _explains_guard(line: EnvLine) -> bool:
     return line.text.startswith("# Only site.yml mounts this file")
 
 

@@ -11,7 +11,7 @@ from typing import Final, Self
 
 from photo_pipeline.settings.restic import BACKUP_FILE
 from photo_pipeline.tools.init import FOLDER_MODE, SETTINGS_FILE
-from photo_pipeline.tools.site.env_file import EnvFile, Line, replace_file
+from photo_pipeline.tools.site.env_file import EnvFile, EnvLine, replace_file
 
 SITE: Final = Path("site")
 SETTINGS: Final = SITE / SETTINGS_FILE
@@ -27,8 +27,8 @@ UNFINISHED: Final = Path(".unfinished")
 IN_CONTAINER: Final = Path("/run/site")
 
 _NEW_SITE: Final = UNFINISHED / "site"
-_BEGIN: Final = Line(f"# ./photo-pipeline derives these lines from {SETTINGS}. Edit that file.")
-_END: Final = Line("# End of the derived lines.")
+_BEGIN: Final = EnvLine(f"# ./photo-pipeline derives these lines from {SETTINGS}. Edit that file.")
+_END: Final = EnvLine("# End of the derived lines.")
 
 
 @dataclass(slots=True)

@@ -13,7 +13,7 @@ from photo_pipeline.tools.site.compose_files import (
     built_in_variables,
     variables_of,
 )
-from photo_pipeline.tools.site.env_file import EnvFile, Line
+from photo_pipeline.tools.site.env_file import EnvFile, EnvLine
 
 CONCURRENCY: Final = "PHOTO_CONCURRENCY"
 PURGE_URLS: Final = "PHOTO_PURGE_URLS"
@@ -71,8 +71,8 @@ def _size(mib: int) -> str:
     return f"{mib}m" if rest else f"{gib}g"
 
 
-def _for_compose(line: Line) -> Line:
+def _for_compose(line: EnvLine) -> EnvLine:
     """Return *line* without curly quotes and the like, which the roles forgive, but not Compose."""
     if "$" in line.value or "'" in line.value:
         return line
-    return Line.of(line.name, line.value)
+    return EnvLine.of(line.name, line.value)

@@ -17,7 +17,7 @@ _WITH_COLON: Final = re.compile(r"^(\s*(?:export\s+)?\w+)\s*:\s*")  # Compose ac
 
 
 @dataclass(frozen=True, slots=True)
-class Line:
+class EnvLine:
     """A line of the file. A comment or a blank line has no ``name``."""
 
     text: str
@@ -36,7 +36,7 @@ class Line:
 class EnvFile:
     """The lines of a file. A later assignment overrides an earlier one."""
 
-    def __init__(self, lines: Iterable[Line] = ()) -> None:
+    def __init__(self, lines: Iterable[EnvLine] = ()) -> None:
         self.lines = list(lines)
 
     @classmethod
@@ -62,7 +62,7 @@ class EnvFile:
         return cls.parse(text, str(path))
 
     @property
-    def assignments(self) -> dict[str, Line]:
+    def assignments(self) -> dict[str, EnvLine]:
         return {line.name: line for line in self.lines if line.name}
 
     @property
@@ -79,23 +79,25 @@ class EnvFile:
     def get(self, name: str) -> str:
         return self.values.get(name, "")
 
-    def put(self, line: Line, *, comment: str = "") -> None:
+    def put(self, line: EnvLine, *, comment: str = "") -> None:
         """Replace the assignment of that name, or else append *line* below *comment*."""
         if line.name in self:
             self.lines = [line if each.name == line.name else each for each in self.lines]
             return
         if comment:
-            self.lines.append(Line(f"# {comment}"))
+            self.lines.append(EnvLine(f"# {comment}"))
         self.lines.append(line)
 
     def set(self, name: str, value: str, *, comment: str = "") -> None:
-        self.put(Line.of(name, value), comment=comment)
+        self.put(EnvLine.of(name, value), comment=comment)
 
     def remove(self, name: str) -> None:
         self.lines = [line for line in self.lines if line.name != name]
 
     def comment_out(self, name: str) -> None:
-        self.lines = [Line(f"# {line.text}") if line.name == name else line for line in self.lines]
+        self.lines = [
+            EnvLine(f"# {line.text}") if line.name == name else line for line in self.lines
+        ]
 
     def save(self, path: Path) -> None:
         replace_file(path, self.text)
@@ -119,7 +121,7 @@ def replace_file(path: Path, text: str) -> None:
     temporary.replace(path)
 
 
-def _parse_line(text: str) -> Line:
+def _parse_line(text: str) -> EnvLine:
     for name, value in parse_settings_file(text).items():
-        return Line(text, name, value)
-    return Line(text)
+        return EnvLine(text, name, value)
+    return EnvLine(text)
