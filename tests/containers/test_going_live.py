@@ -25,6 +25,7 @@ from photo_pipeline.tools.embedded.seaweedfs import BUCKET
 from photo_pipeline.tools.site.ports import is_taken
 from support.backups import Library
 from support.deployment.machines import Machine, new_project, printed_keys, reachable_at
+from support.guides import as_live_command, has_outputs
 from support.manual import blocks, page
 from support.owners import Caller
 from support.paths import ROOT
@@ -160,6 +161,16 @@ async def run_other_commands(machine: Machine, api: Caller) -> None:
     assert await replace(api, secret=key).status(f"/status/{photo_id}") == 200
 
 
+async def follow_guides(machine: Machine, keys: dict[str, str], api_port: int) -> None:
+    """Two guides run as printed. They call the API's port, because curl distrusts our proxy."""
+    answers = [keys[name] for name in ("website", "visitor", "moderator", "admin")]
+    for name in ("deletion", "handle-incidents"):
+        guide = page(f"guides/{name}")
+        command = as_live_command(guide, f"http://{LOOPBACK}:{api_port}")
+        printed = await machine.shell(command, *answers)
+        assert has_outputs(guide, printed), printed
+
+
 async def misspell_a_setting(machine: Machine) -> None:
     look = "docker compose ps --quiet | sort; cat .env"
     before = await machine.shell(look)
@@ -275,6 +286,7 @@ async def test_site_goes_live_and_returns_after_a_loss(tmp_path: Path) -> None:
             await photos.change("hidden", private=True)
             await photos.remove("/photos/{deleted}")
             before = {name: await photos.status(name) for name in photos.ids}
+        await follow_guides(machine, keys, api_port)
         heartbeats.clear()
         await back_up_at_night(machine)
         await rehearse(machine, s3)

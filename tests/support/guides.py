@@ -17,6 +17,7 @@ Free ports replace 8000 (the API) and 3000 (the reader's site).
 import asyncio
 import os
 import re
+import shlex
 import signal
 import sys
 import tomllib
@@ -28,7 +29,7 @@ from typing import Any, Final
 import aiohttp
 
 from photo_pipeline.settings import with_settings_file
-from support.manual import DOCS, page, section
+from support.manual import DOCS, blocks, page, section
 from support.models import USUAL_NSFW_MODEL
 from support.paths import ROOT, SAMPLES
 from support.servers.commands import forking_functions
@@ -47,6 +48,7 @@ _SITE_SETUP: Final = (
     + section(GUIDE_SETUP, "On the quickstart's site")
     + API_SCRIPT
 )
+_OUTPUTS: Final = ("json", "text")
 _SETTINGS_FILE: Final = "data/site/settings.env"
 _APPLY_LINK: Final = "guide-setup.md#apply-a-setting"
 _BLOCK: Final = re.compile(r"((?:^(?!```).+\n)*)\n```(\w+)\n((?s:.*?))^```$", re.MULTILINE)
@@ -100,7 +102,7 @@ class Reader:
             position = block.end()
             if language == "sh":
                 outputs.append(await self.run(code))
-            elif language in {"json", "text"}:
+            elif language in _OUTPUTS:
                 assert _matches(code, outputs[-1]), f"expected:\n{code}printed:\n{outputs[-1]}"
             elif names := _FILE.findall(paragraph):
                 await self._append(names[-1].replace("$SITE", "data/site"), code)
@@ -225,6 +227,23 @@ async def reading_guides(fleet: Fleet, folder: Path) -> AsyncIterator[Reader]:
         yield reader
     finally:
         await reader.close()
+
+
+def as_live_command(guide: str, url: str) -> str:
+    """Return a command that follows the setup for the live site at *url*, and then *guide*.
+
+    It reads the site's four keys from standard input. The guide must write no files.
+    """
+    setup = section(GUIDE_SETUP, "On a live site").replace("https://photos.example.org", url)
+    script = "".join(blocks("sh", setup + API_SCRIPT + guide))
+    return shlex.join(["bash", "-eo", "pipefail", "-c", script])
+
+
+def has_outputs(guide: str, printed: str) -> bool:
+    """Return whether *printed* has the outputs that *guide* shows, in their order."""
+    shown = [code for _, language, code in _BLOCK.findall(guide) if language in _OUTPUTS]
+    assert shown
+    return _matches("…".join(["", *shown, ""]), printed)
 
 
 def with_presets(text: str, block: str) -> str:
