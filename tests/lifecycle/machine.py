@@ -314,7 +314,8 @@ class PhotoLife(BackupActions, JobActions, SafeguardActions, TurnActions, RuleBa
             file = self.library.new_file()  # only its content shows whether the backup has a file
         outdated = self.check.stored_pictures(photo) if file != photo.file else set()
         outdated -= {each.data for each in (*photo.former_files, photo.file)}  # see ``settle``
-        outcome = 409 if photo.preserved else 202
+        only_uncovers = photo.covered and file == photo.file
+        outcome = 409 if photo.preserved else 400 if only_uncovers else 202
         fields = {} if keep_texts else {"keep_texts": "false"}
         if not self.send_file(caller, photo, file.data, outcome, **fields):
             self.check.photo(photo)

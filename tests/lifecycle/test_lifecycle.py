@@ -183,6 +183,7 @@ def test_only_a_new_file_ends_a_cover(life):
     life.undelete(number=0, caller="owner")
     life.edit(number=0, caller="owner", edit="none")
     life.reprocess(number=0, preset="two-sizes")
+    life.replace(number=0, caller="owner", kind="same")
     life.visit(number=0)
     assert [photo.covered for photo in life.library.photos] == [True, False, True]
     life.replace(number=0, caller="owner", kind="new")

@@ -93,8 +93,9 @@ def _api_checks(settings: Settings) -> Iterator[tuple[str, Check]]:
     yield "access", partial(check_access, settings)
     if leads_to_other_machine(settings.http.public_url.text):
         yield "safeguards", partial(public_site.check_safeguards, settings.access)
-        yield "watermark", partial(public_site.check_watermark, settings)
-        yield "gate", partial(public_site.check_gate, settings)
+        if any_preset(settings, lambda _: True):  # otherwise both would repeat the file's error
+            yield "watermark", partial(public_site.check_watermark, settings)
+            yield "gate", partial(public_site.check_gate, settings)
         yield "trash", partial(public_site.check_trash, settings.store)
         yield "backup", partial(public_site.check_backup, settings.store)
 

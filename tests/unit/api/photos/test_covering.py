@@ -1,5 +1,6 @@
 """``/photos/{id}/cover`` adds and removes regions, and no other request uncovers one."""
 
+import aiohttp
 import pytest
 from PIL import Image
 
@@ -89,6 +90,20 @@ async def test_owner_can_only_add_regions(site):
     assert (await site.world.photos.get(site.photo.id)).user_runs == 1
 
 
+async def test_same_file_does_not_end_a_cover(site):
+    async def replace(colour):
+        form = aiohttp.FormData()
+        form.add_field("file", save(Image.new("RGB", (16, 16), colour)), filename="new.jpg")
+        status = await site.send(site.owner, "PUT", "/photos/{}/original", data=form)
+        await site.world.run()
+        return status, (await site.json("GET", "/status/{}"))["cover"]
+
+    assert await replace("red") == (202, None)
+    await _cover(site, REGION)
+    assert await replace("red") == (400, [REGION])
+    assert await replace("blue") == (202, None)
+
+
 async def test_reprocessing_jobs_and_the_trash_keep_the_cover(site):
     await _cover(site, REGION)
     await site.run_job("reprocess", {"owner": "ada"}, to="signed")
@@ -114,7 +129,7 @@ async def test_cover_keeps_the_restrictions_that_the_preset_has_lost(site):
         ([], "at least 1"),
         (REGION, "regions"),
         ([[0, 0, 0.5]], "regions"),
-        ([REGION, [10, 10, 200, 100]], "less than or equal to 1"),
+        ([REGION, [10, 10, 200, 100]], "divide pixels by the width"),
         ([[0.5, 0, 0.6, 1]], "left + width"),
         ([[0, 0, 0, 1]], "above 0"),
         ([[1, 0, 0.0005, 1]], "outside"),

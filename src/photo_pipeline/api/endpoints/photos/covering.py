@@ -1,11 +1,11 @@
 """Cover regions of a photo, such as a house number, and uncover them."""
 
 from collections.abc import Callable
-from typing import Annotated, Final
+from typing import Annotated, Any, Final
 
 import structlog
 from aiohttp import web
-from pydantic import AfterValidator, BaseModel, Field
+from pydantic import AfterValidator, BaseModel, BeforeValidator, Field
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.control import caller_of
@@ -23,6 +23,7 @@ from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.pictures.edit import (
     MAX_COVERED_REGIONS,
+    MAX_OVERHANG,
     UNEDITED,
     FractionBox,
     PhotoEdit,
@@ -33,10 +34,20 @@ from photo_pipeline.http.validation import BODY_BYTES, read_body
 log = structlog.get_logger()
 
 
+def _not_in_pixels(box: Any) -> Any:
+    numbers = box if isinstance(box, list) else []
+    if any(isinstance(each, int | float) and each > 1 + MAX_OVERHANG for each in numbers):
+        raise ValueError("must be fractions from 0 to 1; divide pixels by the width or the height")
+    return box
+
+
+_Region = Annotated[FractionBox, BeforeValidator(_not_in_pixels), AfterValidator(inside_picture)]
+
+
 class CoverBody(BaseModel, frozen=True, extra="forbid"):
     """The regions to cover, besides those that are covered already."""
 
-    regions: list[Annotated[FractionBox, AfterValidator(inside_picture)]] = Field(
+    regions: list[_Region] = Field(
         min_length=1,
         max_length=MAX_COVERED_REGIONS,
         description="Left, top, width and height of each region, as fractions of the edited "

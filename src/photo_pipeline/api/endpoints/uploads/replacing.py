@@ -155,8 +155,9 @@ async def _start_run(request: web.Request, id_: str, file: Candidate, sender: Se
 API_DOCS[replace_original] = EndpointDoc(
     "Give a photo that is `done` or `failed` a new original. "
     "The old pictures are served until the new file has passed every stage, and are then deleted. "
-    "`edit` and `focal_point` are reset, and moderation judges the photo as after an edit. If the "
-    "file is refused or its run fails, the photo stays as it was, and `replacement` says why.",
+    "`edit`, `cover` and `focal_point` are reset, and moderation judges the photo as after an "
+    "edit. A covered photo refuses the file that it already has. If the file is refused or its run "
+    "fails, the photo stays as it was, and `replacement` says why.",
     parameters=(ID, IF_MATCH),
     body=form_body("file", KEEP_TEXTS),
     responses={202: Response("Accepted.", runs.Accepted, STATUS_LOCATION)},
