@@ -1,6 +1,5 @@
 """The files and scripts with which 0.8.0's manual grows a site keep working."""
 
-import shutil
 from pathlib import Path
 
 import pytest
@@ -13,7 +12,6 @@ from support.deployment.site import (
     SEND,
     add_program,
     follow,
-    go_live,
     run_commands,
 )
 from support.manual import blocks, page
@@ -38,18 +36,6 @@ case $1 in
   sync) touch bucket/originals ;;
 esac
 """
-
-
-@pytest.fixture(scope="module")
-def original(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    folder = tmp_path_factory.mktemp("site")
-    go_live(folder)
-    return folder
-
-
-@pytest.fixture
-def site(original: Path, tmp_path: Path) -> Path:
-    return shutil.copytree(original, tmp_path / "checkout")
 
 
 @pytest.fixture

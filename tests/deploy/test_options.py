@@ -1,7 +1,6 @@
 """No Compose option of the manual takes the keys, the gate or the backup from a site."""
 
 import re
-import shutil
 import stat
 import subprocess
 import tomllib
@@ -11,7 +10,7 @@ import pytest
 
 from photo_pipeline.settings import read_settings
 from support.deployment.containers import copy_deployment, read_compose, role_services
-from support.deployment.site import follow, go_live, run_commands
+from support.deployment.site import follow, run_commands
 from support.manual import PAGES, first_cells, page
 from support.paths import ROOT
 from support.servers.ports import own_ports
@@ -62,18 +61,6 @@ def _options() -> dict[str, str]:
 
 TEXTS = _texts()
 OPTIONS = _options()
-
-
-@pytest.fixture(scope="module")
-def original(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    folder = tmp_path_factory.mktemp("site")
-    go_live(folder)
-    return folder
-
-
-@pytest.fixture
-def site(original: Path, tmp_path: Path) -> Path:
-    return shutil.copytree(original, tmp_path / "checkout")
 
 
 def assert_intact(site: Path) -> set[str]:

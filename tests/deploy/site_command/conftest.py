@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 
 from support.deployment.recorded_clone import RecordedClone, installed_clone
-from support.deployment.site import go_live
 
 
 @pytest.fixture(scope="session")
@@ -20,13 +19,6 @@ def clone(installed: RecordedClone, tmp_path: Path, monkeypatch: pytest.MonkeyPa
     copy = installed.copy_to(tmp_path / "my clone")
     monkeypatch.chdir(copy.folder)
     return copy
-
-
-@pytest.fixture(scope="session")
-def released(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    folder = tmp_path_factory.mktemp("released")
-    go_live(folder)
-    return folder
 
 
 @pytest.fixture
