@@ -98,8 +98,8 @@ class Desk:
     async def open(self, route: str, caller: Caller | None = None) -> None:
         """Sign in as the operator or *caller*, load the web UI at *route*, and await its stream."""
         key = {"key": (caller or self.api).secret}
+        await self.page.goto("about:blank")  # first, or the old page may poll with an ended session
         assert (await self.page.request.post(f"{self.api.url}/session", data=key)).ok
-        await self.page.goto("about:blank")
         live = asyncio.Event()
         self.page.once("websocket", lambda ws: ws.once("framereceived", lambda _: live.set()))
         await self.page.goto(f"{self.api.url}/#/{route}")
