@@ -9,7 +9,7 @@ import sys
 from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import TYPE_CHECKING, Annotated, Final
+from typing import TYPE_CHECKING, Annotated, Final, Literal
 
 from cyclopts import App, Parameter
 
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 WITH_PROBLEMS: Final = 3  # the script has these exit statuses too
 ALREADY_DONE: Final = 4
 PATIENCE: Final = "20s"  # the servers of a busy site may miss the time limit of one check
+PHOTOS_VOLUME: Final = Path("/var/lib/photo-pipeline/photos")
 
 steps = App(name="./photo-pipeline", error_formatter=format_error, version_flags=())
 Passed = Annotated[str, Parameter(allow_leading_hyphen=True)]
@@ -138,6 +139,21 @@ def plan_move(bucket: str, endpoint: str, region: str = "us-east-1") -> int:
 
     must_copy = growing.plan_move(bucket, endpoint, region)
     return 0 if must_copy else ALREADY_DONE
+
+
+@steps.command
+def move(
+    part: Literal["copy", "finish", "retire"], url: str, *, volume: Path = PHOTOS_VOLUME
+) -> None:
+    """Run one part of the move to the bucket at *url*."""
+    import asyncio
+
+    from photo_pipeline.running.log import set_up_logging
+    from photo_pipeline.settings import ProcessSettings
+    from photo_pipeline.tools.move_photos.steps import STEPS, Move
+
+    set_up_logging(ProcessSettings(log_level="warning"))
+    asyncio.run(STEPS[part](Move.from_environment(volume, url)))
 
 
 @steps.command

@@ -205,7 +205,7 @@ def test_restore_publishes_nothing_before_up(clone: RecordedClone, tmp_path: Pat
 def test_failed_move_resumes_the_site_with_its_volume(clone: RecordedClone) -> None:
     failed = clone.run(MOVE, BUCKET_KEY, FAIL_AT="* finish *")
     assert failed.has_order(
-        "preflight", "backup copy", "stop api nightly", "backup finish", "start api"
+        "preflight", "move copy", "stop api nightly", "move finish", "start api"
     )
     assert "PHOTO_STORAGE_URL" not in SETTINGS.read_text()
     assert "secret-of-the-photos" not in failed.output + str(failed.calls)
@@ -217,9 +217,15 @@ def test_move_never_copies_again_once_the_site_has_the_bucket(clone: RecordedClo
 
     result = clone.succeed(MOVE)
 
-    assert result.has_order("backup retire", "compose up", "T backup")
-    assert not any("backup copy" in call for call in result.calls)
+    assert result.has_order("move retire", "compose up", "T backup")
+    assert not any("move copy" in call for call in result.calls)
     assert clone.services()["api"]["environment"]["PHOTO_STORAGE_URL"].startswith("s3://photos?")
+
+
+def test_further_machine_is_refused_if_it_would_lack_a_settings_file(clone: RecordedClone) -> None:
+    clone.add_settings("PHOTO_STORAGE_URL=s3://photos", "PIPELINE_ENV_FILE=own.env")
+
+    assert "a further machine would not get own.env" in clone.run(ADD_MACHINE).output
 
 
 @pytest.mark.slow

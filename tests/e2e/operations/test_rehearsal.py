@@ -9,25 +9,28 @@ from uuid import uuid4
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.backups import ROLES, Library
-from support.owners import OPERATOR, Caller, http_session
+from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.servers.processes import Fleet
 from support.servers.s3 import S3Server
 from support.snapshots import Server, file_versions
 
 
 def empty_server(servers: EmbeddedServers, tmp_path: Path) -> Server:
-    return Server.new(servers, tmp_path / uuid4().hex, tmp_path / "repository")
+    server = Server.new(servers, tmp_path / uuid4().hex, tmp_path / "repository")
+    (server.folder / "site/keys").write_text(KEYS)
+    return server
 
 
 async def rehearse(server: Server, status: int = 0, **variables: str) -> str:
     """Return all that the rehearsal prints."""
     process = await asyncio.create_subprocess_exec(
-        *(sys.executable, "-m", "photo_pipeline.tools.backup.rehearsal"),
+        *(sys.executable, "-m", "photo_pipeline.cli.site_steps", "rehearse"),
         env=server.environment | variables,
+        stdin=asyncio.subprocess.PIPE,
         stdout=asyncio.subprocess.PIPE,
         stderr=asyncio.subprocess.STDOUT,
     )
-    output, _ = await process.communicate()
+    output, _ = await process.communicate((server.folder / "site/backup.env").read_bytes())
     assert process.returncode == status, output.decode()
     return output.decode()
 
@@ -42,14 +45,17 @@ async def test_rehearsal_passes_only_with_whole_files(
         await photos.upload("kept", "trashed", "erased")
         await photos.remove("/photos/{trashed}")
         await photos.remove("/photos/{erased}?erase=true")
+        settings = live.folder / "site/settings.env"
+        settings.write_text(f"PHOTO_STORAGE_RESERVE_BYTES={shutil.disk_usage(tmp_path).total}")
+        await live.run("backup", PHOTO_STORAGE_RESERVE_BYTES="0")
+        assert "no space left" in await rehearse(spare, 1)
+        assert not list(spare.space.storage.iterdir())
+
+        settings.write_text("")
         await live.run("backup")
         stored = file_versions(tmp_path / "repository")
-
         live_database = live.environment["PHOTO_MONGO_URL"]
         assert "needs an empty database" in await rehearse(spare, 2, PHOTO_MONGO_URL=live_database)
-        whole_disk = str(shutil.disk_usage(tmp_path).total)
-        assert "no space left" in await rehearse(spare, 1, PHOTO_STORAGE_RESERVE_BYTES=whole_disk)
-        assert not list(spare.space.storage.iterdir())
         printed = await rehearse(spare)
 
         assert "status documents restored: 2 deleted, 1 done\n" in printed

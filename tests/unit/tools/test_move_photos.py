@@ -215,9 +215,9 @@ async def test_busy_site_moves_without_a_request_for_each_copied_file(site: Site
 @pytest.mark.slow
 async def test_command_reports_a_refusal_in_one_line(site: Site) -> None:
     site.bucket.put("snapshots/1", b"a backup")
-    command = ("-m", "photo_pipeline.tools.move_photos", "copy", site.url, "--volume", site.volume)
+    step = ("move", "copy", site.url, "--volume", site.volume)
     process = await asyncio.create_subprocess_exec(
-        sys.executable, *command, stderr=asyncio.subprocess.PIPE
+        sys.executable, "-m", "photo_pipeline.cli.site_steps", *step, stderr=asyncio.subprocess.PIPE
     )
     _, errors = await process.communicate()
 

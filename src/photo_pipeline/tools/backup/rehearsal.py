@@ -1,4 +1,4 @@
-"""Prove the newest backup: ``python -m photo_pipeline.tools.backup.rehearsal``.
+"""Prove the newest backup.
 
 It restores into an empty database and an empty folder, which the caller removes afterwards. It only
 reads the repository, and runs no role, so nothing reaches the site, its CDN or its webhooks.
@@ -16,10 +16,9 @@ from typing import Final
 
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.errors import BackupError, PhotoPipelineError, SettingsError, SetupError
+from photo_pipeline.errors import BackupError, SettingsError
 from photo_pipeline.roles.presets_file import read_plans
-from photo_pipeline.running.lifecycle import run_until, stop_on_signals
-from photo_pipeline.settings import Settings, read_settings
+from photo_pipeline.settings import Settings
 from photo_pipeline.storage.backends import local_folder
 from photo_pipeline.storage.inventory import all_photos, only_original, recorded_files, with_files
 from photo_pipeline.storage.mongo.client import Database, open_database
@@ -30,7 +29,6 @@ from photo_pipeline.tools.backup.folder import DUMP, require_space
 from photo_pipeline.tools.backup.programs import format_size, show
 from photo_pipeline.tools.backup.repository import BackupSnapshot, Repository
 from photo_pipeline.tools.backup.restore import restore_dump, restore_snapshot
-from photo_pipeline.tools.process_setup import prepare_process
 from photo_pipeline.tools.recovery.run import recover
 
 DATABASE_PER_DUMP: Final = 2  # MongoDB needs room for the documents, their indexes and its journal
@@ -190,28 +188,3 @@ def _report(snapshot: BackupSnapshot, content: RestoredContent, *, is_whole: boo
             "the rehearsal has failed; run photo-pipeline verify to see whether the site has the "
             "problems above too"
         )
-
-
-async def _rehearse_until_signal(settings: Settings) -> int:
-    with stop_on_signals() as stop:
-        status = await run_until(stop, rehearse(settings))
-    if status is None:
-        raise BackupError("the rehearsal was interrupted")
-    return status
-
-
-def main() -> int:
-    """Return the exit status: 2 for a wrong setting, and 1 for any other failure."""
-    try:
-        settings = read_settings()
-        prepare_process(settings, quiet=True, plain=True)
-        return asyncio.run(_rehearse_until_signal(settings))
-    except (PhotoPipelineError, OSError) as error:
-        text = error.message if isinstance(error, PhotoPipelineError) else str(error)
-        for line in text.splitlines():
-            show(f"photo-pipeline: {line}")
-        return 2 if isinstance(error, SetupError) else 1
-
-
-if __name__ == "__main__":
-    raise SystemExit(main())

@@ -65,6 +65,12 @@ def require_first_machine() -> None:
     env = DotEnv.read()
     settings = EnvFile([*env.own.lines, *EnvFile.read(_PIPELINE_ENV).lines])
     settings.lines += EnvFile.read(SETTINGS).lines
+    own_file = Path(settings.get("PIPELINE_ENV_FILE") or _PIPELINE_ENV)
+    if own_file != _PIPELINE_ENV and not own_file.is_relative_to(SITE):
+        raise SettingsError(
+            f"a further machine would not get {own_file}; move its lines into {SETTINGS}, and "
+            "remove PIPELINE_ENV_FILE"
+        )
     if not is_elsewhere(settings.get(STORAGE_URL)):
         raise SettingsError(
             "a further machine cannot reach this machine's volume; first run: "
