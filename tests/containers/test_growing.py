@@ -201,6 +201,9 @@ async def add_own_check(machine: Machine) -> None:
 async def roll_back(site: Site) -> None:
     machine = site.first
     await machine.shell("sed -i '/^PHOTO_SAFEGUARDS=/s/=.*/=true/' site/settings.env")
+    await machine.shell("sed -i '/^SITE_OPTIONS=/s/nightly//' site/settings.env")
+    await machine.shell("./photo-pipeline up")
+    assert "nightly" not in await machine.running_services()
     for commands in ROLL_BACK:
         await machine.shell(commands)
     version = await machine.shell("docker compose exec -T api photo-pipeline --version")
@@ -254,8 +257,10 @@ async def grow(site: Site, second: Machine, host: Host) -> None:
         await cut_off_in_mid_work(site, host, worker)
     assert worker in await site.finishers(await site.burst())
     await second.shell("docker compose down")
-    async with site.step("each stage by itself"):
+    async with site.step("each stage by itself, and a container for backups"):
+        await first.shell("echo SITE_OPTIONS=nightly >>site/settings.env")
         await first.shell(EACH_STAGE)
+    assert "nightly" in await first.running_services()
     assert len((await first.shell("docker compose ps --quiet detect")).split()) == 2
 
 

@@ -114,8 +114,9 @@ def run_script(name: str, *arguments: Path, wrapper: Sequence[str] = ()) -> None
 
 
 def unpack(commit: str, folder: Path) -> None:
-    """Write package, manifests and manual of *commit* to *folder*."""
-    call = ["git", "-C", str(HERE.parents[1]), "archive", commit, "src", "deploy", "*.md"]
+    """Write package, deployment files and manual of *commit* to *folder*."""
+    paths = ("src", "deploy", "compose.yml", "*.md")
+    call = ["git", "-C", str(HERE.parents[1]), "archive", commit, *paths]
     archive = subprocess.run(call, check=True, capture_output=True).stdout
     folder.mkdir(parents=True, exist_ok=True)
     extract = ["tar", "--extract", "--no-same-owner"]
