@@ -272,6 +272,13 @@ def test_other_commands_stop_nothing(clone: RecordedClone, arguments: str) -> No
     assert not clone.succeed(f"./photo-pipeline {arguments}").touched_containers
 
 
+def test_download_of_models_leads_to_the_image(clone: RecordedClone) -> None:
+    result = clone.run("./photo-pipeline download-models --plates")
+
+    assert result.status == 1
+    assert "add PLATES=yes to site/settings.env" in result.output
+
+
 def test_command_sees_its_folders_and_gets_the_key_unseen(clone: RecordedClone) -> None:
     library = clone.folder.with_name("my library")
     library.mkdir()
