@@ -389,7 +389,8 @@ class Photo:
     def _check_blocklist(self) -> None:
         """Hold a file that is on the blocklist, unless a moderator has decided."""
         if self.file == SPAM and self.verdict not in ("approved", "rejected"):
-            self.allow(verdict={"blocked"})
+            unblocked = self.possible("verdict") if self.exempt else set()
+            self.allow(verdict=unblocked | {"blocked"})
         elif self.file == SPAM and None in self.allowed.get("verdict", ()):
             self.allow(verdict={"approved", None, "blocked"})
         elif self.verdict == "blocked":  # another file does not release it
@@ -680,7 +681,8 @@ class Photo:
         verdicts = self.possible("verdict")
         undecided = verdicts - {"approved", "rejected"}
         if self.file == SPAM and undecided:
-            self.allow(verdict=verdicts - {None, "passed"} | {"blocked"})
+            unblocked = verdicts if self.exempt else verdicts - {None, "passed"}
+            self.allow(verdict=unblocked | {"blocked"})
         if self.file == LOOKALIKE and undecided:
             self.allow(verdict=verdicts | {"review"})
         if self.running and not self.swapped:  # the run starts again, and may draw its watermark

@@ -755,6 +755,16 @@ def test_an_owner_cannot_release_a_blocked_photo_with_another_file(life):
     assert life.pick(0).verdict in WAITING
 
 
+def test_an_approval_exempts_from_the_blocklist_after_the_photo_has_lost_its_gate(life):
+    life.reprocess(number=0, preset="gated")
+    life.replace(number=0, caller="owner", kind="spam")
+    life.approve(number=0, sends="current")
+    life.reprocess(number=0, preset="public")
+    assert life.pick(0).verdict is None
+    life.reprocess(number=0, preset="gated")
+    assert life.pick(0).verdict == "passed"
+
+
 def test_resumable_uploads_keep_quota_and_erasure_across_a_restore(life):
     for owner in (0, 0, 0, 1):
         life.begin_upload(owner=owner, with_token=True, preset="public", size=100)
