@@ -36,7 +36,7 @@ async def test_both_checks_publish_only_what_they_pass(tmp_path: Path, fleet: Fl
     Image.new("RGB", (320, 240), "blue").save(blue)
     async with serving_vision() as vision:
         settings = f"VISION_TIMEOUT_S=2 VISION_URL={vision.url}"
-        guide = page("guides/own-check").replace("VISION_URL=http://127.0.0.1:8001/v1", settings)
+        guide = page("guides/own-check").replace("VISION_URL=http://$HOST_IP:8001/v1", settings)
         reader = PackageReader(guide, folder, fleet)
         await reader.add_site()
         await reader.follow("Create the package")
