@@ -295,6 +295,12 @@ async def test_moderation(reader: Reader) -> None:
     assert (photo["status"], photo["moderation"]["verdict"]) == ("done", "rejected")
 
 
+async def test_blurring(reader: Reader) -> None:
+    await reader.follow(page("guides/blurring"))
+    photo = await reader.get(f"/status/{reader.variables['ID']}?wait=60")
+    assert (photo["status"], photo["public"]) == ("done", True)
+
+
 async def test_import_a_library(reader: Reader, tmp_path: Path) -> None:
     year = "Takeout/Google Photos/Photos from 2019"
     trashed = "Takeout/Google Photos/Bin/IMG_7.jpg"
