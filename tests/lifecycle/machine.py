@@ -919,7 +919,8 @@ class PhotoLife(BackupActions, JobActions, SafeguardActions, TurnActions, RuleBa
         self.check.tokens()
         erased = self.library.erase_owner(name, returns=returns)
         uploads = [upload for upload in self.library.uploads if upload.owner == name]
-        self.erasing |= {upload.fields["word"] for upload in uploads if not upload.photo}
+        without_photo = {upload.fields["word"] for upload in uploads if not upload.photo}
+        self.erasing |= without_photo - {photo.word for photo in self.library.absent}
         if not returns:
             self.erasing.add(name)
             self.owners[owner] = new_word(name[:3])
