@@ -118,6 +118,9 @@ async def second_machine() -> AsyncIterator[tuple[Host, str]]:
             finally:
                 engine.terminate()
                 await engine.wait()
+                # A container in the host's network leaves this mount behind.
+                if os.path.ismount(namespace := f"{folder}/exec/netns/default"):
+                    run("umount", namespace)
 
 
 @contextmanager
