@@ -205,7 +205,7 @@ def test_restore_publishes_nothing_before_up(clone: RecordedClone, tmp_path: Pat
 def test_failed_move_resumes_the_site_with_its_volume(clone: RecordedClone) -> None:
     failed = clone.run(MOVE, BUCKET_KEY, FAIL_AT="* finish *")
     assert failed.has_order(
-        "preflight", "move copy", "stop api nightly", "move finish", "start api"
+        "preflight", "backup move copy", "stop api nightly", "backup move finish", "start api"
     )
     assert "PHOTO_STORAGE_URL" not in SETTINGS.read_text()
     assert "secret-of-the-photos" not in failed.output + str(failed.calls)
@@ -217,8 +217,8 @@ def test_move_never_copies_again_once_the_site_has_the_bucket(clone: RecordedClo
 
     result = clone.succeed(MOVE)
 
-    assert result.has_order("move retire", "compose up", "T backup")
-    assert not any("move copy" in call for call in result.calls)
+    assert result.has_order("backup move retire", "compose up", "T backup")
+    assert not any("backup move copy" in call for call in result.calls)
     assert clone.services()["api"]["environment"]["PHOTO_STORAGE_URL"].startswith("s3://photos?")
 
 
