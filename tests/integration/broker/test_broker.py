@@ -297,14 +297,16 @@ async def test_connection_loss_while_draining_starts_no_new_work(
 async def test_publishes_are_not_repeated_during_an_alarm(
     broker: Broker, servers: EmbeddedServers, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("photo_pipeline.broker.publisher.MAX_RETRY_S", 2.0)
-    monkeypatch.setattr("photo_pipeline.broker.publisher.CONFIRM_TIMEOUT_S", 0.3)
     message = first_message(make_photo(STAGES))
     await broker.publisher.work(message, trace=Trace(TRACE))
     async with memory_alarm(servers):
-        for _ in range(3):
-            with pytest.raises(BrokerUnavailableError):
-                await broker.publisher.work(message, trace=Trace(TRACE))
+        # Outside the alarm, a busy machine would exceed this timeout, and so repeat a message.
+        with monkeypatch.context() as patch:
+            patch.setattr("photo_pipeline.broker.publisher.MAX_RETRY_S", 2.0)
+            patch.setattr("photo_pipeline.broker.publisher.CONFIRM_TIMEOUT_S", 0.3)
+            for _ in range(3):
+                with pytest.raises(BrokerUnavailableError):
+                    await broker.publisher.work(message, trace=Trace(TRACE))
 
     async def taken_again() -> bool:
         try:

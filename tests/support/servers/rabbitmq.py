@@ -119,8 +119,14 @@ async def call_node(node: Launch, expression: str) -> str:
 @asynccontextmanager
 async def memory_alarm(servers: EmbeddedServers) -> AsyncIterator[None]:
     """Make RabbitMQ block all publishers."""
+
+    async def is_raised() -> bool:
+        return "memory" in await call_node(servers.rabbitmq.launch, "rabbit_alarm:get_alarms()")
+
     await evaluate(servers, "vm_memory_monitor:set_vm_memory_high_watermark(0.0001)")
     try:
+        # Another process raises the alarm. It tells the connections before it responds.
+        await until(is_raised)
         yield
     finally:
         await evaluate(servers, "vm_memory_monitor:set_vm_memory_high_watermark(0.4)")
