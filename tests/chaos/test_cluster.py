@@ -76,6 +76,7 @@ async def cluster(data_folder: Path) -> AsyncIterator[EmbeddedCluster]:
         await asyncio.gather(*(node.kill() for node in cluster.rabbitmq))
 
 
+@pytest.mark.long
 async def test_losing_queue_leader_and_primary_loses_no_photo(
     cluster: EmbeddedCluster, tmp_path: Path
 ) -> None:

@@ -23,6 +23,7 @@ async def s3(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[S3Server
         yield server
 
 
+@pytest.mark.long
 async def test_no_photo_is_lost_when_s3_is_killed(
     s3_fleet: Fleet, s3_space: Space, s3: S3Server
 ) -> None:

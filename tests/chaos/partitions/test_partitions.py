@@ -10,6 +10,8 @@ from photo_pipeline.tools.embedded.mongod import find_mongod
 from support.servers.cluster import find_rabbitmq_4
 from support.servers.network import run_in_own_network, why_no_network
 
+pytestmark = pytest.mark.long
+
 Scenario = Callable[..., Awaitable[int]]
 
 
@@ -29,13 +31,11 @@ async def test_partition_loses_no_upload_and_no_takedown(scenario: Scenario) -> 
     assert await scenario("all-at-once") == 0
 
 
-@pytest.mark.long
 @pytest.mark.timeout(7200)
 async def test_seeded_partitions_lose_no_upload_and_no_takedown(scenario: Scenario) -> None:
     assert await scenario(*map(str, range(1, 21))) == 0
 
 
-@pytest.mark.long
 @pytest.mark.timeout(1800)
 async def test_api_on_the_minority_side_stops_serving(scenario: Scenario) -> None:
     assert await scenario("minority") == 0

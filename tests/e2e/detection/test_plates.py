@@ -172,6 +172,7 @@ async def test_no_picture_or_text_has_the_number(fleet: Fleet, http: aiohttp.Cli
     assert not shows_number(_open((await _public(owner, photo_id))["1280-blurred"]))
 
 
+@pytest.mark.long
 async def test_photo_waits_unpublished_until_the_model_arrives(
     fleet: Fleet, space: Space, http: aiohttp.ClientSession, tmp_path: Path
 ) -> None:

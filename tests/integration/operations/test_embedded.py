@@ -382,7 +382,7 @@ async def test_the_next_run_finds_the_data_and_ends_orphaned_servers(
     assert at_work_in(tmp_path) == set()
 
 
-@pytest.mark.parametrize("by_earlier_release", [False, True])
+@pytest.mark.parametrize("by_earlier_release", [False, pytest.param(True, marks=pytest.mark.long)])
 async def test_a_moved_folder_opens_with_its_data_under_any_name(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, by_earlier_release: bool
 ) -> None:
