@@ -65,7 +65,7 @@ test-newest: $(VENV)/.dev ## Run the tests of "make test" on the newest supporte
 test-system: system-test-programs large-models byte-code ## Run the other tests: browser, large models, failures, upgrade; T=path
 	$(PYTEST) $(SIDE_BY_SIDE) -m system $(T)
 
-test-long: system-test-programs large-models byte-code ## Run sheer volume, slow failure tests and upgrades from older releases; T=path
+test-long: system-test-programs large-models byte-code ## Run sheer volume, upgrades from older releases, and the slowest other tests; T=path
 	$(PYTEST) $(SIDE_BY_SIDE) -m long $(T)
 
 # Each part has one pytest process, which imports only its own tests, and only one part starts

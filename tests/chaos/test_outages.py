@@ -7,6 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import psutil
+import pytest
 
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.outcome_watcher import watching_outcomes
@@ -228,6 +229,7 @@ async def test_roles_recover_after_the_database_is_killed(
     assert [d["status"] for d in documents] == ["done"] * 20
 
 
+@pytest.mark.long
 async def test_pictures_follow_changes_at_another_api_and_outlast_frozen_servers(
     fleet: Fleet, servers: EmbeddedServers, tmp_path: Path
 ) -> None:

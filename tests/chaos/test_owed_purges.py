@@ -21,6 +21,7 @@ async def servers(data_folder: Path) -> AsyncIterator[EmbeddedServers]:
         yield servers
 
 
+@pytest.mark.long
 async def test_every_owed_purge_arrives(
     fleet: Fleet, servers: EmbeddedServers, data_folder: Path
 ) -> None:

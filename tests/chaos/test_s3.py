@@ -93,6 +93,7 @@ async def test_photos_wait_while_s3_may_only_be_read(s3_fleet: Fleet, s3: S3Serv
     assert "stage.retrying" not in worker.log.read_text()
 
 
+@pytest.mark.long
 async def test_a_worker_that_starts_without_s3_connects_to_rabbitmq_and_waits(
     fleet: Fleet, closed_port: int
 ) -> None:

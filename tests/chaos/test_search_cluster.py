@@ -86,6 +86,7 @@ async def fail_over(index, database, primary, replica):
     await until_finds(index, {*VECTORS, "new"} - {*removed})
 
 
+@pytest.mark.long
 async def test_searches_continue_on_a_replica(starter, database):
     primary = await start_as_in_the_manual(starter)
     replica = await starter.start(replica_of=primary)

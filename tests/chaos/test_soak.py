@@ -76,16 +76,13 @@ def _left_behind(folder: Path) -> list[str]:
     return found
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("mode", "servers", "changes"),
     [
         pytest.param((), {"broker", "mongo"}, None, id="separate"),
         pytest.param(
-            ("--fused", "--s3", "--reprocess"),
-            {"broker", "mongo", "s3"},
-            QUICK,
-            id="fused-s3",
-            marks=pytest.mark.long,
+            ("--fused", "--s3", "--reprocess"), {"broker", "mongo", "s3"}, QUICK, id="fused-s3"
         ),
     ],
 )
@@ -130,6 +127,7 @@ def _message_locations(soak: Soak) -> set[str]:
     return {photo["where"].rpartition(", ")[2] for photo in soak.report["stuck"]}
 
 
+@pytest.mark.long
 async def test_an_interrupted_soak_leaves_neither_process_nor_file(tmp_path: Path) -> None:
     folder = tmp_path / "soak"
     process = await _start(folder, "--photos", "500", "--seed", "1")

@@ -453,6 +453,7 @@ def test_detection_does_not_release_a_photo_that_was_held_during_its_run(life):
     assert photo.verdict == "review"
 
 
+@pytest.mark.long
 def test_reports_beyond_the_list_are_counted_and_can_hold(life):
     for _ in range(MAX_LISTED_REPORTS + 1):
         life.report(number=0, kind="report", hold=False)

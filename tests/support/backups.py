@@ -162,7 +162,7 @@ class Library:
         return seen
 
 
-@pytest.fixture(name="terminal", params=["local", "s3"])
+@pytest.fixture(name="terminal", params=["local", pytest.param("s3", marks=pytest.mark.long)])
 def terminal_for_each_storage(
     space: Space, tmp_path: Path, request: pytest.FixtureRequest
 ) -> Terminal:

@@ -63,6 +63,7 @@ def notify(queues: dict[str, Any]) -> dict[str, Any]:
     return next(each for each in queues["subscribers"] if each["subscriber"] == "notify")
 
 
+@pytest.mark.long
 async def test_erasure_of_many_photos_keeps_to_the_free_plan(
     fleet: Fleet, database: Database, cdn: PurgeApi
 ) -> None:

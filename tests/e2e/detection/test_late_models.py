@@ -114,6 +114,7 @@ async def test_model_that_fails_its_self_check_is_reported_with_a_remedy(
     assert reason in findings["running: models"]["text"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("has_open_nsfw", [False, True])
 async def test_worker_retries_until_it_has_the_nsfw_model(
     fleet: Fleet, tmp_path: Path, has_open_nsfw: bool

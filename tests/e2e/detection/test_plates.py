@@ -131,6 +131,7 @@ def _files() -> dict[str, bytes]:
     }
 
 
+@pytest.mark.long
 async def test_no_picture_or_text_has_the_number(fleet: Fleet, http: aiohttp.ClientSession) -> None:
     models = {
         "PHOTO_PLATE_MODEL": str(plate_model_folder()),

@@ -10,6 +10,8 @@ from asyncio.subprocess import PIPE, Process
 from collections.abc import Mapping
 from pathlib import Path
 
+import pytest
+
 from support.mock_hub import mock_hub
 from support.paths import SAMPLES
 from support.waiting import until
@@ -45,6 +47,7 @@ async def _read_until(process: Process, pattern: str) -> tuple[str, re.Match[str
     raise AssertionError(output)
 
 
+@pytest.mark.long
 async def test_submit_recognizes_the_photos_of_the_first_demo(tmp_path: Path) -> None:
     environment = {**os.environ, "PHOTO_HTTP_PORT": "0"}
     data = ("--data", tmp_path / "data")

@@ -410,6 +410,7 @@ async def test_troubleshooting(reader: Reader, space: Space) -> None:
     assert '{"stage":"resize","ready":0,"consumers":1,"paused":false}' in output
 
 
+@pytest.mark.long
 async def test_installation(newcomer: Reader, tmp_path: Path) -> None:
     shutil.copytree(ROOT / "src", tmp_path / "src")
     for name in ("pyproject.toml", "README.md", "LICENSE"):

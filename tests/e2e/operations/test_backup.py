@@ -305,6 +305,7 @@ def restic_recipe(word: str) -> str:
     return RESTIC + block.partition("./photo-pipeline restic")[2]
 
 
+@pytest.mark.long
 async def test_small_losses_need_no_full_restore_and_damage_is_noticed(
     old: Server, old_fleet: Fleet, photos: Library, repository: Path
 ) -> None:

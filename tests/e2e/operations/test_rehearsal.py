@@ -6,6 +6,8 @@ import sys
 from pathlib import Path
 from uuid import uuid4
 
+import pytest
+
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.backups import ROLES, Library
@@ -73,6 +75,7 @@ async def test_rehearsal_passes_only_with_whole_files(
     assert f"{photos.ids['kept']}/{original.name} is missing or damaged" in printed
 
 
+@pytest.mark.long
 async def test_snapshot_without_photos_needs_readable_documents(
     servers: EmbeddedServers, s3: S3Server, tmp_path: Path
 ) -> None:

@@ -45,6 +45,7 @@ async def take_down(photos: Library) -> None:
     await photos.remove("/owners/wombat")
 
 
+@pytest.mark.parametrize("terminal", ["local", "s3"], indirect=True)  # neither is long
 async def test_nothing_comes_back_and_nothing_else_is_lost(terminal: Terminal) -> None:
     space, (back_up, restore, repair) = terminal.space, terminal.steps()
     async with Fleet(space) as fleet, http_session() as http:
@@ -91,6 +92,7 @@ async def test_nothing_comes_back_and_nothing_else_is_lost(terminal: Terminal) -
     assert [data for data in stored if b"quokka" in data or b"wombat" in data] == []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("terminal", ["local"], indirect=True)
 @pytest.mark.parametrize("old_database", [False, True])
 async def test_lost_replacement_comes_from_the_archive(

@@ -100,6 +100,7 @@ async def test_pictures_in_files_cannot_be_fetched_from_elsewhere(fleet: Fleet) 
         await fleet.start_api(environment=REDIRECT)
 
 
+@pytest.mark.long
 async def test_a_folder_copied_to_s3_is_the_same_installation(
     fleet: Fleet, space: Space, s3: S3Server
 ) -> None:

@@ -15,7 +15,7 @@ PRESETS = """\
 gate = "hold"
 detect = { review = 0.1, block = 0.9 }
 """
-LANGUAGES = ("en-GB", "es-MX")
+LANGUAGES = ("en-GB", pytest.param("es-MX", marks=pytest.mark.long))
 WIDTHS = (320, 390, 640, 1280, 1920)
 """The third is a window of 1280 pixels at a zoom of 200 %."""
 DARK = "dark"
@@ -123,7 +123,10 @@ async def _overflows(page: Page) -> list[str]:
 
 
 @pytest.mark.timeout(1800)
-async def test_all_views_are_accessible(fleet: Fleet, browser: Browser, tmp_path: Path) -> None:
+@pytest.mark.parametrize("language", LANGUAGES)
+async def test_all_views_are_accessible(
+    fleet: Fleet, browser: Browser, tmp_path: Path, language: str
+) -> None:
     presets = tmp_path / "presets.toml"
     presets.write_text(PRESETS)
     api = await fleet.start_api(
@@ -131,24 +134,20 @@ async def test_all_views_are_accessible(fleet: Fleet, browser: Browser, tmp_path
         environment={"PHOTO_PRESETS_FILE": str(presets)},
     )
     views = await _fill(fleet, api, tmp_path)
-    found, complaints = [], []
-    for language in LANGUAGES:
-        async with await browser.new_context(locale=language, reduced_motion="reduce") as context:
-            page = await context.new_page()
-            seen = watch(page)
-            for view in views:
-                await _open(page, api.url, view, language)
-                for width in (*WIDTHS, DARK):
-                    if width == DARK:
-                        await page.emulate_media(color_scheme="dark")
-                    else:
-                        await page.set_viewport_size({"width": int(width), "height": 800})
-                    problems = [*await violations(page), *await _overflows(page)]
-                    found += [
-                        f"{view.route} {view.keys} in {language} at {width}: {each}"
-                        for each in problems
-                    ]
-                await page.emulate_media(color_scheme="light")
-            complaints += [text for text in seen.complaints if "404" not in text]
+    found = []
+    async with await browser.new_context(locale=language, reduced_motion="reduce") as context:
+        page = await context.new_page()
+        seen = watch(page)
+        for view in views:
+            await _open(page, api.url, view, language)
+            for width in (*WIDTHS, DARK):
+                if width == DARK:
+                    await page.emulate_media(color_scheme="dark")
+                else:
+                    await page.set_viewport_size({"width": int(width), "height": 800})
+                problems = [*await violations(page), *await _overflows(page)]
+                found += [f"{view.route} {view.keys} at {width}: {each}" for each in problems]
+            await page.emulate_media(color_scheme="light")
+        complaints = [text for text in seen.complaints if "404" not in text]
     assert found == []
     assert complaints == []

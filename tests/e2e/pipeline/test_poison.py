@@ -11,6 +11,7 @@ from typing import Any
 
 import aio_pika
 import aiohttp
+import pytest
 from aio_pika.abc import AbstractIncomingMessage
 
 from support.outcome_watcher import watching_outcomes
@@ -46,6 +47,7 @@ if "--stage=resize" in sys.orig_argv:
 '''
 
 
+@pytest.mark.long
 async def test_3_poison_photos_do_not_delay_17_others(
     fleet: Fleet, space: Space, tmp_path: Path
 ) -> None:

@@ -87,6 +87,7 @@ async def site(fleet, space, postgres, tmp_path):
     return Site(fleet, space, Caller(fleet.http, process.url), await postgres.new_database())
 
 
+@pytest.mark.long
 async def test_existing_library_moves_to_postgres_and_outlasts_an_outage(site, postgres):
     of_ada = await site.add_cat(owner="ada")
     of_bob = await site.add_cat(owner="bob")

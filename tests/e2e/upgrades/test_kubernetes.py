@@ -127,6 +127,7 @@ def test_upgrade_with_prune_keeps_the_data(cluster: Installation, release: str) 
     assert _data(cluster) == before
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("release", latest_first(since(VERSION_0_5)))
 def test_upgrade_since_0_5_needs_no_protection(cluster: Installation, release: Path) -> None:
     _install(cluster, release.name)

@@ -282,6 +282,7 @@ async def test_photos_and_messages_resume(
     assert (await fleet.status(api, ids["done"]))["status"] == "deleted"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("stored", LATEST_FIRST, indirect=True)
 async def test_one_job_adds_tags_and_changes_no_size_or_verdict(
     stored: Stored, fleet: Fleet, space: Space, database: Database

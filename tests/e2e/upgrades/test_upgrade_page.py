@@ -168,6 +168,7 @@ async def _check_newer_features(fleet: Fleet, api: Served, ids: dict[str, str]) 
     assert await _until_made(api, cat["srcset_auto"].split()[0], BROWSER) == ("AVIF", 160)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("release", LATEST_FIRST[:1], indirect=True)
 async def test_rollback_keeps_photos_that_used_new_features(
     fleet: Fleet, operator: Reader, old: dict[str, Any], presets: Path

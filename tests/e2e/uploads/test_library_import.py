@@ -132,6 +132,7 @@ def test_dry_run_needs_flat_memory(tmp_path: Path, unused_tcp_port: int) -> None
     assert peaks[1] < peaks[0] * 1.05
 
 
+@pytest.mark.long
 @pytest.mark.timeout(120 + PHOTOS)
 async def test_second_import_of_a_takeout_uploads_nothing(fleet: Fleet, tmp_path: Path) -> None:
     api = await fleet.start_api("api,resize,watermark,detect,reconcile")

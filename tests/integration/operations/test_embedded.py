@@ -401,6 +401,7 @@ async def test_a_moved_folder_opens_with_its_data_under_any_name(
     assert "badarg" not in log.read_text()  # how Erlang fails on a path beyond Latin-1
 
 
+@pytest.mark.long
 async def test_a_folder_keeps_its_servers_when_the_system_gets_others(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

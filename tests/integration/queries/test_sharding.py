@@ -105,6 +105,7 @@ async def outcomes(database, servers, paths):
         return found | {path: await documents_read(servers, get(path)) for path in paths}
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("no_recent_changes")
 async def test_sharding_changes_neither_responses_nor_documents_read(
     database, sharded, shards, monkeypatch
