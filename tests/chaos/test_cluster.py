@@ -23,6 +23,8 @@ from support.servers.processes import Fleet, Served, Space
 from support.servers.replica_set import primary_of
 from support.waiting import until
 
+pytestmark = pytest.mark.long
+
 PHOTO: Final = SAMPLES / "rocket-adobe-rgb.jpg"
 BURST: Final = 15
 RESUMED_WITHIN_S: Final = 30
@@ -76,7 +78,6 @@ async def cluster(data_folder: Path) -> AsyncIterator[EmbeddedCluster]:
         await asyncio.gather(*(node.kill() for node in cluster.rabbitmq))
 
 
-@pytest.mark.long
 async def test_losing_queue_leader_and_primary_loses_no_photo(
     cluster: EmbeddedCluster, tmp_path: Path
 ) -> None:
@@ -124,7 +125,6 @@ async def cluster_4(data_folder: Path) -> AsyncIterator[EmbeddedCluster]:
         await asyncio.gather(*(node.kill() for node in cluster.rabbitmq))
 
 
-@pytest.mark.long
 async def test_processing_resumes_while_the_leader_is_frozen(
     cluster_4: EmbeddedCluster, tmp_path: Path
 ) -> None:

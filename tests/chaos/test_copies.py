@@ -14,11 +14,10 @@ from support.waiting import until
 
 PICTURE = save(gaussian_noise((64, 48), 40, 1).convert("RGB"), "JPEG")
 OTHER = save(gaussian_noise((64, 48), 40, 2).convert("RGB"), "JPEG")
+LONG = [pytest.mark.long, pytest.mark.timeout(1800)]  # the job alone may take 500 s
 
 
-@pytest.mark.long
-@pytest.mark.timeout(1800)  # the larger job alone may take 500 s
-@pytest.mark.parametrize("count", [150, 3000])
+@pytest.mark.parametrize("count", [150, pytest.param(3000, marks=LONG)])
 async def test_all_copies_are_rejected_once(space: Space, count: int) -> None:
     async with Fleet(configured(space)) as fleet, http_session() as http:
         service = await fleet.start_api("api")  # a photo can be rejected before it is processed

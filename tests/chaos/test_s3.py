@@ -12,6 +12,8 @@ from support.servers.processes import Fleet, RoleProcess, Space
 from support.servers.s3 import CREDENTIALS, S3Server, s3_server
 from support.waiting import until
 
+pytestmark = pytest.mark.long
+
 PHOTO = SAMPLES / "cat-small.jpg"
 PHOTOS = 30  # so many that the stages still have some when S3 changes
 
@@ -23,7 +25,6 @@ async def s3(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[S3Server
         yield server
 
 
-@pytest.mark.long
 async def test_no_photo_is_lost_when_s3_is_killed(
     s3_fleet: Fleet, s3_space: Space, s3: S3Server
 ) -> None:
@@ -57,7 +58,6 @@ async def test_no_photo_is_lost_when_s3_is_killed(
                 assert len(await response.read()) == rendition["bytes"]
 
 
-@pytest.mark.long
 async def test_photos_wait_while_credentials_are_refused(s3_fleet: Fleet, s3: S3Server) -> None:
     fleet = s3_fleet
     api = await fleet.start_api("api,reconcile")
@@ -76,7 +76,6 @@ async def test_photos_wait_while_credentials_are_refused(s3_fleet: Fleet, s3: S3
     assert {entry["attempt"] for entry in timelines if entry["type"] == "stage.done"} == {1}
 
 
-@pytest.mark.long
 async def test_photos_wait_while_s3_may_only_be_read(s3_fleet: Fleet, s3: S3Server) -> None:
     fleet = s3_fleet
     api = await fleet.start_api("api,reconcile")
@@ -93,7 +92,6 @@ async def test_photos_wait_while_s3_may_only_be_read(s3_fleet: Fleet, s3: S3Serv
     assert "stage.retrying" not in worker.log.read_text()
 
 
-@pytest.mark.long
 async def test_a_worker_that_starts_without_s3_connects_to_rabbitmq_and_waits(
     fleet: Fleet, closed_port: int
 ) -> None:

@@ -16,6 +16,8 @@ import pytest
 from support.paths import ROOT
 from support.waiting import until
 
+pytestmark = pytest.mark.long
+
 BROKEN: Final = ROOT / "tests" / "broken"
 QUICK: Final = Path(__file__).with_name("quick_soak")
 WITHIN_S: Final = 500  # a busy machine; at rest it takes a minute
@@ -76,7 +78,6 @@ def _left_behind(folder: Path) -> list[str]:
     return found
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("mode", "servers", "changes"),
     [
@@ -102,7 +103,6 @@ async def test_60_photos_survive_killed_workers_and_servers(
     assert _left_behind(tmp_path / "soak") == []
 
 
-@pytest.mark.long
 async def test_a_pipeline_with_one_broken_line_fails_the_proof(tmp_path: Path) -> None:
     """Both run concurrently, because the soak waits a while before it reports a stuck photo."""
     # This seed kills the API three times while photos come in.
@@ -127,7 +127,6 @@ def _message_locations(soak: Soak) -> set[str]:
     return {photo["where"].rpartition(", ")[2] for photo in soak.report["stuck"]}
 
 
-@pytest.mark.long
 async def test_an_interrupted_soak_leaves_neither_process_nor_file(tmp_path: Path) -> None:
     folder = tmp_path / "soak"
     process = await _start(folder, "--photos", "500", "--seed", "1")

@@ -25,6 +25,8 @@ from support.servers.commands import NO_UNDERSTANDING, run_command
 from support.servers.processes import Fleet, Space
 from support.waiting import until
 
+pytestmark = pytest.mark.long
+
 PRESETS = """
 [cars]
 resize.sizes = [1280]
@@ -131,7 +133,6 @@ def _files() -> dict[str, bytes]:
     }
 
 
-@pytest.mark.long
 async def test_no_picture_or_text_has_the_number(fleet: Fleet, http: aiohttp.ClientSession) -> None:
     models = {
         "PHOTO_PLATE_MODEL": str(plate_model_folder()),
@@ -173,7 +174,6 @@ async def test_no_picture_or_text_has_the_number(fleet: Fleet, http: aiohttp.Cli
     assert not shows_number(_open((await _public(owner, photo_id))["1280-blurred"]))
 
 
-@pytest.mark.long
 async def test_photo_waits_unpublished_until_the_model_arrives(
     fleet: Fleet, space: Space, http: aiohttp.ClientSession, tmp_path: Path
 ) -> None:
@@ -206,7 +206,6 @@ async def test_photo_waits_unpublished_until_the_model_arrives(
     assert ended.status == 0, ended
 
 
-@pytest.mark.long
 @pytest.mark.usefixtures("photos_in_files")
 async def test_release_0_7_publishes_nothing(
     fleet: Fleet, http: aiohttp.ClientSession, tmp_path: Path

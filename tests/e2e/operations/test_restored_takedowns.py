@@ -45,7 +45,7 @@ async def take_down(photos: Library) -> None:
     await photos.remove("/owners/wombat")
 
 
-@pytest.mark.parametrize("terminal", ["local", "s3"], indirect=True)  # neither is long
+@pytest.mark.parametrize("terminal", ["local", "s3"], indirect=True)  # CI runs this test on S3 too
 async def test_nothing_comes_back_and_nothing_else_is_lost(terminal: Terminal) -> None:
     space, (back_up, restore, repair) = terminal.space, terminal.steps()
     async with Fleet(space) as fleet, http_session() as http:

@@ -125,7 +125,7 @@ async def memory_alarm(servers: EmbeddedServers) -> AsyncIterator[None]:
 
     await evaluate(servers, "vm_memory_monitor:set_vm_memory_high_watermark(0.0001)")
     try:
-        # Another process raises the alarm. It tells the connections before it responds.
+        # RabbitMQ raises the alarm a moment later. Once it is listed, publishers are blocked.
         await until(is_raised)
         yield
     finally:
