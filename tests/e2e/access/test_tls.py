@@ -76,12 +76,14 @@ async def test_servers_of_an_unknown_ca_are_not_trusted(
         def refuses() -> bool:
             return reason in api.log.read_text()
 
+        async def readiness_names_the_reason() -> bool:
+            async with fleet.http.get(f"{api.url}/readyz") as response:
+                assert response.status == 503
+                checks = (await response.json())["checks"]
+            return checks["mongodb"].endswith(reason) and checks["rabbitmq"].endswith(reason)
+
         await until(refuses)
-        async with fleet.http.get(f"{api.url}/readyz") as response:
-            assert response.status == 503
-            checks = (await response.json())["checks"]
-        assert checks["mongodb"].endswith(reason)
-        assert checks["rabbitmq"].endswith(reason)
+        await until(readiness_names_the_reason)  # a check may time out while the process starts
 
 
 @pytest.mark.parametrize(
