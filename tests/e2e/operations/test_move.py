@@ -2,7 +2,6 @@
 
 import asyncio
 import os
-import re
 import sys
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -12,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from support.logs import unexpected_warnings
 from support.manual import blocks, page, section
 from support.paths import ROOT, SAMPLES
 from support.programs import mongodump
@@ -56,8 +56,7 @@ async def test_all_photos_and_dead_letters_move_to_other_servers(
     async with _running(tmp_path, "--role all --embedded") as old:
         ids = [await fleet.upload(old, SAMPLES / "cat-small.jpg")]
         await fleet.outcomes(old, ids)
-        # A healthy first start does not warn.
-        assert not re.findall(r'.*"level": "(?:warning|error|critical)".*', old.log.read_text())
+        assert unexpected_warnings(old.log) == []
         ids.append(await fleet.upload(old, damaged))
         before = await fleet.outcomes(old, ids)
         ids += [await fleet.upload(old, SAMPLES / "dandelion-16mp.jpg") for _ in range(5)]

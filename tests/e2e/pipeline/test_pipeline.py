@@ -11,6 +11,7 @@ from typing import Any
 from PIL import ExifTags, Image
 
 from photo_pipeline.domain.pipeline import SUBSCRIBERS
+from support.logs import unexpected_warnings
 from support.outcome_watcher import watching_outcomes
 from support.paths import ROOT, SAMPLES
 from support.servers.held_stage import held_at_work
@@ -123,7 +124,7 @@ async def test_startup_logs_no_warnings(fleet: Fleet) -> None:
     assert await process.terminate() == 0
     records = [json.loads(line) for line in process.log.read_text().splitlines()]
     assert records
-    assert [line for line in records if line["level"] not in ("debug", "info")] == []
+    assert unexpected_warnings(process.log) == []
 
 
 async def test_usage_error_exits_with_2(fleet: Fleet) -> None:
