@@ -5,7 +5,7 @@ import json
 import os
 import re
 import time
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -16,6 +16,7 @@ from aiohttp import web
 from playwright.async_api import Browser, Page, Route, async_playwright, expect
 
 from support.paths import ROOT
+from support.waiting import DEADLINE_S
 
 AXE = ROOT / "node_modules" / "axe-core" / "axe.min.js"
 CHROMIUM = "/usr/lib/chromium/chromium-headless-shell"  # half the CPU time of a whole Chromium
@@ -31,6 +32,8 @@ SHORT_LIVED_PAGES = "--js-flags=--no-opt --no-maglev"
 """A test closes its page before optimised code pays off."""
 EXPECT_TIMEOUT_MS = 20_000
 """Long enough for a busy machine, but too short for the web UI's own refresh after 30 s."""
+DEADLINE_MS = DEADLINE_S * 1000
+"""The timeout of a step that waits for the pipeline, and not only for the web UI."""
 
 
 def noon_zone() -> str:
@@ -113,6 +116,26 @@ async def violations(page: Page, *, within: str | None = None) -> list[str]:
         within,
     )
     return found
+
+
+async def route_once(
+    page: Page, url: str | re.Pattern[str], handler: Callable[[Route], Awaitable[None]]
+) -> None:
+    """Let *handler* take the first request for *url*, and pass all later requests on.
+
+    The route stays, because a request can hang if it starts while Playwright removes a route.
+    """
+    is_used = False
+
+    async def handle_first(route: Route) -> None:
+        nonlocal is_used
+        if is_used:
+            await route.fallback()
+            return
+        is_used = True
+        await handler(route)
+
+    await page.route(url, handle_first)
 
 
 async def show_only(page: Page, path: str) -> None:

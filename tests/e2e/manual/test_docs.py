@@ -13,6 +13,7 @@ from playwright.async_api import Page, Route, expect
 
 from photo_pipeline.client import Client, RefusedError
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from support.browser import route_once
 from support.exports import takeout_json, write_files
 from support.guides import UNDERSTANDING, Reader, reading, reading_guides
 from support.manual import PAGES, blocks, page, section
@@ -197,11 +198,12 @@ async def test_javascript(reader: Reader, page: Page, tmp_path: Path) -> None:
 
     await client.set_owner("4711", max_per_day=2)
     outage = {"status": 503, "headers": {"Access-Control-Allow-Origin": "*"}}
-    await page.route(re.compile("/tus/."), lambda route: route.fulfill(**outage), times=1)  # HEAD
-    await page.route(re.compile("/tus/."), lambda route: route.abort(), times=1)  # the first PATCH
+    await route_once(page, re.compile("/tus/."), lambda route: route.fulfill(**outage))  # HEAD
+    await route_once(page, re.compile("/tus/."), lambda route: route.abort())  # the first PATCH
     photo = await client.wait(await upload(CAT))
     assert (photo.status, photo.owner, photo.creator) == ("done", "4711", "Ada Lovelace")
     assert requests.count(f"POST {reader.url}/tus/") == 1
+    await page.unroute_all()  # while a route exists, Playwright responds to CORS preflights itself
 
     await page.evaluate("() => { const later = Date.now() + 31 * 60_000; Date.now = () => later }")
     assert await upload(CAT) != photo.id

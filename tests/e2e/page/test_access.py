@@ -8,7 +8,7 @@ from playwright.async_api import Page, expect
 from photo_pipeline.api.access.api_keys.key_limits import KeyLimits
 from photo_pipeline.api.access.api_keys.keys import key_line, make_key
 from photo_pipeline.api.access.caller import Scope
-from support.browser import Seen, drop
+from support.browser import DEADLINE_MS, Seen, drop
 from support.paths import SAMPLES
 from support.servers.processes import Fleet
 
@@ -98,7 +98,7 @@ async def test_a_reader_sees_why_a_photo_failed(
     await page.keyboard.press("Enter")
     await expect(page.get_by_role("heading", name="Drop photos anywhere")).to_be_visible()
     await drop(page, [damaged])
-    await page.locator(".tile.failed").click(timeout=60_000)
+    await page.locator(".tile.failed").click(timeout=DEADLINE_MS)
     await page.get_by_text("Details").click()
     await expect(page.get_by_text("unreadable_image", exact=True)).to_be_visible()
     await page.goto(f"{api.url}/#/operations")

@@ -12,6 +12,7 @@ import pytest
 from PIL import Image
 from playwright.async_api import Browser, Page, Route, expect
 
+from support.browser import route_once
 from support.page_service import PageService, page_service
 
 EXAMPLES = json.loads(files("photo_pipeline.api.contract").joinpath("examples.json").read_text())
@@ -155,6 +156,6 @@ async def test_a_key_that_is_typed_during_the_start_is_kept(
 
 
 async def test_start_survives_a_broken_connection(service: PageService, page: Page) -> None:
-    await page.route("**/session", lambda route: route.abort(), times=1)
+    await route_once(page, "**/session", lambda route: route.abort())
     await page.goto(service.url)
     await expect(page.locator("body[data-scopes~=upload]")).to_be_attached()

@@ -12,7 +12,7 @@ from playwright.async_api import Page, Route, WebSocketRoute, expect
 from photo_pipeline.domain.photo import StageSlot
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.status import PhotoStatus, StageStatus
-from support.browser import Seen, drop
+from support.browser import DEADLINE_MS, Seen, drop
 from support.gallery import gallery
 from support.labelled_photos import ALT_TEXT, label
 from support.paths import SAMPLES
@@ -20,7 +20,6 @@ from support.pipeline import make_photo
 from support.servers.processes import Fleet, RoleProcess
 from support.waiting import until
 
-WITHIN_MS = 60_000
 MAX_TILES = 150
 
 
@@ -186,7 +185,7 @@ async def test_photos_are_found_by_name_folder_and_day(
     await page.goto(api.url)
     await expect(page.get_by_role("button", name="Choose photos")).to_be_visible()
     await drop(page, [tmp_path / "Iceland"])
-    await expect(page.locator(".tile.ready img")).to_have_count(2, timeout=WITHIN_MS)
+    await expect(page.locator(".tile.ready img")).to_have_count(2, timeout=DEADLINE_MS)
     await page.keyboard.press("/")
     await page.keyboard.type("2041 harb")
     await page.keyboard.press("Enter")

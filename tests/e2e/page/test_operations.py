@@ -13,7 +13,7 @@ from playwright.async_api import Browser, Page, expect
 
 from photo_pipeline.domain.photo import utc_now
 from support.broken_resize import break_resize
-from support.browser import Seen, noon_zone, watch
+from support.browser import DEADLINE_MS, Seen, noon_zone, watch
 from support.operations import operations
 from support.owners import Caller
 from support.paths import SAMPLES
@@ -23,7 +23,6 @@ from support.servers.processes import Fleet, RoleProcess, Space
 from support.waiting import until
 
 FAST_RETRIES = {"PHOTO_RETRY_DELAYS_S": "0.1"}
-WITHIN_MS = 60_000
 
 
 async def test_failure_group_gets_a_dry_run_and_a_replay(
@@ -44,23 +43,25 @@ async def test_failure_group_gets_a_dry_run_and_a_replay(
 
     await page.goto(f"{api.url}/#/operations")
     await expect(page.get_by_role("heading", level=1)).to_have_text(
-        "3 photos failed. Everything else is fine.", timeout=WITHIN_MS
+        "3 photos failed. Everything else is fine.", timeout=DEADLINE_MS
     )
     failures = page.get_by_role("region", name="Failures by cause")
     await expect(failures.get_by_role("button", name="The file is damaged")).to_be_visible()
     await expect(failures.get_by_role("link", name="2.png")).to_be_visible()
     await failures.get_by_role("button", name="Test one").click()
-    await expect(failures).to_contain_text("It still fails with the same error.", timeout=WITHIN_MS)
+    await expect(failures).to_contain_text(
+        "It still fails with the same error.", timeout=DEADLINE_MS
+    )
 
     assert await broken.terminate() == 0
     await fleet.start("resize", environment=FAST_RETRIES)
     await failures.get_by_role("button", name="Test one").click()
-    await expect(failures).to_contain_text("It works now", timeout=WITHIN_MS)
+    await expect(failures).to_contain_text("It works now", timeout=DEADLINE_MS)
     await failures.get_by_role("button", name="Replay all 3").click()
-    await expect(failures).to_contain_text("Nothing has failed.", timeout=WITHIN_MS)
+    await expect(failures).to_contain_text("Nothing has failed.", timeout=DEADLINE_MS)
     assert {d["status"] for d in await fleet.outcomes(api, ids)} == {"done"}
     await page.get_by_role("link", name="Photos", exact=True).click()
-    await expect(page.locator(".tile.ready")).to_have_count(3, timeout=WITHIN_MS)
+    await expect(page.locator(".tile.ready")).to_have_count(3, timeout=DEADLINE_MS)
     assert seen.complaints == []
 
 
@@ -72,7 +73,7 @@ async def test_failure_group_is_discarded_after_confirmation(
     await fleet.outcome(api, await fleet.upload(api, damaged))
     await page.goto(f"{api.url}/#/operations")
     failures = page.get_by_role("region", name="Failures by cause")
-    await failures.get_by_role("button", name="Discard").click(timeout=WITHIN_MS)
+    await failures.get_by_role("button", name="Discard").click(timeout=DEADLINE_MS)
     await expect(failures).to_contain_text("Remove it from this list?")
     await failures.get_by_role("button", name="Discard 1").click()
     await expect(failures).to_contain_text("Nothing has failed.")
@@ -96,20 +97,20 @@ async def test_job_resumes_and_shows_its_progress(
     await expect(second.locator("b")).to_have_text("Reprocess: 1 photo, cat")
     await expect(first).to_contain_text("Paused · 0 of 1")
     await first.get_by_role("button", name="Resume").click()
-    await expect(first).to_contain_text("Done · 1 of 1", timeout=WITHIN_MS)
+    await expect(first).to_contain_text("Done · 1 of 1", timeout=DEADLINE_MS)
     await second.get_by_role("button", name="Stop").click()
     await expect(second).to_contain_text("Stopped · 0 of 1")
     await expect(jobs.get_by_role("button")).to_have_count(0)
 
     await page.get_by_role("button", name="Pause watermark").click()
     await expect(page.get_by_role("heading", level=1)).to_have_text(
-        "Watermark is paused.", timeout=WITHIN_MS
+        "Watermark is paused.", timeout=DEADLINE_MS
     )
     again = page.get_by_role("button", name="Resume watermark")
     await expect(again).to_be_focused()
     await again.click()
     await expect(page.get_by_role("heading", level=1)).to_have_text(
-        "All is well.", timeout=WITHIN_MS
+        "All is well.", timeout=DEADLINE_MS
     )
     assert seen.complaints == []
 
@@ -256,17 +257,17 @@ async def test_headline_reports_retrying_webhooks_and_owed_purges(
         await page.goto(f"{api.url}/#/operations")
         headline = page.get_by_role("heading", level=1)
         await expect(headline).to_have_text(
-            "1 event is waiting for a retry. Everything else is fine.", timeout=WITHIN_MS
+            "1 event is waiting for a retry. Everything else is fine.", timeout=DEADLINE_MS
         )
 
         cdn.down = True
         await fleet.http.delete(f"{api.url}/owners/ada", raise_for_status=True)
         await expect(headline).to_have_text(
-            "1 photo has not been purged from the cache.", timeout=WITHIN_MS
+            "1 photo has not been purged from the cache.", timeout=DEADLINE_MS
         )
         await expect(page.locator(".operations header")).to_contain_text("returned 500")
         await expect(page.get_by_role("region", name="Jobs")).to_contain_text(
-            "waiting for 1 cache purge", timeout=WITHIN_MS
+            "waiting for 1 cache purge", timeout=DEADLINE_MS
         )
     assert seen.complaints == []
 
@@ -295,7 +296,7 @@ async def test_problems_of_other_processes_are_named(
         "The storage is full, so uploads are refused; photo-pipeline empty-trash frees space. "
         "Search cannot use PostgreSQL. "
         "A detection model is missing. No subscriber is running for Webhooks.",
-        timeout=WITHIN_MS,
+        timeout=DEADLINE_MS,
     )
     header = page.locator(".operations header")
     await expect(header).to_contain_text("the detector 'objects' (model file missing)")
@@ -328,7 +329,7 @@ async def test_problems_of_other_processes_are_named(
     await asyncio.gather(
         fleet.start("notify"), full.terminate(), workers.terminate(), search.terminate()
     )
-    await expect(headline).to_have_text("All is well.", timeout=WITHIN_MS)
+    await expect(headline).to_have_text("All is well.", timeout=DEADLINE_MS)
 
 
 async def test_missing_reconcile_and_search_are_named(
@@ -343,14 +344,14 @@ async def test_missing_reconcile_and_search_are_named(
     await page.get_by_role("link", name="Operations").click()
     headline = page.locator(".operations h1")
     await expect(headline).to_have_text(
-        "No “reconcile” process is ready. No “search” process is ready.", timeout=WITHIN_MS
+        "No “reconcile” process is ready. No “search” process is ready.", timeout=DEADLINE_MS
     )
     await expect(page.get_by_text("photo-pipeline --role reconcile,search")).to_be_visible()
     before_start = await run_command("check", "--role", "monitor", environment=environment)
     assert "no process with this role" not in before_start.output
 
     await fleet.start("reconcile")
-    await expect(headline).to_have_text("No “search” process is ready.", timeout=WITHIN_MS)
+    await expect(headline).to_have_text("No “search” process is ready.", timeout=DEADLINE_MS)
 
     async def check_names_search() -> bool:  # a report of the start-up may still hide it
         ended = await run_command("check", "--role", "monitor", environment=environment)

@@ -4,7 +4,7 @@ import re
 
 from playwright.async_api import Page, expect
 
-from support.browser import Seen, drop, violations
+from support.browser import DEADLINE_MS, Seen, drop, violations
 from support.gallery import gallery
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES
@@ -61,7 +61,7 @@ async def test_token_opens_its_owners_gallery(
         await _sign_in(page, ada)
         await expect(page.get_by_role("heading", name="Drop photos anywhere")).to_be_visible()
         await drop(page, [CAT])
-        await expect(tiles).to_have_text([CAT.name], timeout=60_000)
+        await expect(tiles).to_have_text([CAT.name], timeout=DEADLINE_MS)
         await expect(page.get_by_role("region", name="Uploads")).to_contain_text("1 photo ready")
         for name in ("one.jpg", "two.jpg"):
             await ada.upload(CAT.read_bytes(), filename=name)

@@ -123,7 +123,7 @@ async def test_owner_restores_only_own_deletions(
     await expect(page.locator(".picture img")).to_be_visible()
     await expect(page.get_by_role("heading", name="own.jpg")).to_be_focused()
     undo_toast = page.get_by_text("1 photo deleted.")
-    await expect(undo_toast).to_be_hidden(timeout=20_000)  # it expires by itself after 30 s
+    await expect(undo_toast).to_be_hidden()  # before it expires by itself after 30 s
 
     await ada.delete(own)
     await expect(page.get_by_role("button", name="Restore")).to_be_visible()

@@ -7,7 +7,7 @@ import pytest
 from playwright.async_api import Locator, Page, expect
 
 from photo_pipeline.domain.runs.job import JobState
-from support.browser import Seen, drop, violations
+from support.browser import DEADLINE_MS, Seen, drop, violations
 from support.gallery import gallery
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES
@@ -189,7 +189,7 @@ async def test_uploads_are_private_after_a_reload(
     if not keeps_files:
         await page.get_by_role("button", name="Choose the files").wait_for()
         await drop(page, [CAT, large])
-    await expect(page.locator(".dock")).to_contain_text("2 photos ready", timeout=60_000)
+    await expect(page.locator(".dock")).to_contain_text("2 photos ready", timeout=DEADLINE_MS)
     async with fleet.http.get(f"{api.url}/photos") as response:
         items = (await response.json())["items"]
     assert [item["private"] for item in items] == [was_private or not keeps_files] * 2

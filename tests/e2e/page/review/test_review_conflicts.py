@@ -10,6 +10,7 @@ from playwright.async_api import Browser, Page, Route, expect
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.status import PhotoStatus
 from support.api import Client, api_over
+from support.browser import route_once
 from support.page_service import picture
 from support.pipeline import World, make_photo
 
@@ -104,7 +105,7 @@ async def test_undo_works_after_a_lost_response(review: Review, page: Page) -> N
 
     await review.open(page)
     await _look(page)
-    await page.route(f"**/review/{review.ids[0]}", lose, times=1)
+    await route_once(page, f"**/review/{review.ids[0]}", lose)
     await page.keyboard.press("a")
     await expect(page.locator("#toast")).to_contain_text("was not confirmed")
     assert await review.verdicts() == ["approved", "review"]

@@ -8,7 +8,7 @@ from pathlib import Path
 from PIL import Image
 from playwright.async_api import Browser, Page, Route, expect
 
-from support.browser import Cable, Seen, drop, watch
+from support.browser import DEADLINE_MS, Cable, Seen, drop, watch
 from support.dng import dng
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess
@@ -24,7 +24,6 @@ FIVE = [
         "photographer-gray.jpg",
     )
 ]
-WITHIN_MS = 60_000
 
 
 async def _choose(page: Page, files: list[Path]) -> None:
@@ -39,7 +38,7 @@ async def _names(fleet: Fleet, api: RoleProcess) -> list[str]:
 
 
 async def _expect_ready(page: Page, number: int) -> None:
-    await expect(page.locator(".tile.ready img")).to_have_count(number, timeout=WITHIN_MS)
+    await expect(page.locator(".tile.ready img")).to_have_count(number, timeout=DEADLINE_MS)
     await expect(page.locator(".tile")).to_have_count(number)
 
 
@@ -111,7 +110,7 @@ async def test_damaged_photo_shows_its_error_and_other_files_are_refused(
     await page.goto(api.url)
     await _choose(page, [damaged, text])
     tile = page.locator(".tile.failed")
-    await expect(tile).to_contain_text("The file is damaged", timeout=WITHIN_MS)
+    await expect(tile).to_contain_text("The file is damaged", timeout=DEADLINE_MS)
     await expect(page.locator(".tile")).to_have_count(1)
     await expect(page.get_by_role("region", name="Uploads")).to_contain_text("2 failed")
     await expect(page.get_by_role("button", name="again")).to_have_count(0)
@@ -198,7 +197,9 @@ async def test_reconnect_leaves_nothing_stale_or_duplicated(
     await _expect_ready(page, 2)
     await _choose(page, FIVE[2:4])
     await cable.cut()
-    await expect(page.get_by_text("Reconnecting. Last updated at")).to_be_visible(timeout=WITHIN_MS)
+    await expect(page.get_by_text("Reconnecting. Last updated at")).to_be_visible(
+        timeout=DEADLINE_MS
+    )
     await fleet.outcome(api, await fleet.upload(api, FIVE[4]))
     await cable.plug()
     await _expect_ready(page, 5)
