@@ -16,6 +16,7 @@ from photo_pipeline.running.garbage import collect_seldom, keep_freed_memory
 from photo_pipeline.settings import WorkSettings
 from support.fakes import missing_queries
 from support.models import OPEN_NSFW, USUAL_NSFW_MODEL, change_model_settings, download_models
+from support.servers.forked_python import end_forked_python
 from support.servers.shared_database import stop_shared_database
 from support.servers.template import end_templates
 from support.waiting import until
@@ -95,6 +96,7 @@ def no_process_left() -> Iterator[None]:
     """Fail the run if a child process outlives all tests and fixtures."""
     yield
     end_templates()
+    end_forked_python()
     stop_shared_database()
     left = [child.as_dict(["pid", "name", "cmdline"]) for child in psutil.Process().children()]
     assert not left, f"tests have left child processes: {left}"

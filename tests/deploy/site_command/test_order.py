@@ -39,7 +39,8 @@ HEAD = "git rev-parse HEAD"
 def test_install_can_be_repeated_and_shows_no_secret(tmp_path: Path) -> None:
     clone = new_clone(tmp_path)
 
-    failed = clone.run(INSTALL, ANSWERS, FAIL_AT="*run*backup")
+    # Unlike a fork, a new interpreter shows whether each step imports what it needs.
+    failed = clone.run(INSTALL, ANSWERS, FAIL_AT="*run*backup", STEP_PYTHON=sys.executable)
     repeated = clone.succeed(INSTALL)
 
     assert failed.status

@@ -49,4 +49,4 @@ async def assert_found(http: ClientSession, description: str, photo_id: str) -> 
         page = await get_json(http, "/photos", about=description, limit="200")
         return photo_id in {item["id"] for item in page["items"]}
 
-    await until(found, within_s=60)
+    await until(found)

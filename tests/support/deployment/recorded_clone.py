@@ -1,7 +1,8 @@
 """Run ``./photo-pipeline`` in a clone whose Docker only records what it is asked to start.
 
 Compose itself resolves every configuration, git is real, and so are the steps that read and write
-the site's files. tests/containers runs the script with an engine.
+the site's files. The steps are forks, unless a test sets STEP_PYTHON to a real interpreter.
+tests/containers runs the script with an engine.
 """
 
 import os
@@ -20,6 +21,7 @@ from support.deployment.site import add_program
 from support.manual import blocks, page
 from support.paths import ROOT
 from support.programs import docker_compose
+from support.servers.forked_python import forked_python
 
 INSTALL: Final = blocks("sh", page("start/going-live"))[0].strip()
 BACKUP_SECRET: Final = "secret-of-the-backups"  # noqa: S105  # of no bucket
@@ -37,13 +39,23 @@ fi
 case $call in ${FAIL_AT:-nothing}) echo "the planted failure" >&2; exit "${FAIL_WITH:-1}" ;; esac
 case $call in
   "docker compose version --short") echo "${COMPOSE_VERSION:-2.26.1}" ;;
+  "docker compose "*" deploy/base/image.yml config --images")
+    # The script asks before each step. Compose answers once for the same files and variable.
+    inputs=$(cat .env deploy/base/image.yml 2>&1; echo "${PIPELINE_IMAGE:-}")
+    if [ "$inputs" != "$(cat "$state/image-inputs" 2>/dev/null)" ]; then
+      shift
+      name=$("$COMPOSE" "$@") || exit
+      echo "$name" >"$state/image-name"
+      printf '%s\n' "$inputs" >"$state/image-inputs"
+    fi
+    cat "$state/image-name" ;;
   "docker compose"*" config"*) shift; exec "$COMPOSE" "$@" ;;
   "docker volume inspect "*) [ -e "$state/volumes" ] ;;
   "step ready") [ -e "$state/image" ] ;;
   "step "*)
     while [ "$1" != photo_pipeline.cli.site_steps ]; do shift; done
     shift
-    exec "$PYTHON" -m support.deployment.steps_without_servers "$@" ;;
+    exec "$STEP_PYTHON" -m support.deployment.steps_without_servers "$@" ;;
   *" build "*) touch "$state/image" ;;
   "docker compose up "* | "docker compose start "*)
     touch "$state/volumes" "$state/running"
@@ -111,6 +123,7 @@ class RecordedClone:
             "PATH": f"{self.folder}/programs:{os.environ['PATH']}",
             "HOME": "/nonexistent",
             "PYTHON": sys.executable,
+            "STEP_PYTHON": str(forked_python()),
             "PYTHONPATH": f"{ROOT / 'src'}:{ROOT / 'tests'}",
             "COMPOSE": str(docker_compose()),
             **{f"GIT_{who}_NAME": "Test" for who in ("AUTHOR", "COMMITTER")},

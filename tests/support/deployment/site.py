@@ -10,6 +10,7 @@ from pathlib import Path
 
 from support.deployment.containers import copy_deployment
 from support.paths import ROOT
+from support.servers.forked_python import forked_python
 
 WRITE_FILES = r"""
 deploy/compose/make-env >> .env
@@ -64,7 +65,7 @@ deploy/compose/pack-worker | ssh worker tar --extract --same-permissions --direc
 WITHOUT_ENGINE = """
 docker() {  # runs the command of "docker compose run … api init" here, and ignores all others
   while [ $# != 0 ] && [ "$1" != init ]; do shift; done
-  [ $# = 0 ] || "$PYTHON" -m photo_pipeline "$@"
+  [ $# = 0 ] || "$FORKED_PYTHON" -m photo_pipeline "$@"
 }
 crontab() { [ "$1" = -l ] || cat >crontab; }
 """
@@ -74,6 +75,7 @@ def run_commands(checkout: Path, commands: str) -> subprocess.CompletedProcess[s
     variables = {
         "PATH": f"{checkout}/programs:{os.environ['PATH']}",
         "PYTHON": sys.executable,
+        "FORKED_PYTHON": str(forked_python()),
         "PYTHONPATH": str(ROOT / "src"),
         "DOCKER_HOST": "unix:///nonexistent",  # so make-env sets a key, as on older Docker
     }

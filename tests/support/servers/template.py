@@ -22,6 +22,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Mapping, Sequence
+from datetime import timedelta
 from importlib import import_module
 from pathlib import Path
 
@@ -36,6 +37,8 @@ SIGLIP_TEMPLATE = "siglip"
 """Requested in place of a module."""
 RESTORE_WATCH = "TEST_RESTORE_WATCH_S"
 """A variable that replaces the time for which a forked restore watches the storage."""
+MIN_FILE_AGE = "TEST_MIN_FILE_AGE_S"
+"""A variable that replaces the age below which a forked command ignores a stored file."""
 PR_SET_PDEATHSIG = 1  # prctl(2)
 SYS_PIDFD_OPEN = 434  # the same on x86-64 and ARM
 MODULES = (
@@ -199,10 +202,14 @@ async def _start_siglip_template(first: Forks) -> Forks:
 
 
 class Template:
-    """The process that forks for each request, and ends with the test process."""
+    """The process that forks for each request, and ends with the test process.
 
-    def __init__(self, channel: socket.socket) -> None:
+    Each connection to *listener* is a further channel for requests.
+    """
+
+    def __init__(self, channel: socket.socket, listener: socket.socket | None = None) -> None:
         self._first = channel
+        self._listeners = [listener] if listener else []
         self._running: dict[socket.socket, dict[int, int]] = {channel: {}}
         """The forks of each channel: pid by descriptor."""
 
@@ -210,9 +217,12 @@ class Template:
         """Return in each fork, with the module that it should run."""
         while True:
             forks = {fork: channel for channel, forks in self._running.items() for fork in forks}
-            for ready in select.select([*self._running, *forks], [], [])[0]:
+            for ready in select.select([*self._running, *forks, *self._listeners], [], [])[0]:
                 if ready in forks:
                     self._report(forks[ready], ready)
+                elif ready in self._listeners:
+                    channel, _ = ready.accept()
+                    self._running[channel] = {}
                 elif ready in self._running and (module := self._serve(ready)):
                     return module
 
@@ -234,6 +244,8 @@ class Template:
         own, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         if (pid := os.fork()) == 0:
             own.close()
+            for listener in self._listeners:
+                listener.close()
             for other, forks in self._running.items():
                 other.close()
                 for fork in forks:
@@ -290,6 +302,9 @@ def become(request: bytes, files: Sequence[int], channel: socket.socket) -> str:
         if RESTORE_WATCH in environment:
             running_site = import_module("photo_pipeline.tools.backup.running_site")
             running_site.WATCH_S = float(environment[RESTORE_WATCH])
+        if MIN_FILE_AGE in environment:
+            inventory = import_module("photo_pipeline.storage.inventory")
+            inventory.MIN_AGE = timedelta(seconds=float(environment[MIN_FILE_AGE]))
     else:
         channel.close()
     return module
@@ -321,11 +336,11 @@ async def fork_text_model(forks: Forks, arguments: Sequence[str]) -> ForkedProce
     return process
 
 
-def serve_forks() -> str:
+def serve_forks(listener: socket.socket | None = None) -> str:
     """Serve the socket on standard input; return in each fork, with the module to run."""
     gc.collect()
     gc.freeze()  # so that a collection in a fork copies no pages
-    return Template(socket.socket(fileno=os.dup(0))).wait()
+    return Template(socket.socket(fileno=os.dup(0)), listener).wait()
 
 
 def main() -> int:
