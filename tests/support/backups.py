@@ -5,7 +5,6 @@ import os
 import shlex
 import sys
 import time
-from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -15,12 +14,12 @@ import pytest
 from photo_pipeline.client import Client
 from support.manual import blocks, page, section
 from support.owners import KEYS, Caller
-from support.paths import ROOT
 from support.pictures import gaussian_noise, save
 from support.programs import mongodump
 from support.servers.commands import NO_UNDERSTANDING, forking_functions
 from support.servers.processes import Space
 from support.servers.s3 import REGION, S3Server
+from support.servers.template import MIN_FILE_AGE
 from support.waiting import DEADLINE_S, until
 
 PRESETS = """
@@ -37,10 +36,7 @@ resize.sizes = [160]
 """
 SIGNING_SECRET = "a-secret-for-signed-urls"  # noqa: S105
 ROLES = "api,resize,reconcile"
-NO_MIN_AGE = """
-import datetime, photo_pipeline.storage.inventory as inventory
-inventory.MIN_AGE = datetime.timedelta(seconds=-5)
-"""
+NO_MIN_AGE = {MIN_FILE_AGE: "-5"}
 """Lets the commands see uploads that are less than a minute old, where files cannot be aged."""
 
 
@@ -60,7 +56,8 @@ class Terminal:
             restore = f"{restore.splitlines()[0]}\n{s3_restore}"
         return back_up, restore, repair
 
-    async def run(self, commands: str, status: int = 0, *, within_s: float = 200) -> str:
+    async def run(self, commands: str, status: int = 0, *, within_s: float | None = None) -> str:
+        variables = {**os.environ, **self.space.environment, **NO_UNDERSTANDING}
         storage = self.space.environment["PHOTO_STORAGE_URL"].partition("?")[0]
         for place, actual in (
             ("/srv/photos/", f"{self.space.storage}/"),
@@ -72,22 +69,22 @@ class Terminal:
         if self.s3:
             options = shlex.join(["--endpoint-url", self.s3.endpoint, "--region", REGION])
             commands = commands.replace("aws s3", f"aws {options} s3")
-            (self.folder / "sitecustomize.py").write_text(NO_MIN_AGE)
+            variables |= NO_MIN_AGE
         else:
             for original in self.space.storage.glob("originals/**/*"):
                 os.utime(original, (time.time() - 3600,) * 2)
         programs = (Path(sys.executable).parent, mongodump().parent, os.environ["PATH"])
-        paths = {"PATH": ":".join(map(str, programs)), "PYTHONPATH": f"{self.folder}:{ROOT}/src"}
-        async with nullcontext("") if self.s3 else forking_functions(within_s) as functions:
+        variables["PATH"] = ":".join(map(str, programs))
+        async with forking_functions() as functions:
             shell = await asyncio.create_subprocess_exec(
                 *("bash", "-euo", "pipefail", "-c", functions + commands),
                 cwd=self.folder,
-                env={**os.environ, **self.space.environment, **NO_UNDERSTANDING, **paths},
+                env=variables,
                 stdout=asyncio.subprocess.PIPE,
                 stderr=asyncio.subprocess.PIPE,
             )
             output, errors = await asyncio.wait_for(shell.communicate(), within_s)
-        assert shell.returncode == status, (output + errors).decode()
+        assert shell.returncode == status, f"{commands}\n{output.decode()}{errors.decode()}"
         return output.decode()
 
 
