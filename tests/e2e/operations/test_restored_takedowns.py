@@ -254,6 +254,7 @@ async def test_mistaken_deletion_can_be_left_out(terminal: Terminal) -> None:
         }
 
 
+@pytest.mark.parametrize("terminal", ["local", "s3"], indirect=True)  # CI runs this test on S3 too
 async def test_later_uploads_keep_their_owners_and_presets(terminal: Terminal) -> None:
     space, (back_up, restore, repair) = terminal.space, terminal.steps()
     async with Fleet(space) as fleet, http_session() as http:
