@@ -1,4 +1,4 @@
-"""Run the service and its servers on eleven hosts."""
+"""Run the service and its servers, each on a host of its own."""
 
 import asyncio
 import time
@@ -26,6 +26,19 @@ PATIENCE_S: Final = 300.0  # for any step; a lost message alone takes 90 s to be
 
 
 @dataclass(frozen=True, slots=True)
+class Layout:
+    """The hosts of RabbitMQ, and the roles of each worker's host."""
+
+    rabbitmq: Sequence[str]
+    workers: Mapping[str, str]
+
+
+FULL: Final = Layout(RABBITMQ, WORKERS)
+SMALL: Final = Layout(RABBITMQ[:1], {"worker-1": "resize", "worker-2": "workers"})
+"""Forming a RabbitMQ cluster and loading models take most of the CPU time of one partition."""
+
+
+@dataclass(frozen=True, slots=True)
 class Installation:
     """The running service; *processes* are keyed by the names of their *hosts*."""
 
@@ -41,10 +54,10 @@ class Installation:
 
 
 @asynccontextmanager
-async def open_installation(folder: Path) -> AsyncIterator[Installation]:
+async def open_installation(folder: Path, layout: Layout) -> AsyncIterator[Installation]:
     """Keep all data and logs in *folder*."""
-    async with open_network([*RABBITMQ, *MONGO, *APIS, *WORKERS]) as hosts:
-        rabbitmq_hosts = [hosts[name] for name in RABBITMQ]
+    async with open_network([*layout.rabbitmq, *MONGO, *APIS, *layout.workers]) as hosts:
+        rabbitmq_hosts = [hosts[name] for name in layout.rabbitmq]
         mongo_hosts = [hosts[name] for name in MONGO]
         async with hosted_cluster(folder, rabbitmq_hosts, mongo_hosts) as cluster:
             space = Space.on(cluster, name="partitions", storage=folder / "photos")
@@ -54,14 +67,18 @@ async def open_installation(folder: Path) -> AsyncIterator[Installation]:
                 pass  # its queue stays
             # The fleet's own client checks each response, which takes more CPU than the API.
             async with Fleet(space) as fleet, aiohttp.ClientSession() as http:
-                started = await _start_roles(fleet, hosts)
-                processes = dict(zip((*APIS, *WORKERS), started, strict=True))
+                started = await _start_roles(fleet, hosts, layout)
+                processes = dict(zip((*APIS, *layout.workers), started, strict=True))
                 yield Installation(hosts, cluster, space, fleet, http, processes)
 
 
-async def _start_roles(fleet: Fleet, hosts: Mapping[str, Host]) -> Sequence[RoleProcess]:
+async def _start_roles(
+    fleet: Fleet, hosts: Mapping[str, Host], layout: Layout
+) -> Sequence[RoleProcess]:
     apis = [fleet.start_api("api,reconcile", host=hosts[name], ready=False) for name in APIS]
-    workers = [fleet.start(roles, host=hosts[name], ready=False) for name, roles in WORKERS.items()]
+    workers = [
+        fleet.start(roles, host=hosts[name], ready=False) for name, roles in layout.workers.items()
+    ]
     processes = await asyncio.gather(*apis, *workers)
     for process in processes:
         await fleet.until_ready(process, within_s=PATIENCE_S)

@@ -1,6 +1,6 @@
 """Partition a running service. The tests run this module in a network namespace of its own.
 
-Usage: python -m chaos.partitions.scenarios FOLDER all-at-once|minority|SEED...
+Usage: python -m chaos.partitions.scenarios FOLDER small|all-at-once|minority|SEED...
 """
 
 import asyncio
@@ -15,7 +15,9 @@ from typing import Final
 
 from chaos.partitions.installation import (
     APIS,
+    FULL,
     PATIENCE_S,
+    SMALL,
     WORKERS,
     Installation,
     open_installation,
@@ -172,8 +174,13 @@ async def run_partitions(installation: Installation, partitions: Sequence[Partit
 
 async def main(folder: str, *arguments: str) -> None:
     report("starting")
-    async with open_installation(Path(folder)) as installation:
+    layout = SMALL if arguments == ("small",) else FULL
+    async with open_installation(Path(folder), layout) as installation:
         match arguments:
+            case ["small"]:
+                await run_partitions(
+                    installation, [Partition(seed=0, cut=Cut.PRIMARY | Cut.WORKER)]
+                )
             case ["minority"]:
                 await observe_minority(installation)
             case ["all-at-once"]:

@@ -10,8 +10,6 @@ from photo_pipeline.tools.embedded.mongod import find_mongod
 from support.servers.cluster import find_rabbitmq_4
 from support.servers.network import run_in_own_network, why_no_network
 
-pytestmark = pytest.mark.long
-
 Scenario = Callable[..., Awaitable[int]]
 
 
@@ -26,16 +24,25 @@ async def scenario(data_folder: Path) -> Scenario:
     return partial(run_in_own_network, module, str(data_folder))
 
 
+@pytest.mark.timeout(1200)
+async def test_cut_off_primary_loses_no_upload_and_no_takedown(scenario: Scenario) -> None:
+    """An API process and a worker are cut off too. RabbitMQ has only one node."""
+    assert await scenario("small") == 0
+
+
+@pytest.mark.long
 @pytest.mark.timeout(1200)  # it starts eleven servers and roles, which share the cores
 async def test_partition_loses_no_upload_and_no_takedown(scenario: Scenario) -> None:
     assert await scenario("all-at-once") == 0
 
 
+@pytest.mark.long
 @pytest.mark.timeout(7200)
 async def test_seeded_partitions_lose_no_upload_and_no_takedown(scenario: Scenario) -> None:
     assert await scenario(*map(str, range(1, 21))) == 0
 
 
+@pytest.mark.long
 @pytest.mark.timeout(1800)
 async def test_api_on_the_minority_side_stops_serving(scenario: Scenario) -> None:
     assert await scenario("minority") == 0
