@@ -26,7 +26,7 @@ from PIL import Image
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.tools.embedded.ports import free_ports
 from photo_pipeline.tools.embedded.seaweedfs import CREDENTIALS
-from released.releases import RELEASES
+from released.releases import ROLLBACK_RELEASE
 from released.store_site import animation
 from support.deployment.machines import (
     FIRST_ADDRESS,
@@ -282,7 +282,7 @@ async def test_site_is_upgraded_and_grows(tmp_path: Path) -> None:
         }
         first = Machine(tmp_path / "first", environment, values)
         second = Machine(tmp_path / "photo-pipeline", environment | {"DOCKER_HOST": engine}, values)
-        for machine, commit in ((first, RELEASES[-1].name), (second, "HEAD")):
+        for machine, commit in ((first, ROLLBACK_RELEASE), (second, "HEAD")):
             await clone(machine, commit)
             stack.push_async_callback(machine.shell, "docker compose down --volumes")
             stack.push_async_callback(machine.shell, "docker compose logs >containers.log")

@@ -7,8 +7,8 @@ they select, what receivers get, and which objects of its manifests hold data. I
 the files of ``init``, and a repository of ``backup``.
 
 For a release that is pinned already, it only records this behaviour again. After you add a case to
-request_cases.py, meanings.py, scenarios.py or safeguards_program.py, run the script again for each
-release, oldest first.
+request_cases.py, meanings.py, scenarios.py or a program of safeguards.py, run the script again for
+each release, oldest first.
 """
 
 import json
@@ -103,7 +103,7 @@ def pin_behaviour(code: Path, release: Path) -> None:
     if release.name not in BEFORE_PURGES:
         run_script("meanings.py", code / "src", release / "meanings.json")
     if (code / "docs/reference/safeguards.md").exists():  # since 0.8.0
-        run_script("safeguards.py", code / "src", release / "safeguards.json")
+        run_script("safeguards.py", code / "src", release)
 
 
 def run_script(name: str, *arguments: Path, wrapper: Sequence[str] = ()) -> None:

@@ -53,6 +53,7 @@ OF_LENA = (
 """The photos that their owner, an API key and jobs hide or delete."""
 OF_NORA = ("claim_undone", "claimed_by_job", "claimed_by_job_and_owner", "claimed_by_job_and_key")
 """The photos that remember who wants them hidden."""
+RUN_TWICE = ("reprocessed", "cropped", "covered", "replaced")
 REVIEW_PRESET = """
 [inspected]
 gate = "hold"
@@ -142,7 +143,7 @@ async def _use(
     token = await call("POST", "/tokens", json=grant)
     resumable_upload = await _interrupt_an_upload(fleet, api)
     await _reprocess_and_erase(call, ids)
-    await fleet.outcomes(api, [ids["reprocessed"], ids["cropped"], ids["replaced"]])
+    await fleet.outcomes(api, [ids[name] for name in RUN_TWICE])
     async with fleet.http.post(f"{api.url}/session") as response:
         cookie = {name: morsel.value for name, morsel in response.cookies.items()}
 
@@ -223,7 +224,7 @@ async def _miss_a_webhook(
         calls = [call.path for call in receiver.calls if photo in call.body]
         return calls.count("/heard") == times <= calls.count("/missed")
 
-    await until(lambda: all(called(name, 2) for name in ("reprocessed", "cropped", "replaced")))
+    await until(lambda: all(called(name, 2) for name in RUN_TWICE))
     # The last event reaches one of the two receivers, and then waits for a process.
     receiver.responses["/missed"] = deque(web.Response(status=500) for _ in range(100))
     ids["late"] = await fleet.upload(api, file, preset="small")
@@ -260,6 +261,7 @@ async def _upload(fleet: Fleet, api: RoleProcess, files: Sequence[Path]) -> dict
         "reprocessed": await fleet.upload(api, cat, preset="signed"),
         "rejected": await fleet.upload(api, coffee, preset="small", owner="ada"),
         "cropped": await fleet.upload(api, cat, preset="small", owner="ada"),
+        "covered": await fleet.upload(api, cat, preset="small", owner="ada"),
         "erased": await fleet.upload(api, cat, preset="small", owner="bob", caption="Bob's cat"),
         "replaced": await fleet.upload(api, cat, preset="small", owner="ada", title="First file"),
         "trashed": await fleet.upload(api, cat, preset="small", folder="pets", caption="Kitty"),
@@ -278,10 +280,11 @@ async def _upload(fleet: Fleet, api: RoleProcess, files: Sequence[Path]) -> dict
 
 
 async def _change(call: Callable[..., Awaitable[Any]], ids: dict[str, str]) -> None:
-    """Judge, edit, transfer, report and delete photos, ban an owner, and fill the blocklist."""
+    """Judge, edit, cover, transfer, report and delete photos; ban an owner; fill the blocklist."""
     blocking = {"verdict": "reject", "known": "takedown", **PERSON}
     await call("POST", f"/review/{ids['rejected']}", json=blocking)
     await call("PATCH", f"/photos/{ids['cropped']}", json={"edit": {"crop": [0, 0, 0.8, 0.8]}})
+    await call("POST", f"/photos/{ids['covered']}/cover", json={"regions": [[0, 0, 0.5, 0.5]]})
     await call("PUT", "/owners/ada", json={"max_photos": 100})
     await call("PATCH", f"/photos/{ids['transferred']}", json={"owner": "ada"})
     await call("PUT", "/owners/eve", json={"max_per_day": 0})

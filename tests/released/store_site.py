@@ -3,7 +3,7 @@
 ``pin.py`` calls ``store_site.py SOURCE FOLDER``. The package of the release is in SOURCE. FOLDER
 gets these:
 
-- ``site/``: the files that ``init --safeguards`` has written
+- ``site/``: the files that ``init --defaults 0.9`` has written
 - ``init.json``: the keys that ``init`` has printed, which protect nothing but this test data
 - ``repository/``: the repository of restic
 - ``contents.json``: the release's responses, and the hashes of its files, at the time of the backup
@@ -40,7 +40,7 @@ async def store_site(source: Path, folder: Path) -> None:
     site = SITE_HOME / "site"
     repository = SITE_HOME / "repository"
     options = ("--url", URL, "--origin", ORIGIN, "--backup", str(repository), "--json")
-    printed = await _run(source, {}, "init", str(site), "--safeguards", *options)
+    printed = await _run(source, {}, "init", str(site), "--defaults", "0.9", *options)
     admin_key = json.loads(printed)["keys"]["admin"]
     settings = {"PHOTO_SETTINGS_FILE": str(site / "settings.env")}
 
@@ -68,6 +68,7 @@ async def _use(photos: Library) -> dict[str, Any]:
         "hidden": small_photo("cat-small.jpg"),
         "rejected": small_photo("coffee-gps.jpg"),
         "held": animation(),
+        "covered": small_photo("cat-small.jpg"),
     }
     for name, picture in pictures.items():
         status, body = await photos.api.upload(picture, owner="ada", caption=name)
@@ -75,6 +76,9 @@ async def _use(photos: Library) -> dict[str, Any]:
         photos.ids[name] = body["id"]
         await photos.status(name)
     await photos.change("hidden", private=True)
+    cover_path = f"/photos/{photos.ids['covered']}/cover"
+    await photos.api.json(cover_path, "POST", json={"regions": [[0.25, 0.25, 0.5, 0.25]]})
+    await photos.status("covered")
     await photos.judge("rejected", "reject", known="spam")
     banned = await photos.api.token("eve")
     await photos.api.json("/owners/eve", "PUT", json={"max_per_day": 0})

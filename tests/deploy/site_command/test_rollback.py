@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from released.releases import RELEASES, source_of
+from released.releases import ROLLBACK_RELEASE, source_of
 from support.deployment.containers import read_compose
 from support.deployment.recorded_clone import RecordedClone
 
@@ -38,7 +38,7 @@ def test_last_release_gets_the_same_servers_volumes_and_settings(
     clone.succeed("./photo-pipeline up")
     before = with_tools(clone)
 
-    released = source_of(RELEASES[-1].name, tmp_path / "released").parent
+    released = source_of(ROLLBACK_RELEASE, tmp_path / "released").parent
     shutil.rmtree(clone.folder / "deploy")
     shutil.copytree(released / "deploy", clone.folder / "deploy")
     shutil.copy(released / "compose.yml", clone.folder)

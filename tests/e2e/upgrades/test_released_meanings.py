@@ -7,13 +7,13 @@ import pytest
 
 from released.meanings import REFUSED, TEXTS, observe
 from released.releases import FOLDER, latest_first, since, source_of
-from released.safeguards import observe_safeguards
+from released.safeguards import observe_safeguards, results_file
 from released.scenarios import ACCEPTED
 from support.paths import ROOT
 from support.servers.processes import Fleet
 
 V0_3, V0_4, V0_5, V0_6 = "4f10142", "91d38d4", "a18915e", "1336cac"
-V0_8 = "543e70e"
+V0_8, V0_9 = "543e70e", "2b10db9"
 
 DASHED_DIGITS = ("-4k", "-35mm", "-3d", "-1970s", "-2019-07")
 
@@ -132,8 +132,17 @@ async def test_released_program_works_unchanged_with_safeguards(
     fleet: Fleet, release: Path, tmp_path: Path
 ) -> None:
     client = source_of(release.name, tmp_path / "released")
-    today = await observe_safeguards(fleet, tmp_path, service=ROOT / "src", client=client)
-    assert today == json.loads((release / "safeguards.json").read_text())
+    today = await observe_safeguards(fleet, tmp_path, "true", service=ROOT / "src", client=client)
+    assert today == json.loads(results_file(release, "true").read_text())
+
+
+@pytest.mark.parametrize("release", latest_first(since(V0_9)))
+async def test_released_program_works_unchanged_with_the_safeguards_of_0_9(
+    fleet: Fleet, release: Path, tmp_path: Path
+) -> None:
+    client = source_of(release.name, tmp_path / "released")
+    today = await observe_safeguards(fleet, tmp_path, "0.9", service=ROOT / "src", client=client)
+    assert today == json.loads(results_file(release, "0.9").read_text())
 
 
 def test_only_contradictions_between_releases_are_exempt() -> None:

@@ -118,7 +118,10 @@ async def test_backup_is_restored_whole(
         for name, old in contents["photos"].items():
             assert find_changes(old, await admin.json(f"/status/{old['id']}"), name) == []
             statuses[name] = await visitor.status(f"/photos/{old['id']}/320")
-        assert statuses == {"public": 200, "hidden": 403, "rejected": 403, "held": 403}
-        for rendition in contents["photos"]["public"]["renditions"]:
+        public = {"public", "covered"} & statuses.keys()  # covers came with 0.9.0
+        restricted = {"hidden": 403, "rejected": 403, "held": 403}
+        assert statuses == {"public": 200, **dict.fromkeys(public, 200), **restricted}
+        renditions = [each for name in public for each in contents["photos"][name]["renditions"]]
+        for rendition in renditions:
             async with visitor.request("GET", rendition["url"].removeprefix(URL)) as response:
                 assert sha256(await response.read()).hexdigest() == rendition["sha256"]

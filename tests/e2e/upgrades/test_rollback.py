@@ -1,4 +1,4 @@
-"""A site uses every new feature, follows "Roll back" to the last release, and upgrades again.
+"""A site uses every new feature, follows "Roll back" to an earlier release, and upgrades again.
 
 ``tests/containers/test_growing.py`` runs the page's commands for Compose.
 """
@@ -20,7 +20,7 @@ import yaml
 from PIL import Image
 
 from photo_pipeline.storage.mongo.client import open_database
-from released.releases import RELEASES, source_of
+from released.releases import ROLLBACK_RELEASE, source_of
 from released.store_site import animation
 from support.backups import Library
 from support.manual import page, section
@@ -195,7 +195,7 @@ def test_every_row_of_the_page_is_followed() -> None:
 
 @pytest.mark.timeout(900)
 async def test_rollback_loses_and_publishes_nothing(site: Site) -> None:
-    released = source_of(RELEASES[-1].name, site.server.folder / "released")
+    released = source_of(ROLLBACK_RELEASE, site.server.folder / "released")
     await site.deploy(ROOT / "src")
     ban = await use_new_features(site)
     token = await site.caller(site.keys["website"]).token("ada", preset="document")
