@@ -1,8 +1,8 @@
 """Keep a connection to RabbitMQ up: connect, set up, and reconnect after any failure.
 
 aio-pika's robust connection declares only what it remembers. That is not enough after RabbitMQ has
-lost its data or cancelled a consumer, and an incomplete connection looks healthy. Here every new
-connection declares the topology and consumes again. If the channel closes, so does the connection.
+lost its data or cancelled a consumer, and an incomplete connection looks healthy. Here a link that
+reconnects declares the topology and consumes again. If the channel closes, so does the connection.
 """
 
 import asyncio
@@ -21,7 +21,7 @@ from aio_pika.exceptions import AMQPError, ChannelInvalidStateError
 from aiormq.exceptions import ChannelAccessRefused, ChannelPreconditionFailed
 from yarl import URL
 
-from photo_pipeline.broker.topology import Topology, declare
+from photo_pipeline.broker.topology import Declarations, Topology
 from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.running.backoff import backoff_s
 from photo_pipeline.running.lifecycle import cancel_all, run_in_background
@@ -122,16 +122,25 @@ class Link:
     """A connection that reconnects by itself, with one channel.
 
     With *confirms*, that channel has publisher confirms, and the link opens a second one without.
+    Its first connection skips what other links with the same *declarations* have declared.
     """
 
     def __init__(
-        self, url: str, name: str, topology: Topology, on_up: OnUp | None, *, confirms: bool
+        self,
+        url: str,
+        name: str,
+        topology: Topology,
+        on_up: OnUp | None,
+        *,
+        confirms: bool,
+        declarations: Declarations | None = None,
     ) -> None:
         self._url = url
         self._hosts: tuple[str, ...] = ()
         self._host_cycle: Iterator[str] = iter(())
         self._name = name
         self._topology = topology
+        self._declarations = declarations or Declarations()
         self._on_up = on_up
         self._confirms = confirms
         self._connection: AbstractConnection | None = None
@@ -293,6 +302,7 @@ class Link:
             self._unconfirmed_channel = None
             self._renewed_channels = deque()
             self._connection = None
+            self._declarations = Declarations()  # RabbitMQ may have lost any queue
             await _close(connection)
         log_at_level = log.debug if self._quietly else log.warning
         log_at_level("broker.connection_lost", connection=self._name, reason=reason)
@@ -306,7 +316,7 @@ class Link:
     async def _set_up(self, connection: AbstractConnection) -> AbstractChannel:
         async with asyncio.timeout(SET_UP_TIMEOUT_S):
             channel = await self._open_channel(connection)
-        await declare(channel, self._topology)
+        await self._declarations.declare_missing(channel, self._topology)
         # RabbitMQ cancels a consumer when its queue is deleted or loses its quorum. Without a new
         # connection the consumer would never receive anything again.
         underlay = await channel.get_underlay_channel()
@@ -349,13 +359,19 @@ class Link:
 
 @asynccontextmanager
 async def open_link(
-    url: str, *, name: str, topology: Topology, on_up: OnUp | None = None, confirms: bool = False
+    url: str,
+    *,
+    name: str,
+    topology: Topology,
+    on_up: OnUp | None = None,
+    confirms: bool = False,
+    declarations: Declarations | None = None,
 ) -> AsyncIterator[Link]:
     """Keep a connection up while the block runs, without waiting for it to connect first.
 
     Processes must be able to start, and to accept uploads, while RabbitMQ is down. With *confirms*,
     RabbitMQ confirms every publish, and a mandatory message that reaches no queue raises an error.
     """
-    link = Link(url, name, topology, on_up, confirms=confirms)
+    link = Link(url, name, topology, on_up, confirms=confirms, declarations=declarations)
     async with run_in_background(link.keep_up()):
         yield link

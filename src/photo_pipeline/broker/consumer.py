@@ -10,7 +10,7 @@ from aio_pika.abc import AbstractChannel
 
 from photo_pipeline.broker.connection import AMQP_ERRORS, Link, amqp_errors, open_link
 from photo_pipeline.broker.deliveries import ConsumerLimits, Handler, InFlight
-from photo_pipeline.broker.topology import Topology
+from photo_pipeline.broker.topology import Declarations, Topology
 from photo_pipeline.broker.watchdog import CHECK_INTERVAL_S, ConsumerState, Watchdog
 from photo_pipeline.errors import BrokerUnavailableError, RetryableError
 from photo_pipeline.running.lifecycle import run_in_background
@@ -44,6 +44,7 @@ async def consuming(
     limits: ConsumerLimits,
     writable: Writable,
     usable: Usable | None = None,
+    declarations: Declarations | None = None,
 ) -> AsyncIterator["Consumer"]:
     """Consume *queue* while the block runs, and drain at its end.
 
@@ -54,7 +55,11 @@ async def consuming(
     deliveries = InFlight(handler, limits)
     consumer = Consumer(queue, deliveries, limits.prefetch, usable)
     async with open_link(
-        url, name=f"{name} consumer", topology=topology, on_up=consumer.on_up
+        url,
+        name=f"{name} consumer",
+        topology=topology,
+        on_up=consumer.on_up,
+        declarations=declarations,
     ) as link:
         consumer.link = link
         try:

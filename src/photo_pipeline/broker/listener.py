@@ -7,7 +7,7 @@ from typing import Final
 from aio_pika.abc import AbstractChannel, AbstractIncomingMessage
 
 from photo_pipeline.broker.connection import Link, open_link
-from photo_pipeline.broker.topology import Topology
+from photo_pipeline.broker.topology import Declarations, Topology
 from photo_pipeline.broker.watchdog import ConsumerState, Watchdog
 from photo_pipeline.running.lifecycle import run_in_background
 
@@ -16,7 +16,13 @@ MAX_WAITING: Final = 10_000  # if more messages wait, RabbitMQ drops the oldest
 
 @asynccontextmanager
 async def listening(
-    url: str, exchange: str, on_body: Callable[[bytes], None], *, name: str, topology: Topology
+    url: str,
+    exchange: str,
+    on_body: Callable[[bytes], None],
+    *,
+    name: str,
+    topology: Topology,
+    declarations: Declarations | None = None,
 ) -> AsyncIterator[Link]:
     """Call *on_body* with every message published to *exchange* while the block runs.
 
@@ -46,7 +52,9 @@ async def listening(
         return ConsumerState(queue=queue_name, arrived=arrived, in_progress=0, free=True)
 
     async with (
-        open_link(url, name=f"{name} listener", topology=topology, on_up=on_up) as link,
+        open_link(
+            url, name=f"{name} listener", topology=topology, on_up=on_up, declarations=declarations
+        ) as link,
         run_in_background(Watchdog(link, state).run()),
     ):
         yield link

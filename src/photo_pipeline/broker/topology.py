@@ -283,6 +283,22 @@ def _delay_queue(names: Names, delay_s: float) -> Queue:
     return Queue(names.retry(delay_s), (Binding(names.retry(delay_s), ""),), arguments)
 
 
+class Declarations:
+    """What the connections of one process have declared, so that a start declares it only once."""
+
+    def __init__(self) -> None:
+        self._declared: set[Exchange | Queue] = set()
+        self._one_at_a_time = asyncio.Lock()
+
+    async def declare_missing(self, channel: AbstractChannel, topology: Topology) -> None:
+        """Declare the parts of *topology* that no earlier call has declared."""
+        async with self._one_at_a_time:
+            exchanges = tuple(each for each in topology.exchanges if each not in self._declared)
+            queues = tuple(each for each in topology.queues if each not in self._declared)
+            await declare(channel, Topology(exchanges, queues))
+            self._declared.update(exchanges, queues)
+
+
 async def declare(channel: AbstractChannel, topology: Topology) -> None:
     """Declare *topology*; what exists already stays as it is.
 

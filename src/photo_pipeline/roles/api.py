@@ -59,7 +59,12 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
         )
         broker_link = await stack.enter_async_context(
             listening(
-                amqp_url, names.status, hint_router.on_body, name=connection_name, topology=topology
+                amqp_url,
+                names.status,
+                hint_router.on_body,
+                name=connection_name,
+                topology=topology,
+                declarations=resources.declarations,
             )
         )
         services = Services(

@@ -213,6 +213,7 @@ async def consuming_queue(
         ),
         writable=resources.publisher.writable,
         usable=usable,
+        declarations=resources.declarations,
     ) as consumer:
         with resources.health.watching(f"{name} consumer", consumer.check, needs_broker=True):
             yield

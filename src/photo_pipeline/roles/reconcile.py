@@ -91,7 +91,12 @@ async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
     # process would look alive but repair nothing.
     async with (
         consuming_queue(resources, "filing", queue, recorder, prefetch=PREFETCH),
-        open_link(url, name=f"{name} counter", topology=resources.topology) as link,
+        open_link(
+            url,
+            name=f"{name} counter",
+            topology=resources.topology,
+            declarations=resources.declarations,
+        ) as link,
         _watching_subscribers(resources, link),
         _watching_backups(resources),
         asyncio.TaskGroup() as group,

@@ -4,14 +4,14 @@ import os
 import socket
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain
 
 from photo_pipeline import extensions
 from photo_pipeline.broker.publisher import Publisher, open_publisher
 from photo_pipeline.broker.search_client import SearchClient, open_search_client
-from photo_pipeline.broker.topology import Names, Topology, build_topology
+from photo_pipeline.broker.topology import Declarations, Names, Topology, build_topology
 from photo_pipeline.domain.pictures.formats import parse_formats
 from photo_pipeline.errors import reading_setting
 from photo_pipeline.http.addresses import is_loopback, leads_to_other_machine
@@ -71,6 +71,7 @@ class Resources:
     metrics: Metrics
     worker: str
     roles: tuple[str, ...] = ()
+    declarations: Declarations = field(default_factory=Declarations)
 
 
 def installed_subscribers(settings: BrokerSettings) -> tuple[str, ...]:
@@ -160,6 +161,7 @@ async def open_resources(
     subscribers = installed_subscribers(settings.broker)
     delays_s = (settings.broker.retry_delays_s, *map(settings.retry_delays_s, subscribers))
     topology = build_topology(names, retry_delays_s=chain(*delays_s), subscribers=subscribers)
+    declarations = Declarations()
     public_url = replace(settings.http.public_url, signer=settings.access.signer)
     health = Health()
     metrics = Metrics()
@@ -184,7 +186,14 @@ async def open_resources(
         stack.enter_context(health.watching("storage", blobs.check))
         url = settings.broker.amqp_url
         publisher = await stack.enter_async_context(
-            open_publisher(url, name=worker, names=names, topology=topology, public_url=public_url)
+            open_publisher(
+                url,
+                name=worker,
+                names=names,
+                topology=topology,
+                public_url=public_url,
+                declarations=declarations,
+            )
         )
         search = await stack.enter_async_context(
             open_search_client(url, name=worker, names=names, topology=topology)
@@ -219,4 +228,5 @@ async def open_resources(
             metrics=metrics,
             worker=worker,
             roles=roles,
+            declarations=declarations,
         )
