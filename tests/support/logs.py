@@ -4,10 +4,8 @@ import re
 from pathlib import Path
 
 _WARNING = re.compile(r'.*"level": "(?:warning|error|critical)".*')
-_SLOW_START = '"event": "api.closed"'
-"""On a busy machine, a starting API can give up its short first wait for a healthy MongoDB."""
 
 
 def unexpected_warnings(log: Path) -> list[str]:
     """Return the warnings and errors that a healthy process must not log."""
-    return [line for line in _WARNING.findall(log.read_text()) if _SLOW_START not in line]
+    return _WARNING.findall(log.read_text())

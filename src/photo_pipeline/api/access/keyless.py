@@ -18,9 +18,12 @@ from photo_pipeline.http.addresses import is_loopback, leads_to_other_machine
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.defaults import Defaults
-from photo_pipeline.storage.mongo.client import READINESS_S
+from photo_pipeline.storage.mongo.client import READINESS_S, TIMEOUT_MS
 
 log = structlog.get_logger()
+
+QUIET_WAIT_S: Final = TIMEOUT_MS / 1000
+"""A healthy MongoDB may take as long as any operation, while other roles of the process start."""
 
 _REMEDY: Final = (
     "make a key with `photo-pipeline key` and name its file in PHOTO_API_KEYS_FILE; or set "
@@ -110,8 +113,6 @@ async def serving_without_keys(keyless: KeylessAccess) -> AsyncIterator[None]:
         _refuse_or_warn(keyless)
         yield
         return
-    remedy = _REMEDY if keyless.exposed else "wait for MongoDB, or correct PHOTO_MONGO_URL"
-    log.warning("api.closed", reason="no keys, and MongoDB is not available yet", remedy=remedy)
     async with run_in_background(_refuse_or_warn_later(keyless)):
         yield
 
@@ -138,5 +139,8 @@ def _refuse_or_warn(keyless: KeylessAccess) -> None:
 
 
 async def _refuse_or_warn_later(keyless: KeylessAccess) -> None:
+    if await keyless.defaults.known(QUIET_WAIT_S) is None:
+        remedy = _REMEDY if keyless.exposed else "wait for MongoDB, or correct PHOTO_MONGO_URL"
+        log.warning("api.closed", reason="no keys, and MongoDB is not available yet", remedy=remedy)
     await keyless.defaults.known()
     _refuse_or_warn(keyless)

@@ -11,7 +11,7 @@ from aiohttp.test_utils import TestClient, TestServer
 from photo_pipeline.api.access.api_keys.keys import Keyring, key_line, make_key, parse_keys
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
-from photo_pipeline.api.access.keyless import KeylessAccess, keyless_access
+from photo_pipeline.api.access.keyless import KeylessAccess, keyless_access, serving_without_keys
 from photo_pipeline.api.access.opening import open_access
 from photo_pipeline.api.contract.openapi.document import openapi_document
 from photo_pipeline.api.endpoints import all_endpoints
@@ -21,7 +21,7 @@ from photo_pipeline.storage.defaults import Defaults
 from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.pipeline import World
-from support.waiting import until
+from support.waiting import DEADLINE_S, until
 
 pytestmark = pytest.mark.mongodb
 
@@ -148,6 +148,7 @@ async def test_defaults_that_are_read_late_still_apply(
     monkeypatch: pytest.MonkeyPatch, world: World, strict: bool
 ) -> None:
     monkeypatch.setattr("photo_pipeline.api.access.keyless.READINESS_S", 0.01)
+    monkeypatch.setattr("photo_pipeline.api.access.keyless.QUIET_WAIT_S", 0)
     settings, defaults = read_settings(OUTSIDE), Defaults()
     with structlog.testing.capture_logs() as logs:
 
@@ -161,6 +162,7 @@ async def test_defaults_that_are_read_late_still_apply(
                 ) as access,
                 TestClient(TestServer(api_over(world, access=access))) as client,
             ):
+                await until(lambda: logs)
                 assert [entry["event"] for entry in logs] == ["api.closed"]
                 assert (await client.get("/photos")).status == 503  # by its own name too
                 defaults.decide(strict=strict)
@@ -176,6 +178,17 @@ async def test_defaults_that_are_read_late_still_apply(
                 await serve()
         else:
             await serve()
+
+
+async def test_slow_but_healthy_mongodb_causes_no_warning(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("photo_pipeline.api.access.keyless.READINESS_S", 0)
+    monkeypatch.setattr("photo_pipeline.api.access.keyless.QUIET_WAIT_S", DEADLINE_S)
+    defaults = Defaults()
+    with structlog.testing.capture_logs() as logs:
+        async with serving_without_keys(keyless_access(read_settings(OUTSIDE), defaults)):
+            defaults.decide(strict=False)
+            await until(lambda: logs)
+    assert [entry["event"] for entry in logs] == ["api.open_to_everybody"]
 
 
 @pytest.mark.parametrize(("url", "has_notice"), [("https://photos.example", True), ("", False)])
