@@ -246,8 +246,8 @@ def _concatenate(groups: list[Candidates]) -> Candidates:
 
 
 def _scores(outputs: Array) -> Array:
-    scores: Array = 1 / (1 + np.exp(SIGMOID_STEEPNESS * (SIGMOID_MIDPOINT - outputs)))
-    return scores
+    scores = 1 / (1 + np.exp(SIGMOID_STEEPNESS * (SIGMOID_MIDPOINT - outputs)))
+    return np.asarray(scores, outputs.dtype)
 
 
 def _scan(network: Session, image: Image.Image, min_score: float) -> Candidates:

@@ -57,7 +57,7 @@ def detect(session: Session, picture: Image.Image, thresholds: Thresholds) -> Fa
     scores = _classify(session, picture, CENTRE_CROP)
     best_score = scores.max()
     has_label = best_score >= thresholds["label"]
-    if has_label and max(best_score, *_groups(scores).values()) < MIN_CONFIDENT_SCORE:
+    if has_label and max(float(best_score), *_groups(scores).values()) < MIN_CONFIDENT_SCORE:
         mirrored_scores = _classify(session, ImageOps.mirror(picture), share=1)
         scores = np.minimum(scores, mirrored_scores)
     rounding_margin = 10**-SCORE_DIGITS  # a slightly lower score may round up to the threshold
@@ -69,7 +69,7 @@ def detect(session: Session, picture: Image.Image, thresholds: Thresholds) -> Fa
 
 
 def _groups(scores: Array) -> dict[str, float]:
-    return {name: scores[list(classes)].sum() for name, classes in GROUPS.items()}
+    return {name: float(scores[list(classes)].sum()) for name, classes in GROUPS.items()}
 
 
 def _classify(session: Session, picture: Image.Image, share: float) -> Array:
