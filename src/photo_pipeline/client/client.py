@@ -52,10 +52,11 @@ from photo_pipeline.client.transport import (
     read_object,
 )
 from photo_pipeline.domain.document import RenditionDocument, StatusDocument
+from photo_pipeline.domain.names import VISITOR
 from photo_pipeline.domain.status import TERMINAL
 from photo_pipeline.domain.views.review_item import ReviewItem
 from photo_pipeline.domain.views.summary import PhotoSummary
-from photo_pipeline.domain.views.visitor import VISITOR, VisitorPhoto
+from photo_pipeline.domain.views.visitor import VisitorPhoto
 from photo_pipeline.text.user_input import split_list
 
 MIN_BYTES_PER_S: Final = 16 * 1024  # a slower upload counts as stuck

@@ -16,12 +16,9 @@ from photo_pipeline.errors import SettingsError
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import read_settings
 from photo_pipeline.settings.restic import BACKUP_FILE, absolute_repository, looks_like_host
+from photo_pipeline.tools.site_folder import FOLDER_MODE, SETTINGS_FILE
 from photo_pipeline.urls.public_url import PublicUrl
 
-SETTINGS_FILE: Final = "settings.env"
-FOLDER_MODE: Final = 0o2750
-"""The service reads the files as a member of their group. With the setgid bit, a file keeps that
-group when an editor replaces it."""
 FILE_MODE: Final = 0o640
 BACKUP_FILE_MODE: Final = 0o600  # no role needs the backup's password
 SECRET_BYTES: Final = 32

@@ -28,9 +28,9 @@ from photo_pipeline.api.access.keyless import KeylessAccess
 from photo_pipeline.api.access.proxies import TrustedProxies
 from photo_pipeline.api.access.request_log import log_actor
 from photo_pipeline.api.access.rules import PUBLIC, READ, Rule, rule_of
+from photo_pipeline.domain.names import VISITOR
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.stage import ORIGINAL
-from photo_pipeline.domain.views.visitor import VISITOR
 from photo_pipeline.errors import (
     AccessError,
     InvalidSignatureError,

@@ -14,8 +14,9 @@ from photo_pipeline.api.contract.parts import NO_CACHE, PHOTOS
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.moderation import Gate
+from photo_pipeline.domain.names import DEFAULT_PRESET
 from photo_pipeline.domain.presets.long_values import map_texts
-from photo_pipeline.domain.presets.preset import DEFAULT_PRESET, Preset, Serve
+from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.text.user_input import find_word
 

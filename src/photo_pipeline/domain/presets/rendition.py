@@ -1,10 +1,10 @@
 """Parameters of a rendition: its name, size and encoding."""
 
-import re
 from typing import Annotated, Final, Literal, NamedTuple, Self
 
 from pydantic import AfterValidator, Field, model_validator
 
+from photo_pipeline.domain.names import NAME, NAME_RULE
 from photo_pipeline.domain.pictures.content_credentials import Choice
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.stage import ORIGINAL
@@ -19,11 +19,6 @@ screenshot stays legible. Few panoramas are that long."""
 MAX_RENDITIONS: Final = 16
 """Bounds the work that a preset can ask of one stage; no ``srcset`` needs as many."""
 
-NAME: Final = re.compile("[a-z0-9][a-z0-9_-]{0,63}")
-"""The names of renditions and presets: safe in URLs, on the command line and in metric labels."""
-NAME_RULE: Final = (
-    "must consist of a-z, 0-9, - and _ (at most 64 characters), and start with a letter or digit"
-)
 
 Side = Annotated[int, Field(ge=1, le=MAX_SIDE)]
 PictureName = Annotated[str, Field(min_length=1, max_length=64)]

@@ -6,12 +6,8 @@ The tables are merged when the file is read, so a photo stores only the result.
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final
 
-from photo_pipeline.domain.presets.preset import (
-    DEFAULT_PRESET,
-    OWN_PRESETS,
-    Presets,
-    validate_presets,
-)
+from photo_pipeline.domain.names import DEFAULT_PRESET, OWN_PRESETS
+from photo_pipeline.domain.presets.preset import Presets, validate_presets
 from photo_pipeline.domain.presets.warnings import PresetWarning
 from photo_pipeline.domain.stage import Stage
 from photo_pipeline.errors import InvalidPresetError

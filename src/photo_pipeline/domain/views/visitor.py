@@ -20,7 +20,6 @@ from photo_pipeline.domain.texts.fields import CREATOR, DESCRIPTIONS
 from photo_pipeline.domain.tolerant_model import TolerantModel
 from photo_pipeline.urls.public_url import PublicUrl
 
-VISITOR: Final = "visitor"
 PUBLISHED_TEXTS: Final = (
     *("alt_text", "title", "headline", "caption"),
     *("keywords", "creator", "copyright", "taken_at"),

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 from typing import Final, Never
 
-from photo_pipeline.domain.presets.preset import DEFAULT_PRESET
+from photo_pipeline.domain.names import DEFAULT_PRESET
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import BackupError
 from photo_pipeline.roles.presets_file import read_plans

@@ -14,7 +14,7 @@ from photo_pipeline.settings.restic import BACKUP_FILE, REPOSITORY
 from photo_pipeline.storage.backends import local_folder
 from photo_pipeline.tools.backup.folder import working_folder
 from photo_pipeline.tools.backup.repository import SITE_HOST, Repository
-from photo_pipeline.tools.init import SETTINGS_FILE
+from photo_pipeline.tools.site_folder import SETTINGS_FILE
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,7 @@ from photo_pipeline.api.access.api_keys.key_file import read_keys
 from photo_pipeline.api.access.api_keys.keys import ApiKey, parse_key_setting
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.domain.moderation import Gate
-from photo_pipeline.domain.presets.preset import DEFAULT_PRESET
+from photo_pipeline.domain.names import DEFAULT_PRESET
 from photo_pipeline.domain.presets.stored import WATERMARK_TEXT
 from photo_pipeline.errors import StoreUnavailableError, reading_setting
 from photo_pipeline.roles.presets_file import read_plans

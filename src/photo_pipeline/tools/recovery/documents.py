@@ -9,9 +9,10 @@ import sys
 from dataclasses import dataclass
 from typing import Final
 
+from photo_pipeline.domain.names import DEFAULT_PRESET
 from photo_pipeline.domain.owners import owner_hash
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.presets.preset import DEFAULT_PRESET, Preset
+from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.restrictions import added_restrictions
 from photo_pipeline.domain.removal.blocklist import Likeness
 from photo_pipeline.domain.removal.takedowns import TakedownKind, latest

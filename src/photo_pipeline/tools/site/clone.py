@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Final, Self
 
 from photo_pipeline.settings.restic import BACKUP_FILE
-from photo_pipeline.tools.init import FOLDER_MODE, SETTINGS_FILE
 from photo_pipeline.tools.site.env_file import EnvFile, EnvLine, replace_file
+from photo_pipeline.tools.site_folder import FOLDER_MODE, SETTINGS_FILE
 
 SITE: Final = Path("site")
 SETTINGS: Final = SITE / SETTINGS_FILE

@@ -12,7 +12,7 @@ from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.tools.backup.heartbeat import HEARTBEAT_URL, read_heartbeat_url
 from photo_pipeline.tools.backup.repository import check_repository
 from photo_pipeline.tools.backup.site_files import extract_site_files
-from photo_pipeline.tools.init import SETTINGS_FILE, describe_keys, write_site
+from photo_pipeline.tools.init import describe_keys, write_site
 from photo_pipeline.tools.site.adoption import adopt
 from photo_pipeline.tools.site.clone import (
     BACKUP_SETTINGS,
@@ -40,6 +40,7 @@ from photo_pipeline.tools.site.env_file import EnvFile, replace_file
 from photo_pipeline.tools.site.ports import is_taken
 from photo_pipeline.tools.site.questions import add_storage_key, ask, ask_access_key
 from photo_pipeline.tools.site.refusals import suits_caddy
+from photo_pipeline.tools.site_folder import SETTINGS_FILE
 
 DEFAULTS: Final = "0.9"
 RABBITMQ_VERSION: Final = "4.4"

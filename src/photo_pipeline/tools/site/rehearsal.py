@@ -10,9 +10,10 @@ from photo_pipeline.api.access.api_keys.key_file import read_keys
 from photo_pipeline.errors import reading_setting
 from photo_pipeline.settings import Settings, read_settings
 from photo_pipeline.tools.backup.site_files import extract_site_files
-from photo_pipeline.tools.init import SECRET_BYTES, SETTINGS_FILE
+from photo_pipeline.tools.init import SECRET_BYTES
 from photo_pipeline.tools.site.clone import note
 from photo_pipeline.tools.site.env_file import EnvFile
+from photo_pipeline.tools.site_folder import SETTINGS_FILE
 
 _FROM_SITE: Final = ("PHOTO_SAFEGUARDS", "PHOTO_TRASH_S", "PHOTO_STORAGE_RESERVE_BYTES")
 """The site's settings that a restore needs. All others stay out, because many lead to the site."""

@@ -2,12 +2,13 @@
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, fields
-from typing import Final, Self
+from typing import TYPE_CHECKING, Final, Self
 
-from photo_pipeline.domain.presets.preset import DEFAULT_PRESET, OWN_PRESETS, Preset, Presets
-from photo_pipeline.domain.presets.rendition import NAME
-from photo_pipeline.domain.views.visitor import VISITOR
+from photo_pipeline.domain.names import DEFAULT_PRESET, NAME, OWN_PRESETS, VISITOR
 from photo_pipeline.text.user_input import find_word, parse_word
+
+if TYPE_CHECKING:  # the command `key` would wait for the import of all presets
+    from photo_pipeline.domain.presets.preset import Preset, Presets
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,7 +28,7 @@ class KeyLimits:
         """The preset of the uploads and tokens that name none; None if the key has no limit."""
         return DEFAULT_PRESET if self.preset == OWN_PRESETS else self.preset
 
-    def allowed_presets(self, presets: Presets) -> list[Preset]:
+    def allowed_presets(self, presets: "Presets") -> "list[Preset]":
         """Return those of *presets* that the key may upload with."""
         if self.preset is None:
             return list(presets)

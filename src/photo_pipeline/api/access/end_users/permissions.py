@@ -6,11 +6,12 @@ The back end is the application that issues these tokens and URLs to its users.
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any, Final, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Self, TypeVar
 
 from pydantic import BaseModel
 
-from photo_pipeline.storage.mongo.access.credentials import StoredToken, StoredUploadUrl
+if TYPE_CHECKING:  # the command `key` would wait for the import of PyMongo
+    from photo_pipeline.storage.mongo.access.credentials import StoredToken, StoredUploadUrl
 
 WRITABLE: Final = frozenset(
     {
@@ -53,12 +54,12 @@ class EndUser:
     fixed: Mapping[str, Any] = field(default_factory=dict, hash=False)
 
     @classmethod
-    def of_token(cls, token: StoredToken) -> Self:
+    def of_token(cls, token: "StoredToken") -> Self:
         preset = {"preset": token.preset} if token.preset else {}
         return cls(token.owner, {**token.fixed, **preset, "owner": token.owner})
 
     @classmethod
-    def of_upload_url(cls, url: StoredUploadUrl) -> Self:
+    def of_upload_url(cls, url: "StoredUploadUrl") -> Self:
         fixed = {name: getattr(url, name) for name in ("preset", "metadata", "batch", "owner")}
         if url.private is not None:
             fixed["private"] = url.private

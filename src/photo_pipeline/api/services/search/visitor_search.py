@@ -7,9 +7,9 @@ from pydantic import BaseModel, Field
 
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.services.search.photo_query import PhotoTerms
+from photo_pipeline.domain.names import VISITOR
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.domain.views.visitor import VISITOR
 from photo_pipeline.errors import InvalidQueryError, UnknownPhotoError
 from photo_pipeline.http.validation import OneOf, read_query
 
