@@ -7,7 +7,7 @@ from typing import TypeVar
 
 T = TypeVar("T")
 
-DEADLINE_S = 60.0
+DEADLINE_S = 180.0
 """Many times longer than anything here takes, so that tests pass on a busy machine."""
 
 

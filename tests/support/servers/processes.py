@@ -4,12 +4,14 @@ import asyncio
 import io
 import json
 import os
+import re
 import signal
 import sys
+import time
 from asyncio.subprocess import DEVNULL, Process
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Protocol, Self
@@ -22,6 +24,7 @@ from obstore.store import S3Store
 from photo_pipeline.storage.blobs import IDENTITIES, TAKEDOWNS
 from photo_pipeline.tools.embedded.ports import LOOPBACK
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.worker.sandbox.process import START_TIMEOUT_S
 from support.http_contract import checking, http_contract
 from support.models import USUAL_NSFW_MODEL
 from support.paths import ROOT
@@ -38,6 +41,14 @@ READ_AFTER_IMPORTS = ("PHOTO_", "AWS_", "HF_", "SSL_CERT_", "XDG_CACHE_HOME", "n
 """A fork can have its own values of these variables. Only aiohttp reads SSL_CERT_… on import, so a
 test of webhooks with a private CA needs a process that is not forked."""
 PROBE_INTERVAL_S = 0.1  # each probe makes a starting process check all its servers
+MAX_QUOTED_LOG_CHARS = 4000
+BROKER_FAILURE = re.compile(r'^(?=.*"event": "broker\.)(?=.*"level": "warning")', re.MULTILINE)
+NO_BROKER_CHECKS = frozenset(
+    {
+        *("start-up", "mongodb", "storage", "uploads", "subscribers", "backup", "listeners"),
+        *("models", "fallback model", "keys file", "presets file", "indexes"),
+    }
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -108,6 +119,7 @@ class RoleProcess:
     process: Process | ForkedProcess
     url: str  # of its API, or of its probe port
     log: Path
+    roles: str = ""
 
     @property
     def pid(self) -> int:
@@ -126,7 +138,18 @@ class RoleProcess:
     async def terminate(self) -> int:
         """Ask it to stop; return its exit status."""
         self.process.send_signal(signal.SIGTERM)
-        return await asyncio.wait_for(self.process.wait(), 60)
+        return await asyncio.wait_for(self.process.wait(), DEADLINE_S)
+
+
+@dataclass(frozen=True, slots=True)
+class Readiness:
+    """The response to a readiness probe: the result of each check, by its name."""
+
+    is_ready: bool
+    checks: Mapping[str, str]
+
+    def broker_checks_pass(self) -> set[bool]:
+        return {text == "ok" for name, text in self.checks.items() if name not in NO_BROKER_CHECKS}
 
 
 def _url(host: Host | None, port: int) -> str:
@@ -167,7 +190,9 @@ class Fleet:
                 await role.process.wait()
         if kind is not None:
             for role in self._processes:
-                sys.stderr.write(f"--- {role.log}\n{role.log.read_text()[-4000:]}\n")
+                sys.stderr.write(
+                    f"--- {role.log}\n{role.log.read_text()[-MAX_QUOTED_LOG_CHARS:]}\n"
+                )
 
     async def start(
         self,
@@ -218,7 +243,7 @@ class Fleet:
                     stdout=output,
                     stderr=output,
                 )
-        role = RoleProcess(process, _url(host, port), log)
+        role = RoleProcess(process, _url(host, port), log, roles)
         self._processes.append(role)
         if ready:
             await self.until_ready(role)
@@ -233,42 +258,67 @@ class Fleet:
         environment = {"PHOTO_HTTP_PORT": str(port), **more.pop("environment", {})}
         role = await self.start(roles, environment=environment, **more)
         if more.get("ready", True):
-            with suppress(AssertionError):  # RabbitMQ may be down on purpose
-                await self.until_connected(role, within_s=10)
-        return RoleProcess(role.process, _url(more.get("host"), port), role.log)
+            await self._until_connected_or_refused(role)
+        return replace(role, url=_url(more.get("host"), port))
 
     async def until_ready(
-        self, role: RoleProcess, *, ready: bool = True, within_s: float = DEADLINE_S
+        self, role: RoleProcess, *, ready: bool = True, within_s: float = START_TIMEOUT_S
     ) -> None:
-        """Wait until the readiness probe returns the expected status."""
+        """Wait until the readiness probe returns the expected status.
 
-        async def asked() -> bool:
-            if role.process.returncode is not None:
-                raise AssertionError(
-                    f"ended with {role.process.returncode}: {role.log.read_text()}"
-                )
-            with suppress(aiohttp.ClientError):
-                async with self.http.get(f"{role.url}/readyz") as response:
-                    return (response.status == 200) is ready
-            return not ready
-
-        await until(asked, within_s=within_s, interval_s=PROBE_INTERVAL_S)
+        By default, a start has as much time as the product gives its models.
+        """
+        state = "ready" if ready else "unready"
+        await self._until(role, state, lambda found: found.is_ready is ready, within_s)
 
     async def until_connected(
         self, role: RoleProcess, *, connected: bool = True, within_s: float = DEADLINE_S
     ) -> None:
         """Wait until the process has, or has lost, all its connections to RabbitMQ."""
 
-        async def asked() -> bool:
-            async with self.http.get(f"{role.url}/readyz") as response:
-                checks = (await response.json())["checks"]
-            others = {"start-up", "mongodb", "storage", "uploads", "subscribers", "backup"}
-            others |= {"models", "fallback model", "keys file", "presets file", "indexes"}
-            others |= {"listeners"}
-            found = {result == "ok" for name, result in checks.items() if name not in others}
-            return found == {connected}
+        def is_reached(found: Readiness) -> bool:
+            return found.broker_checks_pass() == {connected}
 
-        await until(asked, within_s=within_s)
+        await self._until(role, "connected" if connected else "disconnected", is_reached, within_s)
+
+    async def _until_connected_or_refused(self, role: RoleProcess) -> None:
+        """Wait for RabbitMQ, until the process warns of it: it may be down on purpose."""
+
+        def is_settled(found: Readiness) -> bool:
+            is_connecting = "not connected to RabbitMQ" in " ".join(found.checks.values())
+            return not is_connecting or bool(BROKER_FAILURE.search(role.log.read_text()))
+
+        await self._until(role, "connected", is_settled, DEADLINE_S)
+
+    async def _until(
+        self,
+        role: RoleProcess,
+        state: str,
+        is_reached: Callable[[Readiness], bool],
+        within_s: float,
+    ) -> None:
+        """Probe *role* until it has reached *state*. Fail at once if its process ends."""
+        deadline = time.monotonic() + within_s
+        while True:
+            if (status := role.process.returncode) is not None:
+                log = role.log.read_text()[-MAX_QUOTED_LOG_CHARS:]
+                raise AssertionError(f"--role {role.roles} ended with {status}: {log}")
+            found = await self._probe(role)
+            if is_reached(found):
+                return
+            if time.monotonic() > deadline:
+                failed = {name: text for name, text in found.checks.items() if text != "ok"}
+                problem = f"--role {role.roles} is not {state} within {within_s:g} s"
+                raise AssertionError(f"{problem}; failing checks: {failed}")
+            await asyncio.sleep(PROBE_INTERVAL_S)
+
+    async def _probe(self, role: RoleProcess) -> Readiness:
+        try:
+            async with self.http.get(f"{role.url}/readyz") as response:
+                body = await response.json()
+        except aiohttp.ClientError as error:
+            return Readiness(is_ready=False, checks={"start-up": f"no response: {error}"})
+        return Readiness(is_ready=response.ok, checks=body.get("checks", {}))
 
     async def upload(self, api: Served, path: Path, **fields: str) -> str:
         """Upload a file and return the photo's id."""
@@ -290,7 +340,9 @@ class Fleet:
             assert response.status == 200, document
             return document
 
-    async def outcome(self, api: Served, photo_id: str, within_s: float = 60) -> dict[str, Any]:
+    async def outcome(
+        self, api: Served, photo_id: str, within_s: float = DEADLINE_S
+    ) -> dict[str, Any]:
         """Wait for the outcome of a photo and return its status document."""
 
         async def ended() -> dict[str, Any] | None:
@@ -302,7 +354,7 @@ class Fleet:
         return document
 
     async def outcomes(
-        self, api: Served, ids: Sequence[str], within_s: float = 120
+        self, api: Served, ids: Sequence[str], within_s: float = DEADLINE_S
     ) -> list[dict[str, Any]]:
         """Wait for all outcomes and return the status documents."""
         return await asyncio.gather(*(self.outcome(api, i, within_s) for i in ids))
