@@ -101,6 +101,7 @@ def test_no_enumeration_gains_a_value() -> None:
     assert not new_values, "\n".join([EXPLANATION, *new_values])
 
 
+@pytest.mark.slow  # it needs git and its history
 async def test_client_of_0_5_reads_photos_after_jobs_and_in_the_trash(
     site: FakeSite, tmp_path: Path
 ) -> None:

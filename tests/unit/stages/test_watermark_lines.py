@@ -13,6 +13,7 @@ from photo_pipeline.domain.stage import Attribution, Output, Subject
 from photo_pipeline.imaging.watermark import lettering
 from photo_pipeline.imaging.watermark.personal import wrap
 from photo_pipeline.stages.watermark import STAGE
+from support.noto import NEEDS_FRIBIDI
 from support.pictures import save
 
 ARABIC, HEBREW = "معرض السيارات", "סוכנות רכב"
@@ -62,6 +63,7 @@ def test_line_break_in_a_value_is_a_space() -> None:
     assert len(line_heights(output)) == 2
 
 
+@NEEDS_FRIBIDI
 @pytest.mark.parametrize("name", [ARABIC, HEBREW])
 def test_mark_or_line_break_puts_a_number_in_order(name: str) -> None:
     assert not shows(f"{name} {NUMBER}", NUMBER)
@@ -69,20 +71,24 @@ def test_mark_or_line_break_puts_a_number_in_order(name: str) -> None:
     assert shows(f"{name}\n{NUMBER}", NUMBER)
 
 
+@NEEDS_FRIBIDI
 def test_mark_puts_arabic_digits_in_order() -> None:
     assert not shows(f"{ARABIC} ٩٨٢ ٤٣٦", "٩٨٢")
     assert shows(f"{ARABIC} \u200e٩٨٢ ٤٣٦", "٩٨٢")
 
 
+@NEEDS_FRIBIDI
 @pytest.mark.parametrize("width", [5, 9, 12, 14])
 def test_marked_number_is_not_wrapped(width: int) -> None:
     assert shows(wrap(f"{ARABIC} \u200e{NUMBER}", width), NUMBER)
 
 
+@NEEDS_FRIBIDI
 def test_wrapped_line_keeps_the_direction_of_its_paragraph() -> None:
     assert shows(wrap(f"{HEBREW} BMW?", 6), "?BMW")
 
 
+@NEEDS_FRIBIDI
 @pytest.mark.parametrize("form", ["\u200e{}", "\u202a{}\u202c", "\u202d{}\u202c", "\u2066{}\u2069"])
 def test_value_keeps_the_direction_of_its_number(form: str) -> None:
     number = form.format(NUMBER)
@@ -93,6 +99,7 @@ def test_value_keeps_the_direction_of_its_number(form: str) -> None:
     assert creator.facts["user_texts"] == [f"{ARABIC} {NUMBER}"], "a verdict stays valid"
 
 
+@NEEDS_FRIBIDI
 def test_value_cannot_reverse_its_words() -> None:
     output = run("{creator}", creator=f"{HEBREW} me\u200f \u202bcall\u202c \u202e321")
     assert output.facts["text"] == f"{HEBREW} me call 321"

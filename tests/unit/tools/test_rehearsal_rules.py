@@ -29,6 +29,7 @@ async def test_storages_of_a_site_are_refused(tmp_path: Path, monkeypatch, name,
         await rehearsal.rehearse(read_settings(variables))
 
 
+@pytest.mark.slow  # it needs restic
 async def test_failure_after_pruning_is_not_reported_as_damage(tmp_path: Path) -> None:
     variables = {"RESTIC_REPOSITORY": f"{tmp_path}/repository", "RESTIC_PASSWORD": "word"}
     repository = Repository.from_backup_env(variables)

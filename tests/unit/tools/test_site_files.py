@@ -11,6 +11,8 @@ from photo_pipeline.tools.backup.repository import Repository, check_repository
 from photo_pipeline.tools.backup.site_files import extract_site_files
 from support.snapshots import file_versions
 
+pytestmark = pytest.mark.slow  # they need restic
+
 MODES = {"settings.env": 0o640, "keys": 0o660, "logos": 0o2750, "logos/my logo.png": 0o444}
 
 
