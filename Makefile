@@ -51,29 +51,37 @@ test: $(VENV)/.dev ## Run linters, type checks, the quick tests, and the main jo
 	@$(call install_rabbitmq)
 	@echo "running the checks and tests side by side; each part prints its output when it ends"
 	@$(SHOW_PROGRESS) $(MAKE) $(IN_PARTS) check quick-and-smoke
-	@echo "all checks and tests have passed"
 
 test-quick: $(VENV)/.dev $(NODE_TOOLS) ## Run the unit tests that need no RabbitMQ, browser or large model; T=path runs a part
 	$(PYTEST) -q -m quick $(or $(T),--numprocesses=auto --dist=loadfile tests/unit)
 
-test-newest: $(VENV)/.dev ## Run the tests of "make test" on the newest supported Python; T=paths
+test-newest: $(VENV)/.dev ## Run mypy and the tests of "make test" on the newest supported Python; T=paths
 	@$(call install_rabbitmq)
 	python=$$($(BIN)/python .ci/install-python $(NEWEST_PYTHON)) && \
-		$(SHOW_PROGRESS) $(MAKE) $(IN_PARTS) quick-and-smoke \
+		$(SHOW_PROGRESS) $(MAKE) $(IN_PARTS) check-mypy quick-and-smoke \
 		PYTHON="$$python" VENV=$(VENV)-$(NEWEST_PYTHON)
 
 test-system: system-test-programs large-models byte-code ## Run the other tests: browser, large models, failures, upgrade; T=path
 	$(PYTEST) $(SIDE_BY_SIDE) -m system $(T)
 
-test-long: system-test-programs large-models byte-code ## Run sheer volume, upgrades from older releases, and the slowest other tests; T=path
-	$(PYTEST) $(SIDE_BY_SIDE) -m long $(T)
+test-long: system-test-programs large-models byte-code ## Run sheer volume, upgrades from older releases, and the slowest other tests; PART=name or T=path
+	$(PYTEST) $(SIDE_BY_SIDE) -m long $(if $(PART),$(or $(long-$(PART)),$(error PART must be one of: $(LONG_PARTS)))) $(T)
+
+# Together, these parts have all long tests. The weekly workflow runs them side by side.
+LONG_PARTS := partitions failures upgrades operations features rest
+long-partitions := tests/chaos/partitions tests/chaos/test_soak.py
+long-failures := tests/chaos $(addprefix --ignore=,$(long-partitions))
+long-upgrades := tests/e2e/upgrades
+long-operations := tests/e2e/operations
+long-features := tests/e2e $(addprefix --ignore=,$(long-upgrades) $(long-operations))
+long-rest := tests/lifecycle tests/integration tests/smoke tests/unit tests/deploy tests/released
 
 # Each part has one pytest process, which imports only its own tests, and only one part starts
 # RabbitMQ. For thousands of short tests, that takes much less CPU time than pytest-xdist.
 IN_PARTS := --no-print-directory --jobs=$(TEST_PROCESSES) --keep-going --output-sync=target
 SHOW_PROGRESS := $(BIN)/python .ci/show-progress 20
 part-unit := tests/unit --ignore=tests/unit/api
-part-servers := tests/smoke tests/integration/stores tests/released tests/deploy
+part-servers := tests/smoke tests/integration/stores tests/released
 part-photos := tests/unit/api/photos tests/unit/api/moderation
 part-api := tests/unit/api $(addprefix --ignore=,$(part-photos))
 part-chosen = $(SIDE_BY_SIDE) $(T)
@@ -122,15 +130,33 @@ bench-publish: $(VENV)/.bench ## Write the results of "make bench" into the manu
 	$(BIN)/python tests/bench/publish.py $(DATA)/bench
 	$(BIN)/python tests/bench/capacity.py
 
-SHELL_SCRIPTS = photo-pipeline $(shell grep -rlsx '\#!/bin/sh' .ci deploy)
+SHELL_SCRIPTS = photo-pipeline .ci/minimal-debian .ci/run $(shell grep -rlsx '\#!/bin/sh' .ci deploy)
 
-check: $(VENV)/.dev $(NODE_TOOLS) ## Run linters, type checks and import contracts
+# Each check is a target, so that "make test" runs all of them, and can name those that fail.
+CHECKS := $(addprefix check-,ruff format mypy imports shell biome tsc)
+.PHONY: $(CHECKS)
+
+check: $(CHECKS) ## Run linters, type checks and import contracts
+
+check-ruff: $(VENV)/.dev
 	$(BIN)/ruff check
+
+check-format: $(VENV)/.dev
 	$(BIN)/ruff format --check
+
+check-mypy: $(VENV)/.dev
 	$(BIN)/mypy
+
+check-imports: $(VENV)/.dev
 	$(BIN)/lint-imports
+
+check-shell: $(VENV)/.dev
 	$$($(BIN)/python .ci/install-shellcheck) $(SHELL_SCRIPTS)
+
+check-biome: $(VENV)/.dev $(NODE_TOOLS)
 	$(WITH_NODE) biome ci --error-on-warnings
+
+check-tsc: $(VENV)/.dev $(NODE_TOOLS)
 	$(BIN)/python -P tests/support/openapi_types.py build/openapi.d.ts
 	$(WITH_NODE) tsc
 

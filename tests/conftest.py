@@ -26,7 +26,7 @@ pytest_plugins = ["support.cost", "support.progress"]
 
 TESTS = Path(__file__).parent
 STORES = TESTS / "integration" / "stores"  # "make test" collects no other integration tests
-WITHOUT_BROKER = {"unit", "released", "deploy"}
+WITHOUT_BROKER = {"unit", "released"}
 WITH_LARGE_MODELS = {"system", "long"}
 MIDNIGHT_MARGIN = timedelta(minutes=3)  # longer than a test of daily limits takes
 NO_AWS_ACCOUNT = {

@@ -22,15 +22,45 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
+  # The README's commands, as a new user runs them. Without git, the checkout has no history.
+  readme:
+    if: ${{ !inputs.long }}
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: ${{ fromJSON(inputs.runners || '["ubuntu-24.04", "ubuntu-24.04-arm"]') }}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 45
+    container:
+      image: docker.io/library/debian:bookworm-slim
+      options: --init --shm-size=10g --ulimit=nofile=65536
+    steps:
+      - name: Install only what the README names
+        run: |
+          apt-get update
+          apt-get install --yes --no-install-recommends ca-certificates make python3-venv
+          useradd --create-home user
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: chown -R user .
+      - run: runuser --user user -- sh -c 'make demo && make test'
+
   tests:
     strategy:
       fail-fast: false
       matrix:
         runner: ${{ fromJSON(inputs.runners || '["ubuntu-24.04", "ubuntu-24.04-arm"]') }}
-        # Together, the jobs run what .ci/run does, and the rest of test-newest.
+        # With the job above, these run what .ci/run does, and the rest of test-newest.
         target: >-
-          ${{ fromJSON(inputs.long && '["test-long"]' || '[
-          "test",
+          ${{ fromJSON(inputs.long && '[
+          "test-long PART=partitions",
+          "test-long PART=failures",
+          "test-long PART=upgrades",
+          "test-long PART=operations",
+          "test-long PART=features",
+          "test-long PART=rest"
+          ]' || '[
           "test-newest",
           "test-system T=tests/chaos",
           "test-system T=tests/e2e",
@@ -41,7 +71,7 @@ jobs:
           "test-system T=tests/released"
           ]') }}
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: ${{ inputs.long && 180 || 120 }}
+    timeout-minutes: 120
     container:
       # The system tests need Debian packages that Ubuntu lacks, such as chromium-headless-shell.
       # Python is the oldest that the project supports; test-newest adds the newest.

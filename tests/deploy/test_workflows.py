@@ -27,6 +27,8 @@ JOBS: dict[str, Any] = {
 }
 STEPS = [step for job in JOBS.values() for step in job.get("steps", ())]
 MAKEFILE = (ROOT / "Makefile").read_text()
+TOOLS = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]
+TEST_PATHS = TOOLS["pytest"]["ini_options"]["testpaths"]
 # The matrix chooses between two JSON lists of arguments for make.
 LONG_JOBS, USUAL_JOBS = map(
     json.loads, re.findall(r"'(\[.*?\])'", JOBS["tests/tests"]["strategy"]["matrix"]["target"])
@@ -55,13 +57,33 @@ def test_called_targets_exist() -> None:
 
 def test_parallel_jobs_run_the_targets_of_ci_run() -> None:
     assert JOBS["tests/tests"]["steps"][-1] == {"run": "make ${{ matrix.target }}"}
-    in_turn = re.findall(r"^make (\S+)", (ROOT / ".ci/run").read_text(), flags=re.MULTILINE)
+    script = (ROOT / ".ci/run").read_text()
+    in_turn = re.findall(r"^make (\S+)", script, flags=re.MULTILINE)
     assert {arguments.split()[0] for arguments in USUAL_JOBS} == set(in_turn)
+    (on_new_system,) = re.findall(r"^\.ci/minimal-debian (.*)", script, flags=re.MULTILINE)
+    assert JOBS["tests/readme"]["steps"][-1]["run"].endswith(on_new_system)
+
+
+def test_each_file_is_in_exactly_one_weekly_part() -> None:
+    commands = [_dry_run(arguments).partition(" -m long ")[2].split() for arguments in LONG_JOBS]
+    files = [file for folder in TEST_PATHS for file in (ROOT / folder).rglob("test_*.py")]
+    assert {sum(_is_selected(file, paths) for paths in commands) for file in files} == {1}
+
+
+def _dry_run(arguments: str) -> str:
+    """Return the last command that make would run."""
+    call = ["make", "--dry-run", "--no-print-directory", *arguments.split()]
+    environment = {"PATH": os.environ["PATH"]}  # without the variables of an outer make
+    return subprocess.check_output(call, cwd=ROOT, env=environment, text=True).splitlines()[-1]
+
+
+def _is_selected(file: Path, arguments: list[str]) -> bool:
+    matches = [each for each in arguments if file.is_relative_to(ROOT / each.split("=")[-1])]
+    return bool(matches) and not any(each.startswith("--ignore=") for each in matches)
 
 
 def test_jobs_cover_every_test_folder() -> None:
-    options = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["pytest"]["ini_options"]
-    collected = set(options["testpaths"])
+    collected = set(TEST_PATHS)
     system = [each.partition("T=")[2] for each in USUAL_JOBS if each.startswith("test-system")]
     assert sorted(system) == sorted(collected - {"tests/smoke"})  # it has no system tests
 

@@ -18,13 +18,21 @@ class Progress:
     def __init__(self, file: Path) -> None:
         self._file = file
 
+    def pytest_collectreport(self, report: pytest.CollectReport) -> None:
+        if report.failed:
+            self._append(f"FAILED {report.nodeid} - cannot be collected")
+        elif report.skipped:
+            self._append(f"SKIPPED {report.nodeid}")
+
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         if report.failed:
             crash = getattr(report.longrepr, "reprcrash", None)
             message = crash.message if crash else report.longreprtext
             first_line = message.partition("\n")[0]
             self._append(f"FAILED {report.nodeid} - {first_line}")
-        elif report.passed and report.when == "call":
+        elif report.skipped:
+            self._append(f"SKIPPED {report.nodeid}")
+        elif report.when == "call":
             self._append("passed")
 
     def _append(self, line: str) -> None:

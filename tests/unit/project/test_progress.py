@@ -31,6 +31,66 @@ def test_endless(server):
 PYTEST = f"{sys.executable} -m pytest -q --disable-plugin-autoload -p support.progress"
 
 
+SKIPPED_TEST = """
+import pytest
+
+def test_good():
+    pass
+
+def test_skipped():
+    pytest.skip("a program is missing")
+"""
+PARTS = f"""
+check-good:
+\t@true
+check-bad:
+\t@false
+part-bad:
+\t@{PYTEST} test_part.py -k 'not endless'
+part-skipping:
+\t@{PYTEST} test_skipping.py
+part-broken:
+\t@{PYTEST} test_broken.py
+"""
+
+
+def _last_lines(folder: Path, *targets: str, **variables: str) -> tuple[int, list[str]]:
+    """Make *targets*, and return the exit status and the lines after the last empty one."""
+    (folder / "Makefile").write_text(PARTS)
+    (folder / "test_part.py").write_text(TESTS)
+    (folder / "test_skipping.py").write_text(SKIPPED_TEST)
+    (folder / "test_broken.py").write_text("import a_missing_module")
+    command = [sys.executable, ROOT / ".ci/show-progress", "20", "make", "--keep-going", *targets]
+    environment = {"PATH": os.environ["PATH"], "PYTHONPATH": str(ROOT / "tests"), **variables}
+    result = subprocess.run(
+        command, cwd=folder, env=environment, capture_output=True, text=True, check=False
+    )
+    return result.returncode, result.stdout.rpartition("\n\n")[2].splitlines()
+
+
+def test_last_lines_name_each_failure_and_give_one_total(tmp_path: Path) -> None:
+    targets = ("check-bad", "check-good", "part-bad", "part-broken", "part-skipping")
+    status, lines = _last_lines(tmp_path, *targets)
+    assert status == 2
+    assert lines == [
+        "FAILED test_part.py::test_bad - ValueError: a wrong value",
+        "FAILED test_broken.py - cannot be collected",
+        "FAILED make check-bad",
+        "FAILED make part-bad",
+        "FAILED make part-broken",
+        "total: 2 tests passed, 2 failed, 1 skipped; 1 checks failed",
+    ]
+
+
+def test_skipped_test_fails_where_skips_are_refused(tmp_path: Path) -> None:
+    status, lines = _last_lines(tmp_path, "part-skipping", TEST_REFUSE_SKIPS="yes")
+    assert status == 1
+    assert lines == [
+        "SKIPPED test_skipping.py::test_skipped",
+        "total: 1 tests passed, 1 failed, 0 skipped; 0 checks failed",
+    ]
+
+
 @pytest.fixture
 def make(tmp_path: Path) -> Iterator[subprocess.Popen[str]]:
     """Start a part whose last test runs until somebody opens and closes the file ``pipe``."""
