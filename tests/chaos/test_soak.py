@@ -14,13 +14,13 @@ import psutil
 import pytest
 
 from support.paths import ROOT
-from support.waiting import until
-
-pytestmark = pytest.mark.long
+from support.waiting import DEADLINE_S, until
 
 BROKEN: Final = ROOT / "tests" / "broken"
 QUICK: Final = Path(__file__).with_name("quick_soak")
-WITHIN_S: Final = 500  # a busy machine; at rest it takes a minute
+WITHIN_S: Final = 1500  # a very busy machine; at rest it takes a minute
+
+pytestmark = pytest.mark.timeout(WITHIN_S + 300)
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,6 +62,7 @@ async def _soak(folder: Path, *arguments: str, changes: Path | None = None) -> S
             process.kill()
             await process.wait()
     print(stderr.decode())  # noqa: T201  # pytest shows it with a failure
+    assert out, f"the soak has ended with status {process.returncode}, and without a report"
     return Soak(process.returncode, stderr.decode(), json.loads(out))
 
 
@@ -78,6 +79,25 @@ def _left_behind(folder: Path) -> list[str]:
     return found
 
 
+async def test_short_soak_loses_no_photo_when_roles_and_servers_are_killed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("TEST_SOAK_REPLICAS", "1")  # starting the roles takes most of the CPU time
+    # This seed kills the API, each stage and both servers once, while photos come in.
+    options = ("--photos", "20", "--seed", "12233", "--patience", "300")
+
+    soak = await _soak(tmp_path / "soak", *options, changes=QUICK)
+
+    assert soak.report["proof"] == "20 in = 20 terminal, 0 lost, 0 stuck, 0 duplicate outcomes"
+    assert soak.status == 0
+    targets = [fault["target"] for fault in soak.report["faults"] if fault["action"] == "kill"]
+    killed = {target.partition("-")[0] for target in targets}
+    assert killed == {"api", "resize", "watermark", "detect", "broker", "mongo"}
+    assert list((tmp_path / "soak").iterdir()) == []
+    assert _left_behind(tmp_path / "soak") == []
+
+
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("mode", "servers", "changes"),
     [
@@ -103,6 +123,7 @@ async def test_60_photos_survive_killed_workers_and_servers(
     assert _left_behind(tmp_path / "soak") == []
 
 
+@pytest.mark.long
 async def test_a_pipeline_with_one_broken_line_fails_the_proof(tmp_path: Path) -> None:
     """Both run concurrently, because the soak waits a while before it reports a stuck photo."""
     # This seed kills the API three times while photos come in.
@@ -127,6 +148,7 @@ def _message_locations(soak: Soak) -> set[str]:
     return {photo["where"].rpartition(", ")[2] for photo in soak.report["stuck"]}
 
 
+@pytest.mark.long
 async def test_an_interrupted_soak_leaves_neither_process_nor_file(tmp_path: Path) -> None:
     folder = tmp_path / "soak"
     process = await _start(folder, "--photos", "500", "--seed", "1")
@@ -137,7 +159,7 @@ async def test_an_interrupted_soak_leaves_neither_process_nor_file(tmp_path: Pat
 
         await until(fleet_runs, within_s=WITHIN_S)
         process.send_signal(signal.SIGINT)
-        async with asyncio.timeout(60):
+        async with asyncio.timeout(DEADLINE_S):
             _, stderr = await process.communicate()
     finally:
         if process.returncode is None:

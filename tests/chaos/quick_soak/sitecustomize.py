@@ -1,4 +1,4 @@
-"""Make the photos of a soak test cheaper to process, because the soak has no options for that.
+"""Make a soak test cheaper, and patient with a busy machine. The soak has no options for that.
 
 Python runs this file at its start if its folder is on PYTHONPATH. Nothing imports it.
 """
@@ -9,6 +9,10 @@ import sys
 if "--role" in sys.orig_argv:
     os.environ["PHOTO_UNDERSTANDING"] = "off"
 elif "soak" in sys.orig_argv:
-    from photo_pipeline.tools.soak import synthetic_photos
+    from photo_pipeline.tools.soak import fleet, load, synthetic_photos
 
     synthetic_photos.SIDE_RANGE = (320, 700)
+    load.START_TIMEOUT_S = 600.0
+    load.UPLOAD_TIMEOUT_S = 600.0
+    fleet.STOP_TIMEOUT_S = 120.0
+    fleet.REPLICAS = int(os.environ.get("TEST_SOAK_REPLICAS", fleet.REPLICAS))
