@@ -2,12 +2,11 @@
 
 import asyncio
 from collections.abc import AsyncIterator
-from contextlib import suppress
 
-import aiohttp
 import pytest
 
 from support.paths import SAMPLES
+from support.readiness import until_readiness
 from support.servers.processes import Fleet, RoleProcess, Space
 from support.servers.s3 import CREDENTIALS, S3Server, s3_server
 from support.waiting import until
@@ -42,8 +41,7 @@ async def test_no_photo_is_lost_when_s3_is_killed(
     late = [asyncio.create_task(_upload_stubbornly(fleet, api)) for _ in range(5)]
     for role in (api, worker):
         await fleet.until_ready(role, ready=False)
-        async with fleet.http.get(f"{role.url}/readyz") as response:
-            assert "Connection refused" in (await response.json())["checks"]["storage"]
+        await _until_reported(fleet, role, "Connection refused")
     await s3.server.start()
     accepted += await asyncio.gather(*late)
     documents = await fleet.outcomes(api, accepted, within_s=150)
@@ -65,7 +63,7 @@ async def test_photos_wait_while_credentials_are_refused(s3_fleet: Fleet, s3: S3
     accepted = await asyncio.gather(*(fleet.upload(api, PHOTO) for _ in range(PHOTOS)))
     await s3.restart_with("another")
     for role in (api, worker):
-        await until(lambda role=role: _reports(fleet, role, "S3: SignatureDoesNotMatch"))
+        await _until_reported(fleet, role, "S3: SignatureDoesNotMatch")
     for event in ("stage.postponed", "consumer.paused"):
         await until(lambda event=event: _logged(worker, event))
     await s3.restart_with(s3.environment["AWS_SECRET_ACCESS_KEY"])
@@ -82,10 +80,10 @@ async def test_photos_wait_while_s3_may_only_be_read(s3_fleet: Fleet, s3: S3Serv
     worker = await fleet.start("workers")
     accepted = await asyncio.gather(*(fleet.upload(api, PHOTO) for _ in range(PHOTOS)))
     await s3.restart_with(actions="Read,List")
-    await until(lambda: _reports(fleet, worker, "S3: AccessDenied on the bucket"))
-    await until(lambda: _reports(fleet, worker, "paused: see storage", check="resize consumer"))
+    await _until_reported(fleet, worker, "S3: AccessDenied on the bucket")
+    await _until_reported(fleet, worker, "paused: see storage", check="resize consumer")
     late = asyncio.create_task(_upload_stubbornly(fleet, api))
-    await until(lambda: _reports(fleet, api, "S3: AccessDenied on the bucket"))
+    await _until_reported(fleet, api, "S3: AccessDenied on the bucket")
     await s3.restart_with()
     documents = await fleet.outcomes(api, [*accepted, await late], within_s=150)
     assert [d["status"] for d in documents] == ["done"] * (PHOTOS + 1)
@@ -98,15 +96,14 @@ async def test_a_worker_that_starts_without_s3_connects_to_rabbitmq_and_waits(
     unavailable = {"PHOTO_STORAGE_URL": f"s3://photos?endpoint=http://127.0.0.1:{closed_port}"}
     worker = await fleet.start("resize", environment=CREDENTIALS | unavailable, ready=False)
     reason = "paused: S3: Connection refused"
-    await until(lambda: _reports(fleet, worker, reason, check="resize consumer"))
+    await _until_reported(fleet, worker, reason, check="resize consumer")
     assert "broker.set_up_failed" not in worker.log.read_text()
 
 
-async def _reports(fleet: Fleet, role: RoleProcess, reason: str, *, check: str = "storage") -> bool:
-    with suppress(aiohttp.ClientError):  # while it starts
-        async with fleet.http.get(f"{role.url}/readyz") as response:
-            return reason in (await response.json())["checks"].get(check, "")
-    return False
+async def _until_reported(
+    fleet: Fleet, role: RoleProcess, reason: str, *, check: str = "storage"
+) -> None:
+    await until_readiness(fleet.http, role.url, lambda found: found.reports(check, reason))
 
 
 def _logged(role: RoleProcess, event: str) -> bool:

@@ -212,7 +212,8 @@ async def record_operation(api: Recorder) -> None:
     await api.record("getCounts", "GET", "/counts")
     await api.record("getHours", "GET", "/hours")
     await api.record("getLiveness", "GET", "/healthz")
-    await api.record("getReadiness", "GET", "/readyz")
+    while "getReadiness 200" not in api.examples:  # a check may time out on a busy machine
+        await api.record("getReadiness", "GET", "/readyz")
 
 
 async def record_upload_url(http: aiohttp.ClientSession) -> dict[str, Any]:
@@ -258,8 +259,10 @@ async def main() -> None:
                     examples = await record(http) | await record_upload_url(http)
                     examples |= await record_jobs(http)
                     await servers.mongod.stop()
-                    async with http.get("/readyz") as response:
-                        examples[f"getReadiness {response.status}"] = await response.json()
+                    api = Recorder(http)
+                    while "getReadiness 503" not in api.examples:
+                        await api.record("getReadiness", "GET", "/readyz")
+                    examples |= api.examples
             finally:
                 stop.set()
                 await running

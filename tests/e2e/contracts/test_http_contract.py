@@ -17,6 +17,7 @@ from photo_pipeline.api.access.end_users.owner_tokens import TOKEN_PREFIX
 from photo_pipeline.errors import NotAuthenticatedError
 from support.http_contract import HttpContract, RecordedResponse, http_contract
 from support.paths import SAMPLES
+from support.readiness import until_readiness
 from support.servers.processes import Fleet, RoleProcess, Space
 from support.waiting import until
 
@@ -198,7 +199,6 @@ CASES = [
     Case(400, "/ws/{done}?since=-1"),
     Case(404, "/ws/nothing"),
     Case(200, "/healthz"),
-    Case(200, "/readyz"),
     Case(200, "/metrics"),
     Case(200, "/metrics", {"Accept": "application/openmetrics-text"}),
     Case(200, "/dead?limit=1&state=any"),
@@ -276,6 +276,7 @@ async def test_every_documented_response_is_provoked(
     chosen = {"photos": {"ids": [ids["done"]]}}
     async with fleet.http.post(f"{api.url}/downloads", json=chosen) as response:
         ids["download"] = (await response.json())["url"].rpartition("/")[2]
+    await until_readiness(fleet.http, api.url, lambda found: found.is_ready)
     for case in CASES:
         await _ask(fleet, api, case, ids)
     for case in _refused_callers(contract):

@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from support.paths import ROOT, SAMPLES
+from support.readiness import until_readiness
 from support.servers.processes import Fleet, RoleProcess
 
 SEED = "20250601"
@@ -74,8 +75,7 @@ async def test_no_request_causes_an_undocumented_response(
     if ids == "made up":
         status, report = await _run(api, tmp_path, "--include-path", PAUSE)
         assert status == 0, report
-    async with fleet.http.get(f"{api.url}/readyz") as response:
-        assert response.status == 200
+    await until_readiness(fleet.http, api.url, lambda found: found.is_ready)
 
 
 def _allow_visitor_view(document: dict) -> None:

@@ -21,6 +21,7 @@ from support.nsfw_model import constant_model
 from support.ocr_model import ocr_model_folder
 from support.owners import Caller
 from support.paths import ROOT, SAMPLES
+from support.readiness import ReadinessReport, until_readiness
 from support.servers.processes import Fleet, RoleProcess, Space
 from support.waiting import until
 
@@ -74,12 +75,14 @@ async def _logged(role: RoleProcess, event: str, times: int = 1) -> None:
     await until(lambda: role.log.read_text().count(event) >= times, within_s=120)
 
 
-async def _failed_checks(fleet: Fleet, role: RoleProcess) -> dict[str, str]:
-    """Return the failing checks of *role*, which must be ready nevertheless."""
-    async with fleet.http.get(f"{role.url}/readyz") as response:
-        assert response.status == 200
-        checks = (await response.json())["checks"]
-    return {name: result for name, result in checks.items() if result != "ok"}
+async def _until_only_failing(fleet: Fleet, role: RoleProcess, check: str, reason: str) -> str:
+    """Wait until *role* is ready, and only *check* fails, with *reason*; return its whole text."""
+
+    def is_expected(found: ReadinessReport) -> bool:
+        return found.is_ready and list(found.failures) == [check] and found.reports(check, reason)
+
+    readiness = await until_readiness(fleet.http, role.url, is_expected)
+    return readiness.checks[check]
 
 
 async def test_model_that_fails_its_self_check_is_reported_with_a_remedy(
@@ -100,7 +103,7 @@ async def test_model_that_fails_its_self_check_is_reported_with_a_remedy(
         return next((e["reason"] for e in queues["failed_checks"] if cause in e["reason"]), None)
 
     reason = await until(reported, interval_s=0.5)
-    assert await _failed_checks(fleet, role) == {"models": reason}
+    assert await _until_only_failing(fleet, role, "models", cause) == reason
     assert remedy in reason
     assert cause in role.log.read_text()
     status, output, errors = await _run(
@@ -128,16 +131,12 @@ async def test_worker_retries_until_it_has_the_nsfw_model(
         ungated = await fleet.outcome(role, await fleet.upload(role, PHOTO))
         before = await fleet.outcome(role, await fleet.upload(role, PHOTO, preset="gated"))
         await _logged(role, "model.download_failed")
-        failures = await _failed_checks(fleet, role)
-        assert list(failures) == ["fallback model" if has_open_nsfw else "models"]
-        assert all("not downloaded" in reason for reason in failures.values())
+        check = "fallback model" if has_open_nsfw else "models"
+        await _until_only_failing(fleet, role, check, "not downloaded")
         hub.files |= {hub_path(model): data for model, data in files.items()}
         await _logged(role, "model.arrived", len(files))
-
-        async def is_healthy() -> bool:
-            return not await _failed_checks(fleet, role)
-
-        await until(is_healthy)  # without another photo
+        # The check passes without another photo.
+        await until_readiness(fleet.http, role.url, lambda found: not found.failures)
         after = await fleet.outcome(role, await fleet.upload(role, PHOTO, preset="gated"))
     assert ungated["status"] == "done"
     assert ungated["renditions"]

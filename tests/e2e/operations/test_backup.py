@@ -22,6 +22,7 @@ from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.backups import ROLES, Library
 from support.manual import blocks, page
 from support.owners import OPERATOR, Caller, http_session
+from support.readiness import until_readiness
 from support.servers.processes import Fleet
 from support.snapshots import DATA_BACKUP, POLL_S, RESTORE, Server
 from support.waiting import until
@@ -295,8 +296,9 @@ async def test_overdue_backup_is_reported(old: Server, old_fleet: Fleet) -> None
 
     assert (await old.backup_finding())["verdict"] == "warning"
     second = await old_fleet.start("reconcile")  # it is ready all the same
-    async with old_fleet.http.get(f"{second.url}/readyz") as response:
-        assert "is from 2020-01-01" in (await response.json())["checks"]["backup"]
+    await until_readiness(
+        old_fleet.http, second.url, lambda found: found.reports("backup", "is from 2020-01-01")
+    )
 
 
 def restic_recipe(word: str) -> str:

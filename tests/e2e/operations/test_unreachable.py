@@ -1,28 +1,21 @@
 """What operators and others learn while a role cannot use its servers."""
 
-from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-import aiohttp
 import pytest
 
 from photo_pipeline.errors import StoreUnavailableError
+from support.readiness import until_readiness
 from support.servers.processes import Fleet, RoleProcess, Space
-from support.waiting import until
 
 
-async def _reason(fleet: Fleet, role: RoleProcess, check: str) -> str:
-    """Return why *check* fails, once the process has tried."""
-
-    async def failed() -> str:
-        with suppress(aiohttp.ClientError):  # it may not listen yet
-            async with fleet.http.get(f"{role.url}/readyz") as response:
-                reason: str = (await response.json())["checks"].get(check, "")
-                return reason if ": " in reason else ""
-        return ""
-
-    return await until(failed)
+async def _reason(fleet: Fleet, role: RoleProcess, check: str, cause: str) -> str:
+    """Wait until *check* fails because of *cause*; return the whole reason."""
+    readiness = await until_readiness(
+        fleet.http, role.url, lambda found: found.reports(check, cause)
+    )
+    return readiness.checks[check]
 
 
 @pytest.mark.parametrize(
@@ -40,7 +33,7 @@ async def test_readiness_names_the_reason_without_the_password(
     credentials, _, address = url.rpartition("@")
     host = address.partition("/")[0]
     role = await fleet.start("monitor", environment={"PHOTO_AMQP_URL": url}, ready=False)
-    found = await _reason(fleet, role, "rabbitmq")
+    found = await _reason(fleet, role, "rabbitmq", reason)
     assert found == f"not connected to RabbitMQ at {host}: {reason}"
     log = role.log.read_text()
     assert reason in log
@@ -61,8 +54,8 @@ async def test_a_role_reads_changed_urls_from_their_files(
         "PHOTO_MONGO_URL_FILE": str(mongo),
     }
     role = await fleet.start("monitor", environment=environment, ready=False)
-    assert "wrong user or password" in await _reason(fleet, role, "rabbitmq")
-    assert "connection refused" in await _reason(fleet, role, "mongodb")
+    await _reason(fleet, role, "rabbitmq", "wrong user or password")
+    await _reason(fleet, role, "mongodb", "connection refused")
     amqp.write_text(space.environment["PHOTO_AMQP_URL"])
     mongo.write_text(space.environment["PHOTO_MONGO_URL"])
     await fleet.until_ready(role)
@@ -71,7 +64,7 @@ async def test_a_role_reads_changed_urls_from_their_files(
 async def test_only_operators_learn_where_the_database_is(fleet: Fleet, closed_port: int) -> None:
     environment = {"PHOTO_MONGO_URL": f"mongodb://127.0.0.1:{closed_port}/photos"}
     api = await fleet.start_api(environment=environment, ready=False)
-    reason = await _reason(fleet, api, "mongodb")
+    reason = await _reason(fleet, api, "mongodb", "connection refused")
     assert reason == f"MongoDB: 127.0.0.1:{closed_port}: connection refused"
     async with fleet.http.get(f"{api.url}/photos/any/640") as response:
         problem: dict[str, Any] = await response.json()

@@ -3,26 +3,17 @@
 import json
 import shutil
 from contextlib import suppress
-from typing import Any
 
-import aiohttp
 import pytest
 
 from photo_pipeline.errors import WrongStorageError
 from support.paths import SAMPLES
-from support.servers.processes import Fleet, RoleProcess, Space
-from support.waiting import until
+from support.readiness import ReadinessReport, until_readiness
+from support.servers.processes import Fleet, Space
 
 pytestmark = pytest.mark.usefixtures("photos_in_files")
 
 PHOTO = SAMPLES / "cat-small.jpg"
-
-
-async def _checks(fleet: Fleet, role: RoleProcess) -> dict[str, Any]:
-    with suppress(aiohttp.ClientError):  # it may not listen yet
-        async with fleet.http.get(f"{role.url}/readyz") as response:
-            return (await response.json())["checks"]
-    return {}
 
 
 async def test_a_role_in_another_folder_waits_for_the_right_one(fleet: Fleet, space: Space) -> None:
@@ -32,12 +23,12 @@ async def test_a_role_in_another_folder_waits_for_the_right_one(fleet: Fleet, sp
     waiting = await fleet.upload(api, PHOTO)
     others = await fleet.start_api("all", environment=environment, ready=False)
 
-    async def compared() -> str:
-        checks = await _checks(fleet, others)
-        return checks["storage"] if "paused" in checks.get("resize consumer", "") else ""
+    def has_compared(found: ReadinessReport) -> bool:
+        is_paused = found.reports("resize consumer", "paused")
+        return is_paused and found.reports("storage", elsewhere.as_uri())
 
-    reason = await until(compared, interval_s=0.25)
-    assert elsewhere.as_uri() in reason
+    readiness = await until_readiness(fleet.http, others.url, has_compared)
+    reason = readiness.checks["storage"]
     assert space.storage.as_uri() in reason
     assert "PHOTO_STORAGE_URL" in reason
     async with fleet.http.post(
@@ -67,10 +58,10 @@ async def test_stages_take_no_photo_while_they_cannot_write(fleet: Fleet, space:
             temporary.write_text("a file where a folder must be")
     worker = await fleet.start("workers", ready=False)
 
-    async def paused() -> bool:
-        return (await _checks(fleet, worker)).get("resize consumer") == "paused: see storage"
+    def is_paused(found: ReadinessReport) -> bool:
+        return found.checks.get("resize consumer") == "paused: see storage"
 
-    await until(paused, interval_s=0.25)
+    await until_readiness(fleet.http, worker.url, is_paused)
     temporary.unlink()
     document = await fleet.outcome(api, photo)
     assert document["status"] == "done"

@@ -4,6 +4,7 @@ from pathlib import Path
 
 from support.certificates import make_certificate
 from support.paths import SAMPLES
+from support.readiness import until_readiness
 from support.servers.processes import Fleet
 from support.validators import created, judge, sign_upload
 
@@ -52,8 +53,7 @@ async def test_renditions_are_signed_and_the_upload_is_validated(
         assert receipt["parent"] == "dropped"
         verdict = judge(picture, "image/jpeg", files.root.read_text(), sidecar)
         assert verdict[:2] == ("Trusted", "valid")
-    async with fleet.http.get(f"{api.url}/readyz") as response:
-        assert "content credentials" in (await response.json())["expires"]
+    await until_readiness(fleet.http, api.url, lambda found: "content credentials" in found.expires)
     async with fleet.http.get(f"{api.url}/metrics") as response:
         metric = 'photo_certificate_expiration_timestamp_seconds{certificate="content credentials"}'
         assert metric in await response.text()

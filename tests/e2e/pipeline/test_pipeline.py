@@ -14,6 +14,7 @@ from photo_pipeline.domain.pipeline import SUBSCRIBERS
 from support.logs import unexpected_warnings
 from support.outcome_watcher import watching_outcomes
 from support.paths import ROOT, SAMPLES
+from support.readiness import until_readiness
 from support.servers.held_stage import held_at_work
 from support.servers.processes import Fleet, RoleProcess, Space
 from support.servers.quick_presets import QUICK_PRESETS
@@ -70,10 +71,8 @@ async def test_a_preset_may_have_many_large_logos(fleet: Fleet, tmp_path: Path) 
 async def _check_probes(fleet: Fleet, process: RoleProcess) -> None:
     async with fleet.http.get(f"{process.url}/healthz") as response:
         assert response.status == 200
-    async with fleet.http.get(f"{process.url}/readyz") as response:
-        checks = (await response.json())["checks"]
-        assert {"mongodb", "rabbitmq", "storage"} <= set(checks), process.log
-        assert set(checks.values()) == {"ok"}
+    readiness = await until_readiness(fleet.http, process.url, lambda found: not found.failures)
+    assert {"mongodb", "rabbitmq", "storage"} <= set(readiness.checks), process.log
     async with fleet.http.get(f"{process.url}/metrics") as response:
         assert "process_resident_memory_bytes" in await response.text()
 

@@ -9,6 +9,7 @@ import aio_pika
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.paths import SAMPLES
+from support.readiness import ReadinessReport, until_readiness
 from support.servers.processes import DEBUG, Fleet, RoleProcess, Space
 from support.servers.rabbitmq import evaluate
 from support.waiting import until
@@ -139,27 +140,25 @@ async def test_a_paused_stage_lets_photos_wait_and_is_healthy(fleet: Fleet) -> N
 async def test_refused_index_is_a_failed_check_until_there_is_room(
     fleet: Fleet, database: Database
 ) -> None:
-    async def index_check() -> str:
-        async with fleet.http.get(f"{api.url}/readyz") as response:
-            assert response.status == 200, "a rolling upgrade must continue"
-            result: str = (await response.json())["checks"]["indexes"]
-            return result
+    async def until_index_check(result: str) -> None:
+        def is_expected(found: ReadinessReport) -> bool:
+            # The process stays ready, because a rolling upgrade must continue.
+            return found.is_ready and found.checks["indexes"] == result
+
+        await until_readiness(fleet.http, api.url, is_expected)
 
     async def failed_checks() -> list[dict[str, Any]]:
         found = await _queues(fleet, api)
         return [each for each in found["failed_checks"] if each["check"] == "indexes"]
 
-    async def is_indexed() -> bool:
-        return await index_check() == "ok"
-
     own_indexes = [await database["photos"].create_index(f"own_{n}") for n in range(9)]
     api = await fleet.start_api("api,reconcile")
     (failure,) = await until(failed_checks, interval_s=0.2)
     assert "collection photos: a collection can have at most 64" in failure["reason"]
-    assert await index_check() == failure["reason"]
+    await until_index_check(failure["reason"])
     async with fleet.http.get(f"{api.url}/metrics") as response:
         assert 'photo_queue_wait_seconds{stage="detect"} 0.0' in await response.text()
 
     for name in own_indexes:
         await database["photos"].drop_index(name)
-    await until(is_indexed, interval_s=0.2)
+    await until_index_check("ok")

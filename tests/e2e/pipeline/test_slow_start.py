@@ -7,6 +7,7 @@ from pathlib import Path
 import aiohttp
 
 from support.paths import ROOT, SAMPLES
+from support.readiness import until_readiness
 from support.servers.processes import Fleet
 from support.waiting import until
 
@@ -32,7 +33,9 @@ async def test_process_works_and_stops_while_its_sandbox_starts(
     await until(accepts_upload, interval_s=0.5)
     async with fleet.http.get(f"{api.url}/healthz") as response:
         assert response.status == 200
-    async with fleet.http.get(f"{api.url}/readyz") as response:
-        assert response.status == 503
+    readiness = await until_readiness(
+        fleet.http, api.url, lambda found: "start-up" in found.failures
+    )
+    assert readiness.status == 503
 
     assert await api.terminate() == 0

@@ -8,6 +8,7 @@ import pytest
 
 from support.owners import Caller
 from support.paths import SAMPLES
+from support.readiness import until_readiness
 from support.servers.commands import run_command
 from support.servers.postgres import PASSWORD, fetch_value
 from support.servers.processes import Fleet, Space
@@ -108,9 +109,11 @@ async def test_existing_library_moves_to_postgres_and_outlasts_an_outage(site, p
         return problem["detail"].endswith("PostgreSQL, which has the search index, is unavailable")
 
     await until(reports_the_outage)
-    async with site.fleet.http.get(f"{search.url}/readyz") as response:
-        assert response.status == 200
-        assert "PostgreSQL" in (await response.json())["checks"]["search index"]
+    await until_readiness(
+        site.fleet.http,
+        search.url,
+        lambda found: found.is_ready and found.reports("search index", "PostgreSQL"),
+    )
     assert (await site.check())["verdict"] == "warning"
     lag_s = await site.metric(search, "photo_search_lag_seconds")
     held = await site.add_cat(preset="no-cats")  # its rule needs the role search

@@ -10,6 +10,7 @@ import pytest
 from motor.motor_asyncio import AsyncIOMotorClient
 
 from support.paths import SAMPLES
+from support.readiness import until_readiness
 from support.servers.processes import Fleet, RoleProcess, Space
 from support.waiting import until
 
@@ -73,9 +74,11 @@ async def test_uploads_under_one_key_create_one_photo(fleet: Fleet, space: Space
         assert (response.status, problem["code"]) == (503, "storage_full")
         _, _, advice = problem["detail"].partition(" GB free, and ")
         assert advice.endswith("make room, or change PHOTO_STORAGE_RESERVE_BYTES")
-    async with fleet.http.get(f"{another.url}/readyz") as response:
-        assert response.status == 200
-        assert (await response.json())["checks"]["uploads"].endswith(advice)
+    await until_readiness(
+        fleet.http,
+        another.url,
+        lambda found: found.is_ready and found.checks["uploads"].endswith(advice),
+    )
     assert advice in another.log.read_text()
     assert space.files() == []
     uploads = Uploads(fleet, "parallel")

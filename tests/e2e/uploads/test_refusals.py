@@ -17,8 +17,9 @@ from PIL import Image
 
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.paths import SAMPLES
+from support.readiness import until_readiness
 from support.servers.processes import Fleet, RoleProcess, Space, new_space
-from support.waiting import until
+from support.waiting import DEADLINE_S, until
 
 PHOTO = SAMPLES / "cat-small.jpg"
 MIB = 1024 * 1024
@@ -226,7 +227,7 @@ async def _post_until_response(
             break
         writer.write(b"%x\r\n%b\r\n" % (len(chunk), chunk) if chunked else chunk)
         await writer.drain()
-    head = (await asyncio.wait_for(responding, 20)).decode()
+    head = (await asyncio.wait_for(responding, DEADLINE_S)).decode()
     length = int(head.lower().split("content-length: ")[1].split("\r\n")[0])
     text = (await reader.readexactly(length)).decode()
     writer.close()
@@ -272,7 +273,7 @@ async def test_a_photo_may_come_in_tiny_pieces(fleet: Fleet, api: RoleProcess) -
         writer.write(b"%x\r\n%b\r\n" % (len(piece), piece))
         await writer.drain()
         await asyncio.sleep(0.05)
-    assert (await asyncio.wait_for(reader.readline(), 10)).split()[1] == b"202"
+    assert (await asyncio.wait_for(reader.readline(), DEADLINE_S)).split()[1] == b"202"
     writer.close()
 
 
@@ -389,9 +390,10 @@ async def test_database_outage_is_503_and_stores_nothing(
             assert int(response.headers["Retry-After"]) > 0
 
     async def not_ready() -> None:
-        async with fleet.http.get(f"{api.url}/readyz") as response:
-            assert response.status == 503
-            assert (await response.json())["checks"]["mongodb"] != "ok"
+        readiness = await until_readiness(
+            fleet.http, api.url, lambda found: "mongodb" in found.failures
+        )
+        assert readiness.status == 503
 
     await asyncio.gather(refused(), not_ready())  # each lasts for the driver's timeout
 

@@ -19,6 +19,7 @@ from photo_pipeline.api.access.browser_sessions import COOKIE
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.access.proxies import TrustedProxies, parse_group_scopes
+from photo_pipeline.api.endpoints.streams import server_sent_events, websocket
 from photo_pipeline.api.streaming import one_photo
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.urls.public_url import PublicUrl
@@ -26,6 +27,8 @@ from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.photo_lifecycle import PhotoLifecycle
 from support.pipeline import World
+from support.readiness import until_readiness
+from support.waiting import DEADLINE_S
 
 READER, OPERATOR = make_key(), make_key()
 KEYS = f"{key_line('reader', [Scope.READ], READER)}\n{key_line('op', [Scope.OPERATE], OPERATOR)}"
@@ -113,11 +116,13 @@ async def test_without_keys_everybody_may_do_everything() -> None:
 
 async def test_reasons_why_the_api_is_not_ready_are_not_public() -> None:
     async with TestClient(TestServer(api_over(World(mongodb=True), access=access()))) as client:
+        url = f"http://{client.host}:{client.port}"
         checks = []
         for headers in ({}, bearer("wrong"), bearer(READER), bearer(OPERATOR)):
-            response = await client.get("/readyz", headers=headers)
-            assert response.status == 503
-            checks.append((await response.json())["checks"]["start-up"])
+            readiness = await until_readiness(
+                client.session, url, lambda found: found.status == 503, headers=headers
+            )
+            checks.append(readiness.checks["start-up"])
     assert checks == [*["failed"] * 3, "still starting"]
 
 
@@ -225,7 +230,7 @@ async def test_events_end_with_their_key(monkeypatch: pytest.MonkeyPatch) -> Non
     ):
         await response.content.readuntil(b"id: 1\n")
         allowed.keyring.keys = parse_keys(key_line("other", Scope, make_key()))
-        await asyncio.wait_for(response.read(), 10)
+        await asyncio.wait_for(response.read(), DEADLINE_S)
         assert (await client.get(f"/events/{photo.id}", headers=bearer(READER))).status == 401
 
 
@@ -241,7 +246,7 @@ async def test_a_websocket_ends_with_its_key(monkeypatch: pytest.MonkeyPatch, pa
         assert (await socket.receive_json())["type"] == "snapshot"
         assert not socket.closed
         allowed.keyring.keys = parse_keys(key_line("other", Scope, make_key()))
-        message = await socket.receive(timeout=10)
+        message = await socket.receive(timeout=DEADLINE_S)
     assert (message.type, message.data) == (WSMsgType.CLOSE, WSCloseCode.POLICY_VIOLATION)
 
 
@@ -251,19 +256,32 @@ async def test_stream_of_a_proxy_user_ends_for_reauthentication(
     """The proxy sees only new requests: the headers of a stream stay as they were."""
     monkeypatch.setattr(control, "RECHECK_INTERVAL_S", 0.01)
     monkeypatch.setattr(control, "MAX_PROXY_STREAM_S", 0.05)
+    has_snapshot = asyncio.Event()
+
+    async def refuse_after_the_snapshot(request: web.Request) -> bool:
+        await has_snapshot.wait()
+        has_snapshot.clear()
+        return await control.wait_until_refused(request)
+
+    monkeypatch.setattr(websocket, "wait_until_refused", refuse_after_the_snapshot)
+    monkeypatch.setattr(server_sent_events, "wait_until_refused", refuse_after_the_snapshot)
     monkeypatch.setattr(one_photo, "POLL_INTERVAL_S", 0.01)
     allowed, world = access("127.0.0.1", groups=STAFF), World()
-    world.photos.page = AsyncMock(return_value=[])  # a query could take longer than the stream
+    world.photos.page = AsyncMock(return_value=[])  # the fake has no queries
     photo = await PhotoLifecycle.begin(world.photos)
     async with TestClient(TestServer(api_over(world, access=allowed))) as client:
         async with client.ws_connect("/ws", headers={USER: "ada"}) as socket:
             assert (await socket.receive_json())["type"] == "snapshot"
-            message = await socket.receive(timeout=10)
+            has_snapshot.set()
+            message = await socket.receive(timeout=DEADLINE_S)
             assert (message.type, message.data) == (WSMsgType.CLOSE, WSCloseCode.GOING_AWAY)
         async with client.get(f"/events/{photo.id}", headers={USER: "ada"}) as response:
-            assert "snapshot" in (await asyncio.wait_for(response.read(), 10)).decode()
+            assert b"snapshot" in await response.content.readuntil(b"snapshot")
+            has_snapshot.set()
+            await asyncio.wait_for(response.read(), DEADLINE_S)
         async with client.ws_connect("/ws", headers=bearer(READER)) as socket:
             await socket.receive_json()
+            has_snapshot.set()
             with pytest.raises(TimeoutError):  # a key is compared with the list itself
                 await socket.receive(timeout=0.2)
 
