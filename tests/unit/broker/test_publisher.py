@@ -20,6 +20,7 @@ from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.errors import BrokerUnavailableError, StoreUnavailableError, UnroutableError
 from support.archived import Service
 from support.pipeline import TRACE, make_photo
+from support.simulated_time import in_simulated_time
 
 UNAVAILABLE = BrokerUnavailableError("not connected")
 NACK = DeliveryError(None, Basic.Nack())
@@ -75,13 +76,6 @@ async def _publish(broker: Broker) -> None:
     await Publisher(cast("Link", broker), Names()).work(message, trace=Trace(TRACE))
 
 
-@pytest.fixture(autouse=True)
-def quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Divide all times by a hundred."""
-    for name in ("CONFIRM_TIMEOUT_S", "MAX_RETRY_S", "FIRST_PAUSE_S", "MAX_PAUSE_S"):
-        monkeypatch.setattr(publishing, name, getattr(publishing, name) / 100)
-
-
 @pytest.mark.parametrize(
     "error",
     [
@@ -89,27 +83,30 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> None:
         Exception(),  # raised by aiormq when a channel ends without a reason
     ],
 )
+@in_simulated_time
 async def test_a_message_is_sent_again_until_it_is_confirmed(error: BaseException) -> None:
     broker = Broker(deque([error, error, error]))
     await _publish(broker)
     assert (len(broker.at), len(broker.published)) == (4, 1)
     pauses = [later - earlier for earlier, later in zip(broker.at, broker.at[1:], strict=False)]
     for tries, pause in enumerate(pauses):
-        assert pause >= FIRST_PAUSE_S / 100 / 2 * 2**tries * 0.9, "0.9: a clock ticks"
+        assert pause >= FIRST_PAUSE_S / 2 * 2**tries
 
 
 @pytest.mark.parametrize("freezes", [False, True], ids=["unavailable", "frozen"])
+@in_simulated_time
 async def test_publish_raises_after_the_time_limit(freezes: bool) -> None:
     broker = Broker(always_raises=None if freezes else UNAVAILABLE, freezes=freezes)
     loop = asyncio.get_running_loop()
     began = loop.time()
     with pytest.raises(BrokerUnavailableError):
         await _publish(broker)
-    assert all(at - began <= MAX_RETRY_S / 100 + 0.1 for at in broker.at), "0.1 s: a busy machine"
+    assert all(at - began <= MAX_RETRY_S for at in broker.at)
     assert 3 <= len(broker.at) <= MAX_RETRY_S / (FIRST_PAUSE_S / 2)
     assert broker.published == []
 
 
+@in_simulated_time
 async def test_second_timeout_in_a_row_leaves_the_node() -> None:
     slow, frozen = Broker(deque([TimeoutError()])), Broker(freezes=True)
     await _publish(slow)
@@ -118,6 +115,7 @@ async def test_second_timeout_in_a_row_leaves_the_node() -> None:
     assert (slow.rebuilt, frozen.rebuilt) == (0, 1)
 
 
+@in_simulated_time
 async def test_refusals_are_logged_once_and_keep_the_connection() -> None:
     broker = Broker(deque([NACK, NACK]))
     with capture_logs() as lines:
@@ -126,6 +124,7 @@ async def test_refusals_are_logged_once_and_keep_the_connection() -> None:
     assert (broker.renewed, broker.rebuilt) == (2, 0)
 
 
+@in_simulated_time
 async def test_lasting_refusals_leave_the_node(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(publishing, "MAX_REFUSAL_S", 0)
     broker = Broker(deque([NACK, NACK]))
@@ -133,6 +132,7 @@ async def test_lasting_refusals_leave_the_node(monkeypatch: pytest.MonkeyPatch) 
     assert broker.rebuilt == 1
 
 
+@in_simulated_time
 async def test_an_unroutable_message_is_tried_once_more_on_a_new_connection() -> None:
     gone, recovered = Broker(always_raises=RETURNED), Broker(deque([RETURNED]))
     with pytest.raises(UnroutableError):
@@ -142,6 +142,7 @@ async def test_an_unroutable_message_is_tried_once_more_on_a_new_connection() ->
         assert (broker.rebuilt, len(broker.at)) == (1, 2)
 
 
+@in_simulated_time
 async def test_unconfirmed_publishes_are_limited() -> None:
     """A slow RabbitMQ would confirm too late, and get most of them several times."""
 
@@ -161,6 +162,7 @@ async def test_unconfirmed_publishes_are_limited() -> None:
     assert (broker.peak, len(broker.published)) == (publishing.MAX_UNCONFIRMED, 300)
 
 
+@in_simulated_time
 async def test_a_cancelled_publish_is_not_tried_again() -> None:
     broker = Broker(always_raises=UNAVAILABLE)
     publishing_ = asyncio.create_task(_publish(broker))

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.api.uploading import admission, incoming
+from photo_pipeline.api.uploading import incoming
 from photo_pipeline.api.uploading.admission import UploadLimiter
 from photo_pipeline.api.uploading.incoming import IncomingBody
 from photo_pipeline.errors import (
@@ -18,6 +18,8 @@ from photo_pipeline.errors import (
 )
 from support.api import LIMITS
 from support.pipeline import World
+from support.simulated_time import in_simulated_time
+from support.waiting import DEADLINE_S
 
 
 class Client:
@@ -73,7 +75,7 @@ async def _uploads(slots: int) -> AsyncIterator[Uploads]:
 
 async def _error(task: asyncio.Task[None]) -> PhotoPipelineError:
     with pytest.raises(PhotoPipelineError) as caught:
-        await asyncio.wait_for(task, 10)
+        await asyncio.wait_for(task, DEADLINE_S)
     return caught.value
 
 
@@ -106,9 +108,9 @@ async def test_single_slot_is_not_preempted() -> None:
             await uploads.begin(sender="website")
 
 
-async def test_upload_url_accepts_one_upload_at_a_time(monkeypatch: pytest.MonkeyPatch) -> None:
+@in_simulated_time
+async def test_upload_url_accepts_one_upload_at_a_time() -> None:
     async with _uploads(4) as uploads:
-        monkeypatch.setattr(admission, "LOST_AFTER_S", 0.1)
         first, client = await uploads.begin_with_client(upload_url="a")
         await uploads.begin(upload_url="b")
         sending = asyncio.create_task(_send_slowly(client))
@@ -122,7 +124,7 @@ async def test_upload_url_accepts_one_upload_at_a_time(monkeypatch: pytest.Monke
 async def _send_slowly(client: Client) -> None:
     while True:
         client.send(b"1")
-        await asyncio.sleep(0.01)
+        await asyncio.sleep(0.3)
 
 
 async def test_slow_bytes_end_an_upload(monkeypatch: pytest.MonkeyPatch) -> None:
