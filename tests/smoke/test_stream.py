@@ -2,15 +2,19 @@
 
 import asyncio
 import json
+import time
 from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, closing
 from typing import Any
 
 import aiohttp
 import pytest
+from yarl import URL
 
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess, new_space
+from support.waiting import DEADLINE_S, until
 
 PHOTO = SAMPLES / "coffee-gps.jpg"
 
@@ -112,22 +116,51 @@ async def test_a_client_that_switches_replicas_gets_every_change_once(
         assert [f["type"] for f in joined] == [e["type"] for e in document["timeline"]]
 
 
+@asynccontextmanager
+async def _long_poll(api: RoleProcess, photo_id: str) -> AsyncIterator[asyncio.StreamReader]:
+    """Yield the connection of a long poll, once the API has read the request.
+
+    The API reads the poll together with a request before it, whose response the test can await.
+    """
+    url = URL(api.url)
+    reader, writer = await asyncio.open_connection(url.host, url.port)
+    first = f"HEAD /status/{photo_id} HTTP/1.1\r\nHost: localhost\r\n\r\n"
+    poll = f"GET /status/{photo_id}?wait=60 HTTP/1.1\r\nHost: localhost\r\n\r\n"
+    with closing(writer):
+        writer.write(f"{first}{poll}".encode())
+        await reader.readuntil(b"\r\n\r\n")
+        yield reader
+
+
 async def test_a_stopping_api_closes_its_streams_at_once(fleet: Fleet) -> None:
-    api = await fleet.start_api()
+    # An API that waited for the end of its grace period would miss the deadlines.
+    api = await fleet.start_api(environment={"PHOTO_SHUTDOWN_GRACE_S": "3600"})
     photo_id = await fleet.upload(api, PHOTO)
-    async with fleet.http.ws_connect(f"{api.url}/ws/{photo_id}") as socket:
+    async with (
+        fleet.http.ws_connect(f"{api.url}/ws/{photo_id}") as socket,
+        _long_poll(api, photo_id) as poll,
+    ):
         await socket.receive_json()
-        polling = asyncio.create_task(fleet.status(api, photo_id, wait_s=60))
-        await asyncio.sleep(0.5)
         stopping = asyncio.create_task(api.terminate())
-        message = await asyncio.wait_for(socket.receive(), 10)
+        message = await socket.receive(timeout=DEADLINE_S)
         assert message.type is aiohttp.WSMsgType.CLOSE
         assert message.data == 1001
-    assert (await asyncio.wait_for(polling, 10))["status"] == "queued"
-    assert await asyncio.wait_for(stopping, 10) == 0
+        response = await asyncio.wait_for(poll.read(), DEADLINE_S)
+    head, _, body = response.partition(b"\r\n\r\n")
+    assert head.startswith(b"HTTP/1.1 200")
+    assert json.loads(body)["status"] == "queued"
+    assert await stopping == 0
 
 
 async def test_a_long_poll_returns_the_outcome(standing: Fleet, api: RoleProcess) -> None:
     photo_id = await standing.upload(api, PHOTO)
-    document = await standing.status(api, photo_id, wait_s=30)
-    assert document["status"] == "done"
+
+    async def is_done() -> bool:
+        began = time.monotonic()
+        document = await standing.status(api, photo_id, wait_s=30)
+        if document["status"] == "done":
+            return True
+        assert time.monotonic() - began > 29, "the poll has returned early without the outcome"
+        return False
+
+    await until(is_done)

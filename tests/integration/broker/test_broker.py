@@ -11,6 +11,7 @@ from aio_pika.abc import AbstractIncomingMessage
 from structlog.testing import capture_logs
 
 from photo_pipeline.broker.connection import connect, open_link
+from photo_pipeline.broker.consumer import Consumer
 from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.broker.listener import listening
 from photo_pipeline.broker.publisher import open_publisher
@@ -41,7 +42,7 @@ from support.servers.rabbitmq import (
     memory_alarm,
     open_broker,
 )
-from support.waiting import until
+from support.waiting import DEADLINE_S, until
 
 
 @pytest.fixture
@@ -249,6 +250,10 @@ async def test_outage_or_handler_exception_causes_a_retry(
     assert [d.redelivered for d in broker.seen] == [False, False, False]
 
 
+def _is_stopping(consumer: Consumer) -> bool:
+    return consumer.state() is None
+
+
 async def test_stopping_drains_deliveries_in_progress_and_takes_no_new_ones(broker: Broker) -> None:
     for _ in range(5):
         await broker.publisher.work(first_message(make_photo(STAGES)), trace=Trace(TRACE))
@@ -257,12 +262,13 @@ async def test_stopping_drains_deliveries_in_progress_and_takes_no_new_ones(brok
     async def handler(delivery: Delivery) -> Settlement:
         nonlocal finished
         broker.seen.append(delivery)
-        await asyncio.sleep(0.5)
+        await until(lambda: _is_stopping(consumer))
+        await asyncio.sleep(0.5)  # the rest of the work, for which the consumer must wait
         finished += 1
         return Settlement.ACK
 
-    async with consuming_first(broker, handler, prefetch=2):
-        await until(_has(broker, 2), interval_s=0.001)
+    async with consuming_first(broker, handler, prefetch=2, grace_s=DEADLINE_S) as consumer:
+        await until(_has(broker, 2))
     assert finished == 2
     assert len(await until(lambda: broker.bodies("first"))) == 3
 
@@ -280,13 +286,22 @@ async def test_connection_loss_while_draining_starts_no_new_work(
         await release.wait()
         return Settlement.ACK
 
-    async with consuming_first(broker, handler) as consumer:
+    async def has_no_consumer() -> bool:
+        queue = await broker.channel.declare_queue(f"{broker.names.prefix}first", passive=True)
+        return queue.declaration_result.consumer_count == 0
+
+    async with consuming_first(broker, handler, grace_s=DEADLINE_S) as consumer:
         await begun.wait()
+        channel = await consumer.link.channel(DEADLINE_S)
+
+        async def has_reconnected() -> bool:
+            return await consumer.link.channel(DEADLINE_S) is not channel
 
         async def lose_it() -> None:
-            await asyncio.sleep(0.3)
+            await until(lambda: _is_stopping(consumer))
             consumer.link.rebuild()
-            await asyncio.sleep(1)
+            await until(has_reconnected)
+            await until(has_no_consumer)
             release.set()
 
         losing = asyncio.create_task(lose_it())

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
 from typing import Any
 
@@ -228,13 +228,21 @@ async def test_silently_lost_listener_recovers(broker: Broker) -> None:
         assert channel.is_closed, "it never went deaf"
 
 
+@asynccontextmanager
+async def _alarm_with_short_timeouts(servers: EmbeddedServers) -> AsyncIterator[None]:
+    """Shorten the timeouts only during the alarm, because a healthy publish may exceed them."""
+    async with memory_alarm(servers):
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr("photo_pipeline.broker.publisher.MAX_RETRY_S", 0.2)
+            patch.setattr("photo_pipeline.broker.publisher.CONFIRM_TIMEOUT_S", 0.3)
+            patch.setattr("photo_pipeline.broker.consumer.PAUSE_AFTER_S", 0.3)
+            yield
+
+
 async def test_long_alarm_does_not_exhaust_the_delivery_limit(
-    broker: Broker, servers: EmbeddedServers, monkeypatch: pytest.MonkeyPatch
+    broker: Broker, servers: EmbeddedServers
 ) -> None:
     """The test scales an alarm of hours down to seconds."""
-    monkeypatch.setattr("photo_pipeline.broker.publisher.MAX_RETRY_S", 0.2)
-    monkeypatch.setattr("photo_pipeline.broker.publisher.CONFIRM_TIMEOUT_S", 0.3)
-    monkeypatch.setattr("photo_pipeline.broker.consumer.PAUSE_AFTER_S", 0.3)
     queue = f"{broker.names.prefix}first"
 
     async def forward(delivery: Delivery) -> Settlement:
@@ -252,7 +260,8 @@ async def test_long_alarm_does_not_exhaust_the_delivery_limit(
 
     await _send(broker)
     async with AsyncExitStack() as stack:
-        async with memory_alarm(servers):  # first: raising it may take longer than a delivery may
+        # The alarm comes first, because raising it may take longer than a delivery may.
+        async with _alarm_with_short_timeouts(servers):
             consumer = await stack.enter_async_context(
                 consuming_first(broker, forward, handling_s=3)
             )

@@ -80,7 +80,12 @@ def is_up(opened: Publisher | Link | Consumer) -> Callable[[], Awaitable[bool]]:
 
 
 def consuming_first(
-    broker: Broker, handler: Handler, *, prefetch: int = 1, handling_s: float = 60
+    broker: Broker,
+    handler: Handler,
+    *,
+    prefetch: int = 1,
+    handling_s: float = 60,
+    grace_s: float = 5,
 ) -> AbstractAsyncContextManager[Consumer]:
     """Consume the queue of the first stage, as a role does."""
     queue = f"{broker.names.prefix}first"
@@ -90,7 +95,7 @@ def consuming_first(
         handler,
         name="test",
         topology=broker.topology,
-        limits=ConsumerLimits(prefetch=prefetch, handling_s=handling_s, grace_s=5),
+        limits=ConsumerLimits(prefetch=prefetch, handling_s=handling_s, grace_s=grace_s),
         writable=broker.publisher.writable,
     )
 

@@ -221,15 +221,20 @@ async def test_a_photo_in_progress_ends_its_run_first(world: World) -> None:
 
 async def test_photos_wait_in_the_database_while_throttled(world: World) -> None:
     ids, jobs = await _photos(world, 5), world.jobs
-    runner = _runner(world, jobs)
-    job = await _job(jobs, ids)
     stop = asyncio.Event()
+    throttled_steps = 0
+
+    async def count(queues: Any) -> dict[str, QueueCount]:
+        nonlocal throttled_steps
+        if world.publisher.queues["first"]:
+            throttled_steps += 1
+        return {name: QueueCount(len(world.publisher.queues[name]), 1) for name in queues}
+
+    runner = replace(_runner(world, jobs), queues=_queues(count))
+    job = await _job(jobs, ids)
     running = asyncio.create_task(runner.run(stop))
-    while not world.publisher.queues["first"]:
-        await asyncio.sleep(0.01)
-    for _ in range(3):  # steps
-        revision = (await jobs.get(job.id)).revision
-        await asyncio.sleep(0.25)
+    await until(lambda: throttled_steps >= 8)
+    revision = (await jobs.get(job.id)).revision
     stop.set()
     await running
     assert len(world.publisher.queues["first"]) == 1

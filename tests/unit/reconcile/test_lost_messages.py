@@ -14,6 +14,7 @@ from photo_pipeline.domain.messages import outcome_of_run
 from photo_pipeline.domain.photo import Photo, Position, StageSlot, utc_now
 from photo_pipeline.domain.status import PhotoStatus, StageStatus
 from photo_pipeline.errors import BlobUnavailableError, BrokerUnavailableError, UnreadableImageError
+from photo_pipeline.reconcile import lost_messages
 from photo_pipeline.reconcile.lost_messages import (
     MARGIN_S,
     MAX_NEW,
@@ -133,16 +134,23 @@ async def test_a_lost_message_is_republished_once() -> None:
     ) == len(lost)
 
 
-async def test_a_photo_that_has_just_left_its_queue_is_not_considered_lost() -> None:
+async def test_a_photo_that_has_just_left_its_queue_is_not_considered_lost(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     world = World(mongodb=True)
     photo = await _waiting(world, since=utc_now() - LONG_AGO)
     world.publisher.queues["first"].clear()  # delivered; its worker has not recorded it yet
-    searching = asyncio.create_task(Broker(world).republish(replace(REAL, start_s=0.2)))
-    await asyncio.sleep(0)
-    await world.photos.apply(
-        photo.id, 1, changes.stage_started("first", attempt=1, worker="w", at=utc_now())
-    )
-    assert await searching == 0
+    waits_s: list[float] = []
+
+    async def record_during_the_first_wait(_: asyncio.Event, seconds: float) -> None:
+        if not waits_s:
+            started = changes.stage_started("first", attempt=1, worker="w", at=utc_now())
+            await world.photos.apply(photo.id, 1, started)
+        waits_s.append(seconds)
+
+    monkeypatch.setattr(lost_messages, "wait_for_stop", record_during_the_first_wait)
+    assert await Broker(world).republish(replace(REAL, start_s=0.2)) == 0
+    assert waits_s[0] == 0.2
 
 
 async def test_a_recent_message_is_not_considered_lost() -> None:

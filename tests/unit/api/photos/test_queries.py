@@ -1,9 +1,9 @@
 """Query strings and small bodies: what is refused, and how lenient parsing is."""
 
-import asyncio
 import gzip
 from datetime import UTC, datetime, timedelta
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 from yarl import URL
@@ -220,10 +220,33 @@ async def test_long_poll_returns_before_proxy_timeouts(
 ) -> None:
     assert status.MAX_POLL_S < 50
     monkeypatch.setattr(status, "MAX_POLL_S", 0.1)
+    next_hint = AsyncMock(wraps=status.next_hint)
+    monkeypatch.setattr(status, "next_hint", next_hint)
     photo = make_photo()
     await world.photos.become(photo)
-    async with asyncio.timeout(10), client.get(f"/status/{photo.id}?wait=60") as response:
+    async with client.get(f"/status/{photo.id}?wait=60") as response:
         assert (await response.json())["status"] == "queued"
+    waits_s = [call.args[1] for call in next_hint.await_args_list]
+    assert all(wait_s <= status.MAX_POLL_S for wait_s in waits_s)
+
+
+async def test_long_poll_returns_when_the_replica_stops(
+    world: World, client: Client, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    stopping = client.app[SERVICES].stopping
+
+    async def stop_during_the_wait(_: object, wait_s: float) -> None:
+        assert not stopping.is_set(), "the poll continues to wait"
+        assert wait_s <= status.STOP_CHECK_INTERVAL_S
+        stopping.set()
+
+    monkeypatch.setattr(status, "next_hint", stop_during_the_wait)
+    photo = make_photo()
+    await world.photos.become(photo)
+    async with client.get(f"/status/{photo.id}?wait=60") as response:
+        assert response.status == 200
+        assert (await response.json())["status"] == "queued"
+    assert stopping.is_set()
 
 
 async def test_a_problem_has_a_valid_uri_as_instance(client: Client) -> None:

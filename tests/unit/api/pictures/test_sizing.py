@@ -23,7 +23,7 @@ from photo_pipeline.storage.blobs import size_key
 from support.api import SETTINGS, Client, api_over
 from support.fakes.fixtures import photo_with_sizes  # noqa: F401
 from support.pipeline import World, make_photo, resizable_photo
-from support.waiting import until
+from support.waiting import DEADLINE_S, until
 
 
 async def work(world: World) -> int:
@@ -42,7 +42,8 @@ async def work(world: World) -> int:
 
 
 @pytest.fixture
-async def worker(world: World):
+async def worker(world: World, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr(sizing, "SIZE_TIMEOUT_S", DEADLINE_S)  # or a stand-in may be served
     task = asyncio.create_task(work(world))
     yield
     task.cancel()

@@ -5,7 +5,7 @@ import os
 import signal
 import socket
 from collections.abc import AsyncIterator, Iterator
-from contextlib import ExitStack, aclosing, suppress
+from contextlib import ExitStack, aclosing, contextmanager, suppress
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock
@@ -39,11 +39,11 @@ from photo_pipeline.worker.sandbox.memory import MAX_IDLE_GROWTH_BYTES
 from photo_pipeline.worker.sandbox.process import LIBRARY_BYTES, start_child
 from support.fakes.executor import run_one
 from support.pictures import save
-from support.waiting import until
+from support.waiting import DEADLINE_S, until
 
 pytestmark = pytest.mark.slow
 
-SETTINGS = WorkSettings(stage_timeout_s=1, stage_memory_bytes=512 * MIB)
+SETTINGS = WorkSettings(stage_timeout_s=DEADLINE_S, stage_memory_bytes=512 * MIB)
 
 ODD_STAGE = '''
 """Does what its input says."""
@@ -172,6 +172,16 @@ async def _run(pool: Sandbox, command: str) -> dict[str, object]:
     return dict(output.facts)
 
 
+@contextmanager
+def _short_timeout_for_a_hang(pool: Sandbox, command: str) -> Iterator[None]:
+    """Shorten the stage's timeout only for ``hang``, because any command may take a second."""
+    with pytest.MonkeyPatch.context() as patch:
+        if command == "hang":
+            settings = SETTINGS.model_copy(update={"stage_timeout_s": 1})
+            patch.setattr(pool.pools["odd"], "_settings", settings)
+        yield
+
+
 @pytest.mark.parametrize(
     ("command", "error", "message"),
     [
@@ -222,7 +232,7 @@ async def test_unconfined_stage_may_wait_and_keeps_its_secrets(
 async def test_a_crash_affects_only_its_photo(
     pool: Sandbox, command: str, error: type[Exception], message: str
 ) -> None:
-    with pytest.raises(error, match=message):
+    with _short_timeout_for_a_hang(pool, command), pytest.raises(error, match=message):
         await _run(pool, command)
     assert (await _run(pool, "hello"))["bytes"] == 5
 
@@ -250,7 +260,7 @@ async def test_an_error_affects_only_its_photo(
 async def test_crashes_keep_the_fingerprints_of_release_0_1_0(
     pool: Sandbox, command: str, expected: str
 ) -> None:
-    with pytest.raises(RetryableError) as raised:
+    with _short_timeout_for_a_hang(pool, command), pytest.raises(RetryableError) as raised:
         await _run(pool, command)
     assert fingerprint("odd", raised.value.code, origin_of(raised.value)) == expected
 
@@ -258,7 +268,7 @@ async def test_crashes_keep_the_fingerprints_of_release_0_1_0(
 @pytest.mark.parametrize("command", ["die", "hang"])
 async def test_the_next_photo_waits_for_one_restart_at_most(pool: Sandbox, command: str) -> None:
     with structlog.testing.capture_logs() as lines:
-        with pytest.raises(RetryableError):
+        with _short_timeout_for_a_hang(pool, command), pytest.raises(RetryableError):
             await _run(pool, command)
         assert (await _run(pool, "hello"))["bytes"] == 5
         assert (await _run(pool, "hello"))["bytes"] == 5
@@ -327,7 +337,7 @@ async def test_stored_renditions_are_checked_in_a_child(shared_pool: Sandbox) ->
 async def test_a_check_raises_the_same_errors_as_a_transform(
     pool: Sandbox, command: bytes, error: type[Exception]
 ) -> None:
-    with pytest.raises(error):
+    with _short_timeout_for_a_hang(pool, command.decode()), pytest.raises(error):
         await pool.check(Step("odd", {}), {ORIGINAL: command}, {"640": b"ab"})
     assert (await _run(pool, "hello"))["bytes"] == 5
 
@@ -402,7 +412,7 @@ async def test_death_by_an_unnamed_signal_is_a_crash(pool: Sandbox) -> None:
 async def test_a_cancelled_run_ends_its_child(pool: Sandbox) -> None:
     before = await _run(pool, "hello")
     running = asyncio.create_task(_run(pool, "hang"))
-    await asyncio.sleep(0.1)
+    await until(pool.pools["odd"]._free_slots.empty)  # the child process has the request
     running.cancel()
     with pytest.raises(asyncio.CancelledError):
         await running
@@ -416,11 +426,11 @@ def _gone(pid: int) -> bool:
 
 async def test_a_photo_does_not_wait_for_a_busy_child_while_another_is_free() -> None:
     """A photo was deleted after its first stage, and its child process hangs in the second."""
-    async with sandbox(["odd"], WorkSettings(concurrency=2, stage_timeout_s=60)) as two:
+    async with sandbox(["odd"], WorkSettings(concurrency=2, stage_timeout_s=600)) as two:
         steps = [Step("odd", {}), Step("odd", {})]
         async with aclosing(two.run_all({ORIGINAL: b"hang later"}, steps)) as outputs:
             await anext(outputs)
-        async with asyncio.timeout(30):
+        async with asyncio.timeout(DEADLINE_S):
             assert len({(await _run(two, "hello"))["pid"] for _ in range(3)}) == 1
 
 
@@ -443,7 +453,7 @@ async def test_a_child_that_cannot_be_started_costs_neither_a_photo_nor_a_slot(
         await until(lambda: _gone(before))
         with pytest.raises(SandboxUnavailableError, match="new thread"):
             await _run(pool, "hello")
-    async with asyncio.timeout(10):
+    async with asyncio.timeout(DEADLINE_S):
         with suppress(
             SandboxUnavailableError
         ):  # from the replacement, which could not start either
