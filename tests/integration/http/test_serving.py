@@ -8,11 +8,11 @@ import pytest
 from aiohttp import ClientSession, web
 
 from photo_pipeline.api.server import connections
-from photo_pipeline.api.server.app import ABORT_TIMEOUT_S, serving
+from photo_pipeline.api.server.app import serving
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.background import BackgroundTasks
 from support.api import partial_app
-from support.waiting import until
+from support.waiting import DEADLINE_S, until
 
 
 @pytest.mark.parametrize("grace_s", [0, 0.5])
@@ -36,7 +36,7 @@ async def test_requests_are_aborted_after_the_grace_period(grace_s: float) -> No
             await taken.wait()
             app[SERVICES].background.spawn("left to be done", left_to_be_done())
             stopped = loop.time()
-        assert loop.time() - stopped < grace_s + 2 * ABORT_TIMEOUT_S + 5  # not for ever
+        assert loop.time() - stopped < 55  # by default, aiohttp would wait for 60 s
         (error,) = await asyncio.gather(asking, return_exceptions=True)
     assert isinstance(error, Exception)
 
@@ -56,7 +56,7 @@ async def test_request_with_a_pending_body_gets_a_response() -> None:
     app = partial_app(background=BackgroundTasks())
     app.router.add_post("/", measure)
     async with ClientSession() as http, AsyncExitStack() as stack:
-        target = await stack.enter_async_context(serving(app, "127.0.0.1", 0, 30))
+        target = await stack.enter_async_context(serving(app, "127.0.0.1", 0, 3600))
         url = target.replace("localhost", "127.0.0.1")
         asking = asyncio.create_task(http.post(url, data=body()))
         await begun.wait()
@@ -73,7 +73,6 @@ async def _connect(url: str) -> tuple[asyncio.StreamReader, asyncio.StreamWriter
 
 
 async def test_connections_without_a_request_are_closed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(connections, "FIRST_REQUEST_S", 0.2)
     monkeypatch.setattr(connections, "CHECK_INTERVAL_S", 0.05)
 
     async def response(_: web.Request) -> web.Response:
@@ -86,10 +85,11 @@ async def test_connections_without_a_request_are_closed(monkeypatch: pytest.Monk
         used, using = await _connect(url)
         using.write(request)
         assert (await used.readuntil(b"ok")).startswith(b"HTTP/1.1 200")
+        monkeypatch.setattr(connections, "FIRST_REQUEST_S", 0.2)
         for beginning in (b"", request[:20]):
             reader, writer = await _connect(url)
             writer.write(beginning)
-            assert await asyncio.wait_for(reader.read(), 10) == b""
+            assert await asyncio.wait_for(reader.read(), DEADLINE_S) == b""
             writer.close()
         using.write(request)  # an idle connection is kept
         assert (await used.readuntil(b"ok")).startswith(b"HTTP/1.1 200")
@@ -100,7 +100,7 @@ async def test_connections_without_a_request_are_closed(monkeypatch: pytest.Monk
 async def test_refused_body_is_drained_up_to_a_limit(
     ends: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(connections, "DRAIN_S", 0.2 if ends == "by time" else 60)
+    monkeypatch.setattr(connections, "DRAIN_S", 0.2 if ends == "by time" else 3600)
     monkeypatch.setattr(connections, "DRAIN_BYTES", 2**20 if ends == "by bytes" else 2**30)
 
     async def refuse(_: web.Request) -> web.Response:
@@ -109,25 +109,25 @@ async def test_refused_body_is_drained_up_to_a_limit(
     app = partial_app(background=BackgroundTasks())
     app.router.add_post("/", refuse)
     async with AsyncExitStack() as stack:
-        url = await stack.enter_async_context(serving(app, "127.0.0.1", 0, 30))
+        url = await stack.enter_async_context(serving(app, "127.0.0.1", 0, 3600))
         reader, writer = await _connect(url)
         size = 2**23
         writer.write(f"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: {size}\r\n\r\n".encode())
         if ends == "by the client":  # which sends everything before it reads
             writer.write(bytes(size))
             await writer.drain()
-        response = await asyncio.wait_for(reader.readuntil(b"no film"), 10)
+        response = await asyncio.wait_for(reader.readuntil(b"no film"), DEADLINE_S)
         assert response.startswith(b"HTTP/1.1 415")
         if ends == "by the client":  # the connection can be used again
             writer.write(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n")
             assert (await reader.readline()).startswith(b"HTTP/1.1 405")
         elif ends == "by bytes":
             with pytest.raises(ConnectionError):
-                await asyncio.wait_for(_send_for_ever(writer), 10)
+                await asyncio.wait_for(_send_for_ever(writer), DEADLINE_S)
         else:
             if ends == "by a stop":
-                await asyncio.wait_for(stack.aclose(), 10)
-            assert await asyncio.wait_for(reader.read(), 10) == b""
+                await asyncio.wait_for(stack.aclose(), DEADLINE_S)
+            assert await asyncio.wait_for(reader.read(), DEADLINE_S) == b""
         writer.close()
 
 

@@ -23,10 +23,10 @@ from aiohttp import web
 from aiohttp.abc import AbstractResolver, ResolveResult
 
 from photo_pipeline import __version__
-from photo_pipeline.errors import WebhookFailedError, WebhookRefusedError
+from photo_pipeline.errors import WebhookFailedError, WebhookRefusedError, WebhookTimeoutError
 from photo_pipeline.webhooks import sender
 from photo_pipeline.webhooks.sender import Send, open_sender
-from support.waiting import until
+from support.waiting import DEADLINE_S, until
 from support.webhook_receiver import Receiver, receiving
 
 INSIDE, OUTSIDE = "127.0.0.1", "127.0.0.2"
@@ -259,12 +259,16 @@ async def test_proxies_of_the_environment_are_ignored(
     assert inside.calls == []
 
 
-async def test_a_slow_receiver_hits_the_time_limit(outside: Receiver) -> None:
-    async with open_sender(OUTSIDE_ALLOWED, timeout_s=0.3) as send:
+async def test_a_slow_receiver_hits_the_time_limit(
+    outside: Receiver, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for other_limit in ("TIMEOUT_S", "CONNECT_TIMEOUT_S"):
+        monkeypatch.setattr(sender, other_limit, 3600)
+    async with open_sender(OUTSIDE_ALLOWED, timeout_s=0.3) as send, asyncio.timeout(DEADLINE_S):
         started = time.monotonic()
         with pytest.raises(WebhookFailedError, match="no response in time"):
             await send(f"{outside.url}/slow", b"{}", HEADERS)
-        assert 0.25 < time.monotonic() - started < 5
+        assert time.monotonic() - started > 0.25
 
 
 @pytest.mark.parametrize("raw_response", [b"", b"HTTP/1.1 200", b"not HTTP at all\r\n\r\n"])
@@ -311,19 +315,27 @@ async def test_no_connection_stays_open_to_a_receiver_that_does_not_read() -> No
         await until(closed)
 
 
-async def test_an_endless_response_is_judged_by_its_status() -> None:
+async def _send_to_endless_response(status_line: bytes) -> int:
+    """Call a receiver whose body never ends; call again if even its headers come too late."""
+
     async def talk(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         await reader.readuntil(b"\r\n\r\n")
-        first = b"200 OK" if len(responses) == 0 else b"500 Broken"
-        responses.append(first)
-        writer.write(b"HTTP/1.1 " + first + b"\r\nContent-Length: 100000000\r\n\r\n")
+        writer.write(status_line + b"\r\nContent-Length: 100000000\r\n\r\n")
 
-    responses: list[bytes] = []
     async with talking(talk) as port, open_sender(OUTSIDE_ALLOWED, timeout_s=0.5) as send:
-        url = f"http://{OUTSIDE}:{port}/"
-        assert await send(url, b"{}", HEADERS) == 200
-        with pytest.raises(WebhookFailedError, match="returned 500"):
-            await send(url, b"{}", HEADERS)
+
+        async def status() -> int:
+            with suppress(WebhookTimeoutError):
+                return await send(f"http://{OUTSIDE}:{port}/", b"{}", HEADERS)
+            return 0
+
+        return await until(status)
+
+
+async def test_an_endless_response_is_judged_by_its_status() -> None:
+    assert await _send_to_endless_response(b"HTTP/1.1 200 OK") == 200
+    with pytest.raises(WebhookFailedError, match="returned 500"):
+        await _send_to_endless_response(b"HTTP/1.1 500 Broken")
 
 
 async def test_connection_and_dns_errors_are_retryable(send: Send) -> None:

@@ -28,7 +28,7 @@ import photo_pipeline
 from photo_pipeline.errors import EmbeddedServerError
 from photo_pipeline.tools.embedded import mongod, ports, process, rabbitmq, rabbitmq_node
 from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
-from support.waiting import until
+from support.waiting import DEADLINE_S, until
 
 PYTHONPATH = f"{Path(photo_pipeline.__file__).parents[1]}:{sysconfig.get_path('purelib')}"
 START_S = 90.0  # longer than the launcher lets a server stall, so that its error comes first
@@ -138,9 +138,12 @@ async def test_servers_restart_in_place_with_their_data(running: EmbeddedServers
     assert await found(running) == ("after", "after")
 
 
-async def test_a_suspended_server_stops_in_time(running: EmbeddedServers) -> None:
+async def test_a_suspended_server_stops_without_being_killed(
+    running: EmbeddedServers, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(process, "STOP_TIMEOUT_S", 3600)
     psutil.Process(running.mongod.pid).suspend()
-    async with asyncio.timeout(10):
+    async with asyncio.timeout(DEADLINE_S):
         await running.mongod.stop()
     await running.mongod.start()
 
@@ -359,7 +362,7 @@ async def test_servers_of_a_normal_user_die_with_their_parent(open_folder: Path)
         assert [os.getsid(pid) for pid in servers.pids] == servers.pids
         servers.holder.kill()
         await servers.holder.wait()
-        await until(lambda: nothing_in(folder), within_s=10)
+        await until(lambda: nothing_in(folder))
     assert {path.name for path in folder.iterdir()} == {".lock", "mongod", "rabbitmq"}
     # Closed to other users: they hold the password and all data.
     assert stat.S_IMODE((folder / "rabbitmq").stat().st_mode) == 0o700
@@ -485,15 +488,15 @@ async def test_process_exits_with_its_server(tmp_path: Path) -> None:
 
 async def put(servers: Urls, text: str) -> None:
     """Store *text* as a persistent message in a quorum queue and as a document."""
-    async with await aio_pika.connect(servers.amqp_url, timeout=10) as connection:
+    async with await aio_pika.connect(servers.amqp_url, timeout=DEADLINE_S) as connection:
         channel = await connection.channel()
         await channel.declare_queue(
-            QUEUE, durable=True, arguments={"x-queue-type": "quorum"}, timeout=10
+            QUEUE, durable=True, arguments={"x-queue-type": "quorum"}, timeout=DEADLINE_S
         )
         message = aio_pika.Message(text.encode(), delivery_mode=aio_pika.DeliveryMode.PERSISTENT)
-        await channel.default_exchange.publish(message, routing_key=QUEUE, timeout=10)
+        await channel.default_exchange.publish(message, routing_key=QUEUE, timeout=DEADLINE_S)
     client: AsyncIOMotorClient[Mapping[str, Any]] = AsyncIOMotorClient(
-        servers.mongo_url, timeoutMS=10_000
+        servers.mongo_url, timeoutMS=DEADLINE_S * 1000
     )
     collection = client.get_default_database().get_collection("kept")
     await collection.replace_one({"_id": 1}, {"text": text}, upsert=True)
@@ -507,7 +510,7 @@ async def found(servers: Urls) -> tuple[str, str]:
     # After a restart it takes a while until a queue has a leader.
     async def message() -> str | None:
         with suppress(AMQPError, TimeoutError, ConnectionError):
-            async with await aio_pika.connect(servers.amqp_url, timeout=10) as connection:
+            async with await aio_pika.connect(servers.amqp_url, timeout=DEADLINE_S) as connection:
                 channel = await connection.channel()
                 queue = await channel.get_queue(QUEUE, ensure=False)
                 if (got := await queue.get(timeout=2, fail=False)) is not None:
@@ -516,7 +519,7 @@ async def found(servers: Urls) -> tuple[str, str]:
         return None
 
     client: AsyncIOMotorClient[Mapping[str, Any]] = AsyncIOMotorClient(
-        servers.mongo_url, timeoutMS=10_000
+        servers.mongo_url, timeoutMS=DEADLINE_S * 1000
     )
     document = await client.get_default_database().get_collection("kept").find_one({"_id": 1})
     client.close()

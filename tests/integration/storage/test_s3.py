@@ -35,6 +35,7 @@ from photo_pipeline.tools.check.storages import check_archive
 from support.servers.processes import Space
 from support.servers.s3 import CREDENTIALS, S3Server
 from support.servers.tls import make_certificates
+from support.waiting import DEADLINE_S
 
 KEY = "originals/ab/photo-1/a.jpg"
 
@@ -59,10 +60,18 @@ async def test_a_large_original_is_sent_in_parts(s3_credentials: S3Server) -> No
         assert hashlib.file_digest(file, "sha256").hexdigest() == written.sha256
 
 
+@pytest.fixture
+def endless_retries(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Let a request that the S3 client retries outlast the test's deadline."""
+    monkeypatch.setitem(S3Folder.open.__kwdefaults__, "retries", timedelta(hours=1))
+    monkeypatch.setattr("photo_pipeline.storage.s3.connection.MAX_RETRIES", 10_000)
+
+
+@pytest.mark.usefixtures("endless_retries")
 async def test_names_that_the_client_mistakes_for_errors_work(s3_credentials: S3Server) -> None:
     """Earlier releases have stored such names."""
     blobs, key = open_blobs(s3_credentials.new_url()), "originals/ab/photo-1/SlowDown.jpg"
-    async with asyncio.timeout(15):  # it would retry for 20 s
+    async with asyncio.timeout(DEADLINE_S):
         async with blobs.upload() as upload:
             await upload.write(bytes(s3_blobs.PART_BYTES + 1))
             await upload.commit(key)
@@ -135,9 +144,12 @@ async def test_check_names_the_variables_with_credentials(
     assert "AWS_SECRET_ACCESS_KEY" in finding.remedy
 
 
-async def test_outage_is_reported_in_time(s3_credentials: S3Server, closed_port: int) -> None:
+@pytest.mark.usefixtures("endless_retries")
+async def test_outage_is_reported_without_retries(
+    s3_credentials: S3Server, closed_port: int
+) -> None:
     blobs = open_blobs(f"s3://photos?endpoint=http://127.0.0.1:{closed_port}")
-    async with asyncio.timeout(2):
+    async with asyncio.timeout(DEADLINE_S):
         with pytest.raises(StorageDownError, match="Connection refused"):
             await blobs.check()
 

@@ -1,6 +1,7 @@
 """Values as people type and save them."""
 
 import codecs
+import time
 
 import pytest
 from hypothesis import given, seed, settings
@@ -14,6 +15,7 @@ from photo_pipeline.text.user_input import (
     parse_word,
     split_list,
 )
+from support.waiting import DEADLINE_S
 
 TEXT = "Zoë, 2 cafés\nhttp://a/b\n"
 
@@ -101,13 +103,15 @@ def test_misplaced_underscore_is_refused_without_echoing_the_value(text: str) ->
         parse_seconds(text)
 
 
-@pytest.mark.timeout(10)
+@pytest.mark.timeout(DEADLINE_S)
 @pytest.mark.parametrize(
     "start", ["1" * 1000, "1_" * 1001 + "1", "1s" * 1000, "1  " * 1000], ids=len
 )
 def test_long_invalid_duration_is_refused_without_backtracking(start: str) -> None:
+    began = time.thread_time()  # CPU time, which other processes do not lengthen
     with pytest.raises(ValueError, match="must be a number of seconds"):
         parse_seconds(f"{start}!")
+    assert time.thread_time() - began < 10
 
 
 @pytest.mark.parametrize(

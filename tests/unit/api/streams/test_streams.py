@@ -29,7 +29,7 @@ from photo_pipeline.errors import StoreUnavailableError
 from support.api import Client, partial_app
 from support.fakes.photos import FakePhotos
 from support.photo_lifecycle import REVISIONS, PhotoLifecycle
-from support.waiting import until
+from support.waiting import DEADLINE_S, until
 
 
 class FailingPhotos(FakePhotos):
@@ -94,7 +94,7 @@ async def test_events_start_with_a_snapshot_and_end_with_the_outcome(
         assert response.headers["Cache-Control"] == "no-cache"
         for hint in await photo.turns():
             _app(client)[SERVICES].hint_router.on_body(hint.encode())
-        text = await asyncio.wait_for(response.text(), 10)
+        text = await asyncio.wait_for(response.text(), DEADLINE_S)
     assert text.startswith("retry: 1000\nid: 1\n")
     snapshot, *events = _events(text)
     assert snapshot[1]["type"] == "snapshot"
@@ -152,7 +152,7 @@ async def test_events_end_when_the_replica_stops(
     async with client.get(f"/events/{photo.id}?since=0") as response:
         await response.content.readuntil(b"id: 1\n")
         _app(client)[SERVICES].stopping.set()
-        await asyncio.wait_for(response.read(), 10)  # no error: the body ends regularly
+        await asyncio.wait_for(response.read(), DEADLINE_S)  # no error: the body ends regularly
 
 
 async def test_events_are_empty_for_a_client_that_resumes_while_the_store_fails(
@@ -170,6 +170,7 @@ async def test_events_unsubscribe_after_a_disconnect(
     client: Client, photos: FailingPhotos, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(one_photo, "POLL_INTERVAL_S", 0.01)
+    monkeypatch.setattr(server_sent_events, "HEARTBEAT_S", 3600)  # a ping would notice it too
     photo = await PhotoLifecycle.begin(photos)
     response = await client.get(f"/events/{photo.id}")
     await response.content.readline()
@@ -178,7 +179,7 @@ async def test_events_unsubscribe_after_a_disconnect(
     def is_unsubscribed() -> bool:
         return not _app(client)[SERVICES].hint_router._followers
 
-    await until(is_unsubscribed, within_s=5)
+    await until(is_unsubscribed)
 
 
 async def test_websocket_closes_with_1001_while_the_replica_stops(
@@ -188,7 +189,7 @@ async def test_websocket_closes_with_1001_while_the_replica_stops(
     _app(client)[SERVICES].stopping.set()
     for path in ("/ws", f"/ws/{photo.id}"):
         async with client.ws_connect(path) as socket_:
-            async with asyncio.timeout(10):
+            async with asyncio.timeout(DEADLINE_S):
                 async for _ in socket_:
                     continue
             assert socket_.close_code == 1001
@@ -202,7 +203,7 @@ async def test_websocket_closes_with_1013_when_the_store_fails(
     async with client.ws_connect(f"/ws/{photo.id}") as socket_:
         await socket_.receive_json()
         photos.unavailable = True
-        message = await socket_.receive(timeout=10)
+        message = await socket_.receive(timeout=DEADLINE_S)
     assert (message.type, message.data) == (aiohttp.WSMsgType.CLOSE, 1013)
     assert message.extra == "store_unavailable"
 
@@ -273,6 +274,7 @@ async def test_websocket_drops_a_client_without_pong(
 ) -> None:
     """Even though more data waits for it than it will ever read."""
     monkeypatch.setattr(websocket, "HEARTBEAT_S", 0.5)
+    monkeypatch.setattr(websocket, "SEND_TIMEOUT_S", 3600)  # it would drop the client too
     photo = await PhotoLifecycle.begin(photos)
     app = _app(client)
 
@@ -286,7 +288,7 @@ async def test_websocket_drops_a_client_without_pong(
         await until(is_subscribed)
         for revision in range(1, 500):
             app[SERVICES].hint_router.on_body(_long_hint(photo.id, revision).encode())
-        await until(is_dropped, within_s=one_photo.SEND_TIMEOUT_S / 2)
+        await until(is_dropped)
 
 
 @pytest.mark.slow
@@ -297,6 +299,7 @@ async def test_streams_drop_a_client_that_reads_nothing(
     monkeypatch.setattr(websocket, "SEND_TIMEOUT_S", 0.5)
     monkeypatch.setattr(server_sent_events, "SEND_TIMEOUT_S", 0.5)
     monkeypatch.setattr(websocket, "CLOSE_TIMEOUT_S", 0.5)
+    monkeypatch.setattr(websocket, "HEARTBEAT_S", 3600)  # a missing pong would drop the client too
     photo = await PhotoLifecycle.begin(photos)
     app = _app(client)
 
@@ -317,7 +320,7 @@ async def test_streams_drop_a_client_that_reads_nothing(
         for revision in range(1, 1000):
             app[SERVICES].hint_router.on_body(_long_hint(photo.id, revision).encode())
             await asyncio.sleep(0.001)
-        await until(is_dropped, within_s=5)
+        await until(is_dropped)
 
 
 async def test_websocket_closes_with_1013_when_the_client_is_too_slow(
