@@ -1,16 +1,17 @@
 """Reprocessing, and caching of renditions before and after it."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import AsyncIterator, Mapping
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from photo_pipeline.api.endpoints.photos.reprocessing import REPROCESS_BODY_BYTES
+from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.outcome_watcher import watching_outcomes
 from support.paths import SAMPLES
-from support.servers.processes import Fleet, RoleProcess, Space
+from support.servers.processes import Fleet, RoleProcess, Space, new_space
 from support.waiting import until
 
 PHOTO = SAMPLES / "coffee-gps.jpg"
@@ -36,11 +37,25 @@ watermark.renditions = []
 """
 
 
-@pytest.fixture
-def presets(tmp_path: Path) -> dict[str, str]:
-    path = tmp_path / "presets.toml"
+@pytest.fixture(scope="module")
+def presets(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
+    path = tmp_path_factory.mktemp("presets") / "presets.toml"
     path.write_text(PRESETS)
     return {"PHOTO_PRESETS_FILE": str(path)}
+
+
+@pytest.fixture(scope="module")
+async def standing(
+    servers: EmbeddedServers, tmp_path_factory: pytest.TempPathFactory
+) -> AsyncIterator[Fleet]:
+    """Run a fleet for the tests that look only at their own photo."""
+    async with Fleet(new_space(servers, tmp_path_factory.mktemp("reprocess"))) as fleet:
+        yield fleet
+
+
+@pytest.fixture(scope="module")
+async def api(standing: Fleet, presets: dict[str, str]) -> RoleProcess:
+    return await standing.start_api("api,workers", environment=presets)
 
 
 async def _ask(
@@ -125,37 +140,39 @@ async def _counted(
     return results if sum(results.values()) == attempts else None
 
 
-async def test_a_run_may_begin_at_a_later_stage(fleet: Fleet, presets: dict[str, str]) -> None:
-    api = await fleet.start_api("api,workers", environment=presets)
-    photo_id = await fleet.upload(api, PHOTO)
-    before = await fleet.outcome(api, photo_id)
-    after = await _again(fleet, api, photo_id, preset="marked", from_stage="watermark")
+async def test_a_run_may_begin_at_a_later_stage(standing: Fleet, api: RoleProcess) -> None:
+    photo_id = await standing.upload(api, PHOTO)
+    before = await standing.outcome(api, photo_id)
+    after = await _again(standing, api, photo_id, preset="marked", from_stage="watermark")
     stages_run = [e.get("stage") for e in after["timeline"][before["revision"] :]]
     assert stages_run == [None, "watermark", "watermark", "detect", "detect", None]
     assert after["stages"][0] == before["stages"][0]
-    refused = await _ask(fleet, api, photo_id, {"preset": "coarse", "from_stage": "detect"})
+    refused = await _ask(standing, api, photo_id, {"preset": "coarse", "from_stage": "detect"})
     assert (refused[0], refused[1]["code"]) == (409, "stage_not_reusable")
-    assert await fleet.status(api, photo_id) == after
+    assert await standing.status(api, photo_id) == after
 
 
-async def test_a_preset_may_leave_stages_out(fleet: Fleet, presets: dict[str, str]) -> None:
-    api = await fleet.start_api("api,workers", environment=presets)
+async def test_a_preset_may_leave_stages_out(standing: Fleet, api: RoleProcess) -> None:
 
     def shown(document: dict[str, Any]) -> tuple[list[str], list[str], bool]:
         stages = [stage["name"] for stage in document["stages"]]
         return stages, list(_urls(document)), document["detection"] is not None
 
-    photo_id = await fleet.upload(api, PHOTO, preset="bare")
-    assert shown(await fleet.outcome(api, photo_id)) == (["resize"], ["640"], False)
-    everything = shown(await _again(fleet, api, photo_id, preset="default"))
+    photo_id = await standing.upload(api, PHOTO, preset="bare")
+    assert shown(await standing.outcome(api, photo_id)) == (["resize"], ["640"], False)
+    everything = shown(await _again(standing, api, photo_id, preset="default"))
     assert everything[0] == ["resize", "watermark", "detect"]
     assert len(everything[1]) == 6
-    plain = shown(await _again(fleet, api, photo_id, preset="plain"))
+    plain = shown(await _again(standing, api, photo_id, preset="plain"))
     assert plain == (["resize", "detect"], ["640"], True)
-    unmarked = shown(await _again(fleet, api, photo_id, preset="unmarked"))
+    unmarked = shown(await _again(standing, api, photo_id, preset="unmarked"))
     assert unmarked == (["resize", "watermark", "detect"], ["640"], True)
-    assert shown(await _again(fleet, api, photo_id, preset="bare")) == (["resize"], ["640"], False)
-    async with fleet.http.get(f"{api.url}/photos?color=brown") as response:
+    assert shown(await _again(standing, api, photo_id, preset="bare")) == (
+        ["resize"],
+        ["640"],
+        False,
+    )
+    async with standing.http.get(f"{api.url}/photos?color=brown&id={photo_id}") as response:
         assert (await response.json())["items"] == []
 
 
@@ -210,11 +227,10 @@ async def _get(
         return response.status, response.headers, await response.read()
 
 
-async def test_versioned_url_is_immutable(fleet: Fleet, presets: dict[str, str]) -> None:
-    api = await fleet.start_api("api,workers", environment=presets)
-    photo_id = await fleet.upload(api, PHOTO)
-    old = _urls(await fleet.outcome(api, photo_id))
-    new = _urls(await _again(fleet, api, photo_id, preset="marked"))
+async def test_versioned_url_is_immutable(standing: Fleet, api: RoleProcess) -> None:
+    photo_id = await standing.upload(api, PHOTO)
+    old = _urls(await standing.outcome(api, photo_id))
+    new = _urls(await _again(standing, api, photo_id, preset="marked"))
     (name,) = (n for n in old if n.endswith("-watermarked") and n.startswith("1280"))
     assert old[name] != new[name]
     assert old["640"] == new["640"]
@@ -225,10 +241,10 @@ async def test_versioned_url_is_immutable(fleet: Fleet, presets: dict[str, str])
         (new[name].split("?")[0], "public, max-age=86400"),
         (f"/photos/{photo_id}/original", "private, no-cache"),
     ):
-        status, headers, _ = await _get(fleet, api.url + url)
+        status, headers, _ = await _get(standing, api.url + url)
         assert (status, headers["Cache-Control"]) == (200, cache), url
-    current = (await _get(fleet, api.url + new[name]))[2]
-    assert (await _get(fleet, api.url + old[name]))[2] == current
+    current = (await _get(standing, api.url + new[name]))[2]
+    assert (await _get(standing, api.url + old[name]))[2] == current
 
 
 async def test_range_and_conditional_requests(fleet: Fleet) -> None:
