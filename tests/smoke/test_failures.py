@@ -14,7 +14,7 @@ from support.paths import SAMPLES
 from support.servers.held_stage import held_at_work
 from support.servers.processes import Fleet, Space
 from support.servers.quick_presets import QUICK_PRESETS
-from support.waiting import until
+from support.waiting import DEADLINE_S, until
 
 SMALL = SAMPLES / "cat-small.jpg"
 
@@ -94,7 +94,7 @@ async def test_sigterm_finishes_the_current_photo_and_exits_with_0(fleet: Fleet)
     stage.process.send_signal(signal.SIGTERM)
     for child in children:
         child.resume()
-    assert await asyncio.wait_for(stage.process.wait(), 60) == 0
+    assert await asyncio.wait_for(stage.process.wait(), DEADLINE_S) == 0
     documents = [await fleet.status(api, i) for i in ids]
     standing = {d["stages"][0]["status"] for d in documents}
     assert "running" not in standing

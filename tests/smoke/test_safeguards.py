@@ -15,7 +15,7 @@ from support.paths import SAMPLES
 from support.servers.commands import run_command
 from support.servers.processes import Fleet, Space
 from support.sites import configured
-from support.waiting import until
+from support.waiting import DEADLINE_S, until
 
 CAT = (SAMPLES / "cat-small.jpg").read_bytes()
 URL = "https://photos.example"
@@ -49,7 +49,7 @@ async def test_api_that_has_lost_its_keys_does_not_start(fleet: Fleet, space: Sp
     api = await fleet.start_api(environment={"PHOTO_OPEN_TO_EVERYBODY": "yes"}, ready=False)
     checked = await run_command(*CHECK, environment=space.environment)
 
-    assert await asyncio.wait_for(api.process.wait(), 60) == 2
+    assert await asyncio.wait_for(api.process.wait(), DEADLINE_S) == 2
     assert URL in api.log.read_text().splitlines()[-1]
     assert json.loads(checked.output)["checks"]["access"]["verdict"] == "failed"
 

@@ -9,6 +9,7 @@ import pytest
 from photo_pipeline.errors import ConsumerStuckError
 from photo_pipeline.roles.subscribers import _open_together
 from photo_pipeline.running.lifecycle import run_in_background
+from support.waiting import DEADLINE_S
 
 
 async def test_consumers_drain_at_the_same_time() -> None:
@@ -19,7 +20,7 @@ async def test_consumers_drain_at_the_same_time() -> None:
     async def consuming(name: str) -> AsyncIterator[None]:
         steps.append(f"open {name}")
         yield
-        async with asyncio.timeout(10):
+        async with asyncio.timeout(DEADLINE_S):
             await all_drain.wait()
         steps.append("drained")
 

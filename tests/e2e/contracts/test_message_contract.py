@@ -29,7 +29,7 @@ from support.message_contract import Contract, capturing
 from support.paths import SAMPLES
 from support.pipeline import TRACE
 from support.servers.processes import Fleet, RoleProcess
-from support.waiting import until
+from support.waiting import DEADLINE_S, until
 
 LARGE = SAMPLES / "dandelion-16mp.jpg"
 SMALL = SAMPLES / "cat-small.jpg"
@@ -208,7 +208,7 @@ async def test_every_frame_of_a_stream_is_in_the_contract(fleet: Fleet, tmp_path
     async with fleet.http.ws_connect(url, params={"since": since, "photos": "true"}) as socket:
         kinds = []
         while kinds.count("photoFrame") < 2:
-            kinds.append(contract.frame_kind("/ws", await socket.receive_str(timeout=10)))
+            kinds.append(contract.frame_kind("/ws", await socket.receive_str(timeout=DEADLINE_S)))
     assert set(kinds) == {"statusFrame", "photoFrame"}
 
 

@@ -13,7 +13,7 @@ from support.outcome_watcher import watching_outcomes
 from support.paths import SAMPLES
 from support.servers.processes import DEBUG, Fleet, RoleProcess, Space
 from support.servers.quick_presets import space_with_quick_presets  # noqa: F401
-from support.waiting import until
+from support.waiting import DEADLINE_S, until
 from support.webhook_receiver import Receiver
 
 PHOTO = SAMPLES / "coffee-gps.jpg"
@@ -75,7 +75,7 @@ async def test_a_done_photo_is_deleted_with_every_byte(fleet: Fleet, space: Spac
     async with fleet.http.ws_connect(f"{api.url}/ws") as everything:
         assert (await everything.receive_json())["type"] == "snapshot"
         await _delete(fleet, api, photo_id)
-        frame = await everything.receive_json(timeout=10)
+        frame = await everything.receive_json(timeout=DEADLINE_S)
         assert (frame["type"], frame["photo_id"]) == ("photo.deleted", photo_id)
     await _until_erased(space)
     stone = await fleet.status(api, photo_id, wait_s=10)
@@ -180,7 +180,7 @@ async def _delete_and_resume(
     follower = asyncio.create_task(_frames(fleet, api, photo_id, 0))
     await _delete(fleet, api, photo_id)
     await _until_erased(space)
-    assert (await asyncio.wait_for(follower, 10))[-1] == "photo.deleted"
+    assert (await asyncio.wait_for(follower, DEADLINE_S))[-1] == "photo.deleted"
     stone = await fleet.status(api, photo_id)
     for process in held:
         process.resume()  # it finishes its work, and finds that the photo is deleted

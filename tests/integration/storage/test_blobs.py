@@ -43,7 +43,7 @@ from photo_pipeline.storage.local.files import FileBlobs
 from support.fakes.blobs import FakeBlobs
 from support.fakes.photos import FakePhotos
 from support.pipeline import make_photo
-from support.waiting import until
+from support.waiting import DEADLINE_S, until
 
 KEY = "originals/ab/photo-1/a.jpg"
 
@@ -366,7 +366,7 @@ async def test_an_upload_cancelled_during_a_write_leaves_nothing(
 
     def slow(file: int, chunks: list[bytes]) -> int:
         begun.set()
-        resume.wait(10)
+        resume.wait(DEADLINE_S)
         return real(file, chunks)
 
     monkeypatch.setattr(os, "writev", slow)
@@ -380,7 +380,7 @@ async def test_an_upload_cancelled_during_a_write_leaves_nothing(
         return _files(tmp_path) == []
 
     task = asyncio.create_task(receive())
-    await asyncio.to_thread(begun.wait, 10)
+    await asyncio.to_thread(begun.wait, DEADLINE_S)
     task.cancel()
     assert _files(tmp_path) != []
     resume.set()

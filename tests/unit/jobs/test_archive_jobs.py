@@ -20,6 +20,7 @@ from support.archived import ORIGINAL, Service, folder
 from support.fakes.blobs import FakeBlobs
 from support.pipeline import make_photo
 from support.servers.shared_database import empty_database
+from support.waiting import DEADLINE_S
 
 
 async def _usable() -> None:
@@ -40,7 +41,7 @@ async def _archive(service: Service, photos: Sequence[Photo]) -> StoredJob:
     for kind in (JobAction.ARCHIVE, JobAction.DELETE):  # the other one is not for this process
         job = StoredJob(id=0, action=kind, photos={}, total=0, created_at=now, measured_at=now)
         await store.add(job, ids(), RerunPlan())
-    async with asyncio.timeout(10):
+    async with asyncio.timeout(DEADLINE_S):
         await runner.run(asyncio.Event())
     assert (await store.get(2)).begun == 0
     return await store.get(1)

@@ -153,7 +153,7 @@ async def test_command_resumes_after_a_kill_and_shows_a_bar(hub, folder) -> None
         return b"/18.8 MB" in shown and partial.exists() and partial.stat().st_size > 0
 
     try:
-        await until(begun, within_s=60)
+        await until(begun)
     finally:
         for process in (*psutil.Process(killed.pid).children(), killed):
             process.kill()

@@ -22,6 +22,7 @@ from photo_pipeline.reconcile.deleted_texts import FULL_SCAN_INTERVAL, DeletedTe
 from support.api import api_over
 from support.fakes.dead_letters import FakeDeadLetters, died, make_case
 from support.pipeline import World, make_photo
+from support.waiting import DEADLINE_S
 
 NOTIFY = "processed_images.notify"
 SECRET = "Ada in hospital"  # noqa: S105  # a caption
@@ -57,7 +58,7 @@ async def test_deletion_erases_the_dead_letters_of_the_photo(world: World) -> No
         await app[SERVICES].stores.dead_letters.file(each)
     async with TestClient(TestServer(app)) as client:
         await client.delete(f"/photos/{photo.id}")
-        await app[SERVICES].background.drain(grace_s=10)
+        await app[SERVICES].background.drain(grace_s=DEADLINE_S)
         for path in (f"/dead/{case.id}", f"/dead?photo_id={photo.id}"):
             text = await (await client.get(path)).text()
             assert "webhook_failed" in text
@@ -219,5 +220,5 @@ async def test_repeated_deletion_publishes_one_event(world: World) -> None:
         for _ in range(2):
             async with client.delete(f"/photos/{photo.id}") as response:
                 assert (response.status, (await response.json())["status"]) == (202, "deleted")
-        await app[SERVICES].background.drain(grace_s=10)
+        await app[SERVICES].background.drain(grace_s=DEADLINE_S)
     assert [event.type for event in world.publisher.outcomes] == ["photo.deleted"]

@@ -13,6 +13,7 @@ from photo_pipeline.running.lifecycle import (
     raise_open_files_limit,
     run_in_background,
 )
+from support.waiting import DEADLINE_S
 
 
 async def _fail() -> Never:
@@ -26,7 +27,7 @@ async def _run_forever() -> Never:
 
 async def test_a_block_ends_with_the_error_of_its_background_task() -> None:
     with pytest.raises(ZeroDivisionError):
-        async with asyncio.timeout(10), run_in_background(_fail()):
+        async with asyncio.timeout(DEADLINE_S), run_in_background(_fail()):
             await asyncio.Event().wait()
     current = asyncio.current_task()
     assert current is not None

@@ -20,6 +20,7 @@ import structlog
 from photo_pipeline.running.log import set_up_logging
 from photo_pipeline.running.log.output import MAX_WAITING_BYTES, LogOutput
 from photo_pipeline.settings import ProcessSettings
+from support.waiting import DEADLINE_S
 
 
 @pytest.fixture(autouse=True)
@@ -128,7 +129,7 @@ def test_line_larger_than_the_buffer_is_reported(monkeypatch: pytest.MonkeyPatch
     reader, writer = os.pipe()
     with os.fdopen(writer, "w") as stream, os.fdopen(reader):
         LogOutput(stream).write("x" * 3 * MAX_WAITING_BYTES + "\n")
-        assert reported.wait(10)
+        assert reported.wait(DEADLINE_S)
 
 
 CRASHING = """
@@ -160,7 +161,7 @@ def test_an_object_may_log_when_it_is_collected(
         output = LogOutput(stream)
         line = threading.Thread(target=output.write, args=["some line\n"], daemon=True)
         line.start()
-        line.join(timeout=10)
+        line.join(timeout=DEADLINE_S)
         assert not line.is_alive()
     assert len((tmp_path / "log").read_text().splitlines()) == 2
 

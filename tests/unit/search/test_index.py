@@ -19,6 +19,7 @@ from photo_pipeline.search.ranking import Query
 from photo_pipeline.search.vector_math import Classifier, as_array, mean_vector
 from support.fakes.vectors import FakeVectors
 from support.vectors import vector
+from support.waiting import DEADLINE_S
 
 QUERY = as_array(vector())
 
@@ -133,7 +134,7 @@ async def live(store: FailingVectors) -> AsyncIterator[LiveIndex]:
         with pytest.raises(SearchUnavailableError, match="loading"):
             await live.check_loaded()
         async with run_in_background(live.follow()):
-            await asyncio.wait_for(live.loaded.wait(), 60)
+            await asyncio.wait_for(live.loaded.wait(), DEADLINE_S)
             yield live
 
 

@@ -12,7 +12,7 @@ from photo_pipeline.model_download.download import OnChange
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.search.text_model import TextModelProcess
 from photo_pipeline.search.vector_math import as_array
-from support.waiting import until
+from support.waiting import DEADLINE_S, until
 
 pytestmark = pytest.mark.slow
 
@@ -41,7 +41,7 @@ async def test_serves_after_the_download_and_after_a_crash(tmp_path: Path) -> No
     with pytest.raises(SearchUnavailableError, match="set PHOTO_UNDERSTANDING=search"):
         await model.embed("a cat")
     async with run_in_background(model.keep_running(download)):
-        await asyncio.wait_for(downloading.wait(), 60)
+        await asyncio.wait_for(downloading.wait(), DEADLINE_S)
         with pytest.raises(SearchUnavailableError, match="still downloading"):
             await model.embed("a cat")
         may_fail.set()

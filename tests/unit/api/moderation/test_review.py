@@ -28,6 +28,7 @@ from support.api import Client
 from support.fakes.dead_letters import FakeDeadLetters, make_case
 from support.fakes.faults import FaultInjector, Meanwhile
 from support.pipeline import WAYS, Tiny, World, make_photo, tiny_stage
+from support.waiting import DEADLINE_S
 
 HASH = "9c3a5f1e07d2b648"
 
@@ -72,7 +73,7 @@ async def _decide(
     headers = {} if match is None else {"If-Match": f'"{match}"'}
     body = {"verdict": verdict, "by": "ada", **more}
     async with client.post(f"/review/{photo.id}", json=body, headers=headers) as response:
-        await client.app[SERVICES].background.drain(grace_s=10)
+        await client.app[SERVICES].background.drain(grace_s=DEADLINE_S)
         return response.status
 
 

@@ -23,6 +23,7 @@ from support.codes import code
 from support.paths import SAMPLES
 from support.pictures import gaussian_noise, save
 from support.pipeline import FUSED, World, make_photo
+from support.waiting import DEADLINE_S
 
 pytestmark = pytest.mark.slow
 
@@ -86,7 +87,7 @@ class Site:
     ) -> int:
         headers = {"If-Match": f'"{match}"'} if match else {}
         response = await self.client.request(method, path, json=body, headers=headers)
-        await self.client.app[SERVICES].background.drain(grace_s=10)
+        await self.client.app[SERVICES].background.drain(grace_s=DEADLINE_S)
         if run:
             await self.world.run()
         return response.status

@@ -17,6 +17,7 @@ from photo_pipeline.domain.photo import Photo, new_photo_id
 from photo_pipeline.errors import BlobUnavailableError, StorageDownError
 from support.api import Client
 from support.pipeline import World, make_photo
+from support.waiting import DEADLINE_S
 
 REMARKS = "missing photos.txt"
 
@@ -196,6 +197,6 @@ async def test_stalled_reader_is_disconnected(
     monkeypatch.setattr(contents.Zip, "stream", endless)
     monkeypatch.setattr(downloads, "MAX_STALL_S", 0.05)
     async with client.post("/photos/download", json={"photos": {"ids": [photo.id]}}) as sent:
-        await asyncio.wait_for(ended.wait(), 30)
+        await asyncio.wait_for(ended.wait(), DEADLINE_S)
         with pytest.raises(ClientPayloadError):
             await sent.read()

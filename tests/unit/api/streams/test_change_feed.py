@@ -18,7 +18,7 @@ from photo_pipeline.errors import StoreUnavailableError
 from support.fakes.photos import FakePhotos
 from support.photo_lifecycle import REVISIONS, PhotoLifecycle
 from support.pipeline import make_photo
-from support.waiting import until
+from support.waiting import DEADLINE_S, until
 
 
 class WatchedPhotos(FakePhotos):
@@ -63,7 +63,7 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 async def _take(inbox: Inbox, count: int) -> list[StatusEvent]:
-    async with asyncio.timeout(10):
+    async with asyncio.timeout(DEADLINE_S):
         events = [await inbox.get() for _ in range(count)]
     assert None not in events
     return [event for event in events if event is not None]
@@ -238,7 +238,7 @@ async def test_a_burst_of_hints_does_not_cut_off_a_client_that_reads(
             (first, *rest) = await _events(photos, story) + await story.turns()
             for hint in (first, *rest):
                 feed.offer(hint)
-        await asyncio.wait_for(reading, 10)
+        await asyncio.wait_for(reading, DEADLINE_S)
     assert None not in read
 
 

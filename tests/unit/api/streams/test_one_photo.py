@@ -25,6 +25,7 @@ from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.storage.photos import Photos
 from support.photo_lifecycle import REVISIONS, PhotoLifecycle
 from support.pipeline import STAGES, World, make_photo
+from support.waiting import DEADLINE_S
 
 
 @pytest.fixture
@@ -58,7 +59,7 @@ async def test_a_stream_is_complete_whatever_hints_arrive(
 
     with router.subscribe(story.id) as inbox:
         working = asyncio.create_task(work())
-        async with asyncio.timeout(10):
+        async with asyncio.timeout(DEADLINE_S):
             events = [message async for message in stream_photo(photos, inbox, story.id, since)]
         await working
     first = (since or 0) + 1

@@ -17,6 +17,7 @@ from photo_pipeline.storage.mongo.access.credentials import EXPIRED_URL_RETENTIO
 from support.api import PHOTO, Client, api_over
 from support.fakes.stores import FakeSessions, FakeUploadUrls
 from support.pipeline import World
+from support.waiting import DEADLINE_S
 
 KEY = make_key()
 OTHER_PHOTO = PHOTO + b"after the end of the picture"
@@ -117,7 +118,7 @@ async def test_a_websocket_lasts_as_long_as_the_token(
             await checks.acquire()
         assert not socket.closed
         store.urls.clear()
-        assert (await socket.receive(timeout=10)).data == WSCloseCode.POLICY_VIOLATION
+        assert (await socket.receive(timeout=DEADLINE_S)).data == WSCloseCode.POLICY_VIOLATION
 
 
 async def test_a_refused_upload_leaves_nothing_and_can_be_corrected(

@@ -22,6 +22,7 @@ from support.call_count import at_most_calls
 from support.heif_files import box, clap, item, rebuilt
 from support.paths import ROOT
 from support.pictures import save
+from support.waiting import DEADLINE_S
 
 FILES = sorted(
     path
@@ -268,7 +269,11 @@ print(*{"PIL._webp", "PIL._avif", "_pillow_heif", "numpy"} & sys.modules.keys())
 @pytest.mark.slow
 def test_api_loads_neither_native_decoders_nor_numpy() -> None:
     run = subprocess.run(
-        [sys.executable, "-c", NO_DECODERS], capture_output=True, check=True, text=True, timeout=60
+        [sys.executable, "-c", NO_DECODERS],
+        capture_output=True,
+        check=True,
+        text=True,
+        timeout=DEADLINE_S,
     )
     assert run.stdout == "\n"
 

@@ -26,6 +26,7 @@ from photo_pipeline.running.cache_folder import cache_folder
 from photo_pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
 from support.models import change_model_settings
 from support.paths import ROOT
+from support.waiting import DEADLINE_S
 
 pytestmark = pytest.mark.slow
 
@@ -149,7 +150,7 @@ def _environment(cache_home: Path) -> dict[str, str]:
 def test_four_processes_that_convert_at_once_leave_one_valid_file(tmp_path: Path) -> None:
     environment = _environment(tmp_path) | {"HF_HOME": HF_HOME, "HF_HUB_OFFLINE": "1"}
     processes = [subprocess.Popen([sys.executable, *INSTALL], env=environment) for _ in range(4)]
-    assert [process.wait(timeout=120) for process in processes] == [0] * 4
+    assert [process.wait(timeout=DEADLINE_S) for process in processes] == [0] * 4
     (path,) = (tmp_path / "photo-pipeline").glob(f"*{HUB_MODEL.name}*")
     assert model_files.read_file(path)[1] == HUB_MODEL.converted_sha256
 

@@ -29,6 +29,7 @@ from support.fake_service import (
     serving,
     submit_files,
 )
+from support.waiting import DEADLINE_S
 
 
 async def test_the_status_is_requested_until_the_outcome(
@@ -69,7 +70,7 @@ async def test_the_outcome_is_unknown_if_the_service_stops_responding(
     files_in(tmp_path, "a.jpg")
     monkeypatch.setattr(following, "MAX_RETRIES", 3)
     async with serving(Fake(down=True)) as fake:
-        assert await asyncio.wait_for(run([tmp_path], fake.url, as_json=True), 10) == 1
+        assert await asyncio.wait_for(run([tmp_path], fake.url, as_json=True), DEADLINE_S) == 1
     result = json.loads(capsys.readouterr().out)[0]
     assert result["id"] == FIRST_ID
     assert result["status"] == "unknown"
@@ -225,11 +226,11 @@ async def test_ctrl_c_prints_what_was_accepted(
         while not fake.polls:  # bounded by the test's time limit
             await asyncio.sleep(0.01)
         os.kill(os.getpid(), signal.SIGINT)
-        assert await asyncio.wait_for(running, 5) == 130
+        assert await asyncio.wait_for(running, DEADLINE_S) == 130
     printed = capsys.readouterr()
     assert "interrupted" in printed.err
     assert FIRST_ID in printed.out
     callers_own.clear()
     os.kill(os.getpid(), signal.SIGINT)
-    await asyncio.wait_for(callers_own.wait(), 5)
+    await asyncio.wait_for(callers_own.wait(), DEADLINE_S)
     asyncio.get_running_loop().remove_signal_handler(signal.SIGINT)
