@@ -38,7 +38,7 @@ jobs:
       - name: Install only what the README names
         run: |
           apt-get update
-          apt-get install --yes --no-install-recommends ca-certificates make python3-venv
+          apt-get install --yes --no-install-recommends ca-certificates python3-venv make
           useradd --create-home user
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
