@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from functools import cache, partial
 from types import SimpleNamespace
 from typing import Any, Never, cast
+from unittest.mock import patch
 
 from aiohttp import web
 from aiohttp.test_utils import TestClient
@@ -12,7 +13,7 @@ from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.access.rules import RULES
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.server.app import make_app
-from photo_pipeline.api.server.routes import rules
+from photo_pipeline.api.server.routes import routes, rules
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.pictures.served_photos import ServedPhotos
 from photo_pipeline.api.services.recent import RecentResponses
@@ -101,6 +102,24 @@ def _stub(protocol: type, **results: object) -> Any:
     return SimpleNamespace(**{name: partial(_return, results.get(name)) for name in names})
 
 
+@cache
+def _resources() -> tuple[web.AbstractResource, ...]:
+    router = web.UrlDispatcher()
+    router.add_routes(routes(all_endpoints()))
+    return tuple(router.resources())
+
+
+def _make_app(services: Services, access: AccessControl, **more: Any) -> web.Application:
+    """Call ``make_app``, but reuse the routes, which have no state and take most of its time."""
+    if "public_url" in more:  # its path adds routes
+        return make_app(services, access, **more)
+    with patch("photo_pipeline.api.server.app.routes", lambda _endpoints: []):
+        app = make_app(services, access, **more)
+    for resource in _resources():
+        app.router.register_resource(resource)
+    return app
+
+
 def api_over(
     world: World,
     keys: FakeIdempotencyKeys | None = None,
@@ -111,7 +130,7 @@ def api_over(
     **more: Any,
 ) -> web.Application:
     """Return the API for *world*, as a new process would build it; *more* goes to ``make_app``."""
-    return make_app(
+    return _make_app(
         Services(
             settings=settings or SETTINGS,
             all_stores=Stores(
