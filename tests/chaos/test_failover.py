@@ -1,7 +1,7 @@
 """Pictures are requested while a MongoDB replica set of three loses its primary."""
 
 import asyncio
-import time
+import os
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
@@ -11,17 +11,22 @@ from typing import Any, Final
 import pytest
 from motor.motor_asyncio import AsyncIOMotorClient
 
-from photo_pipeline.storage.mongo.client import TIMEOUT_MS
 from photo_pipeline.tools.embedded.process import Server
-from support.paths import SAMPLES
+from support.paths import ROOT, SAMPLES
+from support.readiness import ReadinessReport, until_readiness
 from support.servers.cluster import EmbeddedCluster, embedded_cluster
 from support.servers.freezing import frozen
 from support.servers.processes import Fleet, RoleProcess, Space
-from support.waiting import until
+from support.waiting import DEADLINE_S, until
 
 PHOTO: Final = SAMPLES / "cat-small.jpg"
 VIEWERS: Final = 4
 BLOCKING: Final = 50  # requests that wait for the primary, more than Motor has threads
+ENDLESS_OPERATIONS = """
+from photo_pipeline.storage.mongo import client
+client.TIMEOUT_MS = 3_600_000
+"""
+"""Runs first in the API's process. A request that waits for the primary then gets no response."""
 
 
 @asynccontextmanager
@@ -65,11 +70,9 @@ async def _members(cluster: EmbeddedCluster) -> tuple[Server, list[Server]]:
 
 
 async def _get(fleet: Fleet, url: str) -> tuple[int, str]:
-    """Return status and Cache-Control of a request that has not waited for MongoDB's time limit."""
-    began = time.monotonic()
-    async with fleet.http.get(url) as response:
+    """Return status and Cache-Control of a request that must not wait for the primary."""
+    async with asyncio.timeout(DEADLINE_S), fleet.http.get(url) as response:
         await response.read()
-        assert time.monotonic() - began < TIMEOUT_MS / 1000, url
         assert response.status != 503 or "Retry-After" in response.headers
         return response.status, response.headers["Cache-Control"]
 
@@ -79,6 +82,10 @@ def _is(fleet: Fleet, url: str, expected: tuple[int, str]) -> Callable[[], Await
         return await _get(fleet, url) == expected
 
     return responds
+
+
+def _is_ready_with_a_secondary(readiness: ReadinessReport) -> bool:
+    return readiness.is_ready and readiness.checks.get("mongodb secondary") == "ok"
 
 
 async def _published(fleet: Fleet, api: RoleProcess, preset: str = "default") -> str:
@@ -97,13 +104,15 @@ async def _published(fleet: Fleet, api: RoleProcess, preset: str = "default") ->
 async def test_no_public_picture_fails_during_a_failover(tmp_path: Path, data_folder: Path) -> None:
     presets = tmp_path / "presets.toml"
     presets.write_text('[default]\n[gated]\ngate = "hold"\n')
+    (tmp_path / "sitecustomize.py").write_text(ENDLESS_OPERATIONS)
+    endless_operations = {"PYTHONPATH": f"{tmp_path}{os.pathsep}{ROOT / 'src'}"}
     async with embedded_cluster(data_folder) as cluster:
         space = Space.on(cluster, name="failover", storage=tmp_path / "photos")
         async with Fleet(space) as fleet:
             environment = {"PHOTO_PRESETS_FILE": str(presets)}
             other, api = await asyncio.gather(
                 fleet.start_api("api,workers", environment=environment),
-                fleet.start_api(environment=environment),
+                fleet.start_api(environment=environment | endless_operations),
             )
             viewed, gated = await _published(fleet, other), await _published(fleet, other, "gated")
             faults = (_killed, _frozen, _stepped_down)
@@ -139,7 +148,7 @@ async def _fail_over(
     primary, others = await _members(cluster)
     await until(_is(fleet, f"{gated}/320", (200, "private, no-cache")))
     for member in others:  # no election until the test has seen the API without a primary
-        await _command(member, replSetFreeze=120)
+        await _command(member, replSetFreeze=3600)
     async with asyncio.TaskGroup() as tasks:
         for _ in range(VIEWERS):
             tasks.create_task(view())
@@ -151,9 +160,7 @@ async def _fail_over(
             for name in ("320", "w160"):
                 assert await _get(fleet, f"{never_served}/{name}") == (200, "public, max-age=10")
             assert await _get(fleet, f"{never_served}/w240") == (200, "no-store")
-            async with fleet.http.get(f"{api.url}/readyz") as response:
-                checks = (await response.json())["checks"]
-                assert (response.status, checks["mongodb secondary"]) == (200, "ok")
+            await until_readiness(fleet.http, api.url, _is_ready_with_a_secondary)
             for member in others:
                 await _command(member, replSetFreeze=0)
             await until(_is(fleet, f"{gated}/320", (200, "private, no-cache")))
