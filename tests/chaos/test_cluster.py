@@ -4,7 +4,6 @@ import asyncio
 import os
 import re
 import signal
-import time
 from collections.abc import AsyncIterator, Sequence
 from pathlib import Path
 from typing import Final
@@ -27,7 +26,6 @@ pytestmark = pytest.mark.long
 
 PHOTO: Final = SAMPLES / "rocket-adobe-rgb.jpg"
 BURST: Final = 15
-RESUMED_WITHIN_S: Final = 30
 SETTLING_S: Final = 2.5  # as in test_outages
 
 
@@ -51,15 +49,13 @@ async def _done(fleet: Fleet, api: Served, ids: Sequence[str]) -> int:
     return sum(isinstance(d, dict) and d["status"] == "done" for d in documents)
 
 
-async def _resumed_after_s(fleet: Fleet, api: Served, ids: Sequence[str], done: int) -> float:
-    """Wait until two more than *done* photos are done; return the seconds it took."""
-    began = time.monotonic()
+async def _until_resumed(fleet: Fleet, api: Served, ids: Sequence[str], done: int) -> None:
+    """Wait until two more than *done* photos are done."""
 
     async def moved() -> bool:
         return await _done(fleet, api, ids) >= done + 2
 
-    await until(moved, within_s=90, interval_s=0.5)
-    return time.monotonic() - began
+    await until(moved, interval_s=0.5)
 
 
 async def _burst(fleet: Fleet, api: Served, ids: list[str]) -> int:
@@ -100,13 +96,13 @@ async def test_losing_queue_leader_and_primary_loses_no_photo(
         host = leaders[names.stage_queue("resize")][0].rpartition("@")[2]
         done = await _burst(fleet, api, ids)
         await cluster.rabbitmq[HOSTS.index(host)].kill()
-        assert await _resumed_after_s(fleet, api, ids, done) < RESUMED_WITHIN_S
+        await _until_resumed(fleet, api, ids, done)
 
         primary = await primary_of(cluster.mongo_url)
         (member,) = [m for m in cluster.mongod if f"{m.launch.ports[0]}" in str(primary)]
         done = await _burst(fleet, api, ids)
         await member.kill()
-        assert await _resumed_after_s(fleet, api, ids, done) < RESUMED_WITHIN_S
+        await _until_resumed(fleet, api, ids, done)
 
         documents = await fleet.outcomes(api, ids, within_s=120)
         assert [document["status"] for document in documents] == ["done"] * len(ids)

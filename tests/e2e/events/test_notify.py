@@ -164,9 +164,9 @@ async def test_a_receiver_can_ask_for_a_pause(
     busy = web.Response(status=503, headers={"Retry-After": pause})
     receiver.responses |= {"/busy": deque([busy]), "/moody": _broken(1)}
     await watcher.publish(make_outcome())
-    await until(lambda: receiver.received("/moody", 2))
-    assert len(receiver.to("/busy")) == 1
     await until(lambda: receiver.received("/busy", 2))
+    assert len(receiver.to("/moody")) == 2
+    assert receiver.calls[-1].path == "/busy"
     assert time.time() >= int(at)  # a date has whole seconds
     assert await watcher.dead("processed_images.notify") == []
 

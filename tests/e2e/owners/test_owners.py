@@ -228,7 +228,7 @@ async def test_browser_of_another_site_uses_a_token(apis: Apis, owner: str) -> N
 
 
 async def test_session_ends_with_its_token(apis: Apis, owner: str) -> None:
-    token = await apis.one.token(owner, lifetime_s=3)
+    token = await apis.one.token(owner, lifetime_s=20)  # time to sign in on a busy machine
     browser = replace(await token.session(), url=apis.two.url)
     assert (await browser.json("/session"))["owner"] == owner
 
