@@ -18,7 +18,7 @@ from importlib import import_module
 from pathlib import Path
 
 from support.paths import ROOT
-from support.servers.template import serve_forks
+from support.servers.template import QuickExit, serve_forks
 
 MODULES = (
     "unittest.mock",
@@ -91,11 +91,16 @@ def _start_template(path: str) -> None:
 
 
 def main() -> None:
+    quick_exit = QuickExit()
     listener = socket.socket(fileno=int(sys.argv[1]))
     for name in MODULES:
         import_module(name)
     module = serve_forks(listener)
-    runpy.run_module(module, run_name="__main__", alter_sys=True)
+    try:
+        runpy.run_module(module, run_name="__main__", alter_sys=True)
+    except SystemExit as ending:
+        quick_exit.status = ending.code
+        raise
 
 
 if __name__ == "__main__":

@@ -11,6 +11,7 @@ models are loaded once, and take no address space from other processes.
 """
 
 import asyncio
+import atexit
 import ctypes
 import gc
 import json
@@ -336,6 +337,24 @@ async def fork_text_model(forks: Forks, arguments: Sequence[str]) -> ForkedProce
     return process
 
 
+class QuickExit:
+    """Once *status* is a number, the process exits without freeing its modules.
+
+    Freeing them takes longer than most commands do. Python still waits for threads, and runs the
+    exit handlers that were registered later, so create this before the imports.
+    """
+
+    def __init__(self) -> None:
+        self.status: object = None
+        atexit.register(self._exit)
+
+    def _exit(self) -> None:
+        if isinstance(self.status, int):
+            sys.stdout.flush()
+            sys.stderr.flush()
+            os._exit(self.status)
+
+
 def serve_forks(listener: socket.socket | None = None) -> str:
     """Serve the socket on standard input; return in each fork, with the module to run."""
     gc.collect()
@@ -344,6 +363,7 @@ def serve_forks(listener: socket.socket | None = None) -> str:
 
 
 def main() -> int:
+    quick_exit = QuickExit()
     from support.servers import warming  # noqa: PLC0415  # only the template needs its imports
 
     for name in MODULES:
@@ -356,7 +376,10 @@ def main() -> int:
         _models += warming.load_siglip()
         module = serve_forks()
     warming.forget_models_unless_usual(sys.argv[1:], is_text_model=module == TEXT_MODEL)
-    return sys.modules[module].main()
+    status = sys.modules[module].main()
+    if module == COMMAND:
+        quick_exit.status = status
+    return status
 
 
 if __name__ == "__main__":
