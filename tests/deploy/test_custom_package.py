@@ -4,7 +4,6 @@ import os
 from pathlib import Path
 from typing import Any
 
-import pytest
 import yaml
 
 from support.deployment.containers import CONTAINERFILE, copy_deployment, read_compose
@@ -12,8 +11,6 @@ from support.deployment.manifests import PRODUCTION, kustomize
 from support.deployment.recorded_clone import installed_clone
 from support.manual import blocks
 from support.paths import ROOT
-
-pytestmark = pytest.mark.slow
 
 PAGE = (ROOT / "docs" / "reference/extending.md").read_text().partition("\n### In containers\n")[2]
 (OVERLAY,) = blocks("yaml", PAGE)

@@ -47,7 +47,6 @@ def moving(site: Path) -> Path:
     return site
 
 
-@pytest.mark.slow
 def test_concurrency_does_not_follow_into_separate_stages(site: Path) -> None:
     follow(site, MORE_WORKERS + EACH_STAGE)
     services = read_compose(folder=site)["services"]
@@ -56,7 +55,6 @@ def test_concurrency_does_not_follow_into_separate_stages(site: Path) -> None:
     assert services["resize"]["deploy"]["replicas"] == 1
 
 
-@pytest.mark.slow
 def test_every_role_reaches_the_bucket(site: Path) -> None:
     follow(site, f"{EACH_STAGE}deploy/compose/option add bucket.yml")
     services = read_compose(folder=site, COMPOSE_PROFILES="tools")["services"]
@@ -167,7 +165,6 @@ def test_failed_upgrade_does_not_stop_the_site(tmp_path: Path, step: str) -> Non
     assert "stop" not in steps
 
 
-@pytest.mark.slow
 def test_bare_compose_shows_only_the_log_of_the_roles(site: Path) -> None:
     services = read_compose(site / "compose.yml", COMPOSE_PROFILES="s3")["services"]
     hidden = {name for name, service in services.items() if service.get("attach") is False}

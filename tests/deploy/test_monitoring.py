@@ -170,7 +170,6 @@ def test_every_alert_has_a_remedy() -> None:
         assert rule["expr"].count("(") == rule["expr"].count(")")
 
 
-@pytest.mark.slow  # only "make test-system" installs promtool
 def test_alerts_pass_the_tests_of_promtool(tmp_path: Path) -> None:
     rules = named(PRODUCTION, "PrometheusRule", "photo-pipeline")["spec"]
     (tmp_path / "rules.json").write_text(json.dumps(rules))

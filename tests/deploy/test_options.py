@@ -157,7 +157,6 @@ def test_api_refuses_to_start_without_site_yml(site: Path, keys: str) -> None:
         f"COMPOSE_FILE=compose.yml\nCOMPOSE_FILE={RELEASED}\n# COMPOSE_FILE=compose.yml",
     ],
 )
-@pytest.mark.slow
 def test_existing_line_works_and_is_extended(site: Path, line: str) -> None:
     (site / ".env").write_text(f"MONGO_PASSWORD=word\n{line}")
     assert_intact(site)

@@ -42,7 +42,6 @@ def test_documented_services_run_every_role_once(text: str) -> None:
     assert sorted(roles) == sorted(expand_roles("all", subscribers))
 
 
-@pytest.mark.slow
 def test_recipe_writes_settings_that_suit_the_unit(tmp_path: Path) -> None:
     (commands,) = (each for each in blocks("sh", RECIPE) if " init " in each)
     commands = commands.replace(

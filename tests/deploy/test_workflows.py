@@ -15,8 +15,6 @@ from photo_pipeline import __version__
 from support.paths import ROOT
 from support.programs import actionlint
 
-pytestmark = pytest.mark.slow
-
 FILES = sorted((ROOT / ".github" / "workflows").glob("*.yml"))
 TEXT = "\n".join(file.read_text() for file in FILES)
 WORKFLOWS = {file.stem: yaml.safe_load(file.read_text()) for file in FILES}

@@ -122,7 +122,7 @@ class Server:
 
     async def run(self, *arguments: str, status: int = 0, **variables: str) -> Ended:
         environment = self.environment | variables
-        ended = await run_command(*arguments, environment=environment, within_s=300)
+        ended = await run_command(*arguments, environment=environment)
         assert ended.status == status, f"status {ended.status}: {ended.output}{ended.errors}"
         return ended
 

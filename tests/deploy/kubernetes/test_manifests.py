@@ -50,7 +50,6 @@ def _is_custom(resource: Any) -> bool:
     return "." in group and not group.endswith(".k8s.io")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("version", KUBERNETES)
 @pytest.mark.parametrize("folder", [*RENDERED, *VARIANTS])
 def test_core_objects_are_valid(folder: str, version: str) -> None:
@@ -60,7 +59,6 @@ def test_core_objects_are_valid(folder: str, version: str) -> None:
         check_core(resource, version)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", CUSTOM_KINDS)
 def test_custom_resources_are_valid(kind: str) -> None:
     for folder in (*RENDERED, *VARIANTS):
@@ -68,7 +66,6 @@ def test_custom_resources_are_valid(kind: str) -> None:
             assert faults(resource) == [], (folder, resource["metadata"]["name"])
 
 
-@pytest.mark.slow
 def test_every_custom_kind_is_checked() -> None:
     kinds = {
         folder: {resource["kind"] for resource in render(folder) if _is_custom(resource)}
@@ -78,14 +75,12 @@ def test_every_custom_kind_is_checked() -> None:
     assert {folder for folder, found in kinds.items() if not found} == {"base", SINGLE_NODE}
 
 
-@pytest.mark.slow
 def test_misspelt_field_of_a_custom_resource_is_a_fault() -> None:
     resource = dict(named(PRODUCTION, "ScaledObject", "resize"))
     resource["spec"] = {**resource["spec"], "maxReplicas": 3}
     assert any("maxReplicas" in fault for fault in faults(resource))
 
 
-@pytest.mark.slow
 def test_definitions_are_read_from_crd_dir(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     spec = {"type": "object", "properties": {"size": {"type": "integer"}}}
     version = {"name": "v1", "schema": {"openAPIV3Schema": {"properties": {"spec": spec}}}}
@@ -105,7 +100,6 @@ def test_every_component_is_checked() -> None:
 
 
 @pytest.mark.parametrize("folder", [*RENDERED, *VARIANTS])
-@pytest.mark.slow
 def test_everything_is_in_the_one_namespace(folder: str) -> None:
     for resource in render(folder):
         assert resource["metadata"]["namespace"] == "photo-pipeline", resource["metadata"]
@@ -118,7 +112,6 @@ def test_removing_the_application_keeps_the_data(folder: str) -> None:
         assert "persistentVolumeClaimRetentionPolicy" not in server["spec"]  # the default retains
 
 
-@pytest.mark.slow
 def test_one_line_names_the_image(tmp_path: Path) -> None:
     copy_deployment(tmp_path)
     name, file = "registry.example:5000/team/photos:9", tmp_path / "deploy/base/image.yml"
@@ -132,7 +125,6 @@ def test_one_line_names_the_image(tmp_path: Path) -> None:
     assert printed == f"{name}\n"
 
 
-@pytest.mark.slow
 def test_overlay_in_the_manual_sets_what_it_names(tmp_path: Path) -> None:
     copy_deployment(tmp_path)
     (text,) = blocks("yaml", page("operations/kubernetes"))
@@ -152,7 +144,6 @@ def test_overlay_in_the_manual_sets_what_it_names(tmp_path: Path) -> None:
     assert read_settings(settings).http.max_upload_bytes < read_settings({}).http.max_upload_bytes
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("folder", OVERLAYS)
 def test_images_have_a_version(folder: str) -> None:
     images = {c["image"] for w in workloads(folder) for c in w.containers}
@@ -162,7 +153,6 @@ def test_images_have_a_version(folder: str) -> None:
         assert re.search(r":\d[\w.-]*$", image), image
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("folder", [*RENDERED, *VARIANTS])
 def test_referenced_objects_exist(folder: str) -> None:
     overlay = SINGLE_NODE if folder == SINGLE_NODE else PRODUCTION

@@ -20,9 +20,6 @@ from support.deployment.manifests import (
 )
 from support.deployment.network_policies import Peer, address, allowed
 
-pytestmark = pytest.mark.slow
-
-
 DNS = (
     *(Peer({"k8s-app": app}, "kube-system") for app in ("kube-dns", "coredns", "node-local-dns")),
     # On the node: NodeLocal DNSCache of Kubernetes and Kubespray, Cloud DNS (GKE), LocalDNS (AKS).

@@ -42,9 +42,6 @@ from support.deployment.manifests import (
 from support.deployment.schemas import check_core
 from support.paths import ROOT
 
-pytestmark = pytest.mark.slow
-
-
 MARGIN_S: Final = 10
 """The margin for closing connections, on a node that is busy stopping other pods too."""
 

@@ -70,7 +70,6 @@ CHANGES = {
     "unused address": lines(".env", "SERVERS_ADDRESS=10.0.0.1"),
     "project": lines(".env", "COMPOSE_PROJECT_NAME=ours", "RABBITMQ_VERSION=4.2"),
 }
-QUICK = ("none", "each stage", "ignored lines", "three files", "unused address", "own check")
 
 
 def services_now() -> dict:
@@ -129,10 +128,7 @@ def assert_adopted_unchanged() -> None:
     assert_same(before, apply_settings())
 
 
-@pytest.mark.parametrize(
-    "change",
-    [name if name in QUICK else pytest.param(name, marks=pytest.mark.slow) for name in CHANGES],
-)
+@pytest.mark.parametrize("change", CHANGES)
 def test_adoption_changes_no_value(old_site: Path, change: str) -> None:
     follow(old_site, CHANGES[change])
     assert_adopted_unchanged()
@@ -166,7 +162,6 @@ def test_options_that_were_just_written_are_added(old_site: Path) -> None:
 @pytest.mark.parametrize(
     "change", ["each stage", "varnish", "servers", "own check", "api processes"]
 )
-@pytest.mark.slow
 def test_released_lines_keep_working_after_the_adoption(old_site: Path, change: str) -> None:
     apply_settings()
     follow(old_site, CHANGES[change])
@@ -204,7 +199,6 @@ def test_further_machine_stays_a_worker(old_site: Path, monkeypatch: pytest.Monk
     assert Path("site/keys").read_text() == keys
 
 
-@pytest.mark.slow
 def test_backup_of_0_8_0_is_restored_with_its_options(old_site: Path, tmp_path: Path) -> None:
     changes = ("each stage", "varnish", "own check", "servers", "project")
     follow(old_site, "\n".join(CHANGES[name] for name in changes))

@@ -35,7 +35,6 @@ ONLY_READS = re.compile(r" (config|version|ps|images|inspect|ready|check-ports|p
 HEAD = "git rev-parse HEAD"
 
 
-@pytest.mark.slow
 def test_install_can_be_repeated_and_shows_no_secret(tmp_path: Path) -> None:
     clone = new_clone(tmp_path)
 
@@ -94,7 +93,6 @@ def test_up_checks_before_it_starts(clone: RecordedClone) -> None:
         ("keys", "half a line", "line"),
     ],
 )
-@pytest.mark.slow
 def test_preflight_reports_a_mistake_once(
     clone: RecordedClone, file: str, line: str, remedy: str
 ) -> None:
@@ -111,7 +109,6 @@ def test_preflight_reports_a_mistake_once(
     assert remedy in message
 
 
-@pytest.mark.slow
 def test_taken_port_leaves_the_site_running(clone: RecordedClone) -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
         clone.add_settings(f"API_PORT={server.getsockname()[1]}", "SITE_OPTIONS=")
@@ -120,7 +117,6 @@ def test_taken_port_leaves_the_site_running(clone: RecordedClone) -> None:
     assert not result.touched_containers
 
 
-@pytest.mark.slow
 def test_default_password_in_a_volume_keeps_the_servers_closed(clone: RecordedClone) -> None:
     (clone.state / "default-passwords").touch()
     clone.add_settings("SERVERS_ADDRESS=10.0.0.1")
@@ -212,7 +208,6 @@ def test_failed_move_resumes_the_site_with_its_volume(clone: RecordedClone) -> N
     assert "secret-of-the-photos" not in failed.output + str(failed.calls)
 
 
-@pytest.mark.slow
 def test_move_never_copies_again_once_the_site_has_the_bucket(clone: RecordedClone) -> None:
     assert "repeat this command" in clone.run(MOVE, BUCKET_KEY, FAIL_AT="* retire *").output
 
@@ -229,7 +224,6 @@ def test_further_machine_is_refused_if_it_would_lack_a_settings_file(clone: Reco
     assert "a further machine would not get own.env" in clone.run(ADD_MACHINE).output
 
 
-@pytest.mark.slow
 def test_further_machine_gets_the_settings_but_no_other_secrets(clone: RecordedClone) -> None:
     worker = RecordedClone(clone.folder.with_name("worker") / "photo-pipeline")
     clone.succeed("git clone --quiet . ../worker/photo-pipeline")
@@ -295,14 +289,12 @@ def test_command_sees_its_folders_and_gets_the_key_unseen(clone: RecordedClone) 
     assert key not in call
 
 
-@pytest.mark.slow
 def test_key_is_added_once_also_with_the_released_redirection(clone: RecordedClone) -> None:
     result = clone.succeed("./photo-pipeline key importer --scope upload --preset '*' >>site/keys")
     (key,) = KEY.findall(result.output)
     assert KEYS.read_text().count(digest_of(key).hex()) == 1
 
 
-@pytest.mark.slow
 def test_clone_without_a_site_uses_the_trial(tmp_path: Path) -> None:
     clone = new_clone(tmp_path)
     assert "make run" in clone.run("./photo-pipeline jobs").output

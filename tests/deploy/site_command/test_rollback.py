@@ -25,7 +25,6 @@ def values(service: dict[str, Any]) -> dict[str, str]:
     return {name: value for name, value in service.get("environment", {}).items() if value}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "setting", ["PHOTO_CONCURRENCY=3", "DETECT_REPLICAS=2", "PHOTO_STORAGE_URL=s3://photos"]
 )

@@ -196,7 +196,7 @@ async def test_everything_is_served_as_before(stored: Stored, fleet: Fleet, spac
         del fleet.http.headers["Authorization"]
         assert (await _ask(fleet, api, "GET", "/session", cookies=cookie))["name"] == "stored"
     environment = space.environment | stored.settings | NO_UNDERSTANDING
-    verified = await run_command("verify", environment=environment, within_s=PLATES_S)
+    verified = await run_command("verify", environment=environment)
     assert verified.status == 0, verified
 
 
@@ -294,7 +294,7 @@ async def test_one_job_adds_tags_and_changes_no_size_or_verdict(
     had_tags = "tags" in stored.photos["done"]["detection"]  # since 0.3.0
     key = {"PHOTO_API_KEY": stored.responses["key"]} if stored.responses.get("key") else {}
     command = ("reprocess", "--status", "done", "--from-stage", "detect", "--url", api.url)
-    job = await run_command(*command, environment=key, within_s=PLATES_S)
+    job = await run_command(*command, environment=key)
     assert job.status == 0, job
     for old in before:
         new = await fleet.status(api, old["id"])
@@ -477,7 +477,7 @@ async def test_reprocessing_removes_the_false_copyright(stored: Stored, fleet: F
     api = await fleet.start_api("api,workers,reconcile", environment=stored.settings)
     key = {"PHOTO_API_KEY": stored.responses["key"]}
     command = ("reprocess", "--outdated", "--status", "done", "--url", api.url)
-    job = await run_command(*command, environment=key, within_s=120)
+    job = await run_command(*command, environment=key)
     assert job.status == 0, job
     done = [photo for photo in stored.photos.values() if photo["status"] == "done"]
     watermarked = [photo for photo in done if "watermark" in photo["facts"]]

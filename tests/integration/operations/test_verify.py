@@ -63,7 +63,7 @@ def environment(space: Space) -> dict[str, str]:
 async def verify(space: Space, *arguments: str) -> tuple[int, dict[str, Any]]:
     """Run the command as an operator would; return its exit status and JSON output."""
     command = ("verify", "--json", *arguments)
-    ended = await run_command(*command, environment=environment(space), within_s=240)
+    ended = await run_command(*command, environment=environment(space))
     return ended.status, json.loads(ended.output)
 
 
