@@ -138,13 +138,13 @@ async def test_the_printed_gallery_is_a_contact_sheet_with_names(page: Page, see
 
 
 async def test_shows_alt_texts_and_which_photos_are_made_with_ai(
-    fleet: Fleet, api: RoleProcess, page: Page, seen: Seen, tmp_path: Path
+    fleet: Fleet, shared_api: RoleProcess, page: Page, seen: Seen, tmp_path: Path
 ) -> None:
     shutil.copy(SAMPLES / "cat-small.jpg", tmp_path / "generated.jpg")
     label(tmp_path / "generated.jpg")
     for path in (tmp_path / "generated.jpg", SAMPLES / "coffee-gps.jpg"):
-        await fleet.outcome(api, await fleet.upload(api, path))
-    await page.goto(api.url)
+        await fleet.outcome(shared_api, await fleet.upload(shared_api, path))
+    await page.goto(shared_api.url)
     await expect(page.locator(".tile.ready img")).to_have_count(2)
     await page.get_by_role("combobox", name="Filter photos").fill("made with ai")
     await page.keyboard.press("Enter")
@@ -177,12 +177,12 @@ async def test_filters_are_typed_and_deleted_one_after_the_other(
 
 
 async def test_photos_are_found_by_name_folder_and_day(
-    fleet: Fleet, api: RoleProcess, page: Page, seen: Seen, tmp_path: Path
+    fleet: Fleet, shared_api: RoleProcess, page: Page, seen: Seen, tmp_path: Path
 ) -> None:
     (tmp_path / "Iceland/day 1").mkdir(parents=True)
     shutil.copy(SAMPLES / "cat-small.jpg", tmp_path / "Iceland/day 1/Harbour_IMG-2041.jpg")
     shutil.copy(SAMPLES / "coffee-gps.jpg", tmp_path / "Iceland/coffee.jpg")
-    await page.goto(api.url)
+    await page.goto(shared_api.url)
     await expect(page.get_by_role("button", name="Choose photos")).to_be_visible()
     await drop(page, [tmp_path / "Iceland"])
     await expect(page.locator(".tile.ready img")).to_have_count(2, timeout=DEADLINE_MS)
@@ -194,7 +194,7 @@ async def test_photos_are_found_by_name_folder_and_day(
     await page.get_by_role("link", name="Iceland/day 1").click()
     await expect(page.get_by_role("button", name="Remove filter: in Iceland/day 1")).to_be_visible()
     await expect(page.locator(".tile")).to_have_count(1)
-    await page.goto(f"{api.url}/#/photos?folder=iceland")
+    await page.goto(f"{shared_api.url}/#/photos?folder=iceland")
     await expect(page.locator(".tile")).to_have_count(2)
     await page.get_by_role("combobox", name="Filter photos").click()
     await page.get_by_role("option", name="Custom range").click()
@@ -239,11 +239,11 @@ async def test_after_a_deletion_the_next_photo_has_the_focus(page: Page, seen: S
 
 
 async def test_rendition_size_and_label_do_not_overlap(
-    fleet: Fleet, api: RoleProcess, page: Page
+    fleet: Fleet, shared_api: RoleProcess, page: Page
 ) -> None:
-    photo_id = await fleet.upload(api, SAMPLES / "astronaut.jpg", preset="print-proof")
-    await fleet.outcome(api, photo_id)
-    await page.goto(f"{api.url}/#/photos/{photo_id}")
+    photo_id = await fleet.upload(shared_api, SAMPLES / "astronaut.jpg", preset="print-proof")
+    await fleet.outcome(shared_api, photo_id)
+    await page.goto(f"{shared_api.url}/#/photos/{photo_id}")
     row = page.locator(".renditions li", has_text="contact")
     await expect(row).to_contain_text("with watermark")
 

@@ -35,12 +35,12 @@ NO_DATABASE_ROOM = """{
 }"""
 
 
-@pytest.fixture
-async def signing_api(fleet: Fleet, tmp_path: Path) -> RoleProcess:
-    """The pipeline with a public and a signed preset, and without access control."""
-    (presets := tmp_path / "presets.toml").write_text(PRESETS)
-    environment = {"PHOTO_PRESETS_FILE": str(presets), "PHOTO_SIGNING_SECRETS": "x" * 32}
-    return await fleet.start_api("api,workers,reconcile", environment=environment)
+@pytest.fixture(scope="module")
+def shared_settings(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
+    """The shared pipeline has a public and a signed preset, and no access control."""
+    presets = tmp_path_factory.mktemp("presets") / "presets.toml"
+    presets.write_text(PRESETS)
+    return {"PHOTO_PRESETS_FILE": str(presets), "PHOTO_SIGNING_SECRETS": "x" * 32}
 
 
 async def _finished(fleet: Fleet, api: RoleProcess, file: Path = CAT, **fields: str) -> str:
@@ -80,9 +80,9 @@ async def _upload_privately(page: Page, *, on: bool = True) -> None:
 
 
 async def test_photo_is_hidden_and_published_in_its_view(
-    fleet: Fleet, signing_api: RoleProcess, page: Page, seen: Seen
+    fleet: Fleet, shared_api: RoleProcess, page: Page, seen: Seen
 ) -> None:
-    api, section = signing_api, page.locator(".visibility")
+    api, section = shared_api, page.locator(".visibility")
     photo_id = await _finished(fleet, api)
     await page.goto(f"{api.url}/#/photos/{photo_id}")
     await expect(section.get_by_role("heading")).to_have_text("Public")
@@ -114,9 +114,9 @@ async def test_queued_photo_has_no_padlock(fleet: Fleet, page: Page) -> None:
 
 
 async def test_selection_is_published_and_the_filter_follows(
-    fleet: Fleet, signing_api: RoleProcess, page: Page, seen: Seen
+    fleet: Fleet, shared_api: RoleProcess, page: Page, seen: Seen
 ) -> None:
-    api, badges = signing_api, page.locator(".badge")
+    api, badges = shared_api, page.locator(".badge")
     shown = await _finished(fleet, api)
     await _finished(fleet, api, SAMPLES / "astronaut.jpg", private="true")
     await _finished(fleet, api, SAMPLES / "coffee-gps.jpg", private="true", preset="clients")
@@ -146,9 +146,9 @@ async def test_selection_is_published_and_the_filter_follows(
 
 
 async def test_reprocess_says_when_a_preset_publishes_or_hides(
-    fleet: Fleet, signing_api: RoleProcess, page: Page
+    fleet: Fleet, shared_api: RoleProcess, page: Page
 ) -> None:
-    api, effects = signing_api, page.locator("#again-effects")
+    api, effects = shared_api, page.locator("#again-effects")
     for present, other, warning in [
         ("default", "clients", "This preset hides photos"),
         ("clients", "default", "This preset publishes photos"),
@@ -166,7 +166,12 @@ async def test_reprocess_says_when_a_preset_publishes_or_hides(
 @pytest.mark.parametrize("keeps_files", [True, False])
 @pytest.mark.parametrize("was_private", [True, False])
 async def test_uploads_are_private_after_a_reload(
-    fleet: Fleet, api: RoleProcess, page: Page, tmp_path: Path, keeps_files: bool, was_private: bool
+    fleet: Fleet,
+    shared_api: RoleProcess,
+    page: Page,
+    tmp_path: Path,
+    keeps_files: bool,
+    was_private: bool,
 ) -> None:
     """A file is private if it was before the reload, or if it is chosen again as a private one."""
     (large := tmp_path / "large.jpg").write_bytes(padded_photo(5_000_000))
@@ -174,7 +179,7 @@ async def test_uploads_are_private_after_a_reload(
     page.on("dialog", lambda dialog: dialog.accept())
     if not keeps_files:
         await page.add_init_script(NO_DATABASE_ROOM)
-    await page.goto(api.url)
+    await page.goto(shared_api.url)
     await page.get_by_role("button", name="Choose photos").wait_for()
     await _upload_privately(page, on=was_private)
     await page.route(uploads, lambda route: route.abort())
@@ -190,7 +195,7 @@ async def test_uploads_are_private_after_a_reload(
         await page.get_by_role("button", name="Choose the files").wait_for()
         await drop(page, [CAT, large])
     await expect(page.locator(".dock")).to_contain_text("2 photos ready", timeout=DEADLINE_MS)
-    async with fleet.http.get(f"{api.url}/photos") as response:
+    async with fleet.http.get(f"{shared_api.url}/photos") as response:
         items = (await response.json())["items"]
     assert [item["private"] for item in items] == [was_private or not keeps_files] * 2
 

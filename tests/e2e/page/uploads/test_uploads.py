@@ -68,37 +68,37 @@ async def test_five_uploads_finish_live_and_one_is_opened(
 
 
 async def test_dropped_photos_are_seen_by_another_tab(
-    fleet: Fleet, api: RoleProcess, browser: Browser, page: Page, seen: Seen
+    fleet: Fleet, shared_api: RoleProcess, browser: Browser, page: Page, seen: Seen
 ) -> None:
     async with await browser.new_context(reduced_motion="reduce") as context:
         other = await context.new_page()
         also_seen = watch(other)
-        await other.goto(api.url)
-        await page.goto(api.url)
+        await other.goto(shared_api.url)
+        await page.goto(shared_api.url)
         await expect(page.get_by_role("button", name="Choose photos")).to_be_visible()
         await drop(page, FIVE)
         await _expect_ready(page, 5)
         await _expect_ready(other, 5)
         assert also_seen.complaints == []
     assert seen.complaints == []
-    assert await _names(fleet, api) == sorted(file.name for file in FIVE)
+    assert await _names(fleet, shared_api) == sorted(file.name for file in FIVE)
 
 
 async def test_a_dropped_folder_is_searched_for_photos(
-    fleet: Fleet, api: RoleProcess, page: Page, tmp_path: Path
+    fleet: Fleet, shared_api: RoleProcess, page: Page, tmp_path: Path
 ) -> None:
     (tmp_path / "shoot/day-1").mkdir(parents=True)
     (tmp_path / "shoot/notes.txt").write_text("not a photo")
     shutil.copy(SAMPLES / "cat-small.jpg", tmp_path / "shoot/day-1/CAT.JPG")
     for name in ("day-1/cat.dng", "cat.dng"):  # the first is the raw file of a pair
         (tmp_path / "shoot" / name).write_bytes(dng(Image.new("RGB", (64, 48), "teal")))
-    await page.goto(api.url)
+    await page.goto(shared_api.url)
     await expect(page.get_by_role("button", name="Choose photos")).to_be_visible()
     await drop(page, [tmp_path / "shoot", SAMPLES / "coffee-gps.jpg"])
     await expect(page.get_by_text("Skipped 2 files in unsupported formats")).to_be_visible()
     await _expect_ready(page, 3)
     await expect(page.get_by_role("region", name="Uploads")).not_to_contain_text("failed")
-    assert await _names(fleet, api) == ["CAT.JPG", "cat.dng", "coffee-gps.jpg"]
+    assert await _names(fleet, shared_api) == ["CAT.JPG", "cat.dng", "coffee-gps.jpg"]
 
 
 async def test_damaged_photo_shows_its_error_and_other_files_are_refused(
@@ -159,17 +159,19 @@ async def test_a_file_beyond_the_limit_is_named_and_not_sent(
     await expect(page.get_by_text("galaxies.webp: the file exceeds a proxy")).to_be_visible()
 
 
-async def test_upload_works_with_an_api_that_reports_no_limit(api: RoleProcess, page: Page) -> None:
+async def test_upload_works_with_an_api_that_reports_no_limit(
+    shared_api: RoleProcess, page: Page
+) -> None:
     await page.route("**/presets", lambda route: route.fulfill(json={"presets": []}))
-    await page.goto(api.url)
+    await page.goto(shared_api.url)
     await _choose(page, FIVE[:1])
     await _expect_ready(page, 1)
 
 
 async def test_reload_resumes_uploads_without_duplicates(
-    fleet: Fleet, api: RoleProcess, page: Page
+    fleet: Fleet, shared_api: RoleProcess, page: Page
 ) -> None:
-    await page.goto(api.url)
+    await page.goto(shared_api.url)
     slow = await page.context.new_cdp_session(page)
     conditions = {"offline": False, "latency": 0, "downloadThroughput": -1}
     await slow.send("Network.emulateNetworkConditions", conditions | {"uploadThroughput": 100_000})
@@ -177,20 +179,20 @@ async def test_reload_resumes_uploads_without_duplicates(
     await _choose(page, FIVE)
 
     async def some_arrived() -> bool:
-        return len(await _names(fleet, api)) > 0
+        return len(await _names(fleet, shared_api)) > 0
 
     await until(some_arrived)
-    assert len(await _names(fleet, api)) < 5
+    assert len(await _names(fleet, shared_api)) < 5
     await slow.detach()
     await page.reload()
     await _expect_ready(page, 5)
-    assert await _names(fleet, api) == sorted(file.name for file in FIVE)
+    assert await _names(fleet, shared_api) == sorted(file.name for file in FIVE)
 
 
 async def test_reconnect_leaves_nothing_stale_or_duplicated(
-    fleet: Fleet, api: RoleProcess, page: Page
+    fleet: Fleet, shared_api: RoleProcess, page: Page
 ) -> None:
-    cable = Cable(int(api.url.rpartition(":")[2]))
+    cable = Cable(int(shared_api.url.rpartition(":")[2]))
     await cable.plug()
     await page.goto(cable.url)
     await _choose(page, FIVE[:2])
@@ -200,9 +202,9 @@ async def test_reconnect_leaves_nothing_stale_or_duplicated(
     await expect(page.get_by_text("Reconnecting. Last updated at")).to_be_visible(
         timeout=DEADLINE_MS
     )
-    await fleet.outcome(api, await fleet.upload(api, FIVE[4]))
+    await fleet.outcome(shared_api, await fleet.upload(shared_api, FIVE[4]))
     await cable.plug()
     await _expect_ready(page, 5)
     await expect(page.get_by_text("Reconnecting")).to_be_hidden()
-    assert await _names(fleet, api) == sorted(file.name for file in FIVE)
+    assert await _names(fleet, shared_api) == sorted(file.name for file in FIVE)
     await cable.cut()
