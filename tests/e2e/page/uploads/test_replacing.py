@@ -38,7 +38,7 @@ async def test_replace_a_file_and_embed_it(fleet: Fleet, browser: Browser, tmp_p
     photo_id = await fleet.upload(api, SAMPLES / "coffee-gps.jpg")
     old = (await fleet.outcome(api, photo_id))["renditions"][0]["url"]
 
-    async with await browser.new_context(permissions=CLIPBOARD, reduced_motion="reduce") as context:
+    async with await browser.new_context(permissions=CLIPBOARD) as context:
         page = await context.new_page()
         await page.goto(f"{api.url}/#/photos/{photo_id}")
         await _replace(page, b"no picture, only a text that is long enough")
@@ -87,7 +87,7 @@ async def test_replacement_can_drop_the_old_texts(fleet: Fleet, browser: Browser
     api = await fleet.start_api("api,resize", environment={"PHOTO_PRESETS_FILE": str(presets)})
     photo_id = await fleet.upload(api, SAMPLES / "coffee-gps.jpg")
     assert (await fleet.outcome(api, photo_id))["caption"]
-    async with await browser.new_context(reduced_motion="reduce") as context:
+    async with await browser.new_context() as context:
         page = await context.new_page()
         await page.goto(f"{api.url}/#/photos/{photo_id}")
         await _replace(page, CAT, keep_texts=False)
