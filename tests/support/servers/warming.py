@@ -5,7 +5,7 @@ from contextlib import suppress
 
 from aiohttp import web
 
-from photo_pipeline.api.endpoints import all_endpoints
+from photo_pipeline.api.endpoints import all_endpoints, web_ui
 from photo_pipeline.api.server.routes import routes
 from photo_pipeline.detectors import detector, faces, models
 from photo_pipeline.detectors.inference import siglip
@@ -47,6 +47,7 @@ def warm_up() -> list[object]:
     subscriber_names()  # scans all installed packages
     read_plans(read_settings({}))
     web.Application().add_routes(routes(all_endpoints()))  # ``re`` keeps the compiled patterns
+    web_ui._index()  # bundles the scripts
     return loaded
 
 
