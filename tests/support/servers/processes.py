@@ -28,6 +28,7 @@ from photo_pipeline.worker.sandbox.process import START_TIMEOUT_S
 from support.http_contract import checking, http_contract
 from support.models import USUAL_NSFW_MODEL
 from support.paths import ROOT
+from support.readiness import PROBE_INTERVAL_S, ReadinessReport
 from support.servers.cluster import EmbeddedCluster
 from support.servers.hosted_cluster import HostedCluster
 from support.servers.network import Host
@@ -40,7 +41,6 @@ DEBUG = {"PHOTO_LOG_LEVEL": "debug"}
 READ_AFTER_IMPORTS = ("PHOTO_", "AWS_", "HF_", "SSL_CERT_", "XDG_CACHE_HOME", "no_proxy")
 """A fork can have its own values of these variables. Only aiohttp reads SSL_CERT_… on import, so a
 test of webhooks with a private CA needs a process that is not forked."""
-PROBE_INTERVAL_S = 0.1  # each probe makes a starting process check all its servers
 MAX_QUOTED_LOG_CHARS = 4000
 BROKER_FAILURE = re.compile(r'^(?=.*"event": "broker\.)(?=.*"level": "warning")', re.MULTILINE)
 NO_BROKER_CHECKS = frozenset(
@@ -139,17 +139,6 @@ class RoleProcess:
         """Ask it to stop; return its exit status."""
         self.process.send_signal(signal.SIGTERM)
         return await asyncio.wait_for(self.process.wait(), DEADLINE_S)
-
-
-@dataclass(frozen=True, slots=True)
-class Readiness:
-    """The response to a readiness probe: the result of each check, by its name."""
-
-    is_ready: bool
-    checks: Mapping[str, str]
-
-    def broker_checks_pass(self) -> set[bool]:
-        return {text == "ok" for name, text in self.checks.items() if name not in NO_BROKER_CHECKS}
 
 
 def _url(host: Host | None, port: int) -> str:
@@ -276,15 +265,16 @@ class Fleet:
     ) -> None:
         """Wait until the process has, or has lost, all its connections to RabbitMQ."""
 
-        def is_reached(found: Readiness) -> bool:
-            return found.broker_checks_pass() == {connected}
+        def is_reached(found: ReadinessReport) -> bool:
+            of_broker = found.checks.keys() - NO_BROKER_CHECKS
+            return {found.checks[name] == "ok" for name in of_broker} == {connected}
 
         await self._until(role, "connected" if connected else "disconnected", is_reached, within_s)
 
     async def _until_connected_or_refused(self, role: RoleProcess) -> None:
         """Wait for RabbitMQ, until the process warns of it: it may be down on purpose."""
 
-        def is_settled(found: Readiness) -> bool:
+        def is_settled(found: ReadinessReport) -> bool:
             is_connecting = "not connected to RabbitMQ" in " ".join(found.checks.values())
             return not is_connecting or bool(BROKER_FAILURE.search(role.log.read_text()))
 
@@ -294,7 +284,7 @@ class Fleet:
         self,
         role: RoleProcess,
         state: str,
-        is_reached: Callable[[Readiness], bool],
+        is_reached: Callable[[ReadinessReport], bool],
         within_s: float,
     ) -> None:
         """Probe *role* until it has reached *state*. Fail at once if its process ends."""
@@ -307,18 +297,19 @@ class Fleet:
             if is_reached(found):
                 return
             if time.monotonic() > deadline:
-                failed = {name: text for name, text in found.checks.items() if text != "ok"}
                 problem = f"--role {role.roles} is not {state} within {within_s:g} s"
-                raise AssertionError(f"{problem}; failing checks: {failed}")
+                raise AssertionError(f"{problem}; failing checks: {found.failures}")
             await asyncio.sleep(PROBE_INTERVAL_S)
 
-    async def _probe(self, role: RoleProcess) -> Readiness:
+    async def _probe(self, role: RoleProcess) -> ReadinessReport:
         try:
             async with self.http.get(f"{role.url}/readyz") as response:
                 body = await response.json()
         except aiohttp.ClientError as error:
-            return Readiness(is_ready=False, checks={"start-up": f"no response: {error}"})
-        return Readiness(is_ready=response.ok, checks=body.get("checks", {}))
+            return ReadinessReport(
+                status=503, checks={"start-up": f"no response: {error}"}, expires={}
+            )
+        return ReadinessReport(response.status, body.get("checks", {}), expires={})
 
     async def upload(self, api: Served, path: Path, **fields: str) -> str:
         """Upload a file and return the photo's id."""
