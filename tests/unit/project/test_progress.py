@@ -78,7 +78,7 @@ def test_last_lines_name_each_failure_and_give_one_total(tmp_path: Path) -> None
         "FAILED make check-bad",
         "FAILED make part-bad",
         "FAILED make part-broken",
-        "total: 2 tests passed, 2 failed, 1 skipped; 1 checks failed",
+        "total: 2 tests passed, 2 failed, 1 skipped; failed checks: 1",
     ]
 
 
@@ -87,7 +87,7 @@ def test_skipped_test_fails_where_skips_are_refused(tmp_path: Path) -> None:
     assert status == 1
     assert lines == [
         "SKIPPED test_skipping.py::test_skipped",
-        "total: 1 tests passed, 1 failed, 0 skipped; 0 checks failed",
+        "total: 1 tests passed, 1 failed, 0 skipped; failed checks: 0",
     ]
 
 
