@@ -80,13 +80,14 @@ long-rest := tests/lifecycle tests/integration tests/smoke tests/unit tests/depl
 # RabbitMQ. For thousands of short tests, that takes much less CPU time than pytest-xdist.
 IN_PARTS := --no-print-directory --jobs=$(TEST_PROCESSES) --keep-going --output-sync=target
 SHOW_PROGRESS := $(BIN)/python .ci/show-progress 20
-part-unit := tests/unit --ignore=tests/unit/api
+API_AND_CLIENTS := tests/unit/api tests/unit/client tests/unit/tools
+part-unit := tests/unit $(addprefix --ignore=,$(API_AND_CLIENTS))
 part-servers := tests/smoke tests/integration/stores tests/released
 part-photos := tests/unit/api/photos tests/unit/api/moderation
-part-api := tests/unit/api $(addprefix --ignore=,$(part-photos))
+part-api := $(API_AND_CLIENTS) $(addprefix --ignore=,$(part-photos))
 part-chosen = $(SIDE_BY_SIDE) $(T)
 
-quick-and-smoke: $(if $(T),part-chosen,part-unit part-servers part-photos part-api)
+quick-and-smoke: $(if $(T),part-chosen,part-unit part-api part-servers part-photos)
 
 # No process of these tests may download a further model.
 part-%: $(NODE_TOOLS) small-models byte-code
