@@ -40,6 +40,7 @@ lost_messages.INTERVAL_S = 0.5
 """Runs first in the process of the role, and only shortens its margin and interval."""
 
 
+@pytest.mark.long
 async def test_the_broker_is_killed_under_50_photos_and_no_role_restarts(
     fleet: Fleet, space: Space, servers: EmbeddedServers
 ) -> None:

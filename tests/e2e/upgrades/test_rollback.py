@@ -193,7 +193,7 @@ def test_every_row_of_the_page_is_followed() -> None:
     assert re.findall(r"^\| (.*?) \|", steps, re.MULTILINE)[1:] == ROWS
 
 
-@pytest.mark.timeout(900)
+@pytest.mark.long  # it rolls back to an older release than the last one
 async def test_rollback_loses_and_publishes_nothing(site: Site) -> None:
     released = source_of(ROLLBACK_RELEASE, site.server.folder / "released")
     await site.deploy(ROOT / "src")
