@@ -15,7 +15,7 @@ def init(
     folder: Path,
     *,
     url: str,
-    defaults: Literal["0.9"] | None = None,
+    defaults: Literal["0.9", "0.10"] | None = None,
     origin: Annotated[list[str] | None, Parameter(negative=())] = None,
     backup: str | None = None,
     safeguards: Flag = False,
@@ -33,8 +33,9 @@ def init(
     url
         URL at which clients will reach the API, such as https://photos.example.org
     defaults
-        Release whose defaults the site gets. Recommended: 0.9, which writes PHOTO_SAFEGUARDS=0.9,
-        one table of checks for all your presets, and one key for them. Default: the files of 0.8.
+        Release whose defaults the site gets. Recommended: 0.10, which writes
+        PHOTO_SAFEGUARDS=0.10, one table of checks for all your presets, and one key for them. 0.9
+        differs only in its safeguards. Default: the files of 0.8.
     origin
         Origin of web pages that may call the API, such as https://example.org. May be repeated.
     backup

@@ -38,13 +38,14 @@ def install(
     *,
     url: str,
     backup: str,
+    defaults: Literal["0.9", "0.10"] = "0.9",
     origin: Annotated[list[str] | None, Parameter(negative=())] = None,
     storage: str | None = None,
 ) -> None:
     """Write the files of a new site."""
     from photo_pipeline.tools.site import installation
 
-    installation.install(url, origin or (), backup, storage)
+    installation.install(url, origin or (), backup, storage, defaults)
 
 
 @steps.command

@@ -38,6 +38,7 @@ from photo_pipeline.domain.stage import STAGE_FLAGS
 from photo_pipeline.domain.status import EventType, StageStatus
 
 _EDITED: Final = "edited after its approval"
+_UNCOVERED: Final = "its cover was removed"
 _NEW_WATERMARK: Final = "its watermark has changed since its approval"
 
 
@@ -58,6 +59,8 @@ def on_run(
     before = _with_open_hold(photo, photo.moderation, at)
     if _loses_flag(photo, preset) and is_pending(photo):  # its run has failed before detection
         before = for_review(Moderation(gate=photo.preset.gate), FLAGGED, at)
+    if was_uncovered(photo) and before and has_left_blocklist(before, blocklist_label):
+        before = on_uncovering(None, before.gate, at)
     initial = awaiting(preset.gate, before, known=blocklist_label, at=at)
     if initial is None:
         return None
@@ -134,6 +137,24 @@ def on_edit(before: Moderation | None, at: datetime) -> Moderation | None:
     if before.verdict is Verdict.APPROVED:
         return for_review(before, _EDITED, at)
     return before
+
+
+def on_uncovering(before: Moderation | None, gate: Gate, at: datetime) -> Moderation:
+    """Return the verdict when a covered region may be visible again, even without a *gate*.
+
+    Detection has missed that region once, so a moderator must look. *before* is from ``on_edit``.
+    """
+    if before is None:
+        return for_review(Moderation(gate=gate), _UNCOVERED, at)
+    if before.verdict in (Verdict.REJECTED, Verdict.BLOCKED) or blocklist_label_of(before):
+        return before
+    # A dismissal of the reports must not end this hold.
+    return for_review(before, _UNCOVERED, at).model_copy(update={"held_by_report": False})
+
+
+def was_uncovered(photo: Photo) -> bool:
+    """Return whether *photo* has lost a cover, so that nothing but an approval releases it."""
+    return photo.last_edit is not None and photo.last_edit.uncovered
 
 
 def on_new_watermark(before: Moderation | None, at: datetime) -> Moderation | None:
@@ -229,6 +250,8 @@ def on_withdrawal(
 ) -> Moderation:
     """Return the verdict after a moderator has withdrawn the decision on *photo*."""
     moderation = _without_decision(photo, blocklist_label, at)
+    if was_uncovered(photo):
+        moderation = on_uncovering(moderation, moderation.gate, at)
     return after_hold(moderation, at) if reopened_reports.ask_to_hold else moderation
 
 

@@ -14,12 +14,13 @@ from photo_pipeline.domain.privacy import hiding_claims, privacy_changes, with_h
 from photo_pipeline.domain.removal.deletion_claims import deletion_claims, deletion_claims_changes
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.removal.trash import new_trash
-from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
+from photo_pipeline.domain.runs.job import BAN, ActivePhoto, PhotoResult, Result, StoredJob
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import PhotoDeletedError, QuotaExceededError, UnknownPhotoError
 from photo_pipeline.jobs.actions import DONE, SKIPPED, Action
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
+from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
 from photo_pipeline.storage.photos import Photos, mark_deleted, update_even_in_trash, update_photo
 from photo_pipeline.workflows.outbox import Outbox
 from photo_pipeline.workflows.restoring import restoring_changes
@@ -71,12 +72,23 @@ def restore_photos(
 
 
 def set_private(
-    photos: Photos, outbox: Outbox, *, private: bool, hiding_events: bool = False
+    photos: Photos,
+    owners: MongoOwners,
+    outbox: Outbox,
+    *,
+    private: bool,
+    hiding_events: bool = False,
 ) -> Action:
     """Return the action ``hide`` or ``unhide``."""
 
+    async def is_kept_by_ban(job: StoredJob, photo: Photo) -> bool:
+        is_undo = job.hidden_by_job is not None  # it only restores what was public before that job
+        return job.obeys_bans and not is_undo and await owners.is_banned(photo.owner)
+
     async def decide(job: StoredJob, photo: Photo) -> list[Change]:
         before = hiding_claims(photo.existing())
+        if await is_kept_by_ban(job, photo):
+            return []
         at = decision_time(photo)
         after = before.plus(job.claim, at) if private else job.withdraw(before, at)
         changes = [change.made_by(job.actor) for change in privacy_changes(photo, after, at=at)]
@@ -90,7 +102,11 @@ def set_private(
         if result.applied:
             log.info("photo.edited", photo_id=active.id, fields=["private"], job=job.id)
             await outbox.publish(result.photo)
-        return DONE if result.photo.private == private else _kept(hiding_claims(result.photo))
+        if result.photo.private == private:
+            return DONE
+        if await is_kept_by_ban(job, result.photo):
+            return PhotoResult(Result.SKIPPED, kept_by=(BAN,))
+        return _kept(hiding_claims(result.photo))
 
     return switch
 

@@ -161,7 +161,9 @@ def _job_runner(
     gate_problems = GateProblems(detector_reports.failed_checks, resources.search.ask)
     reprocess = Reprocess(stores.jobs, photos, stores.blocklist, job_outbox, gate_problems)
     hiding_events = resources.settings.broker.hiding_events
-    switch_private = partial(set_private, photos, job_outbox, hiding_events=hiding_events)
+    switch_private = partial(
+        set_private, photos, stores.owners, job_outbox, hiding_events=hiding_events
+    )
     erase = Erase(
         stores=stores,
         blobs=blobs,

@@ -10,12 +10,13 @@ from pathlib import Path
 from typing import Annotated, Any, Final, Literal, get_args
 from urllib.parse import urlsplit
 
-from pydantic import AfterValidator, BeforeValidator, Field, SecretStr, TypeAdapter
+from pydantic import AfterValidator, BeforeValidator, Field, SecretStr
 from yarl import URL
 
 from photo_pipeline.settings.postgres_url import socket_folder
 from photo_pipeline.settings.s3_url import FORM as S3_FORM
 from photo_pipeline.settings.s3_url import S3Url
+from photo_pipeline.settings.safeguards import parse_safeguards
 from photo_pipeline.text.user_input import (
     parse_bytes,
     parse_pixels,
@@ -70,21 +71,7 @@ Understanding = Annotated[
 Delivery = Annotated[_Delivery, _from_text(partial(parse_word, words=get_args(_Delivery)))]
 LogFormat = Annotated[_Format, _from_text(partial(parse_word, words=get_args(_Format)))]
 LogLevel = Annotated[_Level, _from_text(partial(parse_word, words=get_args(_Level)))]
-
-
-def _parse_safeguards(text: str) -> bool | str:
-    """Return the release whose rules a site has accepted. Those of 0.8 are spelt ``true``."""
-    if text == "0.9":
-        return text
-    if text == "0.8":
-        return True
-    try:
-        return TypeAdapter(bool).validate_python(text)
-    except ValueError:
-        raise ValueError("must be 0.9, 0.8 (the same as true) or false") from None
-
-
-Safeguards = Annotated[bool | Literal["0.9"], _from_text(_parse_safeguards)]
+Safeguards = Annotated[bool | Literal["0.9", "0.10"], _from_text(parse_safeguards)]
 
 Delays = Annotated[
     tuple[Annotated[Seconds, Field(ge=0.01, le=86_400)], ...],

@@ -37,6 +37,7 @@ from photo_pipeline.settings.field_types import (
     WebPage,
     WebUrl,
 )
+from photo_pipeline.settings.safeguards import Release, has_rules
 from photo_pipeline.urls.public_url import UNKNOWN
 from photo_pipeline.urls.signed_urls import Signer
 
@@ -198,8 +199,8 @@ class AccessSettings(Section):
     `true`, except for installations that an earlier release created."""
     safeguards: Safeguards = False
     """Keeps ordinary mistakes from publishing or destroying photos. Name the release whose rules
-    you accept: `0.9`, or `0.8`, which is the same as `true`. Use the same value for all roles. See
-    docs/reference/safeguards.md."""
+    you accept: `0.10`, `0.9`, or `0.8`, which is the same as `true`. In YAML, quote the value. Use
+    the same value for all roles. See docs/reference/safeguards.md."""
     api_keys: str = ""
     """The lines of a key file, separated by semicolons or line breaks."""
     api_keys_file: FilePath | None = None
@@ -235,10 +236,9 @@ class AccessSettings(Section):
             )
         return self
 
-    @property
-    def has_safeguards_0_9(self) -> bool:
-        """Whether the site has also accepted the rules that release 0.9 adds."""
-        return self.safeguards == "0.9"
+    def has_safeguards(self, release: Release) -> bool:
+        """Return whether the site has accepted the rules that *release* adds."""
+        return has_rules(self.safeguards, release)
 
     @property
     def signer(self) -> Signer:

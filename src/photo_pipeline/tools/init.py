@@ -16,6 +16,7 @@ from photo_pipeline.errors import SettingsError
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import read_settings
 from photo_pipeline.settings.restic import BACKUP_FILE, absolute_repository, looks_like_host
+from photo_pipeline.settings.safeguards import LATEST
 from photo_pipeline.tools.site_folder import FOLDER_MODE, SETTINGS_FILE
 from photo_pipeline.urls.public_url import PublicUrl
 
@@ -24,7 +25,8 @@ BACKUP_FILE_MODE: Final = 0o600  # no role needs the backup's password
 SECRET_BYTES: Final = 32
 
 _TEMPLATES: Final = files("photo_pipeline.tools") / "init_templates"
-"""A folder for each release's defaults. Never change what a released template does."""
+"""The files of each release's defaults. Never change what a released template does."""
+_TEMPLATE_FOLDERS: Final = {"0.8": "0.8", "0.9": "0.9", "0.10": "0.9"}  # by release
 _LEGACY_DEFAULTS: Final = "0.8"
 _KEY_NAMES: Final = ("website", "visitor", "moderator", "admin")
 
@@ -33,8 +35,8 @@ _SAFEGUARDS: Final = """\
 PHOTO_SAFEGUARDS=true
 """
 _RECOMMENDATION: Final = (
-    f"recommended: add PHOTO_SAFEGUARDS=0.9 to {SETTINGS_FILE}, as init --defaults 0.9 does; see "
-    "docs/reference/safeguards.md"
+    f"recommended: add PHOTO_SAFEGUARDS={LATEST} to {SETTINGS_FILE}, as init --defaults {LATEST} "
+    "does; see docs/reference/safeguards.md"
 )
 
 _COMPOSE_STEPS: Final = """\
@@ -132,11 +134,12 @@ def _from_templates(
         "origins": _quoted(" ".join(origins)),
         "keys_file": _quoted(str(folder / "keys")),
         "presets_file": _quoted(str(folder / "presets.toml")),
+        "release": release,
         "signing_secret": secrets.token_hex(SECRET_BYTES),
     }
     texts = {}
     for name in (SETTINGS_FILE, "presets.toml", "keys"):
-        template = (_TEMPLATES / release / name).read_text(encoding="utf-8")
+        template = (_TEMPLATES / _TEMPLATE_FOLDERS[release] / name).read_text(encoding="utf-8")
         texts[name] = Template(template).substitute(values)
     return texts
 

@@ -48,8 +48,8 @@ async def run_job(library: Library, action: str, photo_id: str, **fields: object
     stores = library.stores
     outbox = Outbox(stores.photos, library.blobs, World().publisher, stores.dead_letters)
     actions = {
-        JobAction.HIDE: set_private(stores.photos, outbox, private=True),
-        JobAction.UNHIDE: set_private(stores.photos, outbox, private=False),
+        JobAction.HIDE: set_private(stores.photos, stores.owners, outbox, private=True),
+        JobAction.UNHIDE: set_private(stores.photos, stores.owners, outbox, private=False),
         JobAction.DELETE: delete_photos(stores.photos, outbox),
         JobAction.RESTORE: restore_photos(stores.photos, library.blobs, stores.blocklist, outbox),
     }

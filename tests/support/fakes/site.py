@@ -16,7 +16,7 @@ from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.runs.job import JobAction
-from photo_pipeline.jobs.actions import Reprocess
+from photo_pipeline.jobs.actions import Action, Reprocess
 from photo_pipeline.jobs.claims import delete_photos, restore_photos, set_private
 from photo_pipeline.jobs.copies import RejectCopies
 from photo_pipeline.jobs.emptying import EmptyTrash
@@ -33,6 +33,24 @@ from support.pipeline import STAGES, World, make_photo
 PRESETS = {"signed": {"serve": "signed"}, "other": {"first": {"suffix": "x"}}}
 WITH_TRASH = read_settings({"PHOTO_TRASH_S": "3600"})
 WITHOUT_TRASH = read_settings({"PHOTO_TRASH_S": "0"})
+
+
+def job_actions(world: World, services: Services) -> dict[JobAction, Action]:
+    """Return the actions of the role ``reconcile``, except the erasure."""
+    photos = world.photos
+    outbox = outbox_of(world)
+    hiding_events = services.settings.broker.hiding_events
+    switch_private = partial(set_private, photos, world.owners, outbox, hiding_events=hiding_events)
+    jobs = services.all_stores.jobs
+    return {
+        JobAction.REPROCESS: Reprocess(jobs, photos, world.blocklist, outbox, no_gate_problem),
+        JobAction.DELETE: delete_photos(photos, outbox),
+        JobAction.RESTORE: restore_photos(photos, world.blobs, world.blocklist, outbox),
+        JobAction.EMPTY_TRASH: EmptyTrash(services.all_stores, world.blobs),
+        JobAction.HIDE: switch_private(private=True),
+        JobAction.UNHIDE: switch_private(private=False),
+        JobAction.REJECT_COPIES: RejectCopies(photos, outbox),
+    }
 
 
 @dataclass
@@ -91,20 +109,7 @@ class FakeSite:
         """Take a job one step further, and return it."""
         world = self.world
         jobs = self.services.all_stores.jobs
-        outbox = outbox_of(world)
-        hiding_events = self.services.settings.broker.hiding_events
-        switch_private = partial(set_private, world.photos, outbox, hiding_events=hiding_events)
-        actions = {
-            JobAction.REPROCESS: Reprocess(
-                jobs, world.photos, world.blocklist, outbox, no_gate_problem
-            ),
-            JobAction.DELETE: delete_photos(world.photos, outbox),
-            JobAction.RESTORE: restore_photos(world.photos, world.blobs, world.blocklist, outbox),
-            JobAction.EMPTY_TRASH: EmptyTrash(self.services.all_stores, world.blobs),
-            JobAction.HIDE: switch_private(private=True),
-            JobAction.UNHIDE: switch_private(private=False),
-            JobAction.REJECT_COPIES: RejectCopies(world.photos, outbox),
-        }
+        actions = job_actions(world, self.services)
         runner = JobRunner(jobs=jobs, photos=world.photos, actions=actions, process="test")
         await runner.advance(await jobs.get(int(job_id)), 10)
         await world.run()

@@ -32,11 +32,17 @@ from photo_pipeline.api.services.search.photo_choice import (
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.runs.confirmation import UNDO_TERMS, may_select_all, may_undo_too_much
+from photo_pipeline.domain.runs.confirmation import (
+    UNDO_TERMS,
+    may_replace_any_preset,
+    may_select_all,
+    may_undo_too_much,
+)
 from photo_pipeline.domain.runs.job import FAILED_IN_A_ROW, JobAction, JobState, StoredJob
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan, stage_named
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, OneOf, matching, read_body, read_query
+from photo_pipeline.settings import AccessSettings
 
 log = structlog.get_logger()
 
@@ -118,15 +124,17 @@ async def create_job(request: web.Request) -> web.Response:
     action = JobAction(body.action)
     access = services.settings.access
     is_paused = body.state == JobState.PAUSED
+    plan, from_stage = _plan_and_first_stage(body, services.plans)
     if access.safeguards and not is_paused:
-        _refuse_broad_undo(action, term_names(body.photos, services))
-    is_exempt = may_select_all(action, body.to, has_safeguards_0_9=access.has_safeguards_0_9)
+        names = term_names(body.photos, services)
+        _refuse_broad_undo(action, names)
+        _refuse_broad_preset_change(body.to, names, access)
+    is_exempt = may_select_all(action, body.to, safeguards=access.safeguards)
     confirmation = Confirmation(is_given=is_paused or is_exempt, remedy=_HOW_TO_CONFIRM)
     photos = await photos_of_job(action, body.photos, confirmation, services, now)
     words = ambiguous_words(body.photos, services)
     if body.action in _REFUSE_AMBIGUOUS_WORDS:
         refuse_ambiguous_words(words, f"a job that {body.action}s")
-    plan, from_stage = _plan_and_first_stage(body, services.plans)
     terms_hash = None
     if action in _REPEATABLE:
         terms_hash = await hash_of_terms(body.photos, services, by=caller_of(request).name)
@@ -142,6 +150,7 @@ async def create_job(request: web.Request) -> web.Response:
         deleted_by_job=job_in(body.photos, "deleted_by_job", services),
         hidden_by_job=job_in(body.photos, "hidden_by_job", services),
         undone_claim=photos.undone_claim,
+        obeys_bans=action is JobAction.UNHIDE and access.has_safeguards("0.10"),
         state=JobState(body.state),
         total=0,
         created_at=now,
@@ -160,6 +169,16 @@ def _refuse_broad_undo(action: JobAction, names: set[str]) -> None:
     if may_undo_too_much(action, names):
         danger = f"this would also {action} what owners, staff and other jobs have taken down"
         remedy = f"Send {UNDO_TERMS[action]} with the id of the job to undo, or ids"
+        raise _invalid(f"{danger}. {remedy}. {_HOW_TO_CONFIRM}", "photos")
+
+
+def _refuse_broad_preset_change(to: str | None, names: set[str], access: AccessSettings) -> None:
+    if may_replace_any_preset(to, names, safeguards=access.safeguards):
+        danger = (
+            "this would replace the preset of each matching photo, and so may publish signed "
+            "photos, or remove a blur or a watermark"
+        )
+        remedy = "Add the term preset with the preset to replace, or send ids"
         raise _invalid(f"{danger}. {remedy}. {_HOW_TO_CONFIRM}", "photos")
 
 
@@ -252,8 +271,10 @@ API_DOCS[create_job] = EndpointDoc(
     "the photos of an earlier restore that has not ended, or that fails meanwhile.\n\n"
     "With `PHOTO_SAFEGUARDS`, these jobs get `400` unless you create them `paused`, and then start "
     "them with `POST /jobs/{id}`: `delete`, `hide` and `empty_trash` without terms; `unhide` and "
-    "`restore` without `ids`, `id`, or the term that undoes a job. With `0.9`, so does every "
-    "other job without terms, except `reprocess` without `to`.\n\n"
+    "`restore` without `ids`, `id`, or the term that undoes a job. From `0.9`, so does every "
+    "other job without terms, except `reprocess` without `to`. From `0.10`, so does a job with "
+    "`to` but without `preset`, `ids` or `id`, and `unhide` keeps a banned owner's photos private "
+    "unless it undoes a job.\n\n"
     "`begins_in_s` lets users undo a deletion: the job exists at once, but does nothing "
     "until `begins_at`. `POST /jobs/{id}` with `stopped` cancels it before any photo changes.\n\n"
     "Stored photos stay unchanged until the job reprocesses them, but a photo that has never been "
@@ -264,7 +285,7 @@ API_DOCS[create_job] = EndpointDoc(
         JobBody,
         SELECTION_BYTES,
         reprocess_photos_of_a_preset={"action": "reprocess", "photos": {"preset": "web"}},
-        another_preset={"action": "reprocess", "photos": {"label": "cat"}, "to": "web"},
+        another_preset={"action": "reprocess", "photos": {"preset": "default"}, "to": "web"},
         delete_photos={"action": "delete", "photos": {"ids": [parts.PHOTO_ID]}},
         delete_photos_with_undo={
             "action": "delete",

@@ -195,7 +195,7 @@ async def put_owner(request: web.Request) -> web.StreamResponse:
     services = request.app[SERVICES]
     owners = services.stores.owners
     sets_ban = body.max_per_day == 0
-    replaces_ban = "max_per_day" in fields and await owners.max_per_day(owner) == 0
+    replaces_ban = "max_per_day" in fields and await owners.is_banned(owner)
     if sets_ban:
         fields["banned_at"] = utc_now()
     await owners.put(owner, fields)
@@ -203,7 +203,7 @@ async def put_owner(request: web.Request) -> web.StreamResponse:
         await owners.revoke(owner)
     if sets_ban or replaces_ban:  # a repeated ban too, because its first record may be missing
         await record_ban(owner, services.all_stores, services.blobs, lifted=not sets_ban)
-    if sets_ban and services.settings.access.has_safeguards_0_9:
+    if sets_ban and services.settings.access.has_safeguards("0.9"):
         await wait_for_uploads(owner, services.stores)
     return await get_owner.handler(request)
 
@@ -239,9 +239,9 @@ API_DOCS[put_owner] = EndpointDoc(
     "as it is, and `null` removes a value. You can upload photos for an owner without this "
     "request. A quota below the current usage deletes nothing, but refuses further photos.\n\n"
     "To ban or suspend a user, set `max_per_day` to 0. With `PHOTO_SAFEGUARDS`, that revokes the "
-    "owner's tokens, sessions and upload URLs. With `0.9`, their new tokens can only read, and "
-    "your key's uploads for them are private. Without `0.9`, your back end must issue no more "
-    "tokens for the user, and forward no more of their uploads. "
+    "owner's tokens, sessions and upload URLs. From `0.9`, their new tokens can only read, and "
+    "your key's uploads for them are private. From `0.10`, only the undo of a job publishes their "
+    "private photos. Without these rules, your back end must stop acting for the user. "
     "Then create the job `hide` with the term `owner`, and keep its id. To lift the ban, set "
     "`null`, and create the job `unhide` with that id in `hidden_by_job`.",
     parameters=(_OWNER,),

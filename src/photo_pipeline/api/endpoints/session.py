@@ -20,6 +20,7 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
+from photo_pipeline.settings.safeguards import release_of
 from photo_pipeline.storage.mongo.access.credentials import SESSION_LIFETIME
 
 
@@ -60,8 +61,8 @@ class CallerDocument(BaseModel):
     safeguards: str | None = Field(
         None,
         exclude_if=lambda release: release is None,
-        description="For callers with the `operate` scope: `0.9` if `PHOTO_SAFEGUARDS` has that "
-        "value. Otherwise missing.",
+        description="For callers with the `operate` scope: the value of `PHOTO_SAFEGUARDS`, if it "
+        "is `0.9` or later. Otherwise missing.",
     )
 
 
@@ -103,8 +104,8 @@ def _response(request: web.Request, caller: Caller) -> web.Response:
     notice = request.app[ACCESS].notice() if Scope.OPERATE in scopes else None
     document = CallerDocument(name=caller.name, scopes=scopes, owner=caller.owner, notice=notice)
     settings = request.app[SERVICES].settings
-    if Scope.OPERATE in scopes and settings.access.has_safeguards_0_9:
-        document.safeguards = "0.9"
+    if Scope.OPERATE in scopes and settings.access.has_safeguards("0.9"):
+        document.safeguards = release_of(settings.access.safeguards)
     if scopes:
         document.trash_s = settings.store.trash_s
         document.search_by_description = settings.work.understanding == "search"

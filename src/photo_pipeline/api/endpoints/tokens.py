@@ -110,8 +110,9 @@ API_DOCS[create_token] = EndpointDoc(
     "Uploads also get the `creator`, `credit`, `copyright`, `usage_terms`, `batch`, `metadata` and "
     "`private` that you set here. Other values for these fields are ignored, in uploads and in "
     "edits.\n\n"
-    "With `PHOTO_SAFEGUARDS=0.9`, an upload gets `403` if it names a preset that would publish "
-    "less than the token's, and the token of a banned owner can only read.",
+    "From `PHOTO_SAFEGUARDS=0.9`, the token of a banned owner can only read, and an upload gets "
+    "`403` if it names a preset that would publish less than the token's. From `0.10`, a public "
+    "upload gets `403` if it names any other preset.",
     body=json_body(
         TokenBody,
         TOKEN_BODY_BYTES,

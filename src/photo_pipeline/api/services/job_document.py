@@ -44,8 +44,8 @@ class JobDocument(BaseModel):
     )
     kept_by: dict[str, int] = Field(
         default_factory=dict,
-        description="Whose requests these are, each with its number of photos: `owner`, `key`, or "
-        "the id of a job. A photo can count for several.",
+        description="Whose requests these are, each with its number of photos: `owner`, `key`, "
+        "the id of a job, or `ban` if the owner is banned. A photo can count for several.",
     )
     left: int = Field(description="Photos that are not finished yet.")
     waits_for: str | None = Field(

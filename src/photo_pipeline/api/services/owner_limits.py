@@ -81,9 +81,9 @@ class DailyRun:
 
 async def is_restricted_by_ban(services: Services, owner: str | None) -> bool:
     """Return whether *owner* may only read, and gets only private photos from the back end."""
-    if owner is None or not services.settings.access.has_safeguards_0_9:
+    if not services.settings.access.has_safeguards("0.9"):
         return False
-    return await services.all_stores.owners.max_per_day(owner) == 0
+    return await services.all_stores.owners.is_banned(owner)
 
 
 async def wait_for_uploads(owner: str, stores: ScopedStores) -> None:

@@ -13,7 +13,12 @@ from photo_pipeline.domain.pictures.edit import UNEDITED, Fraction, PhotoEdit, P
 from photo_pipeline.domain.presets.combining import preset_for_owner
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.removal.takedowns import decision_time
-from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_edit
+from photo_pipeline.domain.runs.editing import (
+    held_as_uncovered,
+    moved_focal_point,
+    run_edited,
+    with_edit,
+)
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.errors import NotFinishedError
 from photo_pipeline.storage.edit_files import edit_files
@@ -86,6 +91,8 @@ async def _edit_change(
 ) -> Change:
     at = decision_time(photo)
     edited_photo = with_edit(photo, edit, point, at=at)
+    if must_review_uncovering(photo, edit, services):
+        edited_photo = held_as_uncovered(edited_photo, at)
     return run_edited(
         photo,
         edited_photo,
@@ -95,6 +102,12 @@ async def _edit_change(
         outdated=edit_files(photo),  # delete the stored file of the previous edit
         at=at,
     )
+
+
+def must_review_uncovering(photo: Photo, edit: PhotoEdit | None, services: Services) -> bool:
+    """Return whether *edit* lacks a region that *photo* has covered, and the site reviews that."""
+    lost_regions = set((photo.edit or UNEDITED).cover) - set((edit or UNEDITED).cover)
+    return bool(lost_regions) and services.settings.access.has_safeguards("0.10")
 
 
 def start_run(photo: Photo, services: Services) -> None:

@@ -34,6 +34,7 @@ from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.api.uploading.fixed_fields import apply_fixed_fields
 from photo_pipeline.api.uploading.form import FileLimits, Form, read_form, refuse_ignored_privacy
 from photo_pipeline.api.uploading.idempotency import REPLAYED, fingerprint_of, idempotency_key
+from photo_pipeline.api.uploading.ignored_presets import refuse_ignored_presets
 from photo_pipeline.api.uploading.incoming import Body
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.owners import owner_hash, usage_changes
@@ -86,12 +87,21 @@ async def accept_file(
     if replaces:
         preset = preset_for_replacement(services, sender, replaces)
     else:
-        preset = sender.preset(services.plans, form.preset)
+        preset = await preset_for_upload(services, sender, form)
     written = await upload.written()
     max_pixels = services.settings.work.max_pixels
     examine = partial(probe, max_pixels=max_pixels, refused=services.refused_formats)
     probed = await upload.examine(examine)
     return AcceptedFile(form, preset, written, probed)
+
+
+async def preset_for_upload(services: Services, sender: Sender, form: Form) -> Preset:
+    """Return the preset for a new photo, unless *sender* may not use it, or may mean another."""
+    preset = sender.preset(services.plans, form.preset)
+    may_be_mistake = form.ignored_presets and not form.private
+    if may_be_mistake and not await is_restricted_by_ban(services, form.owner):  # else private
+        refuse_ignored_presets(form.ignored_presets, preset, services)
+    return preset
 
 
 def preset_for_replacement(services: Services, sender: Sender, photo: Photo) -> Preset:

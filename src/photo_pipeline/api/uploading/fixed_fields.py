@@ -10,7 +10,7 @@ from photo_pipeline.api.access.end_users.owner_scope import current_end_user
 from photo_pipeline.api.access.end_users.permissions import EndUser
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.uploading.fields import FIELD_BYTES, check_metadata
-from photo_pipeline.api.uploading.form import Form
+from photo_pipeline.api.uploading.form import PRESET, Form
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, SENT
 from photo_pipeline.domain.presets.preset import Presets, Serve
 from photo_pipeline.domain.presets.restrictions import Stricter, added_restrictions
@@ -25,7 +25,7 @@ MAX_METADATA_BYTES: Final = FIELD_BYTES + BODY_BYTES
 
 _INTERNAL: Final = (
     *("texts", "folder_of_file", "private_is_fixed"),
-    *("received", "used", "ignored", "unset"),
+    *("received", "used", "ignored", "unset", "ignored_presets"),
 )
 """These attributes of a ``Form`` are not fields that a client sends."""
 _FORM_FIELDS: Final = sorted(each.name for each in fields(Form) if each.name not in _INTERNAL)
@@ -65,12 +65,13 @@ def apply_fixed_fields(form: Form, services: Services) -> None:
     named_preset = form.preset
     _reset_fields(form, user)
     _apply_fixed_texts(form, user)
-    is_preset_ignored = named_preset and named_preset != form.preset
-    if is_preset_ignored and services.settings.access.has_safeguards_0_9:
-        _refuse_stricter_preset(named_preset, form, services.plans.presets)
+    if named_preset and named_preset != form.preset:
+        form.note_ignored_preset(PRESET, named_preset)
+        if services.settings.access.has_safeguards("0.9"):
+            _refuse_stricter_preset(named_preset, form, services.plans.presets)
 
 
-def _refuse_stricter_preset(name: str | None, form: Form, presets: Presets) -> None:
+def _refuse_stricter_preset(name: str, form: Form, presets: Presets) -> None:
     """Raise if the ignored preset *name* would have kept pictures from the public."""
     try:
         named = presets.named(name)

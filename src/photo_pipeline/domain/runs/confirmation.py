@@ -1,21 +1,25 @@
 """Decide which jobs need a confirmation on a site with safeguards.
 
 A client confirms a job by creating it paused, and then starting it. The selection of photos refuses
-to select all of them unconfirmed, so this module lists only the exceptions.
+to select all of them unconfirmed, so ``may_select_all`` lists only the exceptions.
+
+*safeguards* is the site's value of PHOTO_SAFEGUARDS, and *to* is the new preset of a job.
 """
 
 from collections.abc import Collection
 from typing import Final
 
 from photo_pipeline.domain.runs.job import JobAction
+from photo_pipeline.settings.safeguards import has_rules
 
 UNDO_TERMS: Final = {JobAction.RESTORE: "deleted_by_job", JobAction.UNHIDE: "hidden_by_job"}
+_ID_TERMS: Final = ("ids", "id")
 _EXEMPT_IN_0_8: Final = (JobAction.REPROCESS, JobAction.ARCHIVE, JobAction.READ_METADATA)
 
 
-def may_select_all(action: JobAction, to: str | None, *, has_safeguards_0_9: bool) -> bool:
-    """Return whether a job needs no confirmation for all photos. *to* is its new preset."""
-    if has_safeguards_0_9:
+def may_select_all(action: JobAction, to: str | None, *, safeguards: bool | str) -> bool:
+    """Return whether a job needs no confirmation for all photos."""
+    if has_rules(safeguards, "0.9"):
         return action is JobAction.REPROCESS and not to
     return action in _EXEMPT_IN_0_8
 
@@ -23,4 +27,12 @@ def may_select_all(action: JobAction, to: str | None, *, has_safeguards_0_9: boo
 def may_undo_too_much(action: JobAction, term_names: Collection[str]) -> bool:
     """Return whether a job also undoes takedowns that its sender may not mean."""
     undo_term = UNDO_TERMS.get(action)
-    return undo_term is not None and {undo_term, "ids", "id"}.isdisjoint(term_names)
+    return undo_term is not None and {undo_term, *_ID_TERMS}.isdisjoint(term_names)
+
+
+def may_replace_any_preset(
+    to: str | None, term_names: Collection[str], *, safeguards: bool | str
+) -> bool:
+    """Return whether a job must confirm that it also ends presets which it does not name."""
+    names_no_preset = {"preset", *_ID_TERMS}.isdisjoint(term_names)
+    return bool(to) and names_no_preset and has_rules(safeguards, "0.10")

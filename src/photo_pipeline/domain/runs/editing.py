@@ -65,6 +65,7 @@ def with_new_picture(
         revision=photo.revision,
         original_size=photo.original_size,
         original_released=original_released,
+        uncovered=verdicts.was_uncovered(photo),
         earlier_hash=earlier_hash,
         unedited_hash=unedited_hash,
         earlier_fingerprint=earlier_fingerprint,
@@ -81,6 +82,13 @@ def with_new_picture(
             "found": None,  # the search terms from detection
         }
     )
+
+
+def held_as_uncovered(edited: Photo, at: datetime) -> Photo:
+    """Return a photo from ``with_new_picture`` that waits for a review, as it has lost a cover."""
+    last_edit = edited.last_edit and edited.last_edit.model_copy(update={"uncovered": True})
+    moderation = verdicts.on_uncovering(edited.moderation, edited.preset.gate, at)
+    return edited.model_copy(update={"last_edit": last_edit, "moderation": moderation})
 
 
 def _may_reveal_more(photo: Photo) -> bool:

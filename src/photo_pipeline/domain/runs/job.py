@@ -24,6 +24,9 @@ FAILED_IN_A_SAMPLE: Final = 10
 """A job stops after 20 consecutive failures, or 10 in a sample of 200, because its preset is
 probably wrong. Otherwise each of a million photos would become a dead letter."""
 
+BAN: Final = "ban"
+"""Stands in ``kept_by`` for the photos that stay private because their owner is banned."""
+
 MEASURE_INTERVAL_S: Final = 10.0
 SPEED_WINDOW_S: Final = 120.0
 
@@ -85,7 +88,7 @@ class PhotoResult:
     result: Result
     error: str | None = None
     preserved: bool = False  # the photo keeps its files until its preservation ends
-    kept_by: tuple[str, ...] = ()  # the parties for whom the photo is skipped; see ``Claim.party``
+    kept_by: tuple[str, ...] = ()  # why the photo is skipped: BAN, or each ``Claim.party``
 
 
 class Rejection(BaseModel, frozen=True):
@@ -127,6 +130,7 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     deleted_by_job: int | None = Field(None, exclude_if=lambda job_id: job_id is None)
     hidden_by_job: int | None = Field(None, exclude_if=lambda job_id: job_id is None)
     undone_claim: Claim | None = None  # the claim of that job, if no further term limits the undo
+    obeys_bans: bool = Field(default=False, exclude_if=lambda obeys: not obeys)  # a safeguard
     waits_for: int | None = None  # see ``jobs/order.py``
     # `recover` has paused the job, so even its active photos wait until the operator resumes it.
     from_backup: bool = False

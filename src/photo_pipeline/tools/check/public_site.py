@@ -14,6 +14,7 @@ from photo_pipeline.domain.presets.stored import WATERMARK_TEXT
 from photo_pipeline.errors import StoreUnavailableError, reading_setting
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import AccessSettings, Settings, StoreSettings
+from photo_pipeline.settings.safeguards import LATEST, release_of
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.installation.backups import latest_backup
 from photo_pipeline.tools.check.finding import Finding, ok, warning
@@ -64,15 +65,18 @@ def _chooses_presets(key: ApiKey) -> bool:
 
 
 async def check_safeguards(access: AccessSettings) -> Finding:
-    if access.has_safeguards_0_9:
-        return ok("turned on, with the rules of 0.9")
+    if access.has_safeguards(LATEST):
+        return ok(f"turned on, with the rules of {LATEST}")
     if access.safeguards:
-        return ok("turned on, with the rules of 0.8; PHOTO_SAFEGUARDS=0.9 is recommended")
+        release = release_of(access.safeguards)
+        return ok(
+            f"turned on, with the rules of {release}; PHOTO_SAFEGUARDS={LATEST} is recommended"
+        )
     if "safeguards" in access.model_fields_set:
         return ok("turned off")
     return warning(
         "there are none, so an ordinary mistake can publish or destroy photos",
-        "read docs/reference/safeguards.md, and set PHOTO_SAFEGUARDS to 0.9 or false",
+        f"read docs/reference/safeguards.md, and set PHOTO_SAFEGUARDS to {LATEST} or false",
     )
 
 

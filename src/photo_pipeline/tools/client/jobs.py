@@ -15,9 +15,15 @@ from rich.progress import BarColumn, Progress, TextColumn
 
 from photo_pipeline.client import RefusedError
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.runs.confirmation import UNDO_TERMS, may_select_all, may_undo_too_much
+from photo_pipeline.domain.runs.confirmation import (
+    UNDO_TERMS,
+    may_replace_any_preset,
+    may_select_all,
+    may_undo_too_much,
+)
 from photo_pipeline.domain.runs.job import JobAction
 from photo_pipeline.errors import SettingsError
+from photo_pipeline.settings.safeguards import LATEST
 from photo_pipeline.text.user_input import find_similar, find_word
 from photo_pipeline.tools.client.connection import Headers, Json, open_service, with_retries
 from photo_pipeline.tools.client.console import (
@@ -43,6 +49,8 @@ _DAY_S: Final = 24 * _HOUR_S
 
 _SWITCHES: Final = frozenset({"outdated"})  # terms that take no value
 _SIDE_EFFECTS: Final = {
+    "reprocess": "That may publish signed photos, or remove a blur or a watermark; --preset NAME "
+    "selects only the photos with one preset.",
     "unhide": "This also publishes the photos that their owners have hidden.",
     "restore": "This also restores what owners, bans and other jobs have deleted.",
 }
@@ -65,9 +73,12 @@ def run_job(
     selection = parse_terms(terms)
     body: Json = {"action": action, "photos": selection}
     body |= {name: value for name, value in fields.items() if value is not None}
-    is_broad = _is_broad(JobAction(action), selection, fields.get("to"))
-    if ask and action == _REPROCESS:  # on other sites, scripts reprocess all photos without --yes
-        ask = is_broad and "safeguards" in asyncio.run(_read_session(url, headers))
+    to = fields.get("to")
+    needs_confirmation = partial(_needs_confirmation, JobAction(action), selection, to)
+    is_broad = needs_confirmation(safeguards=LATEST)
+    if ask and action == _REPROCESS:  # scripts need --yes only where the site wants a confirmation
+        safeguards = is_broad and asyncio.run(_read_safeguards(url, headers))
+        ask = needs_confirmation(safeguards=safeguards)
     if ask:
         _require_terminal(action, is_broad=is_broad)
     err = standard_error()
@@ -94,11 +105,15 @@ def run_job(
     return _show_until_finished(url, headers, job, trash_s, as_json=as_json)
 
 
-def _is_broad(action: JobAction, selection: Mapping[str, object], to: str | None) -> bool:
-    """Return whether a site with the latest safeguards wants a confirmation of the job."""
-    if selection:
-        return may_undo_too_much(action, selection)
-    return not may_select_all(action, to, has_safeguards_0_9=True)
+def _needs_confirmation(
+    action: JobAction, selection: Mapping[str, object], to: str | None, *, safeguards: bool | str
+) -> bool:
+    """Return whether a site with these *safeguards* wants a confirmation of the job."""
+    if not selection:
+        return not may_select_all(action, to, safeguards=safeguards)
+    if may_undo_too_much(action, selection):
+        return True
+    return may_replace_any_preset(to, selection, safeguards=safeguards)
 
 
 def _require_terminal(action: str, *, is_broad: bool) -> None:
@@ -148,7 +163,8 @@ def _consequence(job: Json, trash_s: float) -> str:
     if undone_job := _undone_job(job):
         return f"This undoes job {undone_job}, and no other request."
     if job["action"] == _REPROCESS:
-        return f"They all get the preset {job['to']}. This cannot be undone."
+        effect = _SIDE_EFFECTS[_REPROCESS]
+        return f"They all get the preset {job['to']}. {effect} This cannot be undone."
     if job["action"] != _DELETE:
         return _SIDE_EFFECTS.get(job["action"], "")
     if trash_s:
@@ -172,6 +188,12 @@ def _confirms(console: Console, question: str) -> bool:
 async def _read_session(url: str, headers: Headers) -> Json:
     async with open_service(url, headers) as service:
         return await service.call("GET", "session")
+
+
+async def _read_safeguards(url: str, headers: Headers) -> bool | str:
+    """Return the site's safeguards; False for those of 0.8, which the service does not report."""
+    session = await _read_session(url, headers)
+    return str(session["safeguards"]) if "safeguards" in session else False
 
 
 async def _read_trash_s(url: str, headers: Headers) -> float:

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from photo_pipeline.domain.claims import KEY, OWNER
+from photo_pipeline.domain.runs.job import BAN
 from photo_pipeline.tools.client.connection import Json
 
 MAX_PARTIES: Final = 10
@@ -35,6 +36,8 @@ def _reason(action: str, party: str) -> str:
     state = _STATES[action]
     if party == OWNER:
         return f"{state} by the owner"
+    if party == BAN:
+        return "of a banned owner; lift the ban first"
     if party == KEY:
         return f"{state} with an API key"
     undo = f"photo-pipeline {_UNDO_COMMANDS[action]} {party}"

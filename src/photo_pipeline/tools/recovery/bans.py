@@ -24,7 +24,7 @@ async def repeat_bans(
     lines = []
     for record in records:
         owner = owner_by_hash.get(record.subject)
-        is_banned = owner is not None and await owners.max_per_day(owner) == 0
+        is_banned = await owners.is_banned(owner)
         if is_banned == (record.kind is TakedownKind.BANNED):
             continue
         if owner is None:

@@ -42,7 +42,6 @@ from photo_pipeline.tools.site.questions import add_storage_key, ask, ask_access
 from photo_pipeline.tools.site.refusals import suits_caddy
 from photo_pipeline.tools.site_folder import SETTINGS_FILE
 
-DEFAULTS: Final = "0.9"
 RABBITMQ_VERSION: Final = "4.4"
 """For a new volume. compose.yml has the series before, because a volume cannot skip a series."""
 _PASSWORDS: Final = ("RABBITMQ", "MONGO", "MONGO_ROOT", "S3", "PGVECTOR")
@@ -51,7 +50,9 @@ _REPORT: Final = UNFINISHED / "install"
 _RESTORE: Final = UNFINISHED / "restore"
 
 
-def install(url: str, origins: Sequence[str], repository: str, storage: str | None) -> None:
+def install(
+    url: str, origins: Sequence[str], repository: str, storage: str | None, defaults: str
+) -> None:
     """Ask for the secrets, try them, and only then write the site's files."""
     if SETTINGS.exists():
         _require_same_site(url, repository, storage)
@@ -64,7 +65,7 @@ def install(url: str, origins: Sequence[str], repository: str, storage: str | No
             S3Url.parse(storage)
     with new_site_folder() as folder:
         keys = write_site(
-            folder, url=url, origins=origins, repository=repository, defaults=DEFAULTS
+            folder, url=url, origins=origins, repository=repository, defaults=defaults
         )
         if not _REPORT.exists():
             _refuse_to_overwrite(file.name for file in folder.iterdir())

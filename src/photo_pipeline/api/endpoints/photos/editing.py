@@ -107,7 +107,7 @@ class Edits(picture_edits.PictureEdits, frozen=True, extra="forbid"):
         default=False,
         description="True hides the photo at once, in any status. False publishes it as far as its "
         "preset and its verdict allow. A token's false is ignored if a key or a job has hidden the "
-        "photo.",
+        "photo. With `PHOTO_SAFEGUARDS=0.10`, every false is ignored while the owner is banned.",
     )
 
     def merged_into(self, photo: Photo) -> Self:
@@ -192,7 +192,7 @@ async def edit_photo(request: web.Request) -> web.Response:
         require_match(request, photo.existing())
         new_values = body.merged_into(photo).values() if is_merge_patch else sent_values
         changes = []
-        if private is not None:
+        if private is not None and (private or await _may_publish(photo, body, services)):
             at = decision_time(photo)
             claims = requested_claims(photo, private=private, by_owner=is_users_choice, at=at)
             changes = [change.made_by(actor) for change in privacy_changes(photo, claims, at=at)]
@@ -224,6 +224,14 @@ async def edit_photo(request: web.Request) -> web.Response:
     return response
 
 
+async def _may_publish(photo: Photo, body: Edits, services: Services) -> bool:
+    """Return whether ``private`` may end: not while the present or the next owner is banned."""
+    if not services.settings.access.has_safeguards("0.10"):
+        return True
+    owners = services.all_stores.owners
+    return not (await owners.is_banned(photo.owner) or await owners.is_banned(body.owner))
+
+
 async def _record_for_recovery(photo: Photo, body: Edits, services: Services) -> None:
     if "owner" in body.model_fields_set:
         async with unless_unavailable("transfer.not_recorded"):
@@ -242,7 +250,7 @@ def _publish_edit(photo: Photo, services: Services) -> None:
 
 
 def _ignored_names(sent: Edits, unwritable: Iterable[str], photo: Photo) -> list[str]:
-    """Return the fields that a token has *sent* in vain; *photo* is the result of the edit."""
+    """Return the fields that the client has *sent* in vain; *photo* is the result of the edit."""
     names = set(unwritable) - {"private"}
     if "private" in sent.model_fields_set and sent.private != photo.private:
         names.add("private")
@@ -279,7 +287,7 @@ _MERGING: Final = json_body(
 )
 _BOTH_TYPES: Final = _REPLACING["content"] | {MERGE_PATCH: _MERGING["content"][JSON]}
 _HEADERS: Final = NO_CACHE | {
-    _IGNORED: header("The fields that the token may not change.", "creator", required=False)
+    _IGNORED: header("The fields that the caller may not change.", "creator", required=False)
 }
 
 API_DOCS[edit_photo] = EndpointDoc(

@@ -72,7 +72,8 @@ class DownloadBody(BaseModel, frozen=True, extra="forbid"):
     all: bool = Field(
         default=False,
         description="Confirms that `photos` has no terms, and so selects everybody's photos. With "
-        "`PHOTO_SAFEGUARDS=0.9`, a key gets `400` without it; tokens and sessions do not need it.",
+        "`PHOTO_SAFEGUARDS=0.9` or later, a key gets `400` without it; tokens and sessions do not "
+        "need it.",
     )
 
 
@@ -145,7 +146,7 @@ def _confirmation(request: web.Request, body: DownloadBody) -> Confirmation:
     """Only a back end must confirm, because it may pass the file on to one of its users."""
     access = request.app[SERVICES].settings.access
     may_be_back_end = is_from_back_end(request) or caller_of(request) is ANYBODY
-    is_exempt = not (access.has_safeguards_0_9 and may_be_back_end)
+    is_exempt = not (access.has_safeguards("0.9") and may_be_back_end)
     remedy = 'If you mean all photos, send "all": true beside "photos"'
     return Confirmation(is_given=body.all or is_exempt, remedy=remedy)
 

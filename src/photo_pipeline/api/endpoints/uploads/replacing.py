@@ -19,6 +19,7 @@ from photo_pipeline.api.endpoints.uploads.description import REFUSALS, form_body
 from photo_pipeline.api.http.revisions import require_match
 from photo_pipeline.api.services import SERVICES, runs
 from photo_pipeline.api.services.owner_limits import DailyRun, update_within_limits
+from photo_pipeline.api.services.picture_edits import must_review_uncovering
 from photo_pipeline.api.uploading.acceptance import (
     accept_file,
     check_limits,
@@ -27,12 +28,15 @@ from photo_pipeline.api.uploading.acceptance import (
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.api.uploading.form import (
     KEEP_TEXTS,
+    PRESET,
     STRICT_FIELDS,
     FileLimits,
     Form,
+    NamedPreset,
     ReplacementForm,
     read_form,
 )
+from photo_pipeline.api.uploading.ignored_presets import refuse_ignored_presets
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Candidate, Photo
@@ -40,6 +44,7 @@ from photo_pipeline.domain.runs import replacing, reprocessing
 from photo_pipeline.storage.blobs import replacement_key
 from photo_pipeline.workflows.takedowns import record_text_names
 
+_HOW_TO_CHANGE_PRESET: Final = "first send the preset to POST /photos/{id}/reprocess"
 _FILE_REFUSALS: Final = (
     errors.BodyTooLargeError,
     errors.UnsupportedFormatError,
@@ -103,6 +108,9 @@ async def _receive(
             )
         without_fields = Form(filename=form.filename)
         file = await accept_file(services, sender, without_fields, upload, replaces=photo)
+        if not photo.private:
+            named = [*form.ignored_presets, NamedPreset(PRESET, form.preset or file.preset.name)]
+            refuse_ignored_presets(named, file.preset, services, remedy=_HOW_TO_CHANGE_PRESET)
         key = replacement_key(photo.id, form.filename, file.probed.format)
         await upload.commit(key)
     return Candidate(
@@ -135,7 +143,9 @@ async def _start_run(request: web.Request, id_: str, file: Candidate, sender: Se
             extra_bytes = file.bytes - photo.bytes
             await services.stores.owners.check_quota(photo.owner, extra_bytes, added=0)
         pipeline = services.plans.stages_of(preset)
-        candidate = file.model_copy(update={"preset": preset, "pipeline": pipeline})
+        uncovers = must_review_uncovering(photo, None, services)
+        run_fields = {"preset": preset, "pipeline": pipeline, "uncovers": uncovers}
+        candidate = file.model_copy(update=run_fields)
         return [replacing.replacement_requested(photo, candidate)]
 
     try:
@@ -156,7 +166,8 @@ API_DOCS[replace_original] = EndpointDoc(
     "Give a photo that is `done` or `failed` a new original. "
     "The old pictures are served until the new file has passed every stage, and are then deleted. "
     "`edit`, `cover` and `focal_point` are reset, and moderation judges the photo as after an "
-    "edit. A covered photo refuses the file that it already has. If the file is refused or its run "
+    "edit. A covered photo refuses the file that it already has; with `PHOTO_SAFEGUARDS=0.10`, any "
+    "other file waits for a moderator. If the file is refused or its run "
     "fails, the photo stays as it was, and `replacement` says why.",
     parameters=(ID, IF_MATCH),
     body=form_body("file", KEEP_TEXTS),

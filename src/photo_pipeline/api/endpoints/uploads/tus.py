@@ -24,7 +24,11 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.uploads.description import REFUSALS
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.owner_limits import DailyRun
-from photo_pipeline.api.uploading.acceptance import check_limits, counting_refusals
+from photo_pipeline.api.uploading.acceptance import (
+    check_limits,
+    counting_refusals,
+    preset_for_upload,
+)
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.api.uploading.appending import Appender
 from photo_pipeline.api.uploading.fixed_fields import apply_fixed_fields
@@ -120,7 +124,8 @@ async def _new_upload(request: web.Request, length: int, form: Form) -> Resumabl
     sender = Sender.of_caller(caller)
     # Refuse early what ``accept_file`` would refuse after the last byte.
     apply_fixed_fields(form, services)
-    form.preset = sender.preset(services.plans, form.preset).name
+    preset = await preset_for_upload(services, sender, form)
+    form.preset = preset.name
     run = DailyRun(services, sender.owner)
     await check_limits(sender, run, form.owner, length)
     await request.app[UPLOAD_LIMITER].check_space(length)

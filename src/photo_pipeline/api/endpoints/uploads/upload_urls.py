@@ -40,8 +40,9 @@ from photo_pipeline.api.services.runs import Ignored, ignored_fields
 from photo_pipeline.api.uploading import fixed_fields
 from photo_pipeline.api.uploading.acceptance import accept
 from photo_pipeline.api.uploading.fields import FIELD_BYTES
-from photo_pipeline.api.uploading.form import misplaced_fields
+from photo_pipeline.api.uploading.form import misplaced_fields, presets_in_query
 from photo_pipeline.api.uploading.idempotency import KEY
+from photo_pipeline.api.uploading.ignored_presets import refuse_ignored_presets
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import Photo, new_photo_id, utc_now
@@ -129,6 +130,8 @@ async def create_upload_address(request: web.Request) -> web.Response:
         )
     sender = Sender.of_caller(caller_of(request))
     preset = sender.preset(services.plans, body.preset)
+    if not body.private:
+        refuse_ignored_presets(presets_in_query(request), preset, services)
     await sender.check_daily_limit(services.stores.upload_counts)
     if body.owner:
         await services.stores.owners.check_quota(body.owner, 1)  # room for at least one byte

@@ -107,6 +107,10 @@ class MongoOwners:
         found = await self._usage.read(owner)
         return found.get("max_per_day") if found else None
 
+    async def is_banned(self, owner: str | None) -> bool:
+        """Return whether there is an *owner*, whose daily limit was set to 0."""
+        return owner is not None and await self.max_per_day(owner) == 0
+
     async def check_quota(self, owner: str, size: int, added: int = 1) -> None:
         """Raise QuotaExceededError if the owner has no room for *added* photos and *size* bytes.
 

@@ -11,7 +11,15 @@ const SHOWN_PARTIES = 4;
  * @param {Api.JobDocument} job
  */
 export function keptText({ action, kept, kept_by: keptBy }) {
-  if (!kept) return "";
+  const { ban: banned = 0, ...byParty } = keptBy ?? {}; // a ban is the only reason of its photos
+  const sentences = [
+    banned > 0 && t("operations.keptByBan", { n: banned }),
+    kept > banned && keptByParties(action, kept - banned, byParty),
+  ];
+  return sentences.filter(Boolean).join(" ");
+}
+
+function keptByParties(action, kept, keptBy) {
   const mostFirst = Object.entries(keptBy).sort(([, a], [, b]) => b - a);
   const names = mostFirst.slice(0, SHOWN_PARTIES).map(([party, n]) => {
     const name = partyName(party);

@@ -86,8 +86,8 @@ async function sendRequests(chosen, isPrivate, seen) {
     const publishesSeen = !isPrivate && seen.has(id); // no change may keep a photo from being hidden
     const document = await (publishesSeen ? changeSeenPicture(seen.get(id), patch) : patch());
     merge(document);
-    // The API ignores a token's request to publish what a key has hidden.
-    if (document.private !== isPrivate) throw new Error(t("visibility.refused"));
+    // The API ignores a token's request to publish what a key has hidden, and a key's for a banned owner.
+    if (document.private !== isPrivate) throw new Error(t(tokenOwner() ? "visibility.refused" : "visibility.banned"));
     return document;
   }
   const { done, errors, skipped } = await sendEach(await readChosen(chosen), t("gallery.credit.progress"), send);

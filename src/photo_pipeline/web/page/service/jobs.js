@@ -15,7 +15,8 @@ export async function beginJob(action, chosen, options) {
   const photos = ids && ids.length <= MAX_IDS ? { ids } : asTerms(chosen);
   const body = { action, photos, ...options };
   // Other actions need a confirmation only without terms, but "all photos" always has the time of the choice as a term.
-  if (action !== "unhide" && action !== "restore") return post("/jobs", body);
+  const needsConfirmation = action === "unhide" || action === "restore" || Boolean(body.to);
+  if (!needsConfirmation) return post("/jobs", body);
   // A site with safeguards takes the start of a paused job as the confirmation.
   const job = await post("/jobs", { ...body, state: "paused" });
   return isOver(job) ? job : post(`/jobs/${job.id}`, { state: "running" });

@@ -33,6 +33,7 @@ function confirm(photo, file) {
       "div",
       { id: "replace-help" },
       h("p", {}, t("photo.replace.help")),
+      photo.cover && h("p", { class: "warning" }, t("photo.replace.covered")),
       photo.moderation?.verdict === "approved" && h("p", { class: "warning" }, t("photo.replace.approved")),
       isRejected(photo) && h("p", { class: "warning" }, t("photo.replace.rejected")),
     ),

@@ -19,6 +19,7 @@ const BLOCKLISTED = "known picture: ";
 const NOT_RUN = "detection did not run: ";
 const UNCHECKED = "detection did not check: ";
 const EDITED = "edited after its approval";
+const UNCOVERED = "its cover was removed";
 const EVERY_PHOTO = "the preset holds every photo";
 export const NEW_WATERMARK = "its watermark has changed";
 export const SIMILAR = /(?:^|; )similar to known picture: (.*)/s;
@@ -178,6 +179,7 @@ function inWords(/** @type {Api.Moderation} */ { score: rated, reason, band, by,
   if (!by && reason?.startsWith(BLOCKLISTED)) return t("review.why.known", { label: reason.slice(BLOCKLISTED.length) });
   if (!by && reason?.startsWith(EVERY_PHOTO)) return t("review.why.everyPhoto");
   if (!by && reason?.startsWith(EDITED)) return t("review.why.edited");
+  if (!by && reason?.startsWith(UNCOVERED)) return t("review.why.uncovered");
   if (!by && reason?.startsWith(NEW_WATERMARK)) return t("review.why.newWatermark");
   if (rated === null && !by && reason?.startsWith(NOT_RUN))
     return t("review.why.notCheckedBecause", { reason: reason.slice(NOT_RUN.length) });
