@@ -84,6 +84,7 @@ class TakedownDetails(BaseModel, frozen=True, extra="ignore"):
 
     edit: PhotoEdit | None = None
     original_released: bool = False
+    uncovered: bool = False  # see ``LastEdit``
     subfolder: str = ""  # where the new original is
     texts_dropped_at: datetime | None = None  # by this replacement or an earlier one
     sha256: str | None = None
@@ -142,15 +143,18 @@ def takedowns_of(photo: Photo, entry: BlocklistEntry | None = None) -> Iterator[
     if photo.taken_down_at:
         yield _restriction_of(photo, photo.taken_down_at)
     yield from _later_hiding_claims(photo)
+    uncovered = photo.last_edit is not None and photo.last_edit.uncovered
     if at := photo.replaced_at:
         # Leave out the file's checksum, because the record remains after the photo is erased.
         details = TakedownDetails(
-            subfolder=photo.subfolder, texts_dropped_at=photo.texts_dropped_at
+            subfolder=photo.subfolder, texts_dropped_at=photo.texts_dropped_at, uncovered=uncovered
         )
         yield Takedown(subject=photo.id, kind=TakedownKind.REPLACED, at=at, details=details)
     # A replacement also sets `last_edit`, but it already has its own record.
     if (last_edit := photo.last_edit) and last_edit.at != photo.replaced_at:
-        details = TakedownDetails(edit=photo.edit, original_released=last_edit.original_released)
+        details = TakedownDetails(
+            edit=photo.edit, original_released=last_edit.original_released, uncovered=uncovered
+        )
         yield Takedown(subject=photo.id, kind=TakedownKind.EDITED, at=last_edit.at, details=details)
 
 

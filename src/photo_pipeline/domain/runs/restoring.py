@@ -42,7 +42,12 @@ from photo_pipeline.domain.removal.takedowns import (
 )
 from photo_pipeline.domain.removal.trash import as_if_restored, photo_restored, photo_trashed
 from photo_pipeline.domain.review_changes import decision_withdrawn, photo_judged
-from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_new_picture
+from photo_pipeline.domain.runs.editing import (
+    held_as_uncovered,
+    moved_focal_point,
+    run_edited,
+    with_new_picture,
+)
 from photo_pipeline.domain.runs.new_photo import new_photo
 from photo_pipeline.domain.runs.replacing import (
     file_fields,
@@ -113,6 +118,8 @@ def repeated_edit(
     finished = as_finished(photo)
     point = moved_focal_point(photo, edit)
     edited = with_new_picture(finished, edit, point, original_released=released, at=record.at)
+    if record.details.uncovered:
+        edited = held_as_uncovered(edited, record.at)
     change = run_edited(
         finished,
         edited,
