@@ -36,7 +36,9 @@ def needs_confirmation(action: str, terms: dict[str, Any], preset: str) -> bool:
     """Return whether a site with safeguards accepts this job only if it is paused."""
     if action in ("unhide", "restore"):
         return terms.keys().isdisjoint({"ids", *UNDO_TERMS.values()})
-    return not terms and (action != "reprocess" or bool(preset))
+    if action == "reprocess":
+        return bool(preset) and terms.keys().isdisjoint({"ids", "preset"})
+    return not terms
 
 
 class Selected(NamedTuple):

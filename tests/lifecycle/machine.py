@@ -296,7 +296,7 @@ class PhotoLife(BackupActions, JobActions, SafeguardActions, TurnActions, RuleBa
             current = self.library.presets[photo.preset]
             # Like an owner's edit, a cover never gives up a restriction, whoever asks for it.
             photo.take_current_preset(current, self.service.choice_for(photo.id), by_owner=True)
-            photo.change_cover(covered=not undoes)
+            photo.change_cover(covered=not undoes, safeguards=self.service.has_safeguards)
         self.check.photo(photo)
         self.check.awaits_detection(photo)
 
@@ -325,7 +325,7 @@ class PhotoLife(BackupActions, JobActions, SafeguardActions, TurnActions, RuleBa
         if not keep_texts:
             photo.copyright = None
         self.give_current_preset(photo, self.name_caller(caller, photo))
-        photo.replace(file)
+        photo.replace(file, safeguards=self.service.has_safeguards)
         document = self.check.photo(photo)
         if photo.running:
             return

@@ -156,6 +156,7 @@ class Photo:
     exempt: bool = field(default=False, compare=False)  # an approval may override the blocklist
     restored: bool = field(default=False, compare=False)
     gated: bool = False  # it had a gate at some time
+    uncovered: bool = field(default=False, compare=False)  # a safeguard has held it at some time
     swapped: bool | None = field(default=False, compare=False)  # see ``may_approve_blindly``
     revision: int = field(default=0, compare=False)
     seen: int = field(default=0, compare=False)  # the revision that the moderator saw last
@@ -414,16 +415,17 @@ class Photo:
         self._judge_again()
 
     @also_for_twins
-    def change_cover(self, *, covered: bool) -> None:
+    def change_cover(self, *, covered: bool, safeguards: bool) -> None:
         if covered == self.covered:
             return
         if not covered:
             self._swap()
         self.covered = covered
-        self._judge_again()
+        self._judge_again(uncovers=safeguards and not covered)
 
     @also_for_twins
-    def replace(self, file: File) -> None:
+    def replace(self, file: File, *, safeguards: bool) -> None:
+        uncovers = safeguards and self.covered
         self._swap()
         self.former_files += (self.file,)
         former = FormerPicture(self.file, self.edit, self.covered, self.released_whole)
@@ -435,16 +437,17 @@ class Photo:
         if file.copyright and not self.copyright_cleared:
             self.copyright = file.copyright
         self.released_whole = False
-        self._judge_again()
+        self._judge_again(uncovers=uncovers)
         self.run_replaces = True
         if not self.possible("verdict") & RELEASED:
             self.swapped = True
 
-    def _judge_again(self) -> None:
+    def _judge_again(self, *, uncovers: bool = False) -> None:
         self._take_down()
         self.new_pictures += 1
         self.exempt = False
-        if self.verdict == "approved":
+        self.uncovered |= uncovers
+        if self.verdict == "approved" or (uncovers and self.verdict in RELEASED):
             self.verdict = "review"
         elif self.verdict in RELEASED:
             self.verdict = self.rules.detected
@@ -623,7 +626,7 @@ class Photo:
             return
         # The gate of an earlier run may have held it.
         detected = {self.rules.detected} if self.rules.detected else {None, "passed"}
-        self.allow(verdict=detected | {"review"} if self.gated else detected)
+        self.allow(verdict=detected | {"review"} if self.gated or self.uncovered else detected)
         self.exempt = False
         if self.file == LOOKALIKE and self.rules.detected:
             self.allow(verdict={"review"})

@@ -1,7 +1,7 @@
-"""Bans, and the mistakes of a back end that ``PHOTO_SAFEGUARDS=0.9`` makes harmless.
+"""Bans, and the mistakes of a back end that ``PHOTO_SAFEGUARDS=0.10`` makes harmless.
 
-The promises: a banned owner can only read, and gets only private photos. No request without terms
-reaches all photos. No token publishes what its upload wanted to keep from visitors.
+The promises: a banned owner can only read, and no key publishes their photos. No request without
+terms reaches all photos. No upload is public with another preset than it has named.
 """
 
 from collections.abc import Sequence
@@ -26,7 +26,7 @@ WRITES = {
 JOB_ACTIONS = ("hide", "unhide", "delete", "restore", "empty_trash", "read_metadata", "archive")
 
 attempts = st.lists(
-    st.sampled_from([*WRITES, "upload", "forward", "forward"]), min_size=1, max_size=4
+    st.sampled_from([*WRITES, "upload", "forward", "forward", "save"]), min_size=1, max_size=4
 )
 has_safeguards = precondition(lambda self: self.service.has_safeguards)
 
@@ -63,8 +63,15 @@ class SafeguardActions:
         owned = [photo for photo in self.library.restorable if photo.owner == name]
         if attempt in ("upload", "forward"):
             self.upload(owner, with_token=attempt == "upload", preset="public")
+        elif owned and attempt == "save":
+            self.save_listing(owned[number % len(owned)])
         elif owned:
             self.write_while_banned(owned[number % len(owned)], attempt)
+
+    def save_listing(self, photo: Photo) -> None:
+        """Let the back end send ``private: false`` for a banned owner, which changes nothing."""
+        self.send(BACK_END, "PATCH", "/photos/{}", photo, reaches_trash=True, private=False)
+        self.check.photo(photo)
 
     def write_while_banned(self, photo: Photo, attempt: str) -> None:
         method, url, body = WRITES[attempt]
@@ -94,9 +101,8 @@ class SafeguardActions:
         form = aiohttp.FormData(texts)
         form.add_field("file", fields["file"].data, filename=f"{fields['word']}.png")
         response = self.service.request(name, "POST", "/upload/", data=form)
-        of_token, wanted = self.library.presets[fixed], self.library.presets[named]
-        publishes_more = not (private or of_token.signed or of_token.access in wanted.access)
-        if self.service.has_safeguards and publishes_more:
+        is_harmless = private or self.library.presets[fixed].signed or named == fixed
+        if self.service.has_safeguards and not is_harmless:
             assert (response.status, response.json()["code"]) == (403, "preset_not_allowed")
         else:
             assert response.status == 202, response

@@ -71,7 +71,7 @@ MAX_SKIPPED_S = 3.0  # see ``wait_for_next_run``; longer intervals stay as they 
 WORKERS = ("resize", "inspect", "watermark", "detect")
 OTHER_ROLES = ("api", "notify", "archive", "reconcile")
 TRASH_S = 86_400
-SAFEGUARDS = "0.9"
+SAFEGUARDS = "0.10"
 
 CONSTANTS = {
     "api.endpoints.pictures.sizing:_REPEAT_AFTER_S": (0.2,) * 300,

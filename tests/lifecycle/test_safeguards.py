@@ -3,6 +3,7 @@
 import pytest
 
 from lifecycle.machine import PhotoLife
+from lifecycle.model import MODERATOR, OPERATOR
 from lifecycle.safeguard_actions import WRITES
 
 
@@ -16,7 +17,7 @@ def test_ban_holds_through_new_tokens_the_back_end_and_a_restore(life):
     life.ban(life.owners[0])
     life.restrict_owner(owner=0, action="hide")
     life.restore()
-    for attempt in (*WRITES, "upload", "forward"):
+    for attempt in (*WRITES, "upload", "forward", "save"):
         life.attempt_while_banned(owner=0, number=0, attempt=attempt)
     life.lift_ban(life.owners[0])
     life.upload(owner=0, with_token=True, preset="public")
@@ -26,7 +27,21 @@ def test_ban_holds_through_new_tokens_the_back_end_and_a_restore(life):
 def test_mistakes_of_the_back_end_publish_nothing(life):
     life.forget_term(action="delete")
     life.name_other_preset(owner=0, fixed="public", named="signed")
-    life.name_other_preset(owner=0, fixed="proofs", named="public")
-    assert [photo.preset for photo in life.library.photos] == ["public", "public", "proofs"]
+    life.name_other_preset(owner=0, fixed="signed", named="public")
+    assert [photo.preset for photo in life.library.photos] == ["public", "public", "signed"]
     life.reprocess_owner(owner=None, preset="signed")  # after a confirmation
     assert not any(photo.public for photo in life.library.photos)
+
+
+def test_lost_cover_needs_a_review_even_after_a_restore(life):
+    for number in (0, 1):
+        life.cover(number=number, caller=MODERATOR)
+    life.back_up(delete=True)
+    life.cover(number=0, caller=OPERATOR, undoes=True)
+    life.replace(number=1, caller="owner", kind="new")
+    life.restore()
+    assert [photo.verdict for photo in life.library.photos] == ["review", "review"]
+    life.approve(number=0, sends="current")
+    life.undo(number=0)
+    assert life.pick(0).verdict == "review"
+    life.finish()

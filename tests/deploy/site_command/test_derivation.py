@@ -38,7 +38,7 @@ def running(services: dict) -> set[str]:
     return {name for name, each in services.items() if each.get("deploy", {}).get("replicas") != 0}
 
 
-def test_new_site_has_a_proxy_a_schedule_and_the_defaults_of_0_9(clone: RecordedClone) -> None:
+def test_new_site_has_a_proxy_a_schedule_and_the_latest_defaults(clone: RecordedClone) -> None:
     services = clone.services()
 
     assert running(services) == {"api", "rabbitmq", "mongo", "mongo-set-up", "caddy", "nightly"}
@@ -46,7 +46,7 @@ def test_new_site_has_a_proxy_a_schedule_and_the_defaults_of_0_9(clone: Recorded
     assert services["rabbitmq"]["image"].endswith("rabbitmq:4.4-management")
     assert services["nightly"]["environment"]["BACKUP_HEARTBEAT_URL"] == HEARTBEAT_URL
     settings = read_settings(services["api"]["environment"])
-    assert settings.access.has_safeguards_0_9
+    assert settings.access.safeguards == "0.10"
     assert settings.access.api_keys_file == Path("/run/site/keys")
     assert not settings.access.open_to_everybody
 

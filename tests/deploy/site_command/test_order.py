@@ -35,6 +35,14 @@ ONLY_READS = re.compile(r" (config|version|ps|images|inspect|ready|check-ports|p
 HEAD = "git rev-parse HEAD"
 
 
+def test_install_without_defaults_writes_the_safeguards_of_0_9(tmp_path: Path) -> None:
+    clone = new_clone(tmp_path)
+
+    clone.run(INSTALL.replace(" --defaults 0.10", ""), ANSWERS, FAIL_AT="*preflight*")
+
+    assert "\nPHOTO_SAFEGUARDS=0.9\n" in (tmp_path / "site" / "settings.env").read_text()
+
+
 def test_install_can_be_repeated_and_shows_no_secret(tmp_path: Path) -> None:
     clone = new_clone(tmp_path)
 

@@ -84,7 +84,7 @@ def folder(tmp_path: Path) -> Path:
 
 
 async def test_guide_hides_all_photos_and_destroys_none(space: Space, folder: Path) -> None:
-    space = configured(space, PHOTO_TRASH_S="7d", PHOTO_SAFEGUARDS="0.9")
+    space = configured(space, PHOTO_TRASH_S="7d", PHOTO_SAFEGUARDS="0.10")
     async with Fleet(space) as fleet, http_session() as http:
         api = await fleet.start_api("api,resize,reconcile")
         operator = Caller(http, api.url, OPERATOR)

@@ -33,7 +33,7 @@ from support.snapshots import Server
 from support.waiting import until
 
 ROWS = [
-    "`PHOTO_SAFEGUARDS=0.9` or `0.8`",
+    "`PHOTO_SAFEGUARDS=0.10`, `0.9` or `0.8`",
     'the table `["*"]`',
     "a key with `preset=*`",
     "[covers](../reference/http-api.md#cover-a-region)",

@@ -40,6 +40,7 @@ detection, too much text    |none     review   review   review   review   approv
 detection, blocklisted      |blocked  blocked  blocked  blocked  blocked  approved rejected blocked
 detection, near an entry    |review   review   review   review   blocked  approved rejected review
 edit                        |none     pending  none     review   blocked  review   rejected waits
+uncovering                  |review   review   review   review   blocked  review   rejected review
 new watermark               |none     pending  pending  review   blocked  review   rejected waits
 replacement, clean          |none     passed   passed   review   blocked  review   rejected passed
 replacement, unsafe         |none     blocked  blocked  blocked  blocked  blocked  rejected blocked
@@ -167,6 +168,7 @@ EVENTS = {
     "detection, blocklisted": lambda before: detection(before, CLEAN, KNOWN),
     "detection, near an entry": lambda before: detection(before, CLEAN, SIMILAR),
     "edit": lambda before: verdicts.on_edit(before, NOW),
+    "uncovering": lambda before: verdicts.on_uncovering(before, Gate.BLOCK, NOW),
     "new watermark": lambda before: verdicts.on_new_watermark(before, NOW),
     "replacement, clean": lambda before: replacement(before, CLEAN),
     "replacement, unsafe": lambda before: replacement(before, UNSAFE),

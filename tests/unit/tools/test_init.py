@@ -65,16 +65,17 @@ async def test_safeguards_are_written_or_recommended(tmp_path: Path, capsys, saf
     settings = settings_of(tmp_path)
     assert settings.access.safeguards is safeguards
     advice = capsys.readouterr().err.splitlines()
-    assert ["--defaults 0.9" in line for line in advice] == ([] if safeguards else [True])
+    assert ["--defaults 0.10" in line for line in advice] == ([] if safeguards else [True])
     finding = await dict(checks(["api"], settings))["safeguards"]()
     assert finding.verdict is (Severity.OK if safeguards else Severity.WARNING)
 
 
 @pytest.mark.parametrize("safeguards", [True, False])
-def test_defaults_name_their_safeguards(tmp_path: Path, capsys, safeguards) -> None:
-    init(tmp_path, defaults="0.9", safeguards=safeguards)
+@pytest.mark.parametrize("release", ["0.9", "0.10"])
+def test_defaults_name_their_safeguards(tmp_path: Path, capsys, safeguards, release) -> None:
+    init(tmp_path, defaults=release, safeguards=safeguards)
 
-    assert settings_of(tmp_path).access.has_safeguards_0_9
+    assert settings_of(tmp_path).access.safeguards == release
     assert capsys.readouterr().err == ""
 
 

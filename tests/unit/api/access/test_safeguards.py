@@ -26,7 +26,7 @@ pytestmark = pytest.mark.mongodb
 ID = "01a20000-0000-7000-8000-000000000000"
 
 
-@pytest.fixture(params=["0.9", "true", ""], ids=["0.9", "0.8", "plain"])
+@pytest.fixture(params=["0.10", "true", ""], ids=["0.10", "0.8", "plain"])
 def setting(request) -> str:
     return request.param
 

@@ -1,0 +1,94 @@
+"""An API with keys, whose PHOTO_SAFEGUARDS is the fixture ``setting``. It needs MongoDB."""
+
+import asyncio
+from base64 import b64encode
+from dataclasses import replace
+
+import aiohttp
+import pytest
+from aiohttp.test_utils import TestServer
+
+from photo_pipeline.api.access.api_keys.keys import Keyring, parse_keys
+from photo_pipeline.api.access.control import AccessControl
+from photo_pipeline.api.services import SERVICES
+from photo_pipeline.roles.presets_file import read_plans
+from photo_pipeline.settings import read_settings
+from photo_pipeline.storage.mongo.access.resumable_uploads import MongoResumableUploads
+from support.api import PHOTO, api_over
+from support.fakes.stores import FakeSessions
+from support.owners import KEYS, OPERATOR, Caller
+from support.pipeline import make_photo
+
+PRESETS = """
+[default]
+[avatar]
+resize.sizes = [256]
+[document]
+serve = "signed"
+[contract]
+serve = "signed"
+on_demand = false
+[proof]
+watermark.unmarked = "withheld"
+"""
+TUS = {"Tus-Resumable": "1.0.0"}
+FIRST_CHUNK = TUS | {"Upload-Offset": "0", "Content-Type": "application/offset+octet-stream"}
+
+
+@pytest.fixture(name="app")
+def safeguarded_app(world, setting, tmp_path):
+    file = tmp_path / "presets.toml"
+    file.write_text(PRESETS)
+    variables = {"PHOTO_SIGNING_SECRETS": "s" * 32, "PHOTO_PRESETS_FILE": str(file)}
+    settings = read_settings(variables | {"PHOTO_SAFEGUARDS": setting})
+    access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(KEYS)))
+    app = api_over(world, access=access, settings=settings, plans=read_plans(settings))
+    resumable_uploads = MongoResumableUploads(world.photos.database)
+    stores = replace(app[SERVICES].all_stores, resumable_uploads=resumable_uploads)
+    app[SERVICES] = replace(app[SERVICES], all_stores=stores)
+    return app
+
+
+@pytest.fixture(name="key")
+async def operator(app):
+    async with (
+        TestServer(app) as server,
+        aiohttp.ClientSession(cookie_jar=aiohttp.DummyCookieJar()) as http,
+    ):
+        yield Caller(http, str(server.make_url("")), OPERATOR)
+
+
+@pytest.fixture(name="photo")
+async def photo_of_ada(world):
+    photo = make_photo(owner="ada")
+    await world.blobs.write(photo.original, b"photo")
+    await world.accept(photo)
+    await world.run()
+    return photo
+
+
+async def run_command(command, key, monkeypatch, **options) -> int:
+    """Run a command up to the start of its job, which no role would finish."""
+    monkeypatch.setenv("PHOTO_API_KEY", key.secret)
+    monkeypatch.setattr("photo_pipeline.tools.client.jobs._show_until_finished", lambda *_, **__: 0)
+    return await asyncio.to_thread(command, url=key.url, **options)
+
+
+async def job_states(key) -> list[str]:
+    return [job["state"] for job in (await key.json("/jobs"))["items"]]
+
+
+async def ban(key, max_per_day=0) -> None:
+    await key.json("/owners/ada", "PUT", json={"max_per_day": max_per_day})
+
+
+async def is_private(key, photo_id: str) -> bool:
+    return (await key.json(f"/status/{photo_id}"))["private"]
+
+
+async def begin_tus(caller, status=201, **fields) -> aiohttp.ClientResponse:
+    pairs = (f"{name} {b64encode(value.encode()).decode()}" for name, value in fields.items())
+    headers = TUS | {"Upload-Length": str(len(PHOTO)), "Upload-Metadata": ",".join(pairs)}
+    async with caller.request("POST", "/tus/", headers=headers) as response:
+        assert response.status == status, await response.text()
+        return response

@@ -1,0 +1,106 @@
+"""What jobs and moderators see of a ban and of a lost cover, with each value of the safeguards."""
+
+import aiohttp
+import pytest
+from PIL import Image
+
+from photo_pipeline.settings import read_settings
+from photo_pipeline.tools.client.kept_photos import describe_kept
+from support.fakes.site import fake_site  # noqa: F401
+from support.pictures import save
+
+pytestmark = pytest.mark.mongodb
+
+SETTINGS = {
+    value: read_settings({"PHOTO_SAFEGUARDS": value, "PHOTO_TRASH_S": "1d"})
+    for value in ("0.10", "0.9")
+}
+both_values = pytest.mark.parametrize("site", SETTINGS.values(), ids=SETTINGS, indirect=True)
+only_0_10 = pytest.mark.parametrize("site", [SETTINGS["0.10"]], ids=["0.10"], indirect=True)
+
+
+def has_rule(site) -> bool:
+    return site.services.settings is SETTINGS["0.10"]
+
+
+@both_values
+@pytest.mark.parametrize("in_trash", [False, True])
+async def test_job_keeps_the_photos_of_an_owner_who_was_banned_meanwhile(site, in_trash):
+    await site.json("PATCH", "/photos/{}", json={"private": True})
+    if in_trash:
+        await site.delete(site.operator)
+    job_id = await site.create_job("unhide", {"ids": [site.photo.id]})
+    await site.json("PUT", "/owners/ada", json={"max_per_day": 0})
+
+    job = await site.finish_job(job_id)
+
+    await site.restore(site.operator)
+    assert (await site.json("GET", "/status/{}"))["private"] is has_rule(site)
+    if has_rule(site) and not in_trash:
+        assert (job["done"], job["kept"], job["kept_by"]) == (0, 1, {"ban": 1})
+        assert "1 of a banned owner; lift the ban first" in "".join(describe_kept(job))
+
+
+async def cover(site):
+    await site.world.blobs.write(site.photo.original, save(Image.new("RGB", (16, 16))))
+    await site.json("POST", "/photos/{}/cover", json={"regions": [[0, 0, 0.5, 0.5]]})
+    await site.world.run()
+
+
+async def replace(site, data=None):
+    form = aiohttp.FormData()
+    form.add_field("file", data or save(Image.new("RGB", (16, 16), "red")), filename="new.jpg")
+    status = await site.send(site.operator, "PUT", "/photos/{}/original", data=form)
+    await site.world.run()
+    return status
+
+
+async def uncover(site):
+    await site.json("DELETE", "/photos/{}/cover")
+    await site.world.run()
+
+
+async def reasons_in_review(site) -> list[str]:
+    return [item["moderation"]["reason"] for item in (await site.json("GET", "/review"))["items"]]
+
+
+async def decide(site, verdict):
+    revision = (await site.json("GET", "/status/{}"))["revision"]
+    body = {"verdict": verdict, "by": "ada"}
+    await site.json("POST", "/review/{}", json=body, headers={"If-Match": f'"{revision}"'})
+
+
+@both_values
+@pytest.mark.parametrize("end_cover", [uncover, replace])
+async def test_photo_that_loses_its_cover_waits_in_review(site, end_cover):
+    await cover(site)
+
+    await end_cover(site)
+
+    assert await reasons_in_review(site) == (["its cover was removed"] if has_rule(site) else [])
+    assert await site.is_served() is not has_rule(site)
+
+
+@only_0_10
+async def test_only_an_approval_ends_the_wait_even_after_further_files(site):
+    await cover(site)
+    await decide(site, "reject")
+    await replace(site)
+    await replace(site, save(Image.new("RGB", (16, 16), "blue")))
+
+    await decide(site, "undecided")
+
+    assert await reasons_in_review(site) == ["its cover was removed"]
+    await decide(site, "approve")
+    assert await site.is_served()
+
+
+@only_0_10
+async def test_no_review_without_a_lost_cover(site):
+    assert await replace(site) == 202
+    await uncover(site)
+    await cover(site)
+    assert await replace(site, b"no picture at all" * 10) == 415
+
+    assert await site.is_served()
+    assert await reasons_in_review(site) == []
