@@ -57,6 +57,8 @@ _NO_PHOTOS_TAG: Final = "photos=none"
 _NOT_REMOVED: Final = "unable to remove"  # restic may print this, and end with status 0
 _RETRY: Final = "retrying after"
 _RETRY_PREFIX: Final = re.compile(rf".*{_RETRY} \S+ ")
+_SUBPROCESS_PREFIXES: Final = ("subprocess ", "rclone: ")
+"""restic puts these before each line of ssh and of rclone, such as a server's banner."""
 _STACK_FRAME: Final = re.compile(r"^.+\n\s*\S+\.(go|s):\d+$", re.MULTILINE)  # function, and file
 _CREDENTIALS: Final = re.compile(r"(?<=://).*@|[,?].*")  # in a URL, or in the options of rclone
 _NO_REPOSITORY: Final = "Is there a repository at the following location?"
@@ -169,28 +171,33 @@ class Repository:
         Raises MissingRepositoryError if there is no repository.
         """
         problem = f"no response in {self.open_timeout_s:.0f} s"
+        cause: BackupError | None = None  # counts only if restic fails
 
         def on_error(line: str) -> None:
-            nonlocal problem
-            # Since 0.17, restic also retries requests that can never succeed.
+            nonlocal problem, cause
+            if not _is_own(line):
+                return
             text = _parse(line).get("message", line).partition("\n")[0]
             reason = _RETRY_PREFIX.sub("", text)
-            if _NO_CONNECTION.search(reason) and _RETRY not in line:
-                raise self._unreachable(reason)
-            if _REFUSED_KEY.search(reason):
-                raise self._refused_key(reason)
-            if _NO_BUCKET in reason:
-                raise MissingRepositoryError(f"restic finds no repository: {reason}")
             if _RETRY in line:
+                # Since 0.17, restic also retries requests that can never succeed.
+                if refusal := self._refusal(reason):
+                    raise refusal
                 problem = reason
-            _show_retry(line)
+                _show_retry(line)
+            elif _NO_CONNECTION.search(reason):
+                cause = cause or self._unreachable(reason)
+            else:
+                cause = cause or self._refusal(reason)
 
         arguments = ("--no-lock", "--json", f"--host={host}")
         try:
             async with asyncio.timeout(self.open_timeout_s):
                 lines = await self._run("snapshots", *arguments, on_error=on_error)
         except TimeoutError:
-            raise self._unreachable(problem) from None
+            raise cause or self._unreachable(problem) from None
+        except BackupError as error:
+            raise cause or error from None
         snapshots = TypeAdapter(list[BackupSnapshot] | None).validate_json(lines[-1]) or []
         return sorted(snapshots, key=lambda snapshot: snapshot.time)
 
@@ -199,6 +206,14 @@ class Repository:
             f"restic cannot reach {self.name} ({reason}); "
             f"check the network, and {REPOSITORY} in {BACKUP_FILE}"
         )
+
+    def _refusal(self, reason: str) -> BackupError | None:
+        """Return the error for a wrong key or a missing bucket, if *reason* names one."""
+        if _REFUSED_KEY.search(reason):
+            return self._refused_key(reason)
+        if _NO_BUCKET in reason:
+            return MissingRepositoryError(f"restic finds no repository: {reason}")
+        return None
 
     def _refused_key(self, reason: str) -> BackupError:
         return BackupError(
@@ -340,7 +355,7 @@ class Repository:
             on_output=lines.append,
             on_error=on_error or _show_retry,
         )
-        if result.status or any(_NOT_REMOVED in line for line in result.errors):
+        if result.status or any(_NOT_REMOVED in line for line in _own_errors(result)):
             raise _failure(command, result)
         return lines
 
@@ -355,6 +370,15 @@ async def check_repository(backup_env: Mapping[str, str]) -> bool:
     except MissingRepositoryError:
         return False
     return True
+
+
+def _is_own(line: str) -> bool:
+    """Return whether restic itself has written this *line* of its standard error."""
+    return not line.startswith(_SUBPROCESS_PREFIXES)
+
+
+def _own_errors(result: ProgramResult) -> list[str]:
+    return [line for line in result.errors if _is_own(line)]
 
 
 def _show_retry(line: str) -> None:
@@ -376,23 +400,28 @@ def _escaped(path: Path) -> str:
 
 
 def _failure(command: str, result: ProgramResult) -> BackupError:
-    text = "\n".join(_parse(line).get("message", line) for line in result.errors)
-    lines = _STACK_FRAME.sub("", text).splitlines()
-    errors = [line for line in lines if line and _RETRY not in line]
-    reason = ProgramResult(result.status, errors).reason
-    if _WRONG_PASSWORD in reason:
+    reason = _reason(result.status, result.errors)  # ssh may explain why it cannot connect
+    own_reason = _reason(result.status, _own_errors(result))
+    if _WRONG_PASSWORD in own_reason:
         return BackupError(
             "RESTIC_PASSWORD is not the password of the repository; "
             f"use the {BACKUP_FILE} that made its backups, or name another repository"
         )
-    if _NO_REPOSITORY in reason:
+    if _NO_REPOSITORY in own_reason:
         return MissingRepositoryError(f"restic finds no repository: {reason}")
     return BackupError(f"restic {command} failed: {reason}")
 
 
+def _reason(status: int, errors: Sequence[str]) -> str:
+    """Return the end of restic's *errors*, without retries and stack traces."""
+    text = "\n".join(_parse(line).get("message", line) for line in errors)
+    lines = _STACK_FRAME.sub("", text).splitlines()
+    return ProgramResult(status, [line for line in lines if line and _RETRY not in line]).reason
+
+
 def _vanished_files(result: ProgramResult, folder: Path) -> list[Path]:
     """Return the files that restic could not read; raise BackupError if one still exists."""
-    messages = map(_parse, result.errors)
+    messages = map(_parse, _own_errors(result))
     unread = [each["item"] for each in messages if each.get("message_type") == "error"]
     if not unread:
         raise _failure("backup", result)
