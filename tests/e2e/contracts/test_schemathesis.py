@@ -34,6 +34,11 @@ ENVIRONMENT = {"HYPOTHESIS_STORAGE_DIRECTORY": str(ROOT / ".hypothesis"), "PYTHO
 CONFIGURATION = """
 [checks.missing_required_header]
 expected-statuses = [400, 404, 412]  # tus prescribes 412 without Tus-Resumable
+
+# No OPTIONS here: its `Allow` also has GET, which fetches a rendition of that name.
+[[operations]]
+include-path-regex = "^/photos/.id./(cover|reports|reprocess|restore|upload)$"
+phases.coverage.unexpected-methods = ["put", "post", "delete", "patch", "trace"]
 """
 
 CHECKS = (

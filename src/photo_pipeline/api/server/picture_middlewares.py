@@ -25,7 +25,7 @@ _PICTURE_RULES: Final = {
     )
 }
 
-_AMBIGUOUS_PATH: Final = re.compile(r"/photos/(?P<id>[^/]+)/(?P<rendition>cover|similar|upload)/?")
+_AMBIGUOUS_PATH: Final = re.compile(r"/photos/(?P<id>[^/]+)/(?P<rendition>duplicates|similar)/?")
 
 
 @web.middleware
@@ -57,11 +57,11 @@ async def bypass_lookups(request: web.Request, handler: Handler) -> web.StreamRe
 
 @web.middleware
 async def prefer_renditions(request: web.Request, handler: Handler) -> web.StreamResponse:
-    """Serve a rendition whose URL is also the path of another endpoint.
+    """Serve a rendition whose URL is also that of another GET endpoint.
 
-    A preset may name a rendition ``cover``, ``similar`` or ``upload``. Endpoints with these paths
-    were added later, so the rendition takes precedence if the photo has it or will have it. This
-    must run before ``authorize``, because renditions need no key.
+    A preset may name a rendition ``duplicates`` or ``similar``. The rendition takes precedence if
+    the photo has it or will have it. This must run before ``authorize``, because renditions need
+    no key.
     """
     path = public_path(request).removeprefix(request.app[PUBLIC_URL].path)
     found = _AMBIGUOUS_PATH.fullmatch(path)

@@ -12,16 +12,23 @@ from photo_pipeline.http.path_prefix import with_slashes
 
 def routes(endpoints: Sequence[Endpoint]) -> list[web.RouteDef]:
     """Return the routes of *endpoints*, with and without a trailing slash."""
-    paths = [endpoint.path for endpoint in endpoints]
     return with_slashes(
         web.RouteDef(
             endpoint.method,
-            _pattern(endpoint.path, paths),
+            _pattern(endpoint.path, _reserved_paths(endpoint, endpoints)),
             endpoint.handler,
             {} if endpoint.allow_head else {"allow_head": False},
         )
         for endpoint in endpoints
     )
+
+
+def _reserved_paths(endpoint: Endpoint, endpoints: Sequence[Endpoint]) -> list[str]:
+    """Return the paths that the final variable of *endpoint* must not match."""
+    if endpoint.path.endswith("{rendition}"):
+        # A preset may name a rendition ``cover``, although POST has another meaning for that path.
+        return [other.path for other in endpoints if other.method == endpoint.method]
+    return [other.path for other in endpoints]
 
 
 def _pattern(path: str, paths: Sequence[str]) -> str:

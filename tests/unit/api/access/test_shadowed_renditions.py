@@ -1,14 +1,18 @@
 """Renditions that have the name of a later endpoint are still served."""
 
+import re
+
 import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.access.api_keys.keys import Keyring, key_line, make_key, parse_keys
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
+from photo_pipeline.api.endpoints import all_endpoints
+from photo_pipeline.domain.photo import new_photo_id
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.urls.public_url import PublicUrl
-from support.api import api_over
+from support.api import Client, api_over
 from support.fakes.stores import FakeSessions
 from support.pipeline import World, make_photo
 
@@ -28,7 +32,7 @@ async def _finished(world: World, rendition: str, serve: Serve = Serve.PUBLIC) -
 
 
 @pytest.mark.parametrize(
-    ("name", "without_rendition"), [("similar", 401), ("upload", 405), ("cover", 405)]
+    ("name", "without_rendition"), [("similar", 401), ("duplicates", 401), ("cover", 404)]
 )
 async def test_rendition_takes_precedence_and_keeps_its_access_rule(
     world: World, name: str, without_rendition: int
@@ -47,3 +51,29 @@ async def test_rendition_takes_precedence_and_keeps_its_access_rule(
         refusal = await (await client.get(f"/photos/{signed}/{name}")).json()
         assert refusal["code"] == "invalid_signature"
         assert (await client.patch(f"/photos/{public}/upload", json={})).status == 401
+
+
+def _fixed_names(*, with_get: bool) -> set[str]:
+    """Return the last segments of the endpoints below a photo, for GET or for the other methods."""
+    paths = (each.path for each in all_endpoints() if (each.method == "GET") == with_get)
+    matches = (re.fullmatch(r"/photos/{id}/(\w+)", path) for path in paths)
+    return {match[1] for match in matches if match} - {"original"}  # no rendition has that name
+
+
+async def test_no_endpoint_hides_a_rendition(world: World, client: Client) -> None:
+    for name in _fixed_names(with_get=True) | _fixed_names(with_get=False):
+        response = await client.get(f"/photos/{await _finished(world, name)}/{name}")
+        assert (name, response.status, response.content_type) == (name, 200, "image/jpeg")
+
+
+async def test_missing_rendition_is_not_found_despite_other_methods(
+    world: World, client: Client
+) -> None:
+    codes = {await _finished(world, "other"): "unknown_rendition", new_photo_id(): "unknown_photo"}
+    names = _fixed_names(with_get=False)
+    assert "cover" in names
+    for name in names:
+        for photo_id, code in codes.items():
+            response = await client.get(f"/photos/{photo_id}/{name}")
+            assert (response.status, (await response.json())["code"]) == (404, code)
+            assert response.headers["Access-Control-Allow-Origin"] == "*"

@@ -140,7 +140,8 @@ API_DOCS[list_duplicates] = EndpointDoc(
     "size, format or quality. Deleted photos are not listed. Each list has at most "
     f"{MAX_DUPLICATES} photos.\n\n"
     "`near` is null until detection has finished. It is empty for nearly blank pictures, because "
-    "these all look alike. With the `review` scope, the photo itself may be in the trash.",
+    "these all look alike. With the `review` scope, the photo itself may be in the trash. "
+    "If the photo has a rendition named `duplicates`, this URL returns that picture instead.",
     parameters=(ID,),
     query=DuplicatesQuery,
     responses={200: Response("The duplicates.", Duplicates, NO_CACHE)},
