@@ -4,9 +4,13 @@ from urllib.parse import quote
 
 import pytest
 
+from photo_pipeline.api.endpoints.pictures.caching import PRIVATE_CACHE
+from photo_pipeline.api.endpoints.pictures.stored_file import sized_file
+from photo_pipeline.domain.pictures.edit import PhotoEdit
+from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
 from photo_pipeline.domain.presets.preset import Preset
 from support.api import Client
-from support.pipeline import World, make_photo
+from support.pipeline import World, make_photo, resizable_photo
 
 
 @pytest.mark.parametrize(
@@ -49,6 +53,25 @@ async def test_blurred_photo_is_not_named_after_its_upload(
         assert response.content_disposition.filename == "photo-one.jpg"
     async with client.get(f"/photos/{photo.id}/original") as response:
         assert response.content_disposition.filename == "Anna Meier 3b.jpg"
+
+
+@pytest.mark.parametrize(
+    ("edit", "stem"),
+    [(PhotoEdit(cover=((0.1, 0.1, 0.2, 0.2),)), "photo"), (PhotoEdit(rotate=180), "B-XY 123")],
+)
+async def test_covered_photo_is_not_named_after_its_upload(
+    world: World, client: Client, edit: PhotoEdit, stem: str
+) -> None:
+    photo = await resizable_photo(world, on_demand=True)
+    photo = photo.model_copy(update={"filename": "B-XY 123.jpg", "edit": edit})
+    await world.photos.become(photo)
+
+    async with client.get(f"/photos/{photo.id}/one") as response:
+        assert response.content_disposition.filename == f"{stem}-one.jpg"
+    picture = sized_picture(photo, Size.parse("w320"), "jpeg")
+    assert sized_file(picture, 1, PRIVATE_CACHE).name == f"{stem}-w320.jpg"
+    async with client.get(f"/photos/{photo.id}/original") as response:
+        assert response.content_disposition.filename == "B-XY 123.jpg"
 
 
 @pytest.mark.parametrize(

@@ -122,6 +122,7 @@ def _download_name(photo: Photo, rendition: Rendition) -> str:
 
 
 def _stem(photo: Photo) -> str:
-    if blur_lists(photo.preset.stages):  # a file is often named after the person or the plate
+    is_covered = photo.edit is not None and bool(photo.edit.cover)
+    if is_covered or blur_lists(photo.preset.stages):  # a file is often named after what is hidden
         return "photo"
     return without_extension(photo.filename).strip(". ")[:_MAX_STEM_LENGTH] or "photo"
