@@ -27,7 +27,15 @@ from photo_pipeline.domain.presets.visibility import FOR_NOBODY, Access, Restric
 from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.search.terms import SearchTerms
-from photo_pipeline.domain.stage import ALT_TEXT, ANIMATED, ORIGINAL, STAGE_FLAGS, Box, Subject
+from photo_pipeline.domain.stage import (
+    ALT_TEXT,
+    ANIMATED,
+    ORIGINAL,
+    STAGE_FLAGS,
+    WIDENED_PALETTE,
+    Box,
+    Subject,
+)
 from photo_pipeline.domain.status import (
     EventType,
     PhotoStatus,
@@ -528,7 +536,7 @@ class Photo(OriginalFile):
         if self.held or self._shows_unjudged_parts(name):
             return Access.HELD
         restriction = self.preset.restriction(name, stage)
-        if restriction is Restriction.WITHHELD or self._ignores_edit(name):
+        if restriction is Restriction.WITHHELD or self._ignores_edit(name) or self._ignores_palette:
             return Access.WITHHELD
         if restriction is Restriction.RESERVED:
             return Access.RESERVED
@@ -571,6 +579,12 @@ class Photo(OriginalFile):
         if self.edit is None or name == ORIGINAL:
             return False
         return self.resizing.has_run and not self.resizing.is_edited
+
+    @property
+    def _ignores_palette(self) -> bool:
+        """Whether the pictures have colours, but an older worker has checked a black original."""
+        detected = self.facts(DETECT)
+        return self.resizing.widens_palette and bool(detected) and WIDENED_PALETTE not in detected
 
     @property
     def original_size(self) -> tuple[int, int]:

@@ -21,6 +21,12 @@ ORIGINAL: Final = "original"
 TIMINGS: Final = "timings_ms"
 STAGE_FLAGS: Final = "photo_pipeline:flags"
 """Stores ``Output.flags``. The key is not ``flags``, which a stage may use for something else."""
+WIDENED_PALETTE: Final = "photo_pipeline:widened_palette"
+"""True if this stage and all earlier ones have seen a TIFF's 8-bit palette in its real colours.
+
+Releases up to 0.9.0 decode such a file as black, and moderation has judged it so. So only a new
+file may get its colours: its upload sets this fact of ``resize``, and each run passes the fact on.
+A worker of 0.9.0 drops the fact. If that happens in ``resize``, the photo is black from then on."""
 PLACEHOLDER: Final = "placeholder"
 """A tiny picture, shown while the photo loads."""
 ANIMATED: Final = "animated"

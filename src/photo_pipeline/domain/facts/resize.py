@@ -24,6 +24,11 @@ class ResizeFacts:
         return stage.EDITED in self.stored
 
     @property
+    def widens_palette(self) -> bool:
+        """Whether stages get the original with its 8-bit palette widened to 16 bits."""
+        return stage.WIDENED_PALETTE in self.stored
+
+    @property
     def is_transparent(self) -> bool:
         return stage.TRANSPARENT in self.stored
 

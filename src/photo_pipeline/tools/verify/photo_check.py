@@ -135,7 +135,8 @@ class PhotoCheck:
             if not outputs or not inputs:
                 return [], same_version
             edit = edit_of_input(photo, name, stage, stage.typed(parameters))
-            receipts = await self.sandbox.check(Step(name, parameters, edit), inputs, outputs)
+            step = Step(name, parameters, edit, photo.resizing.widens_palette)
+            receipts = await self.sandbox.check(step, inputs, outputs)
         except BlobUnavailableError:
             raise
         except (PhotoPipelineError, ValueError) as error:

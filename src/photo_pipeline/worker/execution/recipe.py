@@ -84,6 +84,8 @@ def recipe_hash(
         recipe["ingredients"] = dict(ingredients)
     if edit := edit_of_input(photo, stage_name, stage, parsed):
         recipe["edit"] = edit
+    if photo.resizing.widens_palette:
+        recipe["widened_palette"] = True
     if signing := signing_recipe(photo, stage.writes(parsed), signer):
         recipe["signing"] = signing
     if (processor := platform.machine()) != "x86_64":  # ARM resamples with another library

@@ -13,7 +13,7 @@ from photo_pipeline.domain.pictures.content_credentials import Credentials
 from photo_pipeline.domain.pictures.detection_inputs import needs_original
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.stored import checks_text, review_stages
-from photo_pipeline.domain.stage import ORIGINAL, Output, Picture, Stage
+from photo_pipeline.domain.stage import ORIGINAL, WIDENED_PALETTE, Output, Picture, Stage
 from photo_pipeline.domain.texts.fields import EMBEDDED
 from photo_pipeline.errors import CheckNotRepeatedError, UnexpectedError
 from photo_pipeline.running.lifecycle import finish_all
@@ -152,7 +152,9 @@ class StageRunner:
             subject = await subject_for(stage, preset, photo, self.owners)
             parameters = stage.for_photo(preset, subject)
             edit = edit_of_input(photo, name, stage, parameters)
-            step = Step(name, parameters.model_dump(mode="json"), edit)
+            step = Step(
+                name, parameters.model_dump(mode="json"), edit, photo.resizing.widens_palette
+            )
             input_names = stage.reads(parameters)
             planned_outputs = {picture for each in plan.values() for picture in each.writes}
             inputs_unchanged = planned_outputs.isdisjoint(input_names)
@@ -184,7 +186,8 @@ class StageRunner:
     async def _reusable(self, photo: Photo, step: Step) -> bool:
         state = photo.stages[step.stage]
         stage = self.stages[step.stage]
-        if state.recipe is None or not stage.complete(state.facts):
+        lacks_palette_fact = step.widens_palette and WIDENED_PALETTE not in state.facts
+        if state.recipe is None or lacks_palette_fact or not stage.complete(state.facts):
             return False
         if state.recipe != self._recipe(photo, step, usable(self.signer)):
             return False
@@ -213,7 +216,8 @@ class StageRunner:
         old_state = photo.stages[name]
         signer = usable(self.signer)
         recipe = self._recipe(photo, step, signer, planned.ingredients)
-        photo = with_slot(photo, name, recipe=recipe, renditions=(), facts=output.recorded)
+        facts = {**output.recorded, **_palette_fact(photo, step)}
+        photo = with_slot(photo, name, recipe=recipe, renditions=(), facts=facts)
         renditions = []
         new_files = _edit_files(photo, name)
         for picture in output.pictures:
@@ -245,6 +249,13 @@ def _require_all_checks(photo: Photo, output: Output) -> None:
         return
     if reason := verdicts.missing_check(output.facts, utc_now()):
         raise CheckNotRepeatedError(f"{reason}; the photo keeps its earlier results")
+
+
+def _palette_fact(photo: Photo, step: Step) -> dict[str, bool]:
+    """Return the fact WIDENED_PALETTE, unless an older worker has run a stage before *step*."""
+    earlier_stages = photo.pipeline[: photo.pipeline.index(step.stage)]
+    is_unbroken = all(WIDENED_PALETTE in photo.facts(name) for name in earlier_stages)
+    return {WIDENED_PALETTE: True} if step.widens_palette and is_unbroken else {}
 
 
 def _edit_files(photo: Photo, stage: str) -> dict[str, bytes]:

@@ -40,11 +40,15 @@ Input = bytes | BinaryIO
 
 
 class Step(NamedTuple):
-    """A stage to run, its parameters, and the edit to apply to ``original``, as JSON values."""
+    """A stage to run, its parameters, and the edit to apply to ``original``, as JSON values.
+
+    With ``widens_palette``, the stage gets a TIFF with an 8-bit palette in its real colours.
+    """
 
     stage: str
     parameters: Mapping[str, Any]
     edit: Mapping[str, Any] | None = None
+    widens_palette: bool = False
 
     @property
     def needs_plate_model(self) -> bool:

@@ -6,6 +6,7 @@ from typing import Any
 from photo_pipeline.domain.pictures.detection_inputs import input_names
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.imaging.decode.narrow_palette import with_wide_palette
 
 
 def step_inputs(
@@ -14,6 +15,8 @@ def step_inputs(
     """Return the *available* pictures that the stage *reads*, with the step's edit applied."""
     names = input_names(step["stage"], reads, available)
     inputs = {name: available[name] for name in names if name in available}
+    if step.get("widens_palette") and ORIGINAL in inputs:
+        inputs[ORIGINAL] = with_wide_palette(inputs[ORIGINAL])
     if step.get("edit") and ORIGINAL in inputs:
         from photo_pipeline.transforms.resize import edited_original  # noqa: PLC0415  # loads NumPy
 

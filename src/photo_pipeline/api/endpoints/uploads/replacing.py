@@ -41,6 +41,7 @@ from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Candidate, Photo
 from photo_pipeline.domain.runs import replacing, reprocessing
+from photo_pipeline.domain.runs.new_photo import first_slots
 from photo_pipeline.storage.blobs import replacement_key
 from photo_pipeline.workflows.takedowns import record_text_names
 
@@ -113,6 +114,7 @@ async def _receive(
             refuse_ignored_presets(named, file.preset, services, remedy=_HOW_TO_CHANGE_PRESET)
         key = replacement_key(photo.id, form.filename, file.probed.format)
         await upload.commit(key)
+    pipeline = services.plans.stages_of(file.preset)
     return Candidate(
         original=key,
         filename=form.filename,
@@ -125,7 +127,8 @@ async def _receive(
         fixed_texts=file.form.texts,
         keep_texts=form.keep_texts,
         preset=file.preset,
-        pipeline=services.plans.stages_of(file.preset),
+        pipeline=pipeline,
+        stages=first_slots(pipeline, has_narrow_palette=file.probed.has_narrow_palette),
     )
 
 

@@ -34,11 +34,12 @@ UNSIGNED: Final = {1: "B", 3: "H", 4: "I", FRACTION: "I", 13: "I", 16: "Q", 18: 
 
 
 class TiffEntry(NamedTuple):
-    """The values of a tag: their type, their number, and their bytes."""
+    """The values of a tag: their type, their number, their bytes, and their offset in the file."""
 
     type: int
     length: int
     value: bytes
+    at: int = 0
 
 
 Tags = dict[int, TiffEntry]  # by tag
@@ -72,7 +73,7 @@ class Directories:
 
     def numbers(self, tags: Tags, tag: int) -> list[float]:
         """Return the values of *tag*, or [] unless they are unsigned integers or fractions."""
-        type_, _, value = tags.get(tag, _MISSING)
+        type_, _, value, _ = tags.get(tag, _MISSING)
         if type_ not in UNSIGNED:
             return []
         byte_order = self._offset_field.format[0]
@@ -85,6 +86,10 @@ class Directories:
     def without_pixels(self) -> bytes:
         """Return a TIFF with only the kept tags, of the page that ``open_tiff`` would choose."""
         magic_size = self._offset_field.size  # the header, up to the offset of the first directory
+        return self._data[:magic_size] + self._packed(self.main_page())
+
+    def main_page(self) -> Tags:
+        """Return the tags of the page that ``open_tiff`` would choose."""
         tags, next_at = self.read(self.first)
         first_tags = tags
         # Skip leading previews, except in a file with SubIFDs. If all are previews, use the first.
@@ -93,9 +98,7 @@ class Directories:
             if not next_at or not self._is_reduced(tags):
                 break
             tags, next_at = self.read(next_at)
-        if self._is_reduced(tags):
-            tags = first_tags
-        return self._data[:magic_size] + self._packed(tags)
+        return first_tags if self._is_reduced(tags) else tags
 
     def _read(self, field: struct.Struct, at: int) -> int:
         return int(field.unpack(self._data[at : at + field.size])[0])
@@ -118,11 +121,12 @@ class Directories:
             is_wanted = tag in self._kept and tag not in tags  # ignore a tag's repetitions
             if not is_wanted or not 0 < byte_count <= MAX_VALUE_BYTES:
                 continue
+            value_at = entry_at + entry.size - offset_field.size
             if byte_count > offset_field.size:  # the entry has the offset of the value
                 (value_at,) = offset_field.unpack(value)
                 value = data[value_at : value_at + byte_count]
             if len(value) >= byte_count:
-                tags[tag] = TiffEntry(type_, value_count, value[:byte_count])
+                tags[tag] = TiffEntry(type_, value_count, value[:byte_count], value_at)
         next_at = int.from_bytes(data[end : end + offset_field.size], self._order)
         return tags, next_at
 
@@ -133,7 +137,7 @@ class Directories:
         table = self._count_field.pack(len(tags))
         values = b""
         values_at = header_size + len(table) + len(tags) * self._entry.size + offset_field.size
-        for tag, (type_, value_count, value) in tags.items():
+        for tag, (type_, value_count, value, _) in tags.items():
             offset_or_value = value
             if len(value) > offset_field.size:
                 offset_or_value = offset_field.pack(values_at + len(values))

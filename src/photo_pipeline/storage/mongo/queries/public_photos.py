@@ -11,7 +11,7 @@ from photo_pipeline.domain.moderation import RELEASED
 from photo_pipeline.domain.photo import DETECT, RESIZE
 from photo_pipeline.domain.presets.preset import Serve
 from photo_pipeline.domain.presets.visibility import UNWATERMARKED, WATERMARKED_AND_BLURRED
-from photo_pipeline.domain.stage import EDITED
+from photo_pipeline.domain.stage import EDITED, WIDENED_PALETTE
 from photo_pipeline.storage.mongo.client import Document
 
 
@@ -62,10 +62,15 @@ _IGNORES_EDIT: Final[Document] = {
     f"stages.{RESIZE}.facts.width": {"$exists": True},
     f"stages.{RESIZE}.facts.{EDITED}": {"$exists": False},
 }
+_IGNORES_PALETTE: Final[Document] = {
+    f"stages.{RESIZE}.facts.{WIDENED_PALETTE}": {"$exists": True},
+    f"stages.{DETECT}.facts": {"$nin": [None, {}]},
+    f"stages.{DETECT}.facts.{WIDENED_PALETTE}": {"$exists": False},
+}
 
 _IS_PUBLIC: Final[Document] = {
     "moderation.verdict": {"$in": [None, *sorted(RELEASED)]},
-    "$nor": [{"private": True}, _IS_SIGNED, _IGNORES_EDIT],
+    "$nor": [{"private": True}, _IS_SIGNED, _IGNORES_EDIT, _IGNORES_PALETTE],
     "$expr": _HAS_PUBLIC_STAGE,
 }
 
