@@ -136,3 +136,26 @@ async def test_warnings_are_logged_at_the_start_and_after_a_reload(
             assert logged() == ["shop.watermark.opacity"]
             shop(tmp_path, "resize.ratio = [16, 9]")
             await until(lambda: "shop.resize.ratio" in logged())
+
+
+async def test_lost_check_and_lost_text_reach_check_and_the_log(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(presets_reload, "CHECK_INTERVAL_S", 0.005)
+    shared = '["*"]\ndetect.review_words = ["casino"]\nwatermark.image_file = "logo.png"'
+    words = "shop.detect.review_words"
+    text = "shop.watermark.text"
+
+    def logged() -> list[str]:
+        return [each["key"] for each in logs if each["event"] == "presets.warning"]
+
+    settings = shop(tmp_path, f'detect.review_words = ["replica"]\n{shared}')
+    with capture_logs() as logs:
+        finding = await dict(checks(["api"], settings))[f"presets: {words}"]()
+        assert (finding.verdict, "'casino'" in finding.text) == (Severity.WARNING, True)
+        async with presets_reload.following_presets_file(settings):
+            assert logged() == [words]
+            shop(tmp_path, f'watermark.text = "PROOF"\n{shared}')
+            await until(lambda: logged() == [words, text])
+    finding = await dict(checks(["api"], settings))[f"presets: {text}"]()
+    assert "watermark.image = false" in finding.remedy

@@ -62,7 +62,6 @@ class _Reloader:
     plans: Plans
     seen: str
     handled: str
-    error: str | None = None  # why the last load has failed
 
     async def check(self, signalled: bool) -> None:  # noqa: FBT001  # a callback
         """Load a changed file once two checks have seen the same content, or after SIGHUP.
@@ -82,17 +81,17 @@ class _Reloader:
             self.plans.presets = loaded.presets
         except Exception as error:  # noqa: BLE001  # a package's validators may raise anything
             log.error("presets.invalid", error=str(error))
-            self.error = str(error)
+            self.plans.load_error = str(error)
         else:
-            self.error = None
+            self.plans.load_error = None
             log.info("presets.loaded", names=",".join(sorted(p.name for p in self.plans.presets)))
             _log_warnings(self.plans)
 
     async def check_loaded(self) -> None:
-        if self.error is not None:
+        if self.plans.load_error is not None:
             raise SettingsError(
                 "the old presets are still in use, because their file cannot be loaded: "
-                f"{self.error}"
+                f"{self.plans.load_error}"
             )
 
     def _load(self, file: PresetsFile) -> Plans:

@@ -19,6 +19,7 @@ from photo_pipeline.api.http import paging
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.job_document import JobDocument
 from photo_pipeline.api.services.job_photos import photos_of_job
+from photo_pipeline.api.services.job_warnings import reprocessing_warnings
 from photo_pipeline.api.services.search.photo_choice import (
     MAX_IDS,
     SELECTION_BYTES,
@@ -27,6 +28,7 @@ from photo_pipeline.api.services.search.photo_choice import (
     hash_of_terms,
     job_in,
     refuse_ambiguous_words,
+    selected_presets,
     term_names,
 )
 from photo_pipeline.domain.photo import utc_now
@@ -135,6 +137,10 @@ async def create_job(request: web.Request) -> web.Response:
     words = ambiguous_words(body.photos, services)
     if body.action in _REFUSE_AMBIGUOUS_WORDS:
         refuse_ambiguous_words(words, f"a job that {body.action}s")
+    warnings: list[str] = []
+    if action is JobAction.REPROCESS:
+        presets = selected_presets(body.photos, services)
+        warnings = await reprocessing_warnings(services, to=body.to, selected_presets=presets)
     terms_hash = None
     if action in _REPEATABLE:
         terms_hash = await hash_of_terms(body.photos, services, by=caller_of(request).name)
@@ -162,7 +168,8 @@ async def create_job(request: web.Request) -> web.Response:
     )
     job = await services.stores.jobs.add(job, photos.ids, plan, photos.trashed_ids)
     log.info("job.created", job=job.id, action=job.action, photos=job.total, by=job.by)
-    return json_response(JobDocument.of(job), status=202)
+    document = JobDocument.of(job).model_copy(update={"warnings": warnings})
+    return json_response(document, status=202)
 
 
 def _refuse_broad_undo(action: JobAction, names: set[str]) -> None:

@@ -20,6 +20,13 @@ class JobDocument(BaseModel):
         description=f"As in the request, with at most {SHOWN_IDS} of the ids."
     )
     ambiguous_words: list[str] = ambiguous_words_field()
+    warnings: list[str] = Field(
+        default_factory=list,
+        exclude_if=lambda warnings: not warnings,
+        description="Why `reprocess` may not apply the presets file: the file is not loaded, or "
+        "lacks a preset that photos have. Only the response to `POST /jobs` has this field, and "
+        "only if there are warnings. Their wording may change.",
+    )
     to: str | None = Field(description="The preset to reprocess with.")
     from_stage: str | None = Field(description="The first stage to repeat.")
     state: JobState

@@ -60,11 +60,11 @@ def parse_rules(raw: Any) -> dict[str, tuple[str, ...]]:
         if not RULE_NAME.fullmatch(name):
             raise ValueError(f"{name!r}: a name has up to 64 letters, digits, spaces, - and _")
         try:
-            rules[name] = _phrases(phrases, MAX_PHRASE_LENGTH)
+            rules[name] = () if phrases is False else _phrases(phrases, MAX_PHRASE_LENGTH)
         except ValueError as error:
             raise ValueError(f"{name}: {error}") from None
         if not rules[name]:
-            raise ValueError(f"{name}: must have at least one phrase")
+            raise ValueError(f'{name}: must have at least one phrase, or name a rule of ["*"]')
     return rules
 
 

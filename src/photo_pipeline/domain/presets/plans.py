@@ -21,6 +21,7 @@ class Plans:
 
     def __init__(self, presets: Presets, stages: Mapping[str, Stage[Any]]) -> None:
         self.presets = presets
+        self.load_error: str | None = None  # why the last reload has failed, if it has
         self._stages = stages
 
     @property

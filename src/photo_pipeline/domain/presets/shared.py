@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final
 
 from photo_pipeline.domain.names import DEFAULT_PRESET, OWN_PRESETS
+from photo_pipeline.domain.presets.overrides import TablePair, override_warnings, without_declined
 from photo_pipeline.domain.presets.preset import Presets, validate_presets
 from photo_pipeline.domain.presets.warnings import PresetWarning
 from photo_pipeline.domain.stage import Stage
@@ -31,7 +32,8 @@ def make_site_presets(
         raise InvalidPresetError(f'{OWN_PRESETS}: must be one table, with the header ["*"]')
     if shared:
         own.setdefault(DEFAULT_PRESET, {})
-    merged = {name: _merged_preset(shared, table) for name, table in own.items()}
+    pairs = {name: without_declined(shared, table) for name, table in own.items()}
+    merged = {name: _merged_preset(pair) for name, pair in pairs.items()}
     result = validate_presets({**built_in, **merged}, stages, inherit_gate=inherit_gate)
     # What the shared table gets wrong alone is reported once, and not for each preset.
     alone = validate_presets({DEFAULT_PRESET: shared}, stages)
@@ -39,10 +41,13 @@ def make_site_presets(
         errors = (_attributed(error, alone.errors, own) for error in result.errors)
         raise InvalidPresetError("; ".join(dict.fromkeys(errors)))
     warnings = _attributed_warnings(result.warnings, alone.warnings, own)
-    return Presets(result.presets, warnings, own_names=own)
+    for name, pair in pairs.items():
+        warnings += override_warnings(name, pair)
+    return Presets(result.presets, warnings, own_names=own, has_shared_lines=bool(shared))
 
 
-def _merged_preset(shared: Tables, own: Any) -> Any:
+def _merged_preset(tables: TablePair) -> Any:
+    shared, own = tables
     return _merged(shared, own) if isinstance(own, Mapping) else own  # validation refuses it
 
 

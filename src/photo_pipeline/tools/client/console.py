@@ -50,6 +50,11 @@ def print_message(console: Console, text: str) -> None:
     console.print(printable(text), markup=False, highlight=False, soft_wrap=True)
 
 
+def print_warnings(console: Console, warnings: Sequence[str]) -> None:
+    for warning in warnings:
+        print_message(console, f"warning: {warning}")
+
+
 def print_json(console: Console, value: object) -> None:
     console.file.write(f"{json.dumps(value, indent=2)}\n")
     console.file.flush()

@@ -31,6 +31,7 @@ from photo_pipeline.tools.client.console import (
     print_json,
     print_message,
     print_table,
+    print_warnings,
     standard_error,
     standard_output,
 )
@@ -89,6 +90,7 @@ def run_job(
         body["state"] = "paused"
     trash_s = asyncio.run(_read_trash_s(url, headers)) if action == _DELETE else 0
     job = asyncio.run(_start(url, headers, body))
+    print_warnings(err, job.get("warnings", ()))
     if action == _REPROCESS and presets and not job["total"] and not job["to"]:
         asyncio.run(_explain_preset_term(url, headers, selection, err))
     if (undone_job := _undone_job(job)) and not job["total"] and not job.get("in_trash"):

@@ -10,6 +10,7 @@ from photo_pipeline.domain.presets.preset import Presets
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import read_settings
+from support.paths import ROOT
 
 CHECKS = 'gate = "hold"\nwatermark = false\ndetect.review_text = ["phone"]\n'
 AVATAR = "[avatar]\nresize.sizes = [256]\n"
@@ -166,3 +167,84 @@ def test_shared_line_equals_that_line_in_each_preset(read, seed) -> None:
         repeated = {name: shared | lines for name, lines in own.items()}
         assert list(read(as_toml(own | {"*": shared}))) == list(read(as_toml(repeated)))
         shared.popitem()
+
+
+RULES = (
+    '["*"]\ngate = "hold"\n'
+    'detect.rules.weapon = ["a knife", "a gun"]\ndetect.rules.drugs = ["pills"]\n'
+)
+LISTS = f'{RULES}detect.review_words = ["casino", "bet"]\ndetect.review_text = ["phone", "url"]\n'
+LOGO = f'["*"]\nwatermark.image_file = "{ROOT}/docs/pictures/logo.png"\n'
+
+
+@pytest.mark.parametrize(
+    ("line", "key", "dropped"),
+    [
+        ('detect.review_words = ["replica"]', "review_words", "'casino' and 1 more"),
+        ('Detect.Review-Words = "Casino, replica"', "review_words", "'bet'"),
+        ('detect.review_text = ["email", "URL"]', "review_text", "'phone'"),
+        ('detect.rules.Weapon = ["a gun", "a sword"]', "rules.Weapon", "'a knife'"),
+    ],
+)
+def test_list_that_adds_and_drops_checks_gets_a_warning(read, line, key, dropped) -> None:
+    (warning,) = read(f"{LISTS}[bags]\n{line}").warnings
+
+    assert warning.key == f"bags.detect.{key}"
+    assert warning.problem.endswith(f"does not check for {dropped}")
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "detect.review_words = []",
+        'detect.review_words = ["BET"]',
+        'detect.review_words = ["replica", "bet", "Casino"]',
+        'detect.rules.pet = ["a cat"]',
+        "detect.rules.weapon = []",
+        'gate = "off"\ndetect = false',
+    ],
+)
+def test_subset_or_superset_gets_no_warning(read, line) -> None:
+    assert read(f"{LISTS}[bags]\n{line}").warnings == ()
+
+
+@pytest.mark.parametrize(
+    ("line", "rules"),
+    [
+        ("detect.rules.weapon = []", {"drugs"}),
+        ("Detect.Rules.Weapon = false", {"drugs"}),
+        ('detect.rules = {weapon = false, pet = ["a cat"]}', {"drugs", "pet"}),
+        ("detect.rules = false", set()),
+        ("detect.rules = []", set()),
+        ("detect.rules = {}", {"weapon", "drugs"}),
+    ],
+)
+def test_preset_declines_shared_rules(read, line, rules) -> None:
+    presets = read(f"{RULES}[kitchen]\n{line}\n[shop]")
+
+    assert set(presets.named("kitchen").stages["detect"].get("rules", ())) == rules
+    assert set(presets.named("shop").stages["detect"]["rules"]) == {"weapon", "drugs"}
+
+
+@pytest.mark.parametrize("value", ["[]", "false"])
+def test_declining_a_misspelt_rule_is_refused(read, value) -> None:
+    with pytest.raises(SettingsError, match=r'wepon: must .* or name a rule of \["\*"]'):
+        read(f"{RULES}[kitchen]\ndetect.rules.wepon = {value}")
+
+
+def test_text_that_the_shared_logo_replaces_gets_a_warning(read) -> None:
+    presets = read(f'{LOGO}[proof]\nwatermark.text = "PROOF"\n[shop]\nwatermark.tile = true')
+
+    assert [warning.key for warning in presets.warnings] == ["proof.watermark.text"]
+    assert presets.named("proof").stages["watermark"]["image"]
+
+
+@pytest.mark.parametrize("key", ["image", "image_file", "Image-File"])
+def test_preset_declines_the_shared_logo(read, key) -> None:
+    proof = '[proof]\nwatermark.text = "PROOF"\n'
+
+    presets = read(f"{LOGO}{proof}watermark.{key} = false")
+
+    assert presets.named("proof") == read(proof).named("proof")
+    assert presets.named("default").stages["watermark"]["image"]
+    assert presets.warnings == ()

@@ -13,6 +13,7 @@ from pymongo.errors import OperationFailure, PyMongoError
 
 from photo_pipeline.domain.moderation import WAITING, Verdict
 from photo_pipeline.domain.reports import ReviewCause
+from photo_pipeline.domain.search.index_keys import preset_key
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.domain.views.review_item import MAX_COUNTED
 from photo_pipeline.errors import StoreUnavailableError
@@ -23,6 +24,7 @@ from photo_pipeline.storage.mongo.queries.distinct_keys import distinct_keys
 from photo_pipeline.storage.mongo.queries.library import Library
 from photo_pipeline.storage.mongo.queries.photo_indexes import BAD_HINT, BY_END, WAS_REJECTED
 from photo_pipeline.storage.mongo.queries.photo_selection import (
+    KEYS,
     TAGS,
     owned_by,
     page_bounds,
@@ -191,6 +193,11 @@ class MongoPhotoCounts:
         total = sum(counts.values()) + in_trash
         is_estimated = any(isinstance(count, Estimate) for count in counts.values())
         return Estimate(total) if is_estimated else total
+
+    async def preset_names(self) -> list[str]:
+        prefix = preset_key("")
+        keys = await distinct_keys(self._collection, KEYS, prefix, None)
+        return [key.removeprefix(prefix) for key in keys if ":" not in key]  # no versions
 
     async def of_uploader(self, name: str) -> Mapping[Verdict, int]:
         return await self._count_by_verdict({"uploaded_by": name})
