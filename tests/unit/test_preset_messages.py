@@ -142,20 +142,20 @@ async def test_lost_check_and_lost_text_reach_check_and_the_log(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(presets_reload, "CHECK_INTERVAL_S", 0.005)
-    shared = '["*"]\ndetect.review_words = ["casino"]\nwatermark.image_file = "logo.png"'
-    words = "shop.detect.review_words"
+    shared = '["*"]\ndetect.review_text = ["phone"]\nwatermark.image_file = "logo.png"'
+    contacts = "shop.detect.review_text"
     text = "shop.watermark.text"
 
     def logged() -> list[str]:
         return [each["key"] for each in logs if each["event"] == "presets.warning"]
 
-    settings = shop(tmp_path, f'detect.review_words = ["replica"]\n{shared}')
+    settings = shop(tmp_path, f'detect.review_text = ["url"]\n{shared}')
     with capture_logs() as logs:
-        finding = await dict(checks(["api"], settings))[f"presets: {words}"]()
-        assert (finding.verdict, "'casino'" in finding.text) == (Severity.WARNING, True)
+        finding = await dict(checks(["api"], settings))[f"presets: {contacts}"]()
+        assert (finding.verdict, "'phone'" in finding.text) == (Severity.WARNING, True)
         async with presets_reload.following_presets_file(settings):
-            assert logged() == [words]
+            assert logged() == [contacts]
             shop(tmp_path, f'watermark.text = "PROOF"\n{shared}')
-            await until(lambda: logged() == [words, text])
+            await until(lambda: logged() == [contacts, text])
     finding = await dict(checks(["api"], settings))[f"presets: {text}"]()
     assert "watermark.image = false" in finding.remedy

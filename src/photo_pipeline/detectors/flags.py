@@ -74,8 +74,9 @@ def add_small_codes(large: Image.Image, found: Detections) -> None:
 def _search_views(views: Views, found: Detections, detector: Detector[Any], key: str) -> None:
     """Add what *detector* finds only in other views, with the name of the view.
 
-    Results are compared by their field *key*. If the detector fails on a view, it has failed for
-    the photo.
+    Results are compared by their field *key*. One that several views have gets its best score,
+    which decides whether a higher threshold would hold the photo. If the detector fails on a view,
+    it has failed for the photo.
     """
     name = detector.name
     for view, picture in _searched(views).items():
@@ -83,11 +84,14 @@ def _search_views(views: Views, found: Detections, detector: Detector[Any], key:
             continue
         if (results := run_on_view(picture, detector, found)) is None:
             continue
-        known_values = {each[key] for each in found.facts[name]}
+        known = {each[key]: each for each in found.facts[name]}
         for result in results:
             result.pop("point", None)  # it would be taken for a point of the main picture
-            if result[key] not in known_values:
+            if result[key] not in known:
                 found.facts[name].append({**result, "view": view})
+            elif "score" in result:
+                earlier = known[result[key]]
+                earlier["score"] = max(earlier["score"], result["score"])
 
 
 def _searched(views: Views) -> dict[str, Image.Image]:

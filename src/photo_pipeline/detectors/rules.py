@@ -49,11 +49,11 @@ class _Area(NamedTuple):
 
 def rules_detector(parameters: DetectParameters) -> Detector[WordVectors]:
     """Return the detector for the rules of a preset; it shares the model of ``tags``."""
-    return replace(TAGS, name=RULES, version=2, infer=partial(_check_rules, parameters))
+    return replace(TAGS, name=RULES, version=3, infer=partial(_check_rules, parameters))
 
 
 def _check_rules(
-    parameters: DetectParameters, model: WordVectors, picture: Image.Image, thresholds: Thresholds
+    parameters: DetectParameters, model: WordVectors, picture: Image.Image, _: Thresholds
 ) -> Facts:
     """Return the ``rules`` that are met, best first, each with the score of its best phrase or tag.
 
@@ -73,7 +73,7 @@ def _check_rules(
     min_tag = min(parameters.min_tag, DEFAULT_MIN_SCORE)
     tag_facts = detect_main_tags(model, picture, {"score": min_tag}, parameters)
     by_tags = _score_by_tags(tag_facts, parameters)
-    return {RULES: _met_rules([*by_tags, *scored], thresholds["score"])}
+    return {RULES: _met_rules([*by_tags, *scored], parameters)}
 
 
 def with_tagged_rules(facts: Facts, parameters: DetectParameters) -> dict[str, Any]:
@@ -85,17 +85,14 @@ def with_tagged_rules(facts: Facts, parameters: DetectParameters) -> dict[str, A
     if RULES not in facts:
         return dict(facts)
     by_tags = _score_by_tags({"tags": [], **facts}, parameters)
-    return {**facts, RULES: _met_rules([*DetectFacts(facts).rules, *by_tags], parameters.min_rule)}
+    return {**facts, RULES: _met_rules([*DetectFacts(facts).rules, *by_tags], parameters)}
 
 
-def _met_rules(scored: list[ScoredName], min_score: float) -> list[ScoredName]:
-    """Return each rule that reaches *min_score*. It keeps a point only if its match there does."""
-    rules = best_scores(((each["name"], each["score"]) for each in scored), min_score)
-    points = {
-        each["name"]: each["point"]
-        for each in scored
-        if "point" in each and each["score"] >= min_score
-    }
+def _met_rules(scored: list[ScoredName], parameters: DetectParameters) -> list[ScoredName]:
+    """Return each rule that reaches its threshold, with a point only if the match there does."""
+    met = [each for each in scored if each["score"] >= parameters.threshold_of(each["name"])]
+    rules = best_scores(((each["name"], each["score"]) for each in met), min_score=0)
+    points = {each["name"]: each["point"] for each in met if "point" in each}
     for rule in rules:
         if point := points.get(rule["name"]):
             rule["point"] = point

@@ -5,11 +5,12 @@ from functools import partial
 from typing import Any, Final
 
 from photo_pipeline.domain.moderation import Gate
-from photo_pipeline.domain.presets.detect import DetectParameters
+from photo_pipeline.domain.presets.detect import DEFAULT_MIN_SCORE, DetectParameters
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.stored import StoredStages, review_stage_parameters
 
 _DETECT: Final = "detect"
+_THRESHOLDS: Final = "rule_thresholds"
 _RULE_DETAILS: Final = ("whole", "parts", "tiles")  # least thorough first
 
 
@@ -38,7 +39,37 @@ def _merged_detection(detect: Mapping[str, Any], other: Mapping[str, Any]) -> di
         stricter = merge(value, other.get(name, default))
         if stricter != value:  # storing an omitted default would change the preset's version
             merged[name] = stricter
+    merged.pop(_THRESHOLDS, None)
+    if thresholds := _merged_thresholds(detect, other, _min_rule(merged)):
+        merged[_THRESHOLDS] = thresholds
     return merged
+
+
+def _merged_thresholds(
+    detect: Mapping[str, Any], other: Mapping[str, Any], merged_min_rule: float
+) -> dict[str, float]:
+    """Return ``rule_thresholds`` in which each rule has the lower of its effective thresholds."""
+    listed = [*detect.get(_THRESHOLDS, {}).items(), *other.get(_THRESHOLDS, {}).items()]
+    if not listed:
+        return {}
+    lowest = _effective_thresholds(detect)
+    for rule, threshold in _effective_thresholds(other).items():
+        lowest[rule] = min(threshold, lowest.get(rule, threshold))
+    # An entry that repeats `min_rule` stays only if a preset has it, which so keeps its version.
+    return {
+        rule: threshold
+        for rule, threshold in lowest.items()
+        if threshold != merged_min_rule or (rule, threshold) in listed
+    }
+
+
+def _effective_thresholds(detect: Mapping[str, Any]) -> dict[str, float]:
+    listed = detect.get(_THRESHOLDS, {})
+    return {rule: listed.get(rule, _min_rule(detect)) for rule in detect.get("rules", ())}
+
+
+def _min_rule(detect: Mapping[str, Any]) -> float:
+    return float(detect.get("min_rule", DEFAULT_MIN_SCORE))
 
 
 def _union(first: Sequence[str], second: Sequence[str]) -> Sequence[str]:

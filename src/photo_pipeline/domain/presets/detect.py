@@ -1,7 +1,7 @@
 """Parameters of the ``detect`` stage: what to look for, and what to blur."""
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Annotated, Any, Final, Literal, Self, get_args
 
 from pydantic import BeforeValidator, Field, ValidationInfo, field_validator, model_validator
@@ -14,7 +14,7 @@ from photo_pipeline.domain.presets.rendition import MAX_RENDITIONS, PictureName
 from photo_pipeline.domain.presets.validation import IN_PRESETS_FILE
 from photo_pipeline.domain.search.terms import MAX_TAG_LENGTH, as_tag
 from photo_pipeline.domain.stage import ORIGINAL, Parameters
-from photo_pipeline.text.user_input import clean, parse_word
+from photo_pipeline.text.user_input import clean, find_similar, find_word, parse_word
 
 RENDITION: Final = "1280"
 MAX_COLOURS: Final = 16
@@ -31,8 +31,9 @@ DEFAULT_MIN_SCORE: Final = 0.5
 DEFAULT_MIN_RULE: Final = 0.18
 """The default of ``min_rule`` in a presets file: a logit of -8, as for search by description."""
 
+_LOWEST_THRESHOLD: Final = 0.1
 _MinScore = Annotated[
-    float, Field(ge=0.1, le=1, exclude_if=lambda score: score == DEFAULT_MIN_SCORE)
+    float, Field(ge=_LOWEST_THRESHOLD, le=1, exclude_if=lambda score: score == DEFAULT_MIN_SCORE)
 ]
 _OMIT_EMPTY: Final = Field(exclude_if=lambda value: not value)
 
@@ -66,6 +67,24 @@ def parse_rules(raw: Any) -> dict[str, tuple[str, ...]]:
         if not rules[name]:
             raise ValueError(f'{name}: must have at least one phrase, or name a rule of ["*"]')
     return rules
+
+
+def _parse_rule_thresholds(raw: Any) -> Mapping[str, float]:
+    if not isinstance(raw, Mapping):
+        raise ValueError("must be a table, such as rule_thresholds.weapon = 0.5")  # noqa: TRY004
+    for name, threshold in raw.items():
+        is_number = isinstance(threshold, int | float) and not isinstance(threshold, bool)
+        if not (is_number and _LOWEST_THRESHOLD <= threshold <= 1):
+            raise ValueError(f"{name!r}: must be a number from {_LOWEST_THRESHOLD} to 1")
+    return raw
+
+
+def _rule_named(name: str, rules: Collection[str]) -> str:
+    if rule := find_word(name, rules):
+        return rule
+    similar = find_similar(name, rules, cutoff=0)
+    hint = f"did you mean {similar}?" if similar else "it has no rules"
+    raise ValueError(f"{name!r} is no rule of the preset; {hint}")
 
 
 def _parse_contact_kinds(raw: Any) -> tuple[str, ...]:
@@ -156,13 +175,19 @@ class DetectParameters(Parameters):
     min_tag: _MinScore = DEFAULT_MIN_SCORE
     """The lowest score of a tag."""
     min_rule: _MinScore = DEFAULT_MIN_SCORE
-    """The lowest score at which a rule matches. A phrase that names one of the photo's tags has at
-    least the score of that tag. Default: `0.18`."""
+    """The lowest score at which a rule matches, unless `rule_thresholds` names the rule. A phrase
+    that names one of the photo's tags has at least the score of that tag. Default: `0.18`."""
     extra_tags: Annotated[Sequence[str], BeforeValidator(parse_extra_tags), _OMIT_EMPTY] = ()
     """Your own tags to look for, in addition to the vocabulary."""
     rules: Annotated[Mapping[str, Sequence[str]], BeforeValidator(parse_rules), _OMIT_EMPTY] = {}
     """Your own moderation rules, such as `rules.weapon = ["a gun"]`. A gate holds photos that match
     a phrase. Rules and extra tags can have 200 phrases in total."""
+    rule_thresholds: Annotated[
+        Mapping[str, float], BeforeValidator(_parse_rule_thresholds), _OMIT_EMPTY
+    ] = {}
+    """Overrides `min_rule` for single rules, such as `rule_thresholds.weapon = 0.5`, with a number
+    from 0.1 to 1. If one is below `min_rule`, `GET /presets` shows it as `min_rule`, and lists the
+    other rules here."""
     rule_detail: Literal["whole", "parts", "tiles"] = Field(
         "whole", exclude_if=lambda detail: detail == "whole"
     )
@@ -215,6 +240,30 @@ class DetectParameters(Parameters):
         would_mean_all = info.context == IN_PRESETS_FILE and names == _ALL
         return tuple(sorted(names)) if would_mean_all else names  # another order is not the marker
 
+    @field_validator("rule_thresholds")
+    @classmethod
+    def _of_rules(cls, given: Mapping[str, float], info: ValidationInfo) -> Mapping[str, float]:
+        """Spell each name like its rule."""
+        if info.context != IN_PRESETS_FILE or "rules" not in info.data:  # invalid rules are missing
+            return given
+        thresholds = {_rule_named(name, info.data["rules"]): given[name] for name in given}
+        if len(thresholds) < len(given):
+            raise ValueError("each rule may be listed only once")
+        return thresholds
+
+    @model_validator(mode="after")
+    def _with_lowest_min_rule(self, info: ValidationInfo) -> Self:
+        """Store the lowest of all thresholds as ``min_rule``. Each rule keeps its threshold.
+
+        A worker of release 0.9.0 refuses ``rule_thresholds``. But that release may drop the table
+        when it merges the checks of two presets, and the result must hold no fewer photos.
+        """
+        lowest = min(self.rule_thresholds.values(), default=self.min_rule)
+        if info.context != IN_PRESETS_FILE or lowest >= self.min_rule:
+            return self
+        thresholds = {name: self.threshold_of(name) for name in self.rules}
+        return self.model_copy(update={"min_rule": lowest, "rule_thresholds": thresholds})
+
     @model_validator(mode="after")
     def _consistent(self) -> Self:
         if self.review > self.block:
@@ -234,6 +283,10 @@ class DetectParameters(Parameters):
         if len(self.phrases) > MAX_PHRASES:
             raise ValueError(f"rules and extra_tags must have at most {MAX_PHRASES} phrases in all")
         return self
+
+    def threshold_of(self, rule: str) -> float:
+        """Return the lowest score at which *rule* matches."""
+        return self.rule_thresholds.get(rule, self.min_rule)
 
     @property
     def _chosen(self) -> tuple[str, ...]:

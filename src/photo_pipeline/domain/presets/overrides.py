@@ -16,6 +16,7 @@ from photo_pipeline.text.user_input import find_word
 _Keys = tuple[str, ...]  # the path of a value in a preset's table
 
 _RULES: Final = ("detect", "rules")
+_THRESHOLDS: Final = ("detect", "rule_thresholds")
 _LOGO: Final = ("watermark", "image")  # reading the file turns a path in `image_file` into `image`
 _LOGO_FILE: Final = ("watermark", "image_file")
 _TEXT: Final = ("watermark", "text")
@@ -30,13 +31,18 @@ class TablePair(NamedTuple):
 
 
 def without_declined(shared: Any, own: Any) -> TablePair:
-    """Remove the shared rules and the shared logo that *own* declines, and the declining lines."""
+    """Remove the shared logo and the shared rules that *own* declines, and the declining lines.
+
+    A declined rule takes its shared threshold with it.
+    """
     for keys in (_LOGO, _LOGO_FILE):
         if _value(own, keys) is False:
             shared = _without(shared, _LOGO)
             own = _without(own, keys)
     for keys in _declined_rules(shared, own):
+        rule_name = keys[len(_RULES) :]  # empty for all rules
         shared = _without(shared, keys)
+        shared = _without(shared, (*_THRESHOLDS, *rule_name))
         own = _without(own, keys)
     return TablePair(shared, own)
 

@@ -22,7 +22,7 @@ LEGIBLE_CONTRAST: Final = 3.0
 BLUR_FACES: Final = "blur_faces"
 BLUR_PLATES: Final = "blur_plates"
 _BLUR_LISTS: Final = (BLUR_FACES, BLUR_PLATES)
-_RULE_CHECKS: Final = ("rules", "min_rule", "rule_detail")
+_RULE_CHECKS: Final = ("rules", "min_rule", "rule_thresholds", "rule_detail")
 _TEXT_CHECKS: Final = ("review_text", "review_words")
 _TAG_PARAMETERS: Final = ("extra_tags", "min_tag", "min_label", "min_face")
 """These decide which tags a photo gets. A rule also matches if its phrase names such a tag."""

@@ -9,7 +9,7 @@ from photo_pipeline.settings import Settings
 from photo_pipeline.tools.check.finding import Finding, ok
 
 _CHECKS: Final = (
-    *("rules", "review_text", "review_words", "review_codes", "review_stages"),
+    *("rules", "rule_thresholds", "review_text", "review_words", "review_codes", "review_stages"),
     *("blur_faces", "blur_plates"),
 )
 """The parameters of ``detect`` that are off by default, and hold or blur photos."""

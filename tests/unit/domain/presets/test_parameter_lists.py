@@ -59,6 +59,13 @@ RESTRICTING: list[tuple[dict[str, Any], str, Any, Stricter]] = [
     (GATED, "detect.rules", {"banned": ["a vape"]}, Stricter.CHECKS),
     (WITH_RULES, "detect.rules", {"banned": ["a vape", "a gun"]}, Stricter.CHECKS),
     (WITH_RULES, "detect.min_rule", 0.1, Stricter.CHECKS),
+    (WITH_RULES, "detect.rule_thresholds", {"banned": 0.1}, Stricter.CHECKS),
+    (
+        WITH_RULES | {"detect.rule_thresholds": {"banned": 0.5}},
+        "detect.rule_thresholds",
+        {},
+        Stricter.CHECKS,
+    ),
     (WITH_RULES, "detect.rule_detail", "tiles", Stricter.CHECKS),
     (WITH_RULES, "detect.extra_tags", ["vape"], Stricter.CHECKS),
     (WITH_RULES, "detect.min_tag", 0.2, Stricter.CHECKS),

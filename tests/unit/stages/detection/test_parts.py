@@ -8,12 +8,16 @@ import pytest
 from PIL import Image
 
 from photo_pipeline.detectors import rules, tags
+from photo_pipeline.detectors.detector import Detector, Loaded
+from photo_pipeline.detectors.flags import add_flags
 from photo_pipeline.detectors.inference import siglip
 from photo_pipeline.detectors.inference.siglip import LOGIT_SCALE, PictureVectors
+from photo_pipeline.detectors.registry import run_detectors
 from photo_pipeline.detectors.vocabulary import Word
 from photo_pipeline.domain.presets.detect import DEFAULT_MIN_RULE, DetectParameters
 from photo_pipeline.domain.presets.stored import moderation_parameters
 from photo_pipeline.domain.search.label_rules import shown_facts
+from photo_pipeline.imaging.views import Views
 
 WORDS: Final = (
     Word("dog", ("dog",)),
@@ -67,6 +71,37 @@ def test_rules_see_parts_only_if_the_preset_asks(runs: list[PictureVectors]) -> 
     assert _facts(rules=RULES)["rules"] == []
     expected = {"name": "weapon", "score": 0.5, "point": {"x": 0.25, "y": 0.5}}
     assert _facts(rules=RULES, rule_detail="parts")["rules"] == [expected]
+
+
+def test_rule_needs_its_own_threshold_also_by_a_tag(runs: list[PictureVectors]) -> None:
+    runs += [_seen("gun", "gun", "gun", match=11.5)] * 3
+    given = {"rules": RULES | {"pet": ["a dog"]}, "rule_detail": "parts"}
+
+    def met(**thresholds: float) -> set[str]:
+        return {rule["name"] for rule in _facts(**given, rule_thresholds=thresholds)["rules"]}
+
+    assert met(weapon=0.5) == {"weapon", "pet"}
+    assert met(weapon=0.51) == {"pet"}
+    assert met(pet=1) == {"weapon"}
+
+
+@pytest.mark.parametrize(("in_view", "expected"), [(0.2, 0.3), (0.9, 0.9)])
+def test_rule_has_the_best_score_of_all_views(in_view: float, expected: float) -> None:
+    parameters = DetectParameters(rules=RULES)
+    scores = [0.3, in_view]
+    detector = Detector(
+        name="rules",
+        version=1,
+        available=lambda: None,
+        load=lambda: Loaded(None, None),
+        infer=lambda *_: {"rules": [{"name": "weapon", "score": scores.pop(0)}]},
+    )
+    picture = Image.new("RGB", (8, 8))
+    found = run_detectors(picture, {"rules": parameters.wanted["rules"]}, [detector])
+
+    add_flags(Views(pictures={"on black": picture}), found, parameters, [detector])
+
+    assert found.facts["rules"] == [{"name": "weapon", "score": expected}]
 
 
 def test_tile_has_a_lower_score_and_a_point_in_the_whole_picture(
