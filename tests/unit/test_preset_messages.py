@@ -4,6 +4,7 @@ import shutil
 from pathlib import Path
 
 import pytest
+from PIL import Image
 from structlog.testing import capture_logs
 
 from photo_pipeline.errors import SettingsError
@@ -142,7 +143,8 @@ async def test_lost_check_and_lost_text_reach_check_and_the_log(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(presets_reload, "CHECK_INTERVAL_S", 0.005)
-    shared = '["*"]\ndetect.review_text = ["phone"]\nwatermark.image_file = "logo.png"'
+    Image.new("RGB", (20, 20), "red").save(tmp_path / "small.png")
+    shared = '["*"]\ndetect.review_text = ["phone"]\nwatermark.image_file = "small.png"'
     contacts = "shop.detect.review_text"
     text = "shop.watermark.text"
 
