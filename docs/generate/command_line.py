@@ -29,7 +29,7 @@ export PHOTO_API_KEY=photo_…   # or PHOTO_API_KEY_FILE
 ```
 
 If the service has API keys, `submit` needs the scopes `upload` and `read`, and `operate` to update
-photos. `known` needs `review`, and the other commands need `operate`. See
+photos. `holds` and `known` need `review`, and the other commands need `operate`. See
 docs/reference/access.md.
 """
 

@@ -35,10 +35,10 @@ def without_declined(shared: Any, own: Any) -> TablePair:
 
     A declined rule takes its shared threshold with it.
     """
-    for keys in (_LOGO, _LOGO_FILE):
-        if _value(own, keys) is False:
+    for logo in (_LOGO, _LOGO_FILE):
+        if _value(own, logo) is False:
             shared = _without(shared, _LOGO)
-            own = _without(own, keys)
+            own = _without(own, logo)
     for keys in _declined_rules(shared, own):
         rule_name = keys[len(_RULES) :]  # empty for all rules
         shared = _without(shared, keys)

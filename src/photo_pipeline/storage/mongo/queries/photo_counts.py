@@ -22,9 +22,8 @@ from photo_pipeline.storage.estimates import Estimate
 from photo_pipeline.storage.mongo.client import Collection, Database, Document, mongo_errors
 from photo_pipeline.storage.mongo.queries.distinct_keys import distinct_keys
 from photo_pipeline.storage.mongo.queries.library import Library
-from photo_pipeline.storage.mongo.queries.photo_indexes import BAD_HINT, BY_END, WAS_REJECTED
+from photo_pipeline.storage.mongo.queries.photo_indexes import BAD_HINT, BY_END, KEYS, WAS_REJECTED
 from photo_pipeline.storage.mongo.queries.photo_selection import (
-    KEYS,
     TAGS,
     owned_by,
     page_bounds,
