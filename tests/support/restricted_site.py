@@ -58,12 +58,15 @@ SIDE = 64
 BACKGROUNDS = {"ordinary": (20, 120, 40), "brighter": (50, 160, 70), "doubtful": (20, 40, 160)}
 SMALL = {"resize": {"sizes": [SIDE]}, "watermark": False}
 DETECTION = {"rendition": str(SIDE), "detectors": ["unsafe", "faces"]}
+RULE = DETECTION | {"rules": {"knife": ["a knife"]}}
 PLAIN = SMALL | {"detect": DETECTION}
 PRESETS = {
     "default": PLAIN,
     "open": PLAIN,
     "signed": PLAIN | {"serve": "signed"},
     "gated": PLAIN | {"gate": "hold"},
+    "strict": PLAIN | {"gate": "hold", "detect": RULE | {"rule_thresholds": {"knife": 0.1}}},
+    "lax": PLAIN | {"gate": "hold", "detect": RULE | {"rule_thresholds": {"knife": 0.9}}},
     "blurred": PLAIN | {"detect": DETECTION | {"blur_faces": [str(SIDE)]}},
     "proof": PLAIN | {"watermark": {"renditions": [str(SIDE)], "unmarked": "withheld"}},
 }
@@ -91,9 +94,11 @@ def _unsafe_score(image: Image.Image, _thresholds: object) -> float:
 
 
 def _detect(detector: Detector, image: Image.Image, thresholds: Mapping[str, float]) -> Any:
-    """Doubt blue pictures, and take the secret for the centre of a face."""
+    """Doubt blue pictures, see a faint knife everywhere, and take the secret for a face."""
     if detector is UNSAFE:
         return detector.infer(_unsafe_score, image, thresholds)
+    if detector.name == "rules":  # the stage applies the thresholds
+        return {"rules": [{"name": "knife", "score": 0.15}]}
     if (secret := find_secret(image)) is None:
         return {"faces": []}
     left, top = secret[0] / image.width, secret[1] / image.height

@@ -94,6 +94,7 @@ RESTRICTIONS = {
     "private": Restriction([patch("key", private=True)]),
     "signed": Restriction(preset="signed"),
     "gate": Restriction(preset="gated", file="doubtful"),
+    "threshold": Restriction(preset="strict"),
     "rejection": Restriction([review("reject")]),
     "report": Restriction([HOLD]),
     "blocklist": Restriction([BLOCK, reprocess()]),
@@ -121,6 +122,7 @@ OPERATIONS = {
     "owner replaces": [replace("owner")],
     "key replaces, which fails": [replace("key")._replace(fails=True)],
     "key names another preset": [reprocess(preset="open")],
+    "key names a higher threshold": [reprocess(preset="lax")],
     "run fails, key replays": [reprocess()._replace(fails=True), REPLAY],
     "job to a preset, by owner": [job("reprocess", to="open")],
     "job to a preset, confirmed": confirmed("reprocess", to="open"),
@@ -281,8 +283,8 @@ FIELDS = {
     ),
     DetectParameters: (
         # All checks end in the same hold, and plates are hidden as faces are.
-        """review block rules min_rule review_codes review_text review_words review_stages
-        blur_faces blur_plates blur_score unblurred""",
+        """review block rules min_rule rule_thresholds review_codes review_text review_words
+        review_stages blur_faces blur_plates blur_score unblurred""",
         """rendition detectors min_label min_group min_face min_object colours blur_encoding min_tag
         extra_tags rule_detail read_text stage_flags phrase_vectors edit drawn_logo watermark_texts
         wide_gamut""",
