@@ -290,6 +290,7 @@ class JobActions:
             preset=preset,
             undoes=undoes,
             undone_times=self.jobs.sendings_of(undoes) if undoes else frozenset(),
+            banned=self.library.banned,
             paused=paused,
         )
         if undoes in self.jobs.unfinished:  # the undo counts all photos of that job in its total

@@ -61,6 +61,7 @@ class Job:
     undoes: "Job | None" = None
     undone_times: frozenset[int] = frozenset()  # of the undone job and its repetitions
     unfinished_before: tuple["Job", ...] = ()  # when it was created
+    banned: set[str] = field(default_factory=set)  # the library's set, which changes
     paused: bool = False
     at: int = field(default_factory=now)
     series: int = 0  # the time of the first job with this action and these terms
@@ -218,6 +219,8 @@ def _steps(job: Job, photo: Photo, paused: list[Job]) -> Iterator[Step]:
         yield Step(photo, ["skipped"])
     elif job.action == "hide":
         yield _hide(job, deepcopy(photo))
+    elif job.action == "unhide" and photo.owner in job.banned and not job.undoes:
+        yield Step(photo, _kept({"ban"}) if photo.private else ["done"])
     elif job.action == "unhide":
         for history in photo.hidings.variants():
             yield _unhide(job, deepcopy(photo), history)

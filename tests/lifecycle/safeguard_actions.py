@@ -26,7 +26,9 @@ WRITES = {
 JOB_ACTIONS = ("hide", "unhide", "delete", "restore", "empty_trash", "read_metadata", "archive")
 
 attempts = st.lists(
-    st.sampled_from([*WRITES, "upload", "forward", "forward", "save"]), min_size=1, max_size=4
+    st.sampled_from([*WRITES, "upload", "forward", "forward", "save", "unhide"]),
+    min_size=1,
+    max_size=4,
 )
 has_safeguards = precondition(lambda self: self.service.has_safeguards)
 
@@ -63,6 +65,9 @@ class SafeguardActions:
         owned = [photo for photo in self.library.restorable if photo.owner == name]
         if attempt in ("upload", "forward"):
             self.upload(owner, with_token=attempt == "upload", preset="public")
+        elif attempt == "unhide":
+            if self.has_room_for_job:
+                self.start_job("unhide", {"owner": name})
         elif owned and attempt == "save":
             self.save_listing(owned[number % len(owned)])
         elif owned:

@@ -17,7 +17,7 @@ def test_ban_holds_through_new_tokens_the_back_end_and_a_restore(life):
     life.ban(life.owners[0])
     life.restrict_owner(owner=0, action="hide")
     life.restore()
-    for attempt in (*WRITES, "upload", "forward", "save"):
+    for attempt in (*WRITES, "upload", "forward", "save", "unhide"):
         life.attempt_while_banned(owner=0, number=0, attempt=attempt)
     life.lift_ban(life.owners[0])
     life.upload(owner=0, with_token=True, preset="public")
