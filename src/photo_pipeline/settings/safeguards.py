@@ -15,7 +15,7 @@ def parse_safeguards(text: str) -> bool | str:
     if text == "0.8":
         return True
     if text == "0.1":
-        raise ValueError('0.1 is no release; quote the value, as in "0.10", or YAML reads a number')
+        raise ValueError('0.1 is no release; YAML reads 0.10 as a number, so quote it: "0.10"')
     try:
         return TypeAdapter(bool).validate_python(text)
     except ValueError:

@@ -55,10 +55,11 @@ _REPEATABLE: Final = (JobAction.HIDE, JobAction.DELETE)  # their claims name the
 _REFUSE_AMBIGUOUS_WORDS: Final = (JobAction.HIDE, JobAction.UNHIDE)
 """These refuse a search such as ``-4k``, as a deletion does. Releases have accepted it for the
 other actions, which therefore only name the word."""
-_HOW_TO_CONFIRM: Final = (
+_CONFIRM_BY_HTTP: Final = (
     'If you mean all these photos, create the job with "state": "paused", check its total, and '
-    'send {"state": "running"} to POST /jobs/{id}; in the Python client, pass confirm=True'
+    'send {"state": "running"} to POST /jobs/{id}'
 )
+_HOW_TO_CONFIRM: Final = f"{_CONFIRM_BY_HTTP}; in the Python client, pass confirm=True"
 
 
 class JobBody(BaseModel, frozen=True, extra="forbid"):
@@ -186,7 +187,7 @@ def _refuse_broad_preset_change(to: str | None, names: set[str], access: AccessS
             "photos, or remove a blur or a watermark"
         )
         remedy = "Add the term preset with the preset to replace, or send ids"
-        raise _invalid(f"{danger}. {remedy}. {_HOW_TO_CONFIRM}", "photos")
+        raise _invalid(f"{danger}. {remedy}. {_CONFIRM_BY_HTTP}", "photos")
 
 
 def _plan_and_first_stage(body: JobBody, plans: Plans) -> tuple[RerunPlan, str | None]:

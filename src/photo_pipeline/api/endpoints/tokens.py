@@ -18,6 +18,8 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.uploading import fixed_fields
 from photo_pipeline.api.uploading.fields import FIELD_BYTES
+from photo_pipeline.api.uploading.form import presets_in_query
+from photo_pipeline.api.uploading.ignored_presets import refuse_ignored_presets
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.owners import MAX_OWNER_BYTES, OwnerId
 from photo_pipeline.domain.photo import utc_now
@@ -83,6 +85,9 @@ async def create_token(request: web.Request) -> web.Response:
     preset = caller.limits.default_preset
     if body.preset:
         preset = Sender.of_caller(caller).preset(services.plans, body.preset).name
+    if not body.private:
+        of_uploads = services.plans.presets.named(preset)
+        refuse_ignored_presets(presets_in_query(request), of_uploads, services)
     random_part, _ = make_token()
     secret = TOKEN_PREFIX + random_part
     token = StoredToken(

@@ -35,7 +35,7 @@ async def reprocessing_warnings(
         if count != 0:
             warnings.append(
                 f"the presets file lacks the preset {name!r} of {_photos(count)}, {consequence}; "
-                "add that preset to the file, or give its photos another one"
+                f"add that preset to the file, or run reprocess --preset {name} --to NAME"
             )
     return warnings
 

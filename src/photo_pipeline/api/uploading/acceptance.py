@@ -251,7 +251,9 @@ async def _read_upload(
     if services.settings.access.safeguards:
         refuse_ignored_privacy(request, form)
     if url and (form.preset or form.metadata):
-        raise errors.InvalidRequestError("the upload URL decides preset and metadata: omit them")
+        raise errors.InvalidRequestError(
+            "the upload URL decides preset and metadata: omit them, and create the URL with them"
+        )
 
 
 async def check_limits(sender: Sender, run: DailyRun, owner: str | None, size: int) -> None:

@@ -66,7 +66,7 @@ def test_unknown_release_is_refused(text):
 
 
 def test_number_from_yaml_is_refused_with_its_cause():
-    with pytest.raises(SettingsError, match=r'quote the value, as in "0\.10", or YAML'):
+    with pytest.raises(SettingsError, match=r'YAML reads .* quote it: "0\.10"'):
         read_settings({"PHOTO_SAFEGUARDS": "0.1"})
 
 
@@ -205,6 +205,26 @@ async def test_upload_url_refuses_a_preset_in_its_query(key, has_rule):
     upload_status, _ = await key.upload(PHOTO, path=f"{url}&preset=document")
 
     assert (status, upload_status) == ((400, 403) if has_rule else (201, 202))
+
+
+async def test_token_and_reprocessing_refuse_a_preset_in_their_query(key, photo, has_rule):
+    body = {"owner": "ada", "scopes": ["upload"]}
+
+    for_token = await key.status("/tokens?preset=document", "POST", json=body)
+    for_run = await key.status(f"/photos/{photo.id}/reprocess?preset=document", "POST")
+
+    assert (for_token, for_run) == ((400, 400) if has_rule else (201, 202))
+
+
+async def test_empty_name_keeps_the_preset_of_a_photo(world, key, photo, has_rule):
+    with world.photos.editing(photo.id) as stored:
+        stored["preset"]["name"] = "document"
+
+    await key.json(f"/photos/{photo.id}/reprocess", "POST", 202, json={"preset": ""})
+
+    assert (await key.json(f"/status/{photo.id}"))["preset"] == (
+        "document" if has_rule else "default"
+    )
 
 
 async def test_replacement_cannot_choose_a_preset(key, photo, has_rule):

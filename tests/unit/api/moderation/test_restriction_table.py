@@ -121,6 +121,7 @@ OPERATIONS = {
     "block, key uncovers, unblock, run": [BLOCK, UNCOVER, UNBLOCK, reprocess()],
     "owner replaces": [replace("owner")],
     "key replaces, which fails": [replace("key")._replace(fails=True)],
+    "key names an empty preset": [reprocess(preset="")],
     "key names another preset": [reprocess(preset="open")],
     "key names a higher threshold": [reprocess(preset="lax")],
     "run fails, key replays": [reprocess()._replace(fails=True), REPLAY],

@@ -19,6 +19,8 @@ from photo_pipeline.api.services.runs import (
     current_preset,
 )
 from photo_pipeline.api.uploading.fields import MAX_ALT_TEXT_LENGTH, parse_alt_text
+from photo_pipeline.api.uploading.form import presets_in_query
+from photo_pipeline.api.uploading.ignored_presets import refuse_ignored_presets
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.restrictions import Stricter, added_restrictions
@@ -37,6 +39,7 @@ from photo_pipeline.domain.runs.reprocessing import (
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.storage.photos import update_even_in_trash
+from photo_pipeline.text.user_input import clean
 from photo_pipeline.workflows.blocklist_matching import label_to_hold
 
 log = structlog.get_logger()
@@ -52,7 +55,12 @@ class ReprocessBody(BaseModel, frozen=True, extra="forbid"):
     """
 
     from_stage: str | None = Field(None, max_length=100, description="The first stage to repeat.")
-    preset: str | None = Field(None, max_length=100, description="The preset to use from now on.")
+    preset: str | None = Field(
+        None,
+        max_length=100,
+        description="The preset to use from now on. With `PHOTO_SAFEGUARDS=0.10`, an empty name "
+        "keeps the photo's preset; otherwise it means `default`.",
+    )
     alt_text: str | None = Field(
         None, max_length=MAX_ALT_TEXT_LENGTH, description="Replaces the alt text of the photo."
     )
@@ -63,13 +71,18 @@ async def reprocess_photo(request: web.Request) -> web.Response:
     """Reprocess a photo."""
     body = await read_body(request, ReprocessBody, limit=REPROCESS_BODY_BYTES)
     services = request.app[SERVICES]
+    preset_name = body.preset
+    if services.settings.access.has_safeguards("0.10"):  # an empty name would mean `default`
+        preset_name = clean(preset_name or "") or None
 
     async def decide(photo: Photo) -> list[Change]:
         changes = await start_run(photo)
-        return as_requested(photo, changes, utc_now(), names_preset=body.preset is not None)
+        return as_requested(photo, changes, utc_now(), names_preset=preset_name is not None)
 
     async def start_run(photo: Photo) -> list[Change]:
-        preset = services.plans.usable(current_preset(services.plans.presets, photo, body.preset))
+        preset = services.plans.usable(current_preset(services.plans.presets, photo, preset_name))
+        if not photo.private:
+            refuse_ignored_presets(presets_in_query(request), preset, services)
         planned = PlannedPreset(preset=preset, pipeline=services.plans.stages_of(preset))
         label = await label_to_hold(photo, services.stores.blocklist)
         if photo.trash and photo.status is not PhotoStatus.DELETED:
@@ -85,8 +98,8 @@ async def reprocess_photo(request: web.Request) -> web.Response:
     result = await update_even_in_trash(services.stores.photos, request.match_info["id"], decide)
     photo = result.photo
     if result.applied:
-        preset_name = as_if_restored(photo).preset.name
-        log.info("photo.requeued", photo_id=photo.id, run=photo.run, preset=preset_name)
+        new_preset = as_if_restored(photo).preset
+        log.info("photo.requeued", photo_id=photo.id, run=photo.run, preset=new_preset.name)
         services.publish(photo)
     return accepted_response(request, photo, status=photo.status)
 
