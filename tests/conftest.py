@@ -3,9 +3,10 @@
 import gc
 import os
 import socket
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from typing import Any
 
 import psutil
 import pytest
@@ -137,6 +138,15 @@ def closed_port() -> Iterator[int]:
     with socket.socket() as bound:
         bound.bind(("127.0.0.1", 0))
         yield bound.getsockname()[1]
+
+
+@pytest.fixture(params=["Client", "SyncClient"])
+def new_client(request: pytest.FixtureRequest) -> Iterator[Callable[..., Any]]:
+    """Run a test with each client. The methods of both are awaited, like those of Client."""
+    from support.clients import client_factory  # noqa: PLC0415  # most tests need no client
+
+    with client_factory(request.param) as factory:
+        yield factory
 
 
 @pytest.fixture

@@ -3,83 +3,180 @@
 import inspect
 import re
 import textwrap
-import tomllib
 from collections.abc import Callable, Iterator
 
-from docs.generate.markdown import DOCS, anchor, code, prose, table
+from docs.generate.markdown import anchor, code, prose, table
 
 from photo_pipeline import client
 from photo_pipeline.client import arguments
 
-_REQUIREMENTS = ("aiohttp", "pydantic", "uuid-utils", "webcolors")
-
 _INSTALLATION = """\
-The client is part of the package `photo-pipeline`, and needs Python 3.11 or newer. To install it
-without the server's packages, run this in a clone of the repository. `app` stands for the virtual
-environment of your application.
+Add this line to your application's requirements. It needs Python 3.11 or newer, works with pip and
+uv, and installs none of the server's packages:
+
+```requirements
+photo-pipeline @ git+https://example.org/photo-pipeline@COMMIT#subdirectory=deploy/client
+```
+
+Use the URL of your repository, and the commit or tag that your service runs. For a clone on your
+computer, the URL is `git+file:///path/to/clone`. Never install the name without its URL: this
+package is on no index, so you might get a stranger's.
+
+For the [pytest fixture](#test-with-the-fixture), add these lines to your development requirements:
+
+```requirements
+photo-pipeline[testing] @ git+https://example.org/photo-pipeline@COMMIT#subdirectory=deploy/client
+pytest
+```
+
+With uv, pass the first line in quotes to `uv add`, and the others to `uv add --dev`. The extra
+brings the server's packages. If their versions conflict with yours, lock and run those tests in an
+environment of their own.
+
+A git URL has no hash. If your lock needs hashes, build a wheel in a clone, and require that file:
 
 ```sh
-python3 -m venv app
-app/bin/pip install {requirements}
-app/bin/pip install --no-deps .
+python3 -m venv build/tools
+build/tools/bin/pip wheel --no-deps --wheel-dir build ./deploy/client
 ```
+
+The client and the service are the same package with different dependencies, so installing one
+replaces the other. Give a running service its own environment.
 """
 
 _SYNCHRONOUS = """\
-The client's methods are coroutines. In synchronous code, create one client, and pass each call to
-`asyncio.run`. All threads can share that client. Save this as `photo_service.py`:
+`SyncClient` has every method on this page, without `await`. Create one global client. It reuses its
+connections, and works in threads, under gevent, and in forked workers, such as those of gunicorn
+and Celery. Save this as `photo_service.py`:
 
 ```python
-import asyncio
 import os
+from urllib.parse import urljoin
 
-from photo_pipeline.client import Client
+from photo_pipeline.client import InvalidWebhookError, SyncClient, verify_webhook
 
-client = Client("http://localhost:8000", os.environ.get("PHOTO_API_KEY"))
+PHOTO_URL = os.environ.get("PHOTO_URL", "http://localhost:8000")
+client = SyncClient(PHOTO_URL, os.environ.get("PHOTO_API_KEY"), timeout_s=10)
 
 
 def add_photo(file, user_id):
-    uploaded = asyncio.run(client.upload(file, owner=user_id))
-    photo = asyncio.run(client.wait(uploaded.id, timeout_s=30))
-    urls = {each.name: each.url for each in photo.renditions if not each.reserved}
+    uploaded = client.upload(file, owner=user_id)
+    photo = client.wait(uploaded.id, timeout_s=30)
+    renditions = [each for each in photo.renditions if not each.reserved]
+    urls = {each.name: urljoin(PHOTO_URL, each.url) for each in renditions}
     return {"id": photo.id, "status": photo.status.value, "urls": urls}
+
+
+def receive_webhook(body, headers):
+    try:
+        event = verify_webhook(body, headers, os.environ["PHOTO_WEBHOOK_SECRET"])
+    except InvalidWebhookError:
+        return 401
+    print(event.type, event.photo_id)
+    return 204
 
 
 if __name__ == "__main__":
     print(add_photo("samples/cat-small.jpg", "ada"))
 ```
 
-Start the service with `make run`, and run `app/bin/python photo_service.py`. If the service has
-[keys](access.md#api-keys), set `PHOTO_API_KEY` to one with the scopes `upload` and `read`. The
-URLs are paths on the service, unless the service has `PHOTO_PUBLIC_URL`.
+Start the service with `make run`, and run `python photo_service.py` in the clone's folder. If the
+service has [keys](access.md#api-keys), set `PHOTO_API_KEY` to one with the scopes `upload` and
+`read`. Put one of the URLs into an `<img>`, or use the
+[template for responsive images](../guides/responsive-images.md#use-the-picture-element-for-crops).
+`urljoin` is needed because the URLs are paths, unless the service has `PHOTO_PUBLIC_URL`.
 
-`upload` also takes the upload objects of web frameworks, so a view can call `add_photo`:
-
-| Framework | In the view |
-| --- | --- |
-| Flask | `return add_photo(request.files["photo"], session["user_id"])` |
-| Django | `return JsonResponse(add_photo(request.FILES["photo"], request.user.pk))` |
-
-`wait` blocks the view until the photo is processed. To respond at once, store `uploaded.id`, and
-receive the outcome as a [webhook](webhooks.md).
-
-`photos`, `owners` and `review_queue` are asynchronous iterators, which `asyncio.run` does not
-accept. Collect their items in a coroutine:
+`upload` also takes the upload objects of web frameworks. These are views for Django:
 
 ```python
-async def photos_of(user_id):
-    return [photo async for photo in client.photos(owner=user_id)]
+from django.http import HttpResponse, JsonResponse
+from django.views.decorators.csrf import csrf_exempt
+
+from photo_service import add_photo, receive_webhook
 
 
-print(len(asyncio.run(photos_of("ada"))))
+def upload(request):
+    return JsonResponse(add_photo(request.FILES["photo"], request.user.pk))
+
+
+@csrf_exempt  # the signature protects this view
+def webhook(request):
+    return HttpResponse(status=receive_webhook(request.body, request.headers))
+```
+
+These are views for Flask:
+
+```python
+from flask import Flask, request, session
+
+from photo_service import add_photo, receive_webhook
+
+app = Flask(__name__)
+
+
+@app.post("/upload")
+def upload():
+    return add_photo(request.files["photo"], session["user_id"])
+
+
+@app.post("/webhook")
+def webhook():
+    return "", receive_webhook(request.get_data(), request.headers)
+```
+
+`wait` blocks the view until the photo is processed. To respond at once, store `uploaded.id`, and
+take the outcome from the webhook. The service sends webhooks once you
+[configure them](../guides/build-an-app.md#configure-webhooks).
+
+`photos`, `owners` and `review_queue` return iterators, which fetch page after page:
+
+```python
+print(len(list(client.photos(owner="ada"))))
 ```
 """
 
+_TESTING = """\
+The [fixture `photo_pipeline`](../guides/build-an-app.md#test-your-application) starts a real, empty
+service for each test. Replace your global client with one for that service. Save this as
+`test_photo_service.py`, and run `pytest`:
+
+```python
+import photo_service
+from photo_pipeline.client import SyncClient
+
+
+def test_upload_and_webhook(photo_pipeline, monkeypatch):
+    monkeypatch.setenv("PHOTO_WEBHOOK_SECRET", photo_pipeline.webhook_secret)
+    with SyncClient(photo_pipeline.url, photo_pipeline.key) as client:
+        monkeypatch.setattr(photo_service, "client", client)
+        photo = photo_service.add_photo(photo_pipeline.sample, "ada")
+    assert photo["status"] == "done"
+
+    webhook = photo_pipeline.wait_for_webhook(photo["id"])
+    assert photo_service.receive_webhook(webhook.body, webhook.headers) == 204
+```
+
+The first run downloads the [models](detection.md#models) and any missing
+[server](../start/install.md#embedded-servers).
+"""
+
 _ASYNCHRONOUS = """\
-In an asynchronous view, `await` each call instead, because `asyncio.run` fails inside a running
-event loop. Each call opens its own connection. Within `async with Client(url, key) as client`,
-calls share a pool of connections, and the client then belongs to that event loop.
-[Build an application](../guides/build-an-app.md) has a whole back end.
+In an asynchronous view, use `Client`, and `await` each call, because `SyncClient` would block the
+event loop. Iterate with `async for`. Each call opens its own connection. Within
+`async with Client(url, key) as client`, calls share a pool of connections, and the client then
+belongs to that event loop. [Build an application](../guides/build-an-app.md) has a whole back end.
+"""
+
+_TIME_LIMITS = """\
+The client's `timeout_s` limits each request, from connecting to the last byte of the response.
+`status` adds its `wait_s`. A request that takes longer raises `UnreachableError`, although the
+service may have done the work. `SyncClient` cannot interrupt the lookup of a host name.
+
+Without `timeout_s`, a request fails after 60 seconds of silence, and most have a limit of up to two
+minutes, or more for a large upload. Connecting may never take over 10 seconds.
+
+`wait` and `wait_for_job` send several requests. Their own `timeout_s` limits the whole call, and
+raises `TimeoutError`.
 """
 
 _OTHER_ENDPOINTS = """\
@@ -88,12 +185,12 @@ Pass each segment of the path as its own argument, so that an id may contain any
 
 ```python
 # GET /batches?limit=5
-batches = asyncio.run(client.call("GET", "batches", query={"limit": "5"}))
+batches = client.call("GET", "batches", query={"limit": "5"})
 
 # POST /jobs, and then POST /jobs/{id}; both need the scope operate
 body = {"action": "reprocess", "photos": {"owner": "ada"}, "state": "paused"}
-job = asyncio.run(client.call("POST", "jobs", body=body))
-job = asyncio.run(client.call("POST", "jobs", job["id"], body={"state": "running"}))
+job = client.call("POST", "jobs", body=body)
+job = client.call("POST", "jobs", job["id"], body={"state": "running"})
 ```
 """
 
@@ -178,17 +275,22 @@ _DESCRIBED_ELSEWHERE = {
 def blocks() -> Iterator[str]:
     """Yield the page."""
     exported = [getattr(client, name) for name in client.__all__]
-    classes = [each for each in exported if inspect.isclass(each) and each is not client.Client]
+    clients = (client.Client, client.SyncClient)
+    classes = [each for each in exported if inspect.isclass(each) and each not in clients]
     errors = [each for each in classes if issubclass(each, Exception)]
     yield "# Python client"
     yield "## Installation"
-    yield prose(_INSTALLATION.format(requirements=_requirements()))
+    yield prose(_INSTALLATION)
     yield "## Flask, Django and other synchronous code"
     yield prose(_SYNCHRONOUS)
+    yield "## Test with the fixture"
+    yield prose(_TESTING)
     yield "## Asynchronous code"
     yield prose(_ASYNCHRONOUS)
     yield "## Other endpoints"
     yield prose(_OTHER_ENDPOINTS)
+    yield "## Time limits"
+    yield prose(_TIME_LIMITS)
     yield "## Errors and warnings"
     yield table(("Exception", "Meaning"), [(code(each.__name__), _doc(each)) for each in errors])
     yield prose(_ERRORS)
@@ -200,12 +302,6 @@ def blocks() -> Iterator[str]:
     yield from _results([each for each in classes if each not in errors])
 
 
-def _requirements() -> str:
-    project = tomllib.loads((DOCS.parent / "pyproject.toml").read_text("utf-8"))["project"]
-    needed = [each for each in project["dependencies"] if each.partition(">")[0] in _REQUIREMENTS]
-    return " ".join(f'"{each}"' for each in needed)
-
-
 def _methods() -> Iterator[str]:
     public = {name for name in vars(client.Client) if not name.startswith("_")}
     if missing := public.difference(*_METHODS.values()):
@@ -215,6 +311,10 @@ def _methods() -> Iterator[str]:
         _signature(client.Client.__init__).replace("def __init__", "Client").replace(" -> None", "")
     )
     yield prose(_doc(client.Client).partition("\n\n")[0])
+    yield prose(
+        "`SyncClient` takes the same arguments, and its methods return their results directly. "
+        "`close`, or the end of a `with` block, closes its connections."
+    )
     yield prose(
         "An `Id` is a string, an integer or a UUID. Each method links to its endpoint, which has "
         "the scope that it needs, the meaning of its arguments, and its errors."

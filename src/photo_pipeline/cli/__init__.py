@@ -15,6 +15,19 @@ def main() -> int:
     from photo_pipeline.running.garbage import collect_seldom
 
     collect_seldom()  # fewer garbage collections speed up the imports below
+    try:
+        return _run_command()
+    except ImportError:
+        from photo_pipeline.server_packages import SERVICE_REMEDY, missing_server_packages
+
+        problem = missing_server_packages()
+        if problem is None:
+            raise
+        sys.stderr.write(f"photo-pipeline: {problem}; {SERVICE_REMEDY}\n")
+        return FAILED
+
+
+def _run_command() -> int:
     from photo_pipeline.cli import commands  # noqa: F401  # the import registers the commands
     from photo_pipeline.cli.arguments import app
 

@@ -20,6 +20,7 @@ from photo_pipeline.client.responses import (
     UploadUrl,
 )
 from photo_pipeline.client.signatures import sign_url, verify_webhook
+from photo_pipeline.client.sync_client import SyncClient
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.messages import OutcomeEvent
 from photo_pipeline.domain.views.detection import Detection
@@ -28,7 +29,7 @@ from photo_pipeline.domain.views.summary import PhotoSummary
 from photo_pipeline.domain.views.visitor import VisitorPhoto
 
 __all__ = [  # noqa: RUF022  # grouped: calls, results, errors
-    "Client", "sign_url", "verify_webhook",
+    "Client", "SyncClient", "sign_url", "verify_webhook",
     "Decided", "Deletion", "Detection", "Job", "OutcomeEvent", "Owner", "Page", "PhotoSummary",
     "ReportedPhoto", "ReviewItem", "StatusDocument", "Token", "Uploaded", "UploadUrl",
     "VisitorPhoto",

@@ -1,6 +1,5 @@
 """The client: one method for each call that an application needs."""
 
-import asyncio
 import dataclasses
 import hashlib
 import os
@@ -29,6 +28,7 @@ from photo_pipeline.client.arguments import (
     id_text,
     query_of,
 )
+from photo_pipeline.client.async_transport import AsyncTransport
 from photo_pipeline.client.errors import UnexpectedAnswerError, unsplit_path, wait_timeout
 from photo_pipeline.client.files import File, file_part
 from photo_pipeline.client.ignored import dropped_fields, warn_of_ignored
@@ -72,6 +72,9 @@ IGNORED_PARAMETERS: Final = "Ignored-Parameters"
 class Client:
     """Calls the service at *url* with an API *key* or an owner's token, and sends *headers* too.
 
+    *timeout_s* limits each request, including its upload or download; a long poll adds its
+    ``wait_s``. A request that takes longer raises UnreachableError.
+
     Inside ``async with``, calls share a pool of connections. Outside, each call opens its own, so
     a global client works in any event loop.
 
@@ -82,11 +85,18 @@ class Client:
     If a call succeeds but the service has ignored a keyword argument, the client issues a warning.
     """
 
+    _transport_class: type[Transport] = AsyncTransport
+
     def __init__(
-        self, url: str, key: str | None = None, *, headers: Mapping[str, str] | None = None
+        self,
+        url: str,
+        key: str | None = None,
+        *,
+        headers: Mapping[str, str] | None = None,
+        timeout_s: float | None = None,
     ) -> None:
         authorization = {"Authorization": f"Bearer {key.strip()}"} if key else {}
-        self._http = Transport(url, {**authorization, **(headers or {})})
+        self._http = self._transport_class(url, {**authorization, **(headers or {})}, timeout_s)
 
     async def __aenter__(self) -> Self:
         self._http.open()
@@ -144,13 +154,13 @@ class Client:
         data = aiohttp.FormData(quote_fields=False)
         for field, value in texts.items():
             data.add_field(field, value)
-        async with file_part(file, name) as (part, filename):
+        async with file_part(file, name, self._http) as (part, filename):
             data.add_field("file", part, filename=filename)
             async with self._http.request(
                 method,
                 self._http.url(*path),
                 limit_s=RESPONSE_S + part.size / MIN_BYTES_PER_S,
-                data=data,
+                form=data,
                 # The IETF draft for this header requires a quoted string.
                 headers={"Idempotency-Key": f'"{idempotency_key}"'} if idempotency_key else None,
                 allow_redirects=False,  # most redirects would turn the POST into a GET
@@ -170,7 +180,7 @@ class Client:
     async def status(self, photo_id: Id, *, wait_s: float = 0) -> StatusDocument:
         """Return the status document; wait up to *wait_s* seconds, at most 45, for the outcome."""
         url = self._http.url("status", photo_id, query={"wait": f"{wait_s:g}"})
-        async with self._http.request("GET", url, limit_s=wait_s + CONNECT_S) as response:
+        async with self._http.request("GET", url, limit_s=CONNECT_S, wait_s=wait_s) as response:
             return parse(StatusDocument, await read_object(response, HTTPStatus.OK))
 
     async def wait(self, photo_id: Id, *, timeout_s: float | None = 300) -> StatusDocument:
@@ -182,12 +192,12 @@ class Client:
         wait_s = MAX_WAIT_S if timeout_s is None else min(MAX_WAIT_S, timeout_s / 2)
         photo = None
         with suppress(TimeoutError):
-            async with asyncio.timeout(timeout_s):
+            async with self._http.time_limit(timeout_s):
                 while True:
                     photo = await self.status(photo_id, wait_s=wait_s)
                     if photo.status in TERMINAL:
                         return photo
-                    await asyncio.sleep(POLL_INTERVAL_S)  # in case the service responds at once
+                    await self._http.sleep(POLL_INTERVAL_S)  # the service may respond at once
         raise wait_timeout(f"photo {photo_id}", photo.status if photo else None, timeout_s)
 
     async def search(
@@ -250,9 +260,9 @@ class Client:
             async with self._http.request("GET", url, limit_s=None) as response:
                 await raise_unless_status(response, HTTPStatus.OK)
                 with partial_path.open("wb") as file:
-                    async for chunk in response.content.iter_chunked(CHUNK_BYTES):
+                    async for chunk in response.iter_chunked(CHUNK_BYTES):
                         hasher.update(chunk)
-                        await asyncio.to_thread(file.write, chunk)
+                        await self._http.run_file_io(file.write, chunk)
             if hasher.hexdigest() != rendition.sha256:
                 raise UnexpectedAnswerError(f"{rendition.url} does not match its SHA-256")
             partial_path.replace(target)
@@ -465,12 +475,12 @@ class Client:
         """Return a job once it is done or stopped, or raise TimeoutError."""
         job = None
         with suppress(TimeoutError):
-            async with asyncio.timeout(timeout_s):
+            async with self._http.time_limit(timeout_s):
                 while True:
                     job = await self.job(job_id)
                     if job.finished_at is not None:
                         return job
-                    await asyncio.sleep(POLL_INTERVAL_S)
+                    await self._http.sleep(POLL_INTERVAL_S)
         raise wait_timeout(f"job {job_id}", job.state if job else None, timeout_s)
 
     async def ping(self) -> None:

@@ -1,6 +1,5 @@
 """The file of an upload, from a path, bytes or a file object."""
 
-import asyncio
 import errno
 import hashlib
 import inspect
@@ -8,12 +7,14 @@ import io
 import os
 import re
 import stat
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
 from contextlib import AbstractContextManager, asynccontextmanager, nullcontext
 from pathlib import Path
 from typing import IO, Any, Final, Protocol
 
 from aiohttp.payload import IOBasePayload
+
+from photo_pipeline.client.transport import Transport
 
 _NOT_IN_HEADERS: Final = re.compile("[\x00-\x1f\x7f\ud800-\udfff]")  # controls, surrogates
 
@@ -50,16 +51,28 @@ class FilePart(IOBasePayload):
         stream.seek(0)
         super().__init__(stream, filename=None)
 
+    def chunks(self, chunk_bytes: int) -> Iterator[bytes]:
+        """Yield exactly ``size`` bytes of the file. aiohttp reads it only in an event loop."""
+        left_bytes = self.size
+        while left_bytes:
+            chunk = self._value.read(min(chunk_bytes, left_bytes))
+            if not chunk:
+                raise OSError("the file has become shorter during its upload")
+            left_bytes -= len(chunk)
+            yield chunk
+
     async def close(self) -> None:
         pass
 
 
 @asynccontextmanager
-async def file_part(file: File, name: str | None) -> AsyncIterator[tuple[FilePart, str]]:
+async def file_part(
+    file: File, name: str | None, transport: Transport
+) -> AsyncIterator[tuple[FilePart, str]]:
     """Yield the form part for *file*, and its file name, which *name* overrides."""
     # Do not open the file in a thread: a cancelled call would leave the file open.
     with _open_stream(file) as stream:
-        part = await asyncio.to_thread(FilePart, stream)
+        part = await transport.run_file_io(FilePart, stream)
         filename = _file_name(file) if name is None else name
         yield part, _NOT_IN_HEADERS.sub("\ufffd", filename)
 

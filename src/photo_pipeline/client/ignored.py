@@ -1,5 +1,6 @@
 """Warn of keyword arguments that had no effect, although their call has succeeded."""
 
+import inspect
 import warnings
 from collections.abc import Iterable, Iterator, Mapping
 
@@ -28,4 +29,14 @@ def warn_of_ignored(
             cause = "the service is too old for private photos" if is_unknown else reason
             # With the id in the text, Python shows this warning for every photo, not only once.
             message = f"the photo {photo_id} is NOT private, so visitors may see it: {cause}"
-        warnings.warn(message, stacklevel=3)
+        warnings.warn(message, stacklevel=_caller_stacklevel())
+
+
+def _caller_stacklevel() -> int:
+    """Return the level of the first frame outside this package, because SyncClient adds frames."""
+    frame = inspect.currentframe()
+    level = 0
+    while frame and frame.f_globals.get("__name__", "").startswith(f"{__package__}."):
+        frame = frame.f_back
+        level += 1
+    return level

@@ -1,43 +1,59 @@
-"""Send HTTP requests to the service, without retries."""
+"""What the client needs from a transport, and what both transports share.
 
-import asyncio
+The client awaits nothing but its transport. That lets SyncClient run it without an event loop.
+"""
+
 import json
-from collections.abc import AsyncIterator, Iterable, Mapping
-from contextlib import asynccontextmanager, nullcontext
+from abc import ABC, abstractmethod
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
+from contextlib import AbstractAsyncContextManager
+from dataclasses import dataclass
 from http import HTTPStatus
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 from urllib.parse import quote
 
-import aiohttp
-from aiohttp import hdrs
+from aiohttp import FormData, hdrs
 from yarl import URL
 
 from photo_pipeline.client import errors
-from photo_pipeline.client.arguments import Id, id_text, to_json
+from photo_pipeline.client.arguments import Id, id_text
 
 CONNECT_S: Final = 10.0
 RESPONSE_S: Final = 60.0  # after the whole request is sent
 
+T = TypeVar("T")
 
-class Transport:
-    """Sends requests to *url*: from a connection pool while open, else on new connections."""
 
-    def __init__(self, url: str, headers: Mapping[str, str]) -> None:
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ServiceRequest:
+    """A request, whose body is ``json``, ``form`` or nothing."""
+
+    method: str
+    url: URL
+    headers: Mapping[str, str]
+    json: Mapping[str, object] | None
+    form: FormData | None
+    allow_redirects: bool
+
+
+@dataclass(frozen=True, slots=True)
+class ServiceResponse:
+    """A response, whose body is read either at once or in chunks of at most a given size."""
+
+    status: int
+    headers: Mapping[str, str]
+    read: Callable[[], Awaitable[bytes]]
+    iter_chunked: Callable[[int], AsyncIterator[bytes]]
+
+
+class Transport(ABC):
+    """Sends requests to *url*, without retries. *timeout_s* overrides the default time limits."""
+
+    def __init__(self, url: str, headers: Mapping[str, str], timeout_s: float | None) -> None:
         self.base = base_url(url)
         self._headers = headers
-        self._pool: aiohttp.ClientSession | None = None
-        self._open_count = 0
-
-    def open(self) -> None:
-        """Start pooling connections. Calls may be nested, and each needs its own ``close``."""
-        self._pool = self._pool or self._new_session()
-        self._open_count += 1
-
-    async def close(self) -> None:
-        self._open_count -= 1
-        if self._pool and not self._open_count:
-            pool, self._pool = self._pool, None
-            await pool.close()
+        self._timeout_s = timeout_s
+        self._max_silence_s = RESPONSE_S if timeout_s is None else None
 
     def url(self, *path: Id, query: Mapping[str, str] | Iterable[tuple[str, str]] = ()) -> URL:
         """Return the URL of *path*, whose segments may contain any character."""
@@ -57,30 +73,59 @@ class Transport:
             return self.base.join(parsed.relative())
         return URL(f"{self.base}".rstrip("/") + url)
 
-    @asynccontextmanager
-    async def request(
-        self, method: str, url: URL, *, limit_s: float | None, **options: Any
-    ) -> AsyncIterator[aiohttp.ClientResponse]:
-        """Yield the response; raise UnreachableError if it is not complete within *limit_s*."""
-        try:
-            async with (
-                nullcontext(self._pool) if self._pool else self._new_session() as session,
-                asyncio.timeout(limit_s),
-                session.request(method, url, **options) as response,
-            ):
-                yield response
-        except (aiohttp.ClientError, TimeoutError) as error:
-            raise errors.connection_error(error) from error
+    def request(
+        self,
+        method: str,
+        url: URL,
+        *,
+        limit_s: float | None,
+        wait_s: float = 0,
+        headers: Mapping[str, str] | None = None,
+        json: Mapping[str, object] | None = None,
+        form: FormData | None = None,
+        allow_redirects: bool = True,
+    ) -> AbstractAsyncContextManager[ServiceResponse]:
+        """Yield the response; raise UnreachableError if it is not complete within *limit_s*.
 
-    def _new_session(self) -> aiohttp.ClientSession:
-        return aiohttp.ClientSession(
-            timeout=aiohttp.ClientTimeout(total=None, sock_connect=CONNECT_S, sock_read=RESPONSE_S),
-            # No limit here, because a long poll must never block an upload.
-            connector=aiohttp.TCPConnector(limit=0),
-            headers=self._headers,
-            json_serialize=to_json,
-            requote_redirect_url=False,  # requoting would break the signature of a redirect to S3
+        The client's ``timeout_s`` overrides *limit_s*. A long poll adds its *wait_s* to either.
+        """
+        if self._timeout_s is not None:
+            limit_s = self._timeout_s
+        if limit_s is not None:
+            limit_s += wait_s
+        request = ServiceRequest(
+            method=method.upper(),
+            url=url,
+            headers=headers or {},
+            json=json,
+            form=form,
+            allow_redirects=allow_redirects,
         )
+        return self._send(request, limit_s)
+
+    @abstractmethod
+    def _send(
+        self, request: ServiceRequest, limit_s: float | None
+    ) -> AbstractAsyncContextManager[ServiceResponse]: ...
+
+    @abstractmethod
+    def open(self) -> None:
+        """Start pooling connections."""
+
+    @abstractmethod
+    async def close(self) -> None:
+        """Close the pooled connections."""
+
+    @abstractmethod
+    def time_limit(self, limit_s: float | None) -> AbstractAsyncContextManager[object]:
+        """Raise TimeoutError if the requests and sleeps of a block take longer than *limit_s*."""
+
+    @abstractmethod
+    async def sleep(self, seconds: float) -> None: ...
+
+    @abstractmethod
+    async def run_file_io(self, function: Callable[..., T], *arguments: object) -> T:
+        """Return the result of a *function* that may block on a file."""
 
 
 def base_url(url: str) -> URL:
@@ -95,12 +140,12 @@ def base_url(url: str) -> URL:
     return parsed.with_query(None).with_fragment(None)
 
 
-async def raise_unless_status(response: aiohttp.ClientResponse, *expected: HTTPStatus) -> None:
+async def raise_unless_status(response: ServiceResponse, *expected: HTTPStatus) -> None:
     if response.status not in expected:
         raise errors.refusal(response.status, response.headers, await response.read())
 
 
-async def read_object(response: aiohttp.ClientResponse, *expected: HTTPStatus) -> dict[str, Any]:
+async def read_object(response: ServiceResponse, *expected: HTTPStatus) -> dict[str, Any]:
     """Return the JSON object of an *expected* response, or raise its error."""
     await raise_unless_status(response, *expected)
     try:

@@ -51,6 +51,12 @@ def photo_pipeline(
 
 @pytest.fixture(scope="session")
 def _photo_pipeline_launcher(tmp_path_factory: pytest.TempPathFactory) -> Iterator["Launcher"]:
+    from photo_pipeline.server_packages import FIXTURE_REMEDY, missing_server_packages
+
+    if problem := missing_server_packages():
+        message = f"the fixture photo_pipeline cannot start: {problem}; {FIXTURE_REMEDY}"
+        pytest.fail(message, pytrace=False)
+
     from photo_pipeline.testing.launcher import open_launcher
 
     with open_launcher(tmp_path_factory.mktemp("photo-pipeline")) as launcher:

@@ -1,6 +1,6 @@
-"""The Python client, and the commands for the trash, against a real service."""
+"""Both Python clients, and the commands for the trash, against a real service."""
 
-from collections.abc import Awaitable
+from collections.abc import AsyncIterator, Awaitable
 from datetime import UTC, date, datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any
@@ -10,10 +10,11 @@ import pytest
 
 from photo_pipeline.api.access.api_keys.keys import key_line, make_key
 from photo_pipeline.api.access.caller import Scope
-from photo_pipeline.client import Client, RefusedError
+from photo_pipeline.client import RefusedError
+from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.paths import SAMPLES
 from support.servers.commands import run_command
-from support.servers.processes import Fleet
+from support.servers.processes import Fleet, new_space
 from support.waiting import until
 
 KEY = make_key()
@@ -27,10 +28,19 @@ async def refusal(call: Awaitable[object]) -> str:
     return refused.value.problem_code
 
 
-async def test_life_of_an_owner(fleet: Fleet, tmp_path: Path) -> None:
+@pytest.fixture(scope="module")
+async def url_with_search(
+    servers: EmbeddedServers, tmp_path_factory: pytest.TempPathFactory
+) -> AsyncIterator[str]:
+    """Run one service with the large models for both clients."""
     environment = {"PHOTO_API_KEYS": key_line("site", Scope, KEY), "PHOTO_UNDERSTANDING": "tags"}
-    api = await fleet.start_api("api,workers,search,reconcile", environment=environment)
-    client, album = Client(api.url, KEY), {"album": "Iceland"}
+    async with Fleet(new_space(servers, tmp_path_factory.mktemp("service"))) as fleet:
+        yield (await fleet.start_api("api,workers,search,reconcile", environment=environment)).url
+
+
+async def test_life_of_an_owner(new_client, url_with_search: str, tmp_path: Path) -> None:
+    client = new_client(url_with_search, KEY)
+    album = {"album": "Iceland"}
     turned = (await client.upload(str(CAT), owner="ada", metadata=album)).id
     await client.wait(turned)
     await client.update(turned, edit={"rotate": 90})
@@ -45,7 +55,7 @@ async def test_life_of_an_owner(fleet: Fleet, tmp_path: Path) -> None:
     assert [each async for each in client.owners()] == [await client.owner("ada")] == [ada]
     assert (await client.create_upload_url(owner="ada", max_bytes=5)).max_bytes == 5
 
-    browser = Client(api.url, (await client.create_token("ada", lifetime_s=600)).token)
+    browser = new_client(url_with_search, (await client.create_token("ada", lifetime_s=600)).token)
     taken_at = datetime(2019, 7, 14, tzinfo=timezone(timedelta(hours=13)))
     photo = await browser.wait((await browser.upload(CAT, taken_at=taken_at)).id)
     assert (photo.owner, photo.taken_at) == ("ada", taken_at.isoformat())
@@ -63,9 +73,9 @@ async def test_life_of_an_owner(fleet: Fleet, tmp_path: Path) -> None:
         await client.owner("ada")
 
 
-async def test_client_and_commands_restore_from_the_trash(fleet: Fleet) -> None:
+async def test_client_and_commands_restore_from_the_trash(new_client, fleet: Fleet) -> None:
     api = await fleet.start_api("api,reconcile", environment={"PHOTO_TRASH_S": "7d"})
-    client = Client(api.url)
+    client = new_client(api.url)
     ada = (await client.upload(CAT, owner="ada", caption="Asleep")).id
     grace = (await client.upload(CAT, owner="grace")).id
 
@@ -106,11 +116,11 @@ async def test_client_and_commands_restore_from_the_trash(fleet: Fleet) -> None:
     assert await trash() == set()
 
 
-async def test_moderation_from_report_to_evidence(fleet: Fleet, tmp_path: Path) -> None:
+async def test_moderation_from_report_to_evidence(new_client, fleet: Fleet, tmp_path: Path) -> None:
     (tmp_path / "presets.toml").write_text("[default]\ndetect = false\nwatermark = false")
     environment = {"PHOTO_PRESETS_FILE": str(tmp_path / "presets.toml")}
     api = await fleet.start_api("api,resize,reconcile", environment=environment)
-    client = Client(api.url)
+    client = new_client(api.url)
     photo = await client.wait((await client.upload(CAT, owner="ada")).id)
     copy = await client.wait((await client.upload(CAT, owner="bob")).id)
 

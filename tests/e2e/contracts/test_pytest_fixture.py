@@ -8,6 +8,7 @@ from pathlib import Path
 
 import psutil
 
+from support.manual import blocks, page, section
 from support.models import USUAL_NSFW_MODEL
 from support.paths import ROOT
 
@@ -113,8 +114,13 @@ def test_application_tests_get_a_service_each(tmp_path: Path) -> None:
     guide = (ROOT / "docs" / "guides/build-an-app.md").read_text()
     (example,) = re.findall(r"```python\n(import pytest.*?)```", guide, flags=re.DOTALL)
     (tmp_path / "test_guide.py").write_text(example)
+    reference = page("reference/python-client")
+    program, *_ = blocks("python", section(reference, "Flask, Django and other synchronous code"))
+    (test,) = blocks("python", section(reference, "Test with the fixture"))
+    (tmp_path / "photo_service.py").write_text(program)
+    (tmp_path / "test_photo_service.py").write_text(test)
     output = run_pytest(tmp_path, APPLICATION_TESTS)
-    assert "3 passed, 1 error" in output, output
+    assert "4 passed, 1 error" in output, output
     assert "photo_pipeline cannot start: photo-pipeline exited" in output
     assert "sises" in output.partition("cannot start")[2]
     folders = (process.info["cwd"] or "" for process in psutil.process_iter(["cwd"]))

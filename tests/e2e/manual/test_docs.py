@@ -7,6 +7,7 @@ import shutil
 from collections.abc import AsyncIterator
 from pathlib import Path
 
+import jinja2
 import pytest
 from PIL import Image
 from playwright.async_api import Page, Route, expect
@@ -141,7 +142,10 @@ async def test_quickstart(newcomer: Reader, tmp_path: Path) -> None:
 async def test_build_an_app(reader: Reader, page: Page, tmp_path: Path) -> None:
     await reader.follow(PAGES["docs/guides/build-an-app.md"])
     await page.goto(reader.site, wait_until="networkidle")
-    await page.locator("input").set_input_files(SAMPLES / "astronaut.jpg")
+    async with page.expect_response("**/events/*", timeout=DEADLINE_S * 1000) as stream:
+        await page.locator("input").set_input_files(SAMPLES / "astronaut.jpg")
+    assert (await stream.value).headers["content-type"] == "text/event-stream"
+    await expect(page.locator("output")).to_have_text("photo.done", timeout=DEADLINE_S * 1000)
     await expect(page.locator("img")).to_have_js_property(
         "naturalWidth", 480, timeout=DEADLINE_S * 1000
     )
@@ -182,7 +186,11 @@ async def test_build_an_app(reader: Reader, page: Page, tmp_path: Path) -> None:
 async def test_javascript(reader: Reader, page: Page, tmp_path: Path) -> None:
     (tmp_path / "node_modules").symlink_to(ROOT / "node_modules")
     setup = section(PAGES["docs/guides/build-an-app.md"], "Configure webhooks")
-    await reader.follow(setup + PAGES["docs/guides/javascript.md"].replace('"example-ada"', "4711"))
+    guide = PAGES["docs/guides/javascript.md"].replace('"example-ada"', "4711")
+    locked_generator = ROOT / "tests/typescript/node_modules/.bin/openapi-typescript"
+    guide = guide.replace("npx --yes openapi-typescript@7", str(locked_generator))
+    await reader.follow(setup + guide)
+    assert '"/tokens": {' in (tmp_path / "photo-api.d.ts").read_text()
     client, requests = Client(reader.url, reader.variables["PHOTO_API_KEY"]), []
     page.on("request", lambda request: requests.append(f"{request.method} {request.url}"))
     await page.goto(reader.site)
@@ -279,6 +287,15 @@ async def test_responsive_images(reader: Reader, page: Page, tmp_path: Path) -> 
     assert (await picture.value).headers["content-type"] == "image/avif"
     await expect(page.locator("img").first).to_have_js_property("naturalWidth", 480)
     await page.screenshot(path=tmp_path / "gallery.png")
+
+    (template,) = blocks("html", PAGES["docs/guides/responsive-images.md"])
+    photo = await Client(reader.url, reader.variables["PHOTO_API_KEY"]).wait(reader.variables["ID"])
+    html = jinja2.Template(template, autoescape=True).render(photo=photo, photo_url=reader.url)
+    (tmp_path / "crop.html").write_text(html)
+    await page.set_viewport_size({"width": 400, "height": 800})
+    await page.goto((tmp_path / "crop.html").as_uri())
+    await expect(page.locator("img")).to_have_js_property("naturalHeight", 640)
+    await expect(page.locator("img")).to_have_attribute("alt", "")
 
 
 async def test_watermarks(reader: Reader, tmp_path: Path) -> None:
@@ -415,9 +432,11 @@ async def test_troubleshooting(reader: Reader, space: Space) -> None:
 @pytest.mark.long
 async def test_installation(newcomer: Reader, tmp_path: Path) -> None:
     shutil.copytree(ROOT / "src", tmp_path / "src")
+    shutil.copytree(ROOT / "deploy/client", tmp_path / "deploy/client")
     for name in ("pyproject.toml", "README.md", "LICENSE"):
         shutil.copy(ROOT / name, tmp_path)
     del newcomer.variables["PHOTO_HTTP_PORT"]
     newcomer.forks = False
     assert "3 photos: 3 done" in await newcomer.follow(page("start/install"))
     await newcomer.follow(section(page("reference/python-client"), "Installation"))
+    assert list(tmp_path.glob("build/photo_pipeline-*.whl"))

@@ -1,4 +1,4 @@
-"""The client against the API with fake stores."""
+"""Both clients against the API with fake stores."""
 
 import asyncio
 import io
@@ -27,9 +27,9 @@ from support.pipeline import World
 
 
 @pytest.fixture
-async def client(aiohttp_server) -> Client:
+async def client(aiohttp_server, new_client) -> Client:
     server = await aiohttp_server(api_over(World(mongodb=True)))
-    return Client(str(server.make_url("")))
+    return new_client(str(server.make_url("")))
 
 
 @pytest.mark.slow
@@ -56,10 +56,10 @@ def test_api_knows_every_keyword_argument() -> None:
         assert {name.removesuffix("_") for name in keywords.__annotations__} <= set(known)
 
 
-async def test_token_fixes_fields(aiohttp_server) -> None:
+async def test_token_fixes_fields(aiohttp_server, new_client) -> None:
     url = str((await aiohttp_server(api_over(World(mongodb=True)))).make_url(""))
-    token = await Client(url).create_token("ada", creator="Ada", metadata={"user": 7})
-    user = Client(url, key=token.token)
+    token = await new_client(url).create_token("ada", creator="Ada", metadata={"user": 7})
+    user = new_client(url, key=token.token)
     with pytest.warns(UserWarning, match="'creator' had no effect: the token decides"):
         uploaded = await user.upload(PHOTO, creator="Grace")
     photo = await user.status(uploaded.id)
@@ -192,7 +192,7 @@ async def test_path_in_one_piece_shows_the_right_call(
 async def test_timeout_names_the_photo_and_its_status(client: Client, monkeypatch) -> None:
     photo_id = (await client.upload(PHOTO)).id
     queued = await client.status(photo_id)
-    monkeypatch.setattr(client, "status", status := AsyncMock(return_value=queued))
+    monkeypatch.setattr(Client, "status", status := AsyncMock(return_value=queued))
     with pytest.raises(TimeoutError, match=f"photo {photo_id} has not .* last status was queued"):
         await client.wait(photo_id, timeout_s=0.02)
     assert status.call_args.kwargs["wait_s"] < 0.02  # else no response would arrive in time
@@ -212,14 +212,14 @@ async def test_update_and_delete(client: Client) -> None:
 
 
 @pytest.mark.parametrize("owner", ["a/b?c#d", "..", "zoë, 100%"])
-async def test_owner_stays_one_path_segment(aiohttp_server, owner: str) -> None:
+async def test_owner_stays_one_path_segment(aiohttp_server, new_client, owner: str) -> None:
     async def echo(request: web.Request) -> web.Response:
         assert request.headers["Authorization"] == "Bearer secret"
         return web.json_response({"owner": request.match_info["owner"], "photos": 0, "bytes": 0})
 
     app = web.Application()
     app.router.add_get("/prefix/owners/{owner}", echo)
-    client = Client(str((await aiohttp_server(app)).make_url("/prefix/")), "secret\n")
+    client = new_client(str((await aiohttp_server(app)).make_url("/prefix/")), "secret\n")
     assert (await client.owner(owner)).owner == owner
 
 
@@ -228,9 +228,9 @@ async def test_global_client_works_in_any_event_loop(client: Client) -> None:
         assert (await asyncio.to_thread(asyncio.run, client.search())).items == []
 
 
-async def test_stopped_service_is_unreachable(unused_tcp_port: int) -> None:
+async def test_stopped_service_is_unreachable(new_client, closed_port: int) -> None:
     with pytest.raises(UnreachableError, match="connection refused"):
-        await Client(f"127.0.0.1:{unused_tcp_port}").search()
+        await new_client(f"127.0.0.1:{closed_port}").search()
 
 
 def test_folder_is_refused_by_its_name(tmp_path):

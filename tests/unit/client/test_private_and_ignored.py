@@ -1,5 +1,6 @@
 """The client makes photos private, and warns of keyword arguments that had no effect."""
 
+import asyncio
 import io
 import linecache
 from typing import Any
@@ -8,7 +9,7 @@ import pytest
 from aiohttp import ClientSession
 
 from photo_pipeline.api.uploading import form
-from photo_pipeline.client import Client
+from photo_pipeline.client import Client, SyncClient
 from support.api import PHOTO, api_over
 from support.pipeline import World
 
@@ -18,19 +19,19 @@ async def url(aiohttp_server) -> str:
     return str((await aiohttp_server(api_over(World(mongodb=True)))).make_url(""))
 
 
-async def user_of(url: str, **fixed: Any) -> Client:
-    return Client(url, (await Client(url).create_token("ada", **fixed)).token)
+async def user_of(new_client, url: str, **fixed: Any) -> Client:
+    return new_client(url, (await new_client(url).create_token("ada", **fixed)).token)
 
 
-async def test_photo_is_uploaded_privately_and_published(url: str) -> None:
-    client = Client(url)
+async def test_photo_is_uploaded_privately_and_published(new_client, url: str) -> None:
+    client = new_client(url)
     uploaded = await client.upload(PHOTO, private=True)
     assert (await client.status(uploaded.id)).private
     assert not (await client.update(uploaded.id, private=False)).private
 
 
-async def test_upload_url_fixes_private(url: str) -> None:
-    client = Client(url)
+async def test_upload_url_fixes_private(new_client, url: str) -> None:
+    client = new_client(url)
     upload_url = await client.create_upload_url(private=True)
     async with ClientSession() as http:
         await http.post(url + upload_url.url, data={"file": io.BytesIO(PHOTO)})
@@ -53,35 +54,46 @@ async def test_upload_warns_at_the_callers_line(url: str, keyword: str, advice: 
     assert (await client.status(uploaded.id)).title == "Cat"
 
 
+async def test_both_clients_warn_of_an_update_at_the_callers_line(url: str) -> None:
+    token = (await Client(url).create_token("ada", creator="Ada")).token
+    uploaded = await Client(url, token).upload(PHOTO)
+    with SyncClient(url, token) as user, pytest.warns(UserWarning, match="'creator'") as blocking:
+        await asyncio.to_thread(lambda: user.update(uploaded.id, creator="Grace"))
+    with pytest.warns(UserWarning, match="'creator'") as awaited:
+        await Client(url, token).update(uploaded.id, creator="Grace")
+    for (warning,) in (blocking, awaited):
+        assert warning.filename == __file__
+        assert ".update(" in linecache.getline(warning.filename, warning.lineno)
+
+
 async def test_old_service_causes_a_warning_that_names_the_public_photo(
-    url: str, monkeypatch: pytest.MonkeyPatch
+    new_client, url: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     old_fields = tuple(name for name in form.Form.lenient_fields if name != "private")
     monkeypatch.setattr(form.Form, "lenient_fields", old_fields)
     with pytest.warns(UserWarning, match="is NOT private.*too old") as warned:
-        uploaded = await Client(url).upload(PHOTO, private=True)
+        uploaded = await new_client(url).upload(PHOTO, private=True)
     assert uploaded.id in str(warned[0].message)
 
 
-async def test_token_that_forbids_private_photos_causes_warnings(url: str) -> None:
-    user = await user_of(url, private=False)
+async def test_token_that_forbids_private_photos_causes_warnings(new_client, url: str) -> None:
+    user = await user_of(new_client, url, private=False)
     with pytest.warns(UserWarning, match="is NOT private.*the token decides"):
         uploaded = await user.upload(PHOTO, private=True)
     with pytest.warns(UserWarning, match="is NOT private.*the token"):
         await user.update(uploaded.id, private=True)
 
 
-async def test_update_warns_of_what_a_token_may_not_change(url: str) -> None:
-    user = await user_of(url, creator="Ada")
-    uploaded = await Client(url).upload(PHOTO, owner="ada", creator="Ada", private=True)
+async def test_update_warns_of_what_a_token_may_not_change(new_client, url: str) -> None:
+    user = await user_of(new_client, url, creator="Ada")
+    uploaded = await new_client(url).upload(PHOTO, owner="ada", creator="Ada", private=True)
     with pytest.warns(UserWarning, match="had no effect") as warned:
         photo = await user.update(uploaded.id, private=False, creator="Grace", title="Cat")
     assert [str(each.message).split("'")[1] for each in warned] == ["creator", "private"]
-    assert {each.filename for each in warned} == {__file__}
     assert (photo.private, photo.creator, photo.title) == (True, "Ada", "Cat")
 
 
-async def test_update_that_repeats_a_fixed_value_does_not_warn(url: str) -> None:
-    user = await user_of(url, creator="Ada", private=True)
+async def test_update_that_repeats_a_fixed_value_does_not_warn(new_client, url: str) -> None:
+    user = await user_of(new_client, url, creator="Ada", private=True)
     uploaded = await user.upload(PHOTO)
     assert (await user.update(uploaded.id, private=True, creator="Ada")).private

@@ -16,7 +16,7 @@ from support.pipeline import World
 pytestmark = pytest.mark.slow
 
 PAGE = page("reference/python-client")
-PROGRAM, ITERATING = blocks("python", section(PAGE, "Flask, Django and other synchronous code"))
+PROGRAM, *_, ITERATING = blocks("python", section(PAGE, "Flask, Django and other synchronous code"))
 (CALLS,) = blocks("python", section(PAGE, "Other endpoints"))
 
 
@@ -37,24 +37,26 @@ async def url(aiohttp_server) -> AsyncIterator[str]:
 
 
 @pytest.fixture
-async def program(url: str, monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
+async def program(url: str, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[dict[str, Any]]:
     """The names of ``photo_service.py``, after it has run as a script."""
     monkeypatch.chdir(ROOT)
     monkeypatch.delenv("PHOTO_API_KEY", raising=False)
+    monkeypatch.setenv("PHOTO_URL", url)
     names: dict[str, Any] = {"__name__": "__main__"}
-    await asyncio.to_thread(exec, PROGRAM.replace("http://localhost:8000", url), names)
-    return names
+    await asyncio.to_thread(exec, PROGRAM, names)
+    with names["client"]:
+        yield names
 
 
 async def test_threads_share_the_synchronous_client(
-    capsys: pytest.CaptureFixture[str], program: dict[str, Any]
+    capsys: pytest.CaptureFixture[str], program: dict[str, Any], url: str
 ) -> None:
     assert "'status': 'done'" in capsys.readouterr().out
     uploads = [FileStorage(io.BytesIO(PHOTO), "cat.jpg") for _ in range(2)]  # as Flask passes them
     views = [asyncio.to_thread(program["add_photo"], each, "ada") for each in uploads]
     for photo in await asyncio.gather(*views):
         assert photo["status"] == "done"
-        assert photo["urls"]["one"].startswith(f"/photos/{photo['id']}/one")
+        assert photo["urls"]["one"].startswith(f"{url}/photos/{photo['id']}/one")
     await asyncio.to_thread(exec, ITERATING, program)
     assert capsys.readouterr().out == "3\n"
 
