@@ -1,5 +1,7 @@
 """Both clients reach a real service over TLS, and follow its redirects to a real S3 server."""
 
+import asyncio
+import socket
 import ssl
 from collections.abc import AsyncIterator
 from dataclasses import dataclass, replace
@@ -18,6 +20,7 @@ from support.paths import SAMPLES
 from support.servers.processes import Fleet, new_space
 from support.servers.s3 import S3Server
 from support.servers.tls import make_certificates
+from support.waiting import DEADLINE_S
 
 KEY = make_key()
 CAT = SAMPLES / "cat-small.jpg"
@@ -31,6 +34,7 @@ class Site:
     api: Relay
     bucket: Relay
     authority: Path
+    tls: ssl.SSLContext
 
     @property
     def url(self) -> str:
@@ -57,7 +61,7 @@ async def site(
         async with Fleet(relayed_s3.space(new_space(servers, folder))) as fleet:
             process = await fleet.start_api("api,resize", environment=environment)
             async with relaying(URL(process.url).port, tls) as api:
-                yield Site(api, bucket, certificates.authority)
+                yield Site(api, bucket, certificates.authority, tls)
 
 
 @pytest.fixture
@@ -91,6 +95,27 @@ async def test_refusal_before_the_end_of_an_upload_is_raised(new_client, site: S
         with pytest.raises(RefusedError) as refused:
             await new_client(site.url, key).upload(too_large)
         assert code in refused.value.problem_code
+
+
+@pytest.mark.usefixtures("trusted")
+@pytest.mark.parametrize("new_client", ["SyncClient"], indirect=True)
+async def test_blocking_upload_reads_the_refusal_of_a_proxy_that_hangs_up(
+    new_client, site: Site
+) -> None:
+    def refuse() -> None:
+        with site.tls.wrap_socket(listener.accept()[0], server_side=True) as connection:
+            connection.recv(1)
+            connection.sendall(b"HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n")
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        listener.settimeout(DEADLINE_S)
+        listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        proxy = asyncio.create_task(asyncio.to_thread(refuse))
+        client = new_client(f"https://127.0.0.1:{listener.getsockname()[1]}")
+        with pytest.raises(RefusedError) as refused:
+            await client.upload(bytes(20 * MAX_UPLOAD_BYTES))
+        await proxy
+    assert refused.value.problem_code == "http_413"
 
 
 async def test_unknown_authority_is_refused(new_client, site: Site) -> None:
