@@ -19,8 +19,8 @@ photo-pipeline @ git+https://example.org/photo-pipeline@COMMIT#subdirectory=depl
 ```
 
 Use the URL of your repository, and the commit or tag that your service runs. For a clone on your
-computer, the URL is `git+file://localhost/path/to/clone`. Never install the name without its URL: this
-package is on no index, so you might get a stranger's.
+computer, the URL is `git+file://localhost/path/to/clone`. Never install the name without its URL:
+this package is on no index, so you might get a stranger's.
 
 For the [pytest fixture](#test-with-the-fixture), add these lines to your development requirements:
 

@@ -290,7 +290,7 @@ async def test_responsive_images(reader: Reader, page: Page, tmp_path: Path) -> 
 
     (template,) = blocks("html", PAGES["docs/guides/responsive-images.md"])
     photo = await Client(reader.url, reader.variables["PHOTO_API_KEY"]).wait(reader.variables["ID"])
-    html = jinja2.Template(template, autoescape=True).render(photo=photo, photo_url=reader.url)
+    html = jinja2.Template(template, autoescape=True).render(photo=photo, service_url=reader.url)
     (tmp_path / "crop.html").write_text(html)
     await page.set_viewport_size({"width": 400, "height": 800})
     await page.goto((tmp_path / "crop.html").as_uri())
