@@ -278,8 +278,10 @@ class Client:
             content = await read_object(response, HTTPStatus.OK, HTTPStatus.ACCEPTED)
         photo = parse(StatusDocument, content)
         names = split_list(response.headers.get(IGNORED_PARAMETERS, ""))
-        ignored = [(name, "the token may not change it") for name in names]
-        warn_of_ignored(changes, ignored, photo.id)
+        reasons = dict.fromkeys(names, "the token may not change it")
+        if "private" in reasons and photo.private:
+            reasons["private"] += ", or the owner is banned"
+        warn_of_ignored(changes, reasons.items(), photo.id)
         return photo
 
     async def reprocess(
