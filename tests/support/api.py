@@ -164,7 +164,7 @@ def api_over(
             ask_search=_no_search,
             stage_pauses=FakeStagePauses(),
             publisher=world.publisher,
-            hint_router=HintRouter(),
+            hint_router=HintRouter(world.photos),
             change_feed=ChangeFeed(world.photos),
             summaries=cache(partial(RecentSummaries, world.photos)),
             throughput=StageThroughput(),

@@ -32,7 +32,7 @@ from support.fakes.executor import InlineExecutor
 from support.fakes.faults import FaultInjector, ProcessKilled
 from support.fakes.jobs import NoJobs
 from support.fakes.missing_queries import WithoutQueries
-from support.fakes.owners import FakeOwners
+from support.fakes.owners import FakeOwners, FakeTokens
 from support.fakes.photos import FakePhotos
 from support.fakes.publisher import FakePublisher
 from support.fakes.stores import FakeBlocklist, FakeStagePauses
@@ -142,7 +142,7 @@ class World:
             self.photos = FakePhotos(self.injector)
             self.owners = FakeOwners()
             self.jobs = NoJobs()
-            self.tokens = WithoutQueries()
+            self.tokens = FakeTokens()
         self.blobs = FakeBlobs(self.injector)
         self.publisher = FakePublisher(self.injector)
         self.executor = InlineExecutor(stages, injector=self.injector, slow=self.slow)

@@ -53,6 +53,7 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
         plans = await stack.enter_async_context(following_presets_file(settings, health))
         change_feed = await stack.enter_async_context(running_change_feed(resources.stores.photos))
         hint_router = HintRouter(
+            resources.stores.photos,
             change_feed.offer,
             throughput.record,
             lambda hint: served_photos.note_change(hint.photo_id, hint.revision),

@@ -149,6 +149,7 @@ QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
     "ids in the trash": ("trashed_ids", lambda _: (Selection(statuses=NOT_DELETED), EVER)),
     "folders": ("folders", lambda _: (Selection(statuses=NOT_DELETED, words=("harb",)),)),
     "runs": ("runs", lambda photo: ([photo.id],)),
+    "unfinished": ("unfinished", lambda photo: ([photo.id],)),
     "keys of pictures": ("picture_keys", lambda photo: ([photo.id],)),
     "one": ("get", lambda photo: (photo.id,)),
     "some": ("get_all", lambda photo: ([photo.id, "nothing"],)),

@@ -9,6 +9,13 @@ from photo_pipeline.storage.mongo.owners.usage import Reservation
 from support.fakes.missing_queries import WithoutQueries
 
 
+class FakeTokens(WithoutQueries):
+    """Has no token. Tests of tokens use MongoDB."""
+
+    async def existing(self, digests: Collection[str]) -> Mapping[str, bool]:
+        return {}
+
+
 class FakeOwners(WithoutQueries):
     """Profiles by their id. Tests of lists, quotas and bans use MongoDB."""
 
@@ -20,6 +27,9 @@ class FakeOwners(WithoutQueries):
 
     async def names(self, ids: Collection[str]) -> dict[str, str]:
         return {each.id: each.name for each in self.owners.values() if each.id in ids and each.name}
+
+    async def daily_limits(self, owners: Collection[str]) -> Mapping[str, int]:
+        raise AssertionError("bans need MongoDB")
 
     async def put(self, owner: str, fields: Mapping[str, Any]) -> None:
         self.owners[owner] = self.owners.get(owner, StoredOwner(id=owner)).model_copy(update=fields)

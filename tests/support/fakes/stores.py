@@ -1,7 +1,7 @@
 """The smaller stores in memory."""
 
 from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from photo_pipeline.domain.photo import new_photo_id, utc_now
 from photo_pipeline.domain.removal.blocklist import (
@@ -70,6 +70,9 @@ class FakeSessions:
     async def key_of(self, session: str) -> str | None:
         return self.keys.get(session)
 
+    async def existing(self, sessions: Sequence[str]) -> Mapping[str, bool]:
+        return {session: True for session in sessions if await self.key_of(session)}
+
     async def end(self, session: str) -> None:
         self.keys.pop(session, None)
 
@@ -93,6 +96,9 @@ class FakeUploadUrls:
             if upload_url and upload_url.expires_at > utc_now() - EXPIRED_URL_RETENTION
             else None
         )
+
+    async def existing(self, photo_ids: Sequence[str]) -> Mapping[str, bool]:
+        return {photo_id: True for photo_id in photo_ids if await self.find(photo_id)}
 
 
 class FakeDownloads:

@@ -49,8 +49,8 @@ async def end_session(
     request: web.Request, response: web.Response, sessions: MongoSessions
 ) -> None:
     """End the session of *request*, if there is one, and remove its cookie."""
-    for token in _tokens(request):
-        await sessions.end(digest_of(token).hex())
+    for digest in session_digests(request):
+        await sessions.end(digest)
     secure = _is_encrypted(request)
     for name in _cookie_names(secure=secure):
         response.del_cookie(name, httponly=True, samesite="Strict", secure=secure)
@@ -58,10 +58,15 @@ async def end_session(
 
 async def key_of_session(request: web.Request, sessions: MongoSessions) -> bytes | None:
     """Return the SHA-256 of the key that began the session of *request*, or None."""
-    for token in _tokens(request):
-        if key_digest := await sessions.key_of(digest_of(token).hex()):
+    for digest in session_digests(request):
+        if key_digest := await sessions.key_of(digest):
             return bytes.fromhex(key_digest)
     return None
+
+
+def session_digests(request: web.Request) -> list[str]:
+    """Return the ids under which the sessions in the cookies of *request* would be stored."""
+    return [digest_of(token).hex() for token in _tokens(request)]
 
 
 def _cookie_names(*, secure: bool) -> tuple[str, ...]:

@@ -1,7 +1,7 @@
 """Identify the caller of each request, and refuse what its scopes do not allow."""
 
 import asyncio
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Final
@@ -10,9 +10,16 @@ import structlog
 from aiohttp import hdrs, web
 from aiohttp.typedefs import Handler
 
-from photo_pipeline.api.access.api_keys.keys import Keyring, digest_of
-from photo_pipeline.api.access.browser_sessions import key_of_session
+from photo_pipeline.api.access.api_keys.keys import ApiKey, Keyring, digest_of
+from photo_pipeline.api.access.browser_sessions import key_of_session, session_digests
 from photo_pipeline.api.access.caller import ANYBODY, UNKNOWN, Caller, Scope
+from photo_pipeline.api.access.credential_polls import (
+    CREDENTIAL_POLLS,
+    POLL_INTERVAL_S,
+    Credentials,
+    Record,
+    wait_for_change,
+)
 from photo_pipeline.api.access.end_users.owner_scope import acting_for, current_owner
 from photo_pipeline.api.access.end_users.owner_tokens import (
     IS_BANNED,
@@ -48,8 +55,7 @@ from photo_pipeline.urls.signed_urls import SIGNATURE
 
 log = structlog.get_logger()
 
-RECHECK_INTERVAL_S: Final = 30.0  # how long a stream can outlive its key
-TOKEN_RECHECK_INTERVAL_S: Final = 2.0  # the streams of an erased owner must end quickly
+RECHECK_INTERVAL_S: Final = 300.0  # a stream is checked this often even if no poll shows a change
 MAX_PROXY_STREAM_S: Final = 900.0  # then a user behind an authenticating proxy must reconnect
 KEY_HEADER: Final = "X-API-Key"
 _BEARER: Final = "bearer"
@@ -83,6 +89,8 @@ class AccessControl:
 ACCESS: Final = web.AppKey("access", AccessControl)
 _CALLER: Final = web.RequestKey("caller", Caller)
 _RECEIVED_AT: Final = web.RequestKey("received_at", datetime)
+_CHECKED_KEYS: Final[web.RequestKey[Sequence[ApiKey]]] = web.RequestKey("checked_keys")
+_TOKEN_DIGEST: Final = web.RequestKey("token_digest", str)
 
 
 def caller_of(request: web.Request) -> Caller:
@@ -138,6 +146,7 @@ def _asks_for_visitor_view(request: web.Request) -> bool:
 
 async def _identify(request: web.Request) -> Caller:
     access = request.app[ACCESS]
+    request[_CHECKED_KEYS] = access.keyring.keys
     if not access.enabled:
         await access.keyless.check(request)
     if token := sent_token(request):
@@ -178,6 +187,7 @@ async def _find_caller(request: web.Request, digest: bytes) -> Caller | None:
     token = await request.app[TOKENS].find(digest.hex())
     if token is None:
         return None
+    request[_TOKEN_DIGEST] = token.digest
     keyring = access.keyring if access.enabled else None
     caller = token_caller(token, keyring)
     # Ask with each request, so that the order of the ban and the token does not matter.
@@ -218,8 +228,13 @@ async def wait_until_refused(request: web.Request) -> bool:
     owner = current_owner()
     loop = asyncio.get_running_loop()
     ends_at = loop.time() + MAX_PROXY_STREAM_S
+    polls = request.app[CREDENTIAL_POLLS]
+    polled_values: dict[Record, object] = {}
+    timeout_s = RECHECK_INTERVAL_S
     while True:
-        await asyncio.sleep(TOKEN_RECHECK_INTERVAL_S if owner else RECHECK_INTERVAL_S)
+        polled_values = polls.expected_values(_credentials(request)) | polled_values
+        await wait_for_change(polled_values, timeout_s)
+        timeout_s = RECHECK_INTERVAL_S
         try:
             caller = await identify(request)
             is_allowed = bool(caller.scopes & accepted_scopes) and caller.owner == owner
@@ -232,7 +247,23 @@ async def wait_until_refused(request: web.Request) -> bool:
         except NotAuthenticatedError:
             return False
         except StoreUnavailableError:
-            log.debug("access.unchecked")  # the next check decides
+            log.debug("access.unchecked")
+            timeout_s = POLL_INTERVAL_S  # no poll reports the same change again
+
+
+def _credentials(request: web.Request) -> Credentials:
+    """Return what the last check of *request* has relied on."""
+    caller = caller_of(request)
+    in_query = request.query.get(TOKEN, "")
+    has_url_token = rule_of(request).by_token and in_query and not in_query.startswith(TOKEN_PREFIX)
+    return Credentials(
+        keys=request[_CHECKED_KEYS],
+        token=request.get(_TOKEN_DIGEST),
+        issuer=caller.name if caller.owner else None,
+        owner=caller.owner,
+        sessions=session_digests(request),
+        upload_url=request.match_info["id"] if has_url_token else None,
+    )
 
 
 @web.middleware

@@ -11,6 +11,7 @@ import structlog
 from aiohttp import web
 
 from photo_pipeline.api.access.control import ACCESS, AccessControl, authorize
+from photo_pipeline.api.access.credential_polls import CREDENTIAL_POLLS, CredentialPolls
 from photo_pipeline.api.access.end_users.owner_slots import OWNER_SLOTS, OwnerSlots, limit_end_users
 from photo_pipeline.api.access.end_users.owner_tokens import IS_BANNED, TOKENS, BanCheck
 from photo_pipeline.api.access.end_users.upload_tokens import KEYRING, UPLOAD_URLS
@@ -71,6 +72,7 @@ def make_app(
     app[TOKENS] = services.stores.tokens
     is_banned: BanCheck = partial(is_restricted_by_ban, services)
     app[IS_BANNED] = is_banned
+    app[CREDENTIAL_POLLS] = CredentialPolls(access.keyring, access.sessions, services.all_stores)
     app[SERVICES] = services
     # Report this process's own changes to the photo cache directly, which works without RabbitMQ.
     services.all_stores.photos.on_change(services.served.note_change)

@@ -1,11 +1,12 @@
 """Pass status hints from RabbitMQ to the clients of this process that follow photos.
 
 A hint says that a photo has changed; its status document is authoritative. So a full inbox may drop
-hints: a stream that sees a gap, or no hint for a while, reads the document.
+hints: a stream that sees a gap reads the document. One task polls the revisions of all followed
+photos, and wakes the clients that have missed a change.
 """
 
 import asyncio
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Final
@@ -14,24 +15,68 @@ import structlog
 
 from photo_pipeline.domain.messages import StatusEvent, StatusHint
 from photo_pipeline.errors import MalformedMessageError
+from photo_pipeline.running.poller import Poller
+from photo_pipeline.storage.photos import Photos, RevisionAndOwner
 
 log = structlog.get_logger()
 
+POLL_INTERVAL_S: Final = 1.0  # longest delay of a change whose hint was lost
 _INBOX_SIZE: Final = 64  # a photo causes about ten hints, or more with retries
 
-Hints = asyncio.Queue[StatusEvent]
+
+class Hints:
+    """The inbox of a client that follows one photo."""
+
+    def __init__(self, photo_id: str, poller: Poller[RevisionAndOwner]) -> None:
+        self._photo_id = photo_id
+        self._poller = poller
+        self._hints: deque[StatusEvent] = deque(maxlen=_INBOX_SIZE)  # drops the oldest hint
+        self._woken = asyncio.Event()
+
+    def add(self, hint: StatusEvent) -> None:
+        self._hints.append(hint)
+        self._woken.set()
+
+    async def next(self, known: RevisionAndOwner, closed: Callable[[], bool]) -> StatusEvent | None:
+        """Wait for the next hint; raise the error of a failed poll.
+
+        Return None if a poll finds that the photo differs from *known*, that its run has ended, or
+        that *closed* is true.
+        """
+        if not self._hints:
+            await self._wait(known, closed)
+        return self._hints.popleft() if self._hints else None
+
+    async def _wait(self, known: RevisionAndOwner, closed: Callable[[], bool]) -> None:
+        failure: Exception | None = None
+
+        def compare(stored: RevisionAndOwner | None) -> None:
+            if stored != known or closed():
+                self._woken.set()
+
+        def fail(error: Exception) -> None:
+            nonlocal failure
+            failure = error
+            self._woken.set()
+
+        self._woken.clear()
+        with self._poller.watching(self._photo_id, compare, fail):
+            await self._woken.wait()
+        if failure:
+            raise failure.with_traceback(None)  # all clients raise the same object
 
 
 class HintRouter:
     """Routes hints to the followers of their photo, and all hints to *listeners*."""
 
-    def __init__(self, *listeners: Callable[[StatusEvent], None]) -> None:
+    def __init__(self, photos: Photos, *listeners: Callable[[StatusEvent], None]) -> None:
+        self._poller = Poller(photos.unfinished, POLL_INTERVAL_S)
         self._listeners = listeners
         self._followers: defaultdict[str, set[Hints]] = defaultdict(set)
 
     @contextmanager
     def subscribe(self, photo_id: str) -> Iterator[Hints]:
-        inbox: Hints = asyncio.Queue(_INBOX_SIZE)
+        inbox = Hints(photo_id, self._poller)
         followers = self._followers[photo_id]
         followers.add(inbox)
         try:
@@ -51,6 +96,4 @@ class HintRouter:
             for listener in self._listeners:
                 listener(change)
             for inbox in self._followers.get(change.photo_id, ()):
-                if inbox.full():
-                    inbox.get_nowait()  # drop the oldest hint
-                inbox.put_nowait(change)
+                inbox.add(change)

@@ -5,24 +5,21 @@ the status document, then forwards hints by their revision. It reads the documen
 revision is missing. So lost hints do no harm, and a client can resume at any replica.
 """
 
-import asyncio
 from collections.abc import AsyncIterator, Callable
-from contextlib import suppress
 from typing import Final
 
 from photo_pipeline.api.streaming.frames import Frame, change_frame, snapshot_frame
 from photo_pipeline.api.streaming.hints import Hints
-from photo_pipeline.domain.messages import StatusEvent, status_events
+from photo_pipeline.domain.messages import status_events
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.status import TERMINAL, WITHOUT_STATUS
 from photo_pipeline.errors import InvalidRequestError
-from photo_pipeline.storage.photos import ScopedPhotos
+from photo_pipeline.storage.photos import RevisionAndOwner, ScopedPhotos
 from photo_pipeline.text.user_input import clean
 from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 HEARTBEAT_S: Final = 20.0
 SEND_TIMEOUT_S: Final = 10.0  # a client that accepts no data for this long is dropped
-POLL_INTERVAL_S: Final = 2.0  # longest delay of a change whose hint was lost
 _MAX_REVISION_DIGITS: Final = 9
 
 
@@ -67,7 +64,9 @@ async def stream_photo(
             client_revision = change.revision
         if run_has_ended or closed():
             return
-        hint = await next_hint(inbox, POLL_INTERVAL_S)
+        hint = await inbox.next(RevisionAndOwner(client_revision, photo.owner), closed)
+        if closed():
+            return
         # Use the hint only if it leaves no gap and the owner is the same. After a change of owner,
         # only the store knows whether the client may still follow.
         if hint is not None and hint.revision <= client_revision + 1 and hint.owner == photo.owner:
@@ -79,11 +78,3 @@ async def stream_photo(
             photo = await photos.get(photo_id)
             changes = status_events(photo, client_revision)
             run_has_ended = photo.status in TERMINAL
-
-
-async def next_hint(inbox: Hints, timeout_s: float) -> StatusEvent | None:
-    """Return the next hint, or None after *timeout_s* or POLL_INTERVAL_S, whichever is shorter."""
-    with suppress(TimeoutError):
-        async with asyncio.timeout(min(timeout_s, POLL_INTERVAL_S)):
-            return await inbox.get()
-    return None

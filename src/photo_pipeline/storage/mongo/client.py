@@ -116,9 +116,10 @@ async def find_all(
     *,
     sort: Order = None,
     limit: int | None = None,
+    hint: Order = None,
 ) -> list[Document]:
     size = limit or 0  # 0 means no limit, and the server's batch size
-    cursor = collection.find(query, fields, sort=sort, limit=size, batch_size=size)
+    cursor = collection.find(query, fields, sort=sort, limit=size, batch_size=size, hint=hint)
     with mongo_errors():
         return await cursor.to_list(limit)
 

@@ -20,13 +20,13 @@ from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.access.proxies import TrustedProxies, parse_group_scopes
 from photo_pipeline.api.endpoints.streams import server_sent_events, websocket
-from photo_pipeline.api.streaming import one_photo
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.urls.public_url import PublicUrl
 from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.photo_lifecycle import PhotoLifecycle
 from support.pipeline import World
+from support.polling import poll_quickly
 from support.readiness import until_readiness
 from support.waiting import DEADLINE_S
 
@@ -220,8 +220,7 @@ async def test_a_path_prefix_changes_no_rule(path: str) -> None:
 
 
 async def test_events_end_with_their_key(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(control, "RECHECK_INTERVAL_S", 0.01)
-    monkeypatch.setattr(one_photo, "POLL_INTERVAL_S", 0.01)
+    poll_quickly(monkeypatch)
     allowed, world = access(), World(mongodb=True)
     photo = await PhotoLifecycle.begin(world.photos)
     async with (
@@ -236,7 +235,7 @@ async def test_events_end_with_their_key(monkeypatch: pytest.MonkeyPatch) -> Non
 
 @pytest.mark.parametrize("path", ["/ws", "/ws/{id}"])
 async def test_a_websocket_ends_with_its_key(monkeypatch: pytest.MonkeyPatch, path: str) -> None:
-    monkeypatch.setattr(control, "RECHECK_INTERVAL_S", 0.01)
+    poll_quickly(monkeypatch)
     allowed, world = access(), World(mongodb=True)
     photo = await PhotoLifecycle.begin(world.photos)
     async with (
@@ -265,7 +264,7 @@ async def test_stream_of_a_proxy_user_ends_for_reauthentication(
 
     monkeypatch.setattr(websocket, "wait_until_refused", refuse_after_the_snapshot)
     monkeypatch.setattr(server_sent_events, "wait_until_refused", refuse_after_the_snapshot)
-    monkeypatch.setattr(one_photo, "POLL_INTERVAL_S", 0.01)
+    poll_quickly(monkeypatch)
     allowed, world = access("127.0.0.1", groups=STAFF), World()
     world.photos.page = AsyncMock(return_value=[])  # the fake has no queries
     photo = await PhotoLifecycle.begin(world.photos)
@@ -290,6 +289,7 @@ async def test_stream_outlasts_an_outage_of_the_session_store(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(control, "RECHECK_INTERVAL_S", 0.001)
+    monkeypatch.setattr(control, "POLL_INTERVAL_S", 0.001)
     allowed = access()
     digest = allowed.keyring.keys[0].digest.hex()
     # The connection, then three rechecks; the last one finds that the session has ended.

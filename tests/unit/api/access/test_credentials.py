@@ -262,7 +262,7 @@ class Rechecks:
 
 @pytest.fixture
 def rechecks(monkeypatch: pytest.MonkeyPatch) -> Rechecks:
-    """Count rechecks. Each test shortens the one interval that must apply to its stream."""
+    """Recheck streams all the time, and count the rechecks."""
     rechecks = Rechecks(asyncio.Queue())
     identify = control.identify
 
@@ -271,8 +271,7 @@ def rechecks(monkeypatch: pytest.MonkeyPatch) -> Rechecks:
         return await identify(request)
 
     monkeypatch.setattr(control, "identify", counting)
-    monkeypatch.setattr(control, "RECHECK_INTERVAL_S", 3600)
-    monkeypatch.setattr(control, "TOKEN_RECHECK_INTERVAL_S", 3600)
+    monkeypatch.setattr(control, "RECHECK_INTERVAL_S", 0.001)
     return rechecks
 
 
@@ -284,7 +283,6 @@ def rechecks(monkeypatch: pytest.MonkeyPatch) -> Rechecks:
 async def test_stream_ends_when_its_key_may_do_less(
     operator, access, rechecks, monkeypatch, scope, limits
 ) -> None:
-    monkeypatch.setattr(control, "RECHECK_INTERVAL_S", 0.001)
     monkeypatch.setattr(control, "MAX_PROXY_STREAM_S", 0)
     async with operator.stream("/ws") as socket:
         assert await rechecks.outcome(socket) is None
@@ -293,9 +291,8 @@ async def test_stream_ends_when_its_key_may_do_less(
 
 
 @WITHOUT_KEYS
-async def test_owners_stream_ends_with_the_session(operator, rechecks, monkeypatch) -> None:
+async def test_owners_stream_ends_with_the_session(operator, rechecks) -> None:
     """Without its session, the browser is anybody, who has the scope but is not the owner."""
-    monkeypatch.setattr(control, "TOKEN_RECHECK_INTERVAL_S", 0.001)
     browser = await (await operator.token("ada")).session()
     async with browser.stream("/ws") as socket:
         assert await rechecks.outcome(socket) is None
@@ -303,23 +300,18 @@ async def test_owners_stream_ends_with_the_session(operator, rechecks, monkeypat
         assert await rechecks.outcome(socket) == WSCloseCode.POLICY_VIOLATION
 
 
-async def test_upload_url_keeps_its_stream_open(
-    operator, stranger, world, rechecks, monkeypatch
-) -> None:
-    monkeypatch.setattr(control, "RECHECK_INTERVAL_S", 0.001)
+async def test_upload_url_keeps_its_stream_open(operator, stranger, world, rechecks) -> None:
     photo_id, query = await direct_upload(operator, world)
     async with stranger.stream(f"/ws/{photo_id}?{query}") as socket:
         assert await rechecks.outcome(socket) is None
 
 
-async def test_person_need_not_reconnect_early(stranger, rechecks, monkeypatch) -> None:
-    monkeypatch.setattr(control, "RECHECK_INTERVAL_S", 0.001)
+async def test_person_need_not_reconnect_early(stranger, rechecks) -> None:
     async with stranger.http.ws_connect(f"{stranger.url}/ws", headers=PERSON) as socket:
         assert await rechecks.outcome(socket) is None
 
 
 async def test_token_from_a_person_need_not_reconnect(stranger, rechecks, monkeypatch) -> None:
-    monkeypatch.setattr(control, "TOKEN_RECHECK_INTERVAL_S", 0.001)
     monkeypatch.setattr(control, "MAX_PROXY_STREAM_S", 0)
     ada = await token_of_person(stranger)
     async with ada.stream("/ws") as socket:

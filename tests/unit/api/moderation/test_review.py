@@ -180,7 +180,7 @@ async def test_undo_during_a_run_waits_for_detection(client: Client, world: Worl
 async def test_rejection_does_not_end_the_status_stream(client: Client, world: World) -> None:
     photo = await _upload(world, _preset(), run=False)
     assert await _decide(client, photo, "reject") == 200
-    with HintRouter().subscribe(photo.id) as inbox:
+    with HintRouter(world.photos).subscribe(photo.id) as inbox:
         frames = stream_photo(world.photos, inbox, photo.id, photo.revision)
         await anext(frames)
         await world.run()

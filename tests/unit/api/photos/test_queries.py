@@ -1,9 +1,9 @@
 """Query strings and small bodies: what is refused, and how lenient parsing is."""
 
+import asyncio
 import gzip
 from datetime import UTC, datetime, timedelta
 from typing import Any
-from unittest.mock import AsyncMock
 
 import pytest
 from yarl import URL
@@ -14,8 +14,11 @@ from photo_pipeline.api.services.search.photo_choice import SHOWN_IDS
 from photo_pipeline.domain.photo import PhotoError, first_id
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.running import poller
 from support.api import Client
 from support.pipeline import World, make_photo
+from support.polling import poll_quickly
+from support.waiting import DEADLINE_S, until
 
 pytestmark = pytest.mark.mongodb
 
@@ -220,33 +223,26 @@ async def test_long_poll_returns_before_proxy_timeouts(
 ) -> None:
     assert status.MAX_POLL_S < 50
     monkeypatch.setattr(status, "MAX_POLL_S", 0.1)
-    next_hint = AsyncMock(wraps=status.next_hint)
-    monkeypatch.setattr(status, "next_hint", next_hint)
+    monkeypatch.setattr(poller, "align_to_tick", lambda _: 3600)
     photo = make_photo()
     await world.photos.become(photo)
-    async with client.get(f"/status/{photo.id}?wait=60") as response:
+    async with asyncio.timeout(DEADLINE_S), client.get(f"/status/{photo.id}?wait=60") as response:
         assert (await response.json())["status"] == "queued"
-    waits_s = [call.args[1] for call in next_hint.await_args_list]
-    assert all(wait_s <= status.MAX_POLL_S for wait_s in waits_s)
 
 
 async def test_long_poll_returns_when_the_replica_stops(
     world: World, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    stopping = client.app[SERVICES].stopping
-
-    async def stop_during_the_wait(_: object, wait_s: float) -> None:
-        assert not stopping.is_set(), "the poll continues to wait"
-        assert wait_s <= status.STOP_CHECK_INTERVAL_S
-        stopping.set()
-
-    monkeypatch.setattr(status, "next_hint", stop_during_the_wait)
+    poll_quickly(monkeypatch)
+    services = client.app[SERVICES]
     photo = make_photo()
     await world.photos.become(photo)
-    async with client.get(f"/status/{photo.id}?wait=60") as response:
+    polling = asyncio.ensure_future(client.get(f"/status/{photo.id}?wait=60"))
+    await until(lambda: bool(services.hint_router._poller._watchers))
+    services.stopping.set()
+    async with await asyncio.wait_for(polling, DEADLINE_S) as response:
         assert response.status == 200
         assert (await response.json())["status"] == "queued"
-    assert stopping.is_set()
 
 
 async def test_a_problem_has_a_valid_uri_as_instance(client: Client) -> None:

@@ -21,7 +21,7 @@ from photo_pipeline.api.endpoints.streams.websocket import stream_all, stream_st
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.streaming import change_feed, one_photo
 from photo_pipeline.api.streaming.change_feed import ChangeFeed, running_change_feed
-from photo_pipeline.api.streaming.hints import HintRouter
+from photo_pipeline.api.streaming.hints import HintRouter, Hints
 from photo_pipeline.api.streaming.summaries import RecentSummaries
 from photo_pipeline.domain.messages import StatusEvent, status_hint
 from photo_pipeline.domain.photo import Photo, utc_now
@@ -29,6 +29,7 @@ from photo_pipeline.errors import StoreUnavailableError
 from support.api import Client, partial_app
 from support.fakes.photos import FakePhotos
 from support.photo_lifecycle import REVISIONS, PhotoLifecycle
+from support.polling import poll_quickly
 from support.waiting import DEADLINE_S, until
 
 
@@ -56,13 +57,15 @@ def photos() -> FailingPhotos:
 
 
 @pytest.fixture
-async def client(photos: FailingPhotos) -> AsyncIterator[Client]:
+async def client(photos: FailingPhotos, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Client]:
+    for endpoint in (websocket, server_sent_events):  # this application has no access control
+        monkeypatch.setattr(endpoint, "wait_until_refused", lambda _: asyncio.Event().wait())
     async with running_change_feed(photos) as feed:
         app = partial_app(
             photos=photos,
             change_feed=feed,
             summaries=cache(partial(RecentSummaries, photos)),
-            hint_router=HintRouter(feed.offer),
+            hint_router=HintRouter(photos, feed.offer),
             stopping=asyncio.Event(),
         )
         app.router.add_get("/ws", stream_all.handler)
@@ -147,7 +150,7 @@ async def test_events_send_pings(
 async def test_events_end_when_the_replica_stops(
     client: Client, photos: FailingPhotos, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(one_photo, "POLL_INTERVAL_S", 0.01)
+    poll_quickly(monkeypatch)
     photo = await PhotoLifecycle.begin(photos)
     async with client.get(f"/events/{photo.id}?since=0") as response:
         await response.content.readuntil(b"id: 1\n")
@@ -169,7 +172,7 @@ async def test_events_are_empty_for_a_client_that_resumes_while_the_store_fails(
 async def test_events_unsubscribe_after_a_disconnect(
     client: Client, photos: FailingPhotos, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(one_photo, "POLL_INTERVAL_S", 0.01)
+    poll_quickly(monkeypatch)
     monkeypatch.setattr(server_sent_events, "HEARTBEAT_S", 3600)  # a ping would notice it too
     photo = await PhotoLifecycle.begin(photos)
     response = await client.get(f"/events/{photo.id}")
@@ -198,7 +201,7 @@ async def test_websocket_closes_with_1001_while_the_replica_stops(
 async def test_websocket_closes_with_1013_when_the_store_fails(
     client: Client, photos: FailingPhotos, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(one_photo, "POLL_INTERVAL_S", 0.01)
+    poll_quickly(monkeypatch)
     photo = await PhotoLifecycle.begin(photos)
     async with client.ws_connect(f"/ws/{photo.id}") as socket_:
         await socket_.receive_json()
@@ -310,7 +313,10 @@ async def test_streams_drop_a_client_that_reads_nothing(
         ]
 
     def is_waiting() -> bool:
-        return any(inbox._getters for inbox in inboxes())
+        return any(
+            inbox._woken._waiters if isinstance(inbox, Hints) else inbox._getters
+            for inbox in inboxes()
+        )
 
     def is_dropped() -> bool:
         return not inboxes() and not client.server.handler.connections

@@ -7,7 +7,6 @@ from typing import Any
 import pytest
 from aiohttp import ClientResponse, FormData, WSCloseCode, web
 
-from photo_pipeline.api.access import control
 from photo_pipeline.api.access.api_keys.keys import Keyring, key_line, make_key, parse_keys
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
@@ -17,6 +16,7 @@ from photo_pipeline.storage.mongo.access.credentials import EXPIRED_URL_RETENTIO
 from support.api import PHOTO, Client, api_over
 from support.fakes.stores import FakeSessions, FakeUploadUrls
 from support.pipeline import World
+from support.polling import poll_quickly
 from support.waiting import DEADLINE_S
 
 KEY = make_key()
@@ -111,7 +111,7 @@ async def test_a_websocket_lasts_as_long_as_the_token(
         return await FakeUploadUrls.find(store, photo_id)
 
     monkeypatch.setattr(store, "find", find)
-    monkeypatch.setattr(control, "RECHECK_INTERVAL_S", 0.01)
+    poll_quickly(monkeypatch)
     async with client.ws_connect(created["links"]["stream"]) as socket:
         assert (await socket.receive_json())["type"] == "snapshot"
         for _ in range(4):  # the first at the start

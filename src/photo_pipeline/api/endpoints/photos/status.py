@@ -1,6 +1,7 @@
 """Read the status document of a photo, or wait for the outcome."""
 
 import asyncio
+from contextlib import suppress
 from dataclasses import replace
 from hashlib import sha256
 from typing import Annotated, Final
@@ -18,7 +19,6 @@ from photo_pipeline.api.contract.parts import EXAMPLES, ID, NO_CACHE, PHOTOS, he
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.search.visitor_search import ViewQuery, require_public
-from photo_pipeline.api.streaming.one_photo import next_hint
 from photo_pipeline.domain.document import StatusDocument, may_sign, status_document
 from photo_pipeline.domain.photo import Photo, Removal
 from photo_pipeline.domain.removal.trash import as_if_restored
@@ -28,10 +28,10 @@ from photo_pipeline.domain.views.visitor import visitor_photo
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_query
+from photo_pipeline.storage.photos import RevisionAndOwner
 from photo_pipeline.text.user_input import parse_seconds
 from photo_pipeline.urls.public_url import PublicUrl
 
-STOP_CHECK_INTERVAL_S: Final = 1.0  # how late a long poll notices that this replica is stopping
 MAX_WAIT_S: Final = 60.0  # the largest ``wait`` that is accepted
 MAX_POLL_S: Final = 45.0
 """A long poll returns within this time. Otherwise a client gets 504 from its proxy: nginx and the
@@ -118,16 +118,21 @@ async def _wait_for_outcome(request: web.Request, photo_id: str, wait_s: float) 
     services = request.app[SERVICES]
     loop = asyncio.get_running_loop()
     deadline = loop.time() + min(wait_s, MAX_POLL_S)
+
+    def interrupted() -> bool:
+        client_disconnected = request.transport is None
+        return services.stopping.is_set() or client_disconnected
+
     # Subscribe before reading, so that no change is missed between the two.
     with services.hint_router.subscribe(photo_id) as inbox:
         while True:
             photo = await services.stores.photos.get(photo_id)
             left = deadline - loop.time()
-            client_disconnected = request.transport is None
-            interrupted = services.stopping.is_set() or client_disconnected
-            if photo.status in TERMINAL or left <= 0 or interrupted:
+            if photo.status in TERMINAL or left <= 0 or interrupted():
                 return photo
-            await next_hint(inbox, min(left, STOP_CHECK_INTERVAL_S))
+            with suppress(TimeoutError):
+                async with asyncio.timeout(left):
+                    await inbox.next(RevisionAndOwner(photo.revision, photo.owner), interrupted)
 
 
 @Endpoint("GET /photos/{id}", get_status.access, PHOTOS)

@@ -100,6 +100,8 @@ async def _send(
                 ended,
                 public_url=public_url_for(request),
             ):
+                if refused.done():
+                    break
                 await response.send(frame.text, id=str(frame.revision))
     except (TimeoutError, ConnectionError, errors.UnknownPhotoError) as error:
         log.debug("stream.gone", error=str(error) or type(error).__name__)

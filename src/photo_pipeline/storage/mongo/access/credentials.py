@@ -1,11 +1,11 @@
 """Store the credentials that expire: tokens, sessions, upload URLs and download links."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Final
 
 from pydantic import BaseModel, Field
-from pymongo import IndexModel
+from pymongo import ASCENDING, IndexModel
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.mongo import client
@@ -87,6 +87,10 @@ class MongoTokens:
         found = await _find_unexpired(self._collection, digest, "expires_at", timedelta())
         return None if found is None else StoredToken.model_validate(found)
 
+    async def existing(self, digests: Sequence[str]) -> Mapping[str, bool]:
+        """Return True for each token that ``find`` would return."""
+        return await _existing(self._collection, digests, "expires_at", timedelta())
+
 
 class MongoSessions:
     """Maps browser sessions to API keys, both by their hashes."""
@@ -114,6 +118,10 @@ class MongoSessions:
         """Return the key of a session, or None if it has ended."""
         found = await _find_unexpired(self._collection, session, "created_at", SESSION_LIFETIME)
         return None if found is None else str(found["key"])
+
+    async def existing(self, sessions: Sequence[str]) -> Mapping[str, bool]:
+        """Return True for each session that has not ended."""
+        return await _existing(self._collection, sessions, "created_at", SESSION_LIFETIME)
 
     async def end(self, session: str) -> None:
         """End a session; without effect if it has ended already."""
@@ -144,6 +152,10 @@ class MongoUploadUrls:
         )
         return None if found is None else StoredUploadUrl.model_validate(found)
 
+    async def existing(self, photo_ids: Sequence[str]) -> Mapping[str, bool]:
+        """Return True for each upload URL that ``find`` would return."""
+        return await _existing(self._collection, photo_ids, "expires_at", EXPIRED_URL_RETENTION)
+
 
 class MongoDownloads:
     """The downloads in the collection ``downloads``."""
@@ -170,5 +182,18 @@ class MongoDownloads:
 async def _find_unexpired(
     collection: client.Collection, id_: str, field: str, lifetime: timedelta
 ) -> client.Document | None:
+    return await client.find_one(collection, {"_id": id_, **_unexpired(field, lifetime)})
+
+
+async def _existing(
+    collection: client.Collection, ids: Sequence[str], field: str, lifetime: timedelta
+) -> Mapping[str, bool]:
+    matching = {"_id": {"$in": list(ids)}, **_unexpired(field, lifetime)}
+    by_id = [("_id", ASCENDING)]
+    found = await client.find_all(collection, matching, ["_id"], limit=len(ids), hint=by_id)
+    return {each["_id"]: True for each in found}
+
+
+def _unexpired(field: str, lifetime: timedelta) -> client.Document:
     # MongoDB removes expired documents only about once a minute.
-    return await client.find_one(collection, {"_id": id_, field: {"$gt": utc_now() - lifetime}})
+    return {field: {"$gt": utc_now() - lifetime}}

@@ -111,6 +111,12 @@ class MongoOwners:
         """Return whether there is an *owner*, whose daily limit was set to 0."""
         return owner is not None and await self.max_per_day(owner) == 0
 
+    async def daily_limits(self, owners: Sequence[str]) -> Mapping[str, int]:
+        """Return ``max_per_day`` for those *owners* who have this limit."""
+        limited = {"_id": {"$in": list(owners)}, "max_per_day": {"$ne": None}}
+        found = await client.find_all(self._collection, limited, ["max_per_day"], limit=len(owners))
+        return {each["_id"]: each["max_per_day"] for each in found}
+
     async def check_quota(self, owner: str, size: int, added: int = 1) -> None:
         """Raise QuotaExceededError if the owner has no room for *added* photos and *size* bytes.
 
