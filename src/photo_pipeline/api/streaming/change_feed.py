@@ -2,24 +2,24 @@
 
 A hint is a RabbitMQ message that announces a change; it may be lost. One task per process merges
 hints into a complete sequence for each photo. It reads the status document when a revision is
-missing, and regularly sweeps MongoDB for changes whose hint was lost. Each client has a bounded
-inbox. A client that does not keep up is disconnected, and can resume.
+missing, and regularly sweeps MongoDB for changes whose hint was lost. While all clients have
+tokens, it reads only their owners' photos. Each client has a bounded inbox. A client that does not
+keep up is disconnected, and can resume.
 """
 
 import asyncio
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager, suppress
 from datetime import timedelta
 from typing import Final
 
 import structlog
 from cachetools import FIFOCache
-from pydantic import ValidationError
 
 from photo_pipeline.api.access.end_users.owner_scope import current_owner
 from photo_pipeline.domain.messages import StatusEvent, status_events
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.errors import RetryableError, UnknownPhotoError
+from photo_pipeline.errors import RetryableError
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.storage.photos import Photos
 
@@ -31,6 +31,7 @@ OVERLAP: Final = timedelta(seconds=10)
 """Each sweep overlaps the previous one by this much. The clocks of workers may differ, and a change
 becomes visible only some time after its timestamp."""
 
+_MAX_BATCH: Final = 50  # status documents in one read; more would delay other tasks
 _MAX_HINTS: Final = 10_000  # further hints are dropped; a sweep then finds their changes
 _INBOX_SIZE: Final = 1000  # changes waiting for one client: about a minute of a busy service
 _MAX_CACHED: Final = 100_000  # photos whose delivered revision is remembered
@@ -49,7 +50,7 @@ class ChangeFeed:
     def __init__(self, photos: Photos) -> None:
         self._photos = photos
         self._hints: asyncio.Queue[StatusEvent] = asyncio.Queue(_MAX_HINTS)
-        self._inboxes: dict[Inbox, str | None] = {}  # with the token's owner; None sees all photos
+        self._inboxes: dict[str | None, set[Inbox]] = {}  # by the token's owner; None sees all
         self._delivered: FIFOCache[str, int] = FIFOCache(_MAX_CACHED)  # revision by photo id
         self._complete_until = utc_now()  # all changes in MongoDB by then have been delivered
 
@@ -60,14 +61,19 @@ class ChangeFeed:
             self._delivered.clear()
             self._complete_until = utc_now()
         inbox: Inbox = asyncio.Queue(_INBOX_SIZE + 1)  # one more for the final None
-        self._inboxes[inbox] = current_owner()
+        owner = current_owner()
+        self._inboxes.setdefault(owner, set()).add(inbox)
         try:
             yield inbox
         finally:
-            self._inboxes.pop(inbox, None)
+            self._remove(inbox, owner)
+
+    def has_client_for(self, owner: str | None) -> bool:
+        """Return whether a client gets the changes of the photos of *owner*."""
+        return None in self._inboxes or owner in self._inboxes
 
     def offer(self, hint: StatusEvent) -> None:
-        if self._inboxes:
+        if self.has_client_for(hint.owner):
             with suppress(asyncio.QueueFull):
                 self._hints.put_nowait(hint)
 
@@ -103,7 +109,7 @@ class ChangeFeed:
                 await asyncio.sleep(0)
 
     async def _merge(self, hint: StatusEvent) -> None:
-        if not self._inboxes:
+        if not self.has_client_for(hint.owner):
             return
         delivered_revision = self._delivered.get(hint.photo_id)  # None if unknown
         if delivered_revision is None and hint.revision == 1:  # a new photo has no earlier change
@@ -114,7 +120,7 @@ class ChangeFeed:
             self._deliver([hint])
         else:
             # Earlier changes may be missing, so read them from the status document.
-            await self._catch_up(hint.photo_id, hint.revision)
+            await self._catch_up([hint.photo_id], hint.revision)
 
     async def _sweep(self) -> None:
         """Deliver recent changes whose hint did not arrive."""
@@ -122,23 +128,24 @@ class ChangeFeed:
             return
         started = utc_now()
         since = self._complete_until - OVERLAP
-        async for photo_id, revision in self._photos.revisions_since(since):
-            if self._delivered.get(photo_id, 0) < revision:
-                await self._catch_up(photo_id)
+        owners = None if None in self._inboxes else tuple(filter(None, self._inboxes))
+        photo_ids = [
+            photo_id
+            async for photo_id, revision in self._photos.revisions_since(since, owners=owners)
+            if self._delivered.get(photo_id, 0) < revision
+        ]
+        for start in range(0, len(photo_ids), _MAX_BATCH):
+            await self._catch_up(photo_ids[start : start + _MAX_BATCH])
         self._complete_until = started
 
-    async def _catch_up(self, photo_id: str, hinted_revision: int | None = None) -> None:
-        """Read the status document, and deliver the changes after the delivered revision."""
-        try:
-            photo = await self._photos.get(photo_id)
-        except UnknownPhotoError:
-            return
-        except ValidationError as error:  # skip it, so that the other photos continue
-            log.error("hub.unreadable", photo_id=photo_id, error=str(error))
-            return
-        delivered_revision = self._delivered_revision(photo, hinted_revision)
-        self._deliver(status_events(photo, delivered_revision))
-        self._remember(photo_id, photo.revision)
+    async def _catch_up(self, photo_ids: Sequence[str], hinted_revision: int | None = None) -> None:
+        """Read the status documents, and deliver the changes after the delivered revisions."""
+        photos = await self._photos.get_all(photo_ids)
+        # Keep the order of the changes, because a client resumes from the latest that it has seen.
+        for photo in sorted(photos, key=lambda photo: photo_ids.index(photo.id)):
+            delivered_revision = self._delivered_revision(photo, hinted_revision)
+            self._deliver(status_events(photo, delivered_revision))
+            self._remember(photo.id, photo.revision)
 
     def _delivered_revision(self, photo: Photo, hinted_revision: int | None) -> int:
         """Return the last revision of *photo* that clients have, or do not need.
@@ -160,13 +167,18 @@ class ChangeFeed:
     def _deliver(self, changes: list[StatusEvent]) -> None:
         for change in changes:
             self._remember(change.photo_id, change.revision)
-            recipients = (None, change.owner)  # clients without a token, and the photo's owner
-            inboxes = [inbox for inbox, owner in self._inboxes.items() if owner in recipients]
-            for inbox in inboxes:
-                inbox.put_nowait(change)
-                if inbox.qsize() == _INBOX_SIZE:  # the client is too slow: end its stream
-                    del self._inboxes[inbox]
-                    inbox.put_nowait(None)
+            for owner in {None, change.owner}:  # clients without a token, and the photo's owner
+                for inbox in list(self._inboxes.get(owner, ())):
+                    inbox.put_nowait(change)
+                    if inbox.qsize() == _INBOX_SIZE:  # the client is too slow: end its stream
+                        self._remove(inbox, owner)
+                        inbox.put_nowait(None)
+
+    def _remove(self, inbox: Inbox, owner: str | None) -> None:
+        inboxes = self._inboxes.get(owner, set())
+        inboxes.discard(inbox)
+        if not inboxes:
+            self._inboxes.pop(owner, None)
 
     def _remember(self, photo_id: str, revision: int) -> None:
         self._delivered[photo_id] = max(revision, self._delivered.get(photo_id, 0))

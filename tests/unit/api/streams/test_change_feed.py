@@ -3,9 +3,12 @@
 import asyncio
 import random
 from collections import defaultdict
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
+from contextlib import ExitStack, contextmanager
 from datetime import datetime, timedelta
 from functools import partial
+from typing import Any
+from unittest.mock import patch
 
 import pytest
 from cachetools import FIFOCache
@@ -17,7 +20,7 @@ from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import StoreUnavailableError
 from support.fakes.photos import FakePhotos
 from support.photo_lifecycle import REVISIONS, PhotoLifecycle
-from support.pipeline import make_photo
+from support.pipeline import World, make_photo
 from support.waiting import DEADLINE_S, until
 
 
@@ -33,9 +36,11 @@ class WatchedPhotos(FakePhotos):
         self._read()
         return await super().get(photo_id)
 
-    async def revisions_since(self, since: datetime) -> AsyncIterator[tuple[str, int]]:
+    async def revisions_since(
+        self, since: datetime, **owners: Any
+    ) -> AsyncIterator[tuple[str, int]]:
         self._read()
-        async for found in super().revisions_since(since):
+        async for found in super().revisions_since(since, **owners):
             yield found
 
     def _read(self) -> None:
@@ -273,12 +278,62 @@ async def test_too_many_hints_are_found_by_a_sweep(
     assert _revisions(events) == {story.id: _all() for story in stories}
 
 
-async def test_an_unreadable_photo_is_skipped(
-    quick: None, photos: WatchedPhotos, feed: ChangeFeed
+@pytest.mark.mongodb
+async def test_an_unreadable_photo_is_skipped(quick: None, world: World) -> None:
+    await PhotoLifecycle.begin(world.photos)
+    await world.photos.database["photos"].update_one({}, {"$set": {"bytes": "many"}})
+    async with running_change_feed(world.photos) as feed:
+        with feed.subscribe() as inbox:
+            story = await PhotoLifecycle.begin(world.photos)
+            await story.turns()
+            assert _revisions(await _take(inbox, REVISIONS)) == {story.id: _all()}
+
+
+@contextmanager
+def _subscribed(feed: ChangeFeed, owner: str) -> Iterator[Inbox]:
+    with ExitStack() as stack:
+        with patch.object(change_feed, "current_owner", lambda: owner):
+            inbox = stack.enter_context(feed.subscribe())
+        yield inbox
+
+
+@pytest.mark.mongodb
+@pytest.mark.parametrize("with_hints", [True, False], ids=["hints", "sweeps"])
+async def test_owners_get_only_their_changes_and_a_key_gets_all(
+    quick: None, world: World, with_hints: bool
 ) -> None:
-    broken = await PhotoLifecycle.begin(photos)
-    with feed.subscribe() as inbox:
-        photos._documents[broken.id]["bytes"] = "many"
-        story = await PhotoLifecycle.begin(photos)
-        await story.turns()
-        assert _revisions(await _take(inbox, REVISIONS)) == {story.id: _all()}
+    async def finish_photos(feed: ChangeFeed) -> dict[str | None, str]:
+        ids = {}
+        for owner in (None, "cy", "ben", "ada"):
+            story = await PhotoLifecycle.begin(world.photos, make_photo(owner=owner))
+            ids[owner] = story.id
+            for hint in await story.turns():
+                if with_hints:
+                    feed.offer(hint)
+        return ids
+
+    async with running_change_feed(world.photos) as feed:
+        with _subscribed(feed, "ada") as of_ada, _subscribed(feed, "ben") as of_ben:
+            ids = await finish_photos(feed)
+            assert _revisions(await _take(of_ada, REVISIONS)) == {ids["ada"]: _all()}
+            assert _revisions(await _take(of_ben, REVISIONS)) == {ids["ben"]: _all()}
+            assert set(feed._delivered) == {ids["ada"], ids["ben"]}  # no other photo was read
+            with feed.subscribe() as of_key:
+                others = _revisions(await _take(of_key, 2 * REVISIONS))
+            assert others == {ids[None]: _all(), ids["cy"]: _all()}
+            assert of_ada.empty()
+            assert of_ben.empty()
+
+
+@pytest.mark.mongodb
+async def test_owner_who_joins_later_misses_no_change(quick: None, world: World) -> None:
+    story = await PhotoLifecycle.begin(world.photos, make_photo(owner="ada"))
+    async with running_change_feed(world.photos) as feed:
+        with _subscribed(feed, "ben"):
+            with _subscribed(feed, "ada") as inbox:
+                await _take(inbox, 1)
+            feed.offer(await story.turn())
+            await until(partial(_swept, feed, utc_now()))
+            with _subscribed(feed, "ada") as inbox:
+                feed.offer(await story.turn())
+                assert _revisions(await _take(inbox, 2)) == {story.id: [2, 3]}

@@ -308,7 +308,7 @@ async def test_streams_drop_a_client_that_reads_nothing(
 
     def inboxes() -> list[Any]:
         return [
-            *app[SERVICES].change_feed._inboxes,
+            *chain(*app[SERVICES].change_feed._inboxes.values()),
             *chain(*app[SERVICES].hint_router._followers.values()),
         ]
 
@@ -339,7 +339,7 @@ async def test_websocket_closes_with_1013_when_the_client_is_too_slow(
         await socket_.receive_json()
         await photo.turns()
         # More events at once than fit, as if the client had been slow.
-        await feed._catch_up(photo.id)
+        await feed._catch_up([photo.id])
         found = [message async for message in socket_]
         assert [json.loads(m.data)["revision"] for m in found] == [2, 3]
         assert socket_.close_code == 1013

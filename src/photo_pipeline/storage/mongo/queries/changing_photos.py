@@ -2,8 +2,8 @@
 
 A query is no snapshot: MongoDB lets writes interrupt it. Most indexes of photos contain the status,
 so a photo can move within the index, and the query then skips or repeats it. In the index of
-``updated_at``, photos only move forward, so a second query finds the changed photos there. The read
-concern "snapshot" would need a replica set.
+``updated_at``, photos only move forward, so a second query finds the changed photos there, or
+in an owner's index without the status. The read concern "snapshot" would need a replica set.
 """
 
 from collections.abc import Sequence
@@ -24,11 +24,11 @@ from photo_pipeline.storage.mongo.client import (
     mongo_errors,
 )
 from photo_pipeline.storage.mongo.queries.photo_indexes import BAD_HINT
+from photo_pipeline.storage.mongo.queries.recent_changes import BY_CHANGE, smaller_index
 
 _LONGEST_WRITE: Final = timedelta(milliseconds=TIMEOUT_MS)  # ``updated_at`` is set before a write
 _IDS_PER_BATCH: Final = 5000
 
-_BY_CHANGE: Final = [("updated_at", ASCENDING)]
 _BY_ID: Final = [("_id", ASCENDING)]
 
 _Sort = Sequence[tuple[str, int]]
@@ -41,13 +41,16 @@ async def find_photos(
     *,
     sort: _Sort,
     limit: int,
+    changes_index: _Sort | None = None,
 ) -> list[Document]:
     """Return the first *limit* photos that match *query*.
 
-    The fields of *sort* must have one direction, and be among *fields*.
+    The fields of *sort* must have one direction, and be among *fields*. Several calls for the
+    same owners can share a *changes_index* from ``index_for_changes``.
     """
     if _has_one_status(query):  # a photo with a new status no longer matches
         return await find_all(photos, query, fields, sort=sort, limit=limit)
+    index = changes_index or await index_for_changes(photos, query)
     size = limit
     while True:
         since = utc_now() - _LONGEST_WRITE
@@ -56,13 +59,20 @@ async def find_photos(
         conditions = [query, {"updated_at": {"$gte": since}}]
         if not is_last_page:
             conditions.append(_up_to(page[-1], sort))
-        if changed_ids := await _changed_ids(photos, {"$and": conditions}):
+        if changed_ids := await _changed_ids(photos, {"$and": conditions}, index):
             skipped_ids = changed_ids.difference(document["_id"] for document in page)
             page += await _read(photos, skipped_ids, query, fields)
             page = _sorted_once_each(page, sort)
         if is_last_page or len(page) >= limit:
             return page[:limit]
         size *= 2  # repeated photos took the place of others, and a short page would end a list
+
+
+async def index_for_changes(photos: Collection, query: Document) -> _Sort:
+    """Return the index in which ``find_photos`` looks for the photos that change meanwhile."""
+    if _has_one_status(query):  # it does not look, so save the counts
+        return BY_CHANGE
+    return await smaller_index(photos, query, utc_now() - _LONGEST_WRITE) or BY_CHANGE
 
 
 def _has_one_status(query: Document) -> bool:
@@ -85,9 +95,9 @@ def _up_to(last: Document, sort: _Sort) -> Document:
     return {"$or": [*alternatives, itself]}
 
 
-async def _changed_ids(photos: Collection, query: Document) -> set[str]:
+async def _changed_ids(photos: Collection, query: Document, index: _Sort) -> set[str]:
     """Return the ids of the matching photos; none while a new database has no indexes yet."""
-    cursor = photos.find(query, ["_id"], hint=_BY_CHANGE, batch_size=_IDS_PER_BATCH)
+    cursor = photos.find(query, ["_id"], hint=index, batch_size=_IDS_PER_BATCH)
     with mongo_errors():
         try:
             return {document["_id"] for document in await cursor.to_list(None)}

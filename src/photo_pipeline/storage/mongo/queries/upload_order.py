@@ -16,7 +16,7 @@ from pymongo.errors import OperationFailure
 
 from photo_pipeline.storage.mongo.client import Database, Document, find_one, mongo_errors
 from photo_pipeline.storage.mongo.photo_changes import short_sort_key
-from photo_pipeline.storage.mongo.queries.changing_photos import find_photos
+from photo_pipeline.storage.mongo.queries.changing_photos import find_photos, index_for_changes
 from photo_pipeline.storage.mongo.queries.photo_indexes import KEYS, LATE_PHOTOS, SHORT_SORT_KEY
 from photo_pipeline.storage.mongo.queries.sharding import for_counting
 
@@ -65,19 +65,28 @@ class UploadOrder:
         direction: int = DESCENDING,
     ) -> list[Document]:
         """Return at most *limit* documents whose sort keys are within *bounds*, in order."""
+        index = await index_for_changes(self._collection, matching)
+
+        async def read(field: str, query: Document, within: Document) -> list[Document]:
+            if within:
+                query = {**query, field: within}
+            order = [(field, direction)]
+            return await find_photos(
+                self._collection, query, fields, sort=order, limit=limit, changes_index=index
+            )
+
         if has_keys(matching):
-            bounds = shortened(bounds)
-            return await self._sorted(SHORT_SORT_KEY, matching, bounds, limit, fields, direction)
+            return await read(SHORT_SORT_KEY, matching, shortened(bounds))
         if not await self._is_indexed():
-            return await self._sorted(_ID, matching, bounds, limit, fields, direction)
+            return await read(_ID, matching, bounds)
         # Read the direct uploads and the other photos from separate indexes, and merge them.
         direct_bounds = {**_IS_SET, **bounds}  # only direct uploads have the field
-        direct_page = await self._sorted(_LISTED, matching, direct_bounds, limit, fields, direction)
+        direct_page = await read(_LISTED, matching, direct_bounds)
         if len(direct_page) == limit:  # the page cannot reach beyond the last direct upload
             comparison = "$gt" if direction == DESCENDING else "$lt"
             bounds = {**bounds, comparison: direct_page[-1][_LISTED]}
         not_direct = {**matching, _LISTED: None}  # also matches a missing field
-        other_page = await self._sorted(_ID, not_direct, bounds, limit, fields, direction)
+        other_page = await read(_ID, not_direct, bounds)
         if not direct_page:
             return other_page  # already in order; reading the sort keys would decode raw documents
         newest_first = direction == DESCENDING
@@ -114,20 +123,6 @@ class UploadOrder:
             count += await self._count({**matching, _LISTED: between})
             count -= await self._count({**matching, _LISTED: _IS_SET, _ID: between})
         return count
-
-    async def _sorted(
-        self,
-        field: str,
-        matching: Document,
-        bounds: Document,
-        limit: int,
-        fields: Document | None,
-        direction: int,
-    ) -> list[Document]:
-        if bounds:
-            matching = {**matching, field: bounds}
-        order = [(field, direction)]
-        return await find_photos(self._collection, matching, fields, sort=order, limit=limit)
 
     async def _count(self, matching: Document) -> int:
         with mongo_errors():
