@@ -33,8 +33,13 @@ becomes visible only some time after its timestamp."""
 
 _MAX_BATCH: Final = 50  # status documents in one read; more would delay other tasks
 _MAX_HINTS: Final = 10_000  # further hints are dropped; a sweep then finds their changes
-_INBOX_SIZE: Final = 1000  # changes waiting for one client: about a minute of a busy service
 _MAX_CACHED: Final = 100_000  # photos whose delivered revision is remembered
+
+_INBOX_SIZE: Final = 30_000  # changes that wait during a replay: a minute at 60 photos a second
+_SHORT_BACKLOG: Final = 1000  # every client may be this many changes behind
+_MAX_LONG_BACKLOGS: Final = 200_000
+"""The limit for the sum of all longer backlogs. A change takes about 1 kB, but the inboxes of one
+owner, and those without an owner, share their changes."""
 
 Inbox = asyncio.Queue[StatusEvent | None]
 """The changes that wait for one client. None marks an overflow, which ends the stream."""
@@ -51,6 +56,7 @@ class ChangeFeed:
         self._photos = photos
         self._hints: asyncio.Queue[StatusEvent] = asyncio.Queue(_MAX_HINTS)
         self._inboxes: dict[str | None, set[Inbox]] = {}  # by the token's owner; None sees all
+        self._lagging: dict[Inbox, str | None] = {}  # the inboxes with a long backlog, with owner
         self._delivered: FIFOCache[str, int] = FIFOCache(_MAX_CACHED)  # revision by photo id
         self._complete_until = utc_now()  # all changes in MongoDB by then have been delivered
 
@@ -60,7 +66,7 @@ class ChangeFeed:
         if not self._inboxes:  # without clients nothing was delivered, so start afresh
             self._delivered.clear()
             self._complete_until = utc_now()
-        inbox: Inbox = asyncio.Queue(_INBOX_SIZE + 1)  # one more for the final None
+        inbox: Inbox = asyncio.Queue()  # ``_drop_slow_clients`` limits its size
         owner = current_owner()
         self._inboxes.setdefault(owner, set()).add(inbox)
         try:
@@ -168,13 +174,30 @@ class ChangeFeed:
         for change in changes:
             self._remember(change.photo_id, change.revision)
             for owner in {None, change.owner}:  # clients without a token, and the photo's owner
-                for inbox in list(self._inboxes.get(owner, ())):
+                for inbox in self._inboxes.get(owner, ()):
                     inbox.put_nowait(change)
-                    if inbox.qsize() == _INBOX_SIZE:  # the client is too slow: end its stream
-                        self._remove(inbox, owner)
-                        inbox.put_nowait(None)
+                    if inbox.qsize() > _SHORT_BACKLOG:
+                        self._lagging[inbox] = owner
+        if self._lagging:
+            self._drop_slow_clients()
+
+    def _drop_slow_clients(self) -> None:
+        """End the streams with the longest backlogs, until the others are within the limits."""
+        total = 0
+        for inbox in sorted(self._lagging, key=asyncio.Queue.qsize):
+            backlog = inbox.qsize()
+            if backlog <= _SHORT_BACKLOG:
+                del self._lagging[inbox]
+                continue
+            total += backlog
+            if backlog > _INBOX_SIZE or total > _MAX_LONG_BACKLOGS:
+                self._remove(inbox, self._lagging[inbox])
+                while not inbox.empty():  # free the memory now; the client resumes with a replay
+                    inbox.get_nowait()
+                inbox.put_nowait(None)
 
     def _remove(self, inbox: Inbox, owner: str | None) -> None:
+        self._lagging.pop(inbox, None)
         inboxes = self._inboxes.get(owner, set())
         inboxes.discard(inbox)
         if not inboxes:

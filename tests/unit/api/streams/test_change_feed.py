@@ -14,8 +14,9 @@ import pytest
 from cachetools import FIFOCache
 
 from photo_pipeline.api.streaming import change_feed
+from photo_pipeline.api.streaming.all_photos import stream_all_photos
 from photo_pipeline.api.streaming.change_feed import OVERLAP, ChangeFeed, Inbox, running_change_feed
-from photo_pipeline.domain.messages import StatusEvent
+from photo_pipeline.domain.messages import StatusEvent, latest_event
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import StoreUnavailableError
 from support.fakes.photos import FakePhotos
@@ -204,6 +205,7 @@ async def test_sweep_precedes_hints_after_a_failure(
 async def test_a_slow_client_is_cut_off_and_others_get_everything(
     photos: WatchedPhotos, feed: ChangeFeed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr(change_feed, "_SHORT_BACKLOG", 1)
     monkeypatch.setattr(change_feed, "_INBOX_SIZE", 3)
     with feed.subscribe() as earlier, feed.subscribe() as slow, feed.subscribe() as later:
         story = await PhotoLifecycle.begin(photos)
@@ -215,7 +217,42 @@ async def test_a_slow_client_is_cut_off_and_others_get_everything(
             for inbox in (earlier, later):
                 assert _revisions(await _take(inbox, 1)) == {story.id: [revision]}
         unread = [slow.get_nowait() for _ in range(slow.qsize())]
-    assert [event and event.revision for event in unread] == [1, 2, 3, None]
+    assert unread == [None]
+
+
+def _changes(count: int, owner: str | None = None) -> list[StatusEvent]:
+    change = latest_event(make_photo(owner=owner))
+    return [change.model_copy(update={"revision": number + 1}) for number in range(count)]
+
+
+async def test_a_resumed_stream_outlasts_1000_photos_that_finish_during_its_replay() -> None:
+    async def changed_since(_: datetime) -> AsyncIterator[Photo]:
+        yield make_photo()
+
+    photos = FakePhotos()
+    photos.changed_since = changed_since
+    feed = ChangeFeed(photos)
+    with feed.subscribe() as inbox:
+        stream = stream_all_photos(photos, inbox, utc_now())
+        await anext(stream)
+        feed._deliver(_changes(8000))
+        assert [(await anext(stream)).revision for _ in range(8000)] == _all(8000)
+
+
+def test_many_slow_clients_share_a_limit_and_the_slowest_are_cut_off(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(change_feed, "_SHORT_BACKLOG", 5)
+    monkeypatch.setattr(change_feed, "_MAX_LONG_BACKLOGS", 30)
+    feed = ChangeFeed(FakePhotos())
+    inboxes = []
+    with ExitStack() as stack:
+        for number, backlog in enumerate((20, 10, 25, 15, 5, 5)):
+            inboxes.append(stack.enter_context(_subscribed(feed, f"owner-{number}")))
+            feed._deliver(_changes(backlog, f"owner-{number}"))
+        assert [inbox.qsize() for inbox in inboxes] == [1, 10, 1, 15, 5, 5]
+        assert inboxes[0].get_nowait() is inboxes[2].get_nowait() is None
+    assert not feed._lagging
 
 
 async def _events(photos: FakePhotos, story: PhotoLifecycle) -> list[StatusEvent]:
@@ -229,6 +266,7 @@ async def _events(photos: FakePhotos, story: PhotoLifecycle) -> list[StatusEvent
 async def test_a_burst_of_hints_does_not_cut_off_a_client_that_reads(
     photos: WatchedPhotos, feed: ChangeFeed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr(change_feed, "_SHORT_BACKLOG", 1)
     monkeypatch.setattr(change_feed, "_INBOX_SIZE", 10)
     stories = [await PhotoLifecycle.begin(photos) for _ in range(20)]
     read: list[StatusEvent | None] = []

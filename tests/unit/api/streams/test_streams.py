@@ -332,6 +332,7 @@ async def test_streams_drop_a_client_that_reads_nothing(
 async def test_websocket_closes_with_1013_when_the_client_is_too_slow(
     client: Client, photos: FailingPhotos, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr(change_feed, "_SHORT_BACKLOG", 1)
     monkeypatch.setattr(change_feed, "_INBOX_SIZE", 3)
     photo = await PhotoLifecycle.begin(photos)
     feed: ChangeFeed = _app(client)[SERVICES].change_feed
@@ -340,6 +341,5 @@ async def test_websocket_closes_with_1013_when_the_client_is_too_slow(
         await photo.turns()
         # More events at once than fit, as if the client had been slow.
         await feed._catch_up([photo.id])
-        found = [message async for message in socket_]
-        assert [json.loads(m.data)["revision"] for m in found] == [2, 3]
+        assert [message async for message in socket_] == []
         assert socket_.close_code == 1013
