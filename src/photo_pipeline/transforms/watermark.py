@@ -68,14 +68,25 @@ def watermark(
 
     Raises UnreadableImageError, TooManyPixelsError, and the errors of ``certified``.
     """
-    copies = {
-        name: _make_copy(name, inputs[name], style, photo, must_mark=must_mark)
-        for name, style in styles.items()
-    }
+    copies: dict[str, _WatermarkedCopy] = {}
+    for name, style in styles.items():
+        twin = next((other for other in copies if _are_twins(name, other, inputs, styles)), None)
+        if twin is None:
+            copies[name] = _make_copy(name, inputs[name], style, photo, must_mark=must_mark)
+        else:
+            picture = replace(copies[twin].picture, name=marked_name(name))
+            copies[name] = copies[twin]._replace(picture=picture)
     facts = _facts(copies)
     pictures = [copy.picture for copy in copies.values()]
     expected = {copy.picture.name: copy.expected for copy in copies.values()}
     return Output(pictures=certified(pictures, expected), facts=facts)
+
+
+def _are_twins(name: str, other: str, inputs: Mapping[str, bytes], styles: Styles) -> bool:
+    """Return whether two renditions get equal copies, as the large sizes of a small photo do."""
+    if ORIGINAL in (name, other):  # its copy has other metadata
+        return False
+    return inputs[name] == inputs[other] and styles[name] == styles[other]
 
 
 def _make_copy(

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from functools import cache, partial
 from pathlib import Path
 from typing import Any, get_args
+from unittest.mock import patch
 
 import pytest
 from PIL import Image, ImageChops, ImageStat
@@ -32,6 +33,7 @@ from photo_pipeline.stages.watermark import (
     looks,
     watermark,
 )
+from photo_pipeline.transforms import watermark as transform
 from support.call_count import at_most_calls
 from support.paths import SAMPLES
 from support.pictures import gaussian_noise, save
@@ -532,3 +534,25 @@ def test_watermarked_original_keeps_only_rendition_metadata() -> None:
     assert read_metadata(picture.data).fields == expected
     receipts = check({"original": photo}, {picture.name: picture.data}, parameters)
     assert receipts == {picture.name: picture.receipt}
+
+
+@pytest.mark.parametrize(
+    ("other", "own_look", "encodings"),
+    [("y", {}, 1), ("y", {"opacity": 0.9}, 2), ("original", {}, 2)],
+    ids=["twin", "other style", "original"],
+)
+def test_equal_renditions_are_watermarked_once(
+    other: str, own_look: dict[str, Any], encodings: int
+) -> None:
+    data = save(Image.new("RGB", (320, 240), "teal"), "PNG")
+
+    def run(*renditions: str | dict[str, Any]) -> Output:
+        parameters = WatermarkParameters.model_validate({"renditions": renditions})
+        return watermark({"x": data, other: bytes(bytearray(data))}, parameters)
+
+    second = {"name": other, **own_look} if own_look else other
+    with patch.object(transform, "_make_copy", wraps=transform._make_copy) as make_copy:
+        together = run("x", second)
+    assert make_copy.call_count == encodings
+    assert together.pictures == (*run("x").pictures, *run(second).pictures)
+    assert list(together.facts["marks"]) == ["x", other]
