@@ -130,6 +130,7 @@ def api_over(
     **more: Any,
 ) -> web.Application:
     """Return the API for *world*, as a new process would build it; *more* goes to ``make_app``."""
+    change_feed = ChangeFeed(world.photos)
     return _make_app(
         Services(
             settings=settings or SETTINGS,
@@ -164,8 +165,8 @@ def api_over(
             ask_search=_no_search,
             stage_pauses=FakeStagePauses(),
             publisher=world.publisher,
-            hint_router=HintRouter(world.photos),
-            change_feed=ChangeFeed(world.photos),
+            hint_router=HintRouter(world.photos, change_feed),
+            change_feed=change_feed,
             summaries=cache(partial(RecentSummaries, world.photos)),
             throughput=StageThroughput(),
             names=Names(),

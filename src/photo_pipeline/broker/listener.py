@@ -4,7 +4,8 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from typing import Final
 
-from aio_pika.abc import AbstractChannel, AbstractIncomingMessage
+from aio_pika.abc import AbstractChannel
+from aiormq.abc import DeliveredMessage
 
 from photo_pipeline.broker.connection import Link, open_link
 from photo_pipeline.broker.topology import Declarations, Topology
@@ -38,10 +39,13 @@ async def listening(
             exclusive=True, auto_delete=True, arguments={"x-max-length": MAX_WAITING}
         )
         await queue.bind(exchange, "#")
-        await queue.consume(on_message, no_ack=True)
+        # Consume through the driver below aio-pika, which would add a task and an object for each
+        # message. Every API process gets all hints of the site.
+        driver = await channel.get_underlay_channel()
+        await driver.basic_consume(queue.name, on_message, no_ack=True)
         queue_name = queue.name
 
-    async def on_message(message: AbstractIncomingMessage) -> None:
+    async def on_message(message: DeliveredMessage) -> None:
         nonlocal arrived
         arrived += 1
         on_body(message.body)

@@ -54,7 +54,7 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
         change_feed = await stack.enter_async_context(running_change_feed(resources.stores.photos))
         hint_router = HintRouter(
             resources.stores.photos,
-            change_feed.offer,
+            change_feed,
             throughput.record,
             lambda hint: served_photos.note_change(hint.photo_id, hint.revision),
         )

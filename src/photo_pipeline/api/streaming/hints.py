@@ -9,19 +9,52 @@ import asyncio
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass
 from typing import Final
 
 import structlog
+from pydantic import TypeAdapter, ValidationError
 
+from photo_pipeline.api.streaming.change_feed import ChangeFeed
 from photo_pipeline.domain.messages import StatusEvent, StatusHint
+from photo_pipeline.domain.status import EventType
 from photo_pipeline.errors import MalformedMessageError
 from photo_pipeline.running.poller import Poller
 from photo_pipeline.storage.photos import Photos, RevisionAndOwner
+from photo_pipeline.text.validation import describe_errors
 
 log = structlog.get_logger()
 
 POLL_INTERVAL_S: Final = 1.0  # longest delay of a change whose hint was lost
 _INBOX_SIZE: Final = 64  # a photo causes about ten hints, or more with retries
+
+
+@dataclass(slots=True)
+class ChangeHeader:
+    """The fields of a StatusEvent that matter even if no client follows its photo."""
+
+    type: EventType
+    photo_id: str
+    revision: int
+    stage: str | None = None
+    owner: str | None = None
+
+
+@dataclass(slots=True)
+class _HintHeader(ChangeHeader):
+    earlier: tuple[ChangeHeader, ...] | None = None
+
+
+_HINT_HEADER: Final = TypeAdapter(_HintHeader)
+
+
+def _read_headers(body: bytes) -> tuple[ChangeHeader, ...]:
+    """Return the headers of a hint's changes, oldest first, or raise MalformedMessageError."""
+    try:
+        last = _HINT_HEADER.validate_json(body)
+    except ValidationError as error:
+        raise MalformedMessageError(f"StatusHint: {describe_errors(error, StatusHint)}") from error
+    return (*(last.earlier or ()), last)
 
 
 class Hints:
@@ -67,11 +100,17 @@ class Hints:
 
 
 class HintRouter:
-    """Routes hints to the followers of their photo, and all hints to *listeners*."""
+    """Routes hints to the followers of their photo and to *feed*, and all headers to *observers*.
 
-    def __init__(self, photos: Photos, *listeners: Callable[[StatusEvent], None]) -> None:
+    Every API process gets the hints of the whole site, but decodes only those that clients want.
+    """
+
+    def __init__(
+        self, photos: Photos, feed: ChangeFeed, *observers: Callable[[ChangeHeader], None]
+    ) -> None:
         self._poller = Poller(photos.unfinished, POLL_INTERVAL_S)
-        self._listeners = listeners
+        self._feed = feed
+        self._observers = observers
         self._followers: defaultdict[str, set[Hints]] = defaultdict(set)
 
     @contextmanager
@@ -88,12 +127,19 @@ class HintRouter:
 
     def on_body(self, body: bytes) -> None:
         try:
-            hint = StatusHint.decode(body)
+            headers = _read_headers(body)
+            is_wanted = any(map(self._has_client, headers))
+            changes = StatusHint.decode(body).events if is_wanted else ()
         except MalformedMessageError as error:
             log.warning("feed.malformed", error=error.message)
             return
-        for change in hint.events:
-            for listener in self._listeners:
-                listener(change)
+        for header in headers:
+            for observer in self._observers:
+                observer(header)
+        for change in changes:
+            self._feed.offer(change)
             for inbox in self._followers.get(change.photo_id, ()):
                 inbox.add(change)
+
+    def _has_client(self, header: ChangeHeader) -> bool:
+        return header.photo_id in self._followers or self._feed.has_client_for(header.owner)

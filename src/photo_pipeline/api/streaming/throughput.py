@@ -5,7 +5,7 @@ from collections import defaultdict, deque
 from collections.abc import Callable
 from typing import Final
 
-from photo_pipeline.domain.messages import StatusEvent
+from photo_pipeline.api.streaming.hints import ChangeHeader
 from photo_pipeline.domain.status import EventType
 
 WINDOW_S: Final = 60.0
@@ -19,7 +19,7 @@ class StageThroughput:
         self._started = clock()
         self._finish_times: defaultdict[str, deque[float]] = defaultdict(deque)
 
-    def record(self, change: StatusEvent) -> None:
+    def record(self, change: ChangeHeader) -> None:
         if change.type is EventType.STAGE_DONE and change.stage is not None:
             self._finish_times[change.stage].append(self._clock())
             self._drop_old(change.stage)

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.streaming.change_feed import ChangeFeed
 from photo_pipeline.api.streaming.hints import HintRouter
 from photo_pipeline.api.streaming.one_photo import stream_photo
 from photo_pipeline.domain.messages import outcome_event
@@ -180,7 +181,7 @@ async def test_undo_during_a_run_waits_for_detection(client: Client, world: Worl
 async def test_rejection_does_not_end_the_status_stream(client: Client, world: World) -> None:
     photo = await _upload(world, _preset(), run=False)
     assert await _decide(client, photo, "reject") == 200
-    with HintRouter(world.photos).subscribe(photo.id) as inbox:
+    with HintRouter(world.photos, ChangeFeed(world.photos)).subscribe(photo.id) as inbox:
         frames = stream_photo(world.photos, inbox, photo.id, photo.revision)
         await anext(frames)
         await world.run()

@@ -14,7 +14,7 @@ from photo_pipeline.api.streaming.all_photos import (
     read_since,
     stream_all_photos,
 )
-from photo_pipeline.api.streaming.change_feed import ClientTooSlow, Inbox
+from photo_pipeline.api.streaming.change_feed import ChangeFeed, ClientTooSlow, Inbox
 from photo_pipeline.api.streaming.hints import HintRouter
 from photo_pipeline.api.streaming.one_photo import check_since, read_revision, stream_photo
 from photo_pipeline.domain.changes import photo_requeued
@@ -45,7 +45,7 @@ async def test_a_stream_is_complete_whatever_hints_arrive(
 ) -> None:
     poll_quickly(monkeypatch)
     rng = random.Random(seed)  # noqa: S311  # seeded, not for secrets
-    router = HintRouter(photos)
+    router = HintRouter(photos, ChangeFeed(photos))
     story = await PhotoLifecycle.begin(photos)
     before = await story.turns(rng.randint(since or 0, REVISIONS - 1)) if since else []
 
@@ -77,7 +77,7 @@ async def test_a_stream_is_complete_whatever_hints_arrive(
 
 
 async def test_a_flood_of_hints_overflows_an_inbox_and_loses_nothing(photos: Photos) -> None:
-    router = HintRouter(photos)
+    router = HintRouter(photos, ChangeFeed(photos))
     story = await PhotoLifecycle.begin(photos)
     with router.subscribe(story.id) as inbox:
         stream = stream_photo(photos, inbox, story.id, 0)
@@ -100,7 +100,7 @@ async def test_a_client_of_the_first_run_gets_the_second_too(
         photo, preset=photo.preset, pipeline=tuple(STAGES), from_stage="first", at=utc_now()
     )
     await photos.apply(story.id, 1, requeued)
-    router = HintRouter(photos)
+    router = HintRouter(photos, ChangeFeed(photos))
     with router.subscribe(story.id) as inbox:
         stream = stream_photo(photos, inbox, story.id, 3)
         events = [(await anext(stream)).revision for _ in range(REVISIONS - 2)]
@@ -109,7 +109,7 @@ async def test_a_client_of_the_first_run_gets_the_second_too(
 
 async def test_a_stream_ends_when_its_client_has_disconnected(photos: Photos) -> None:
     story = await PhotoLifecycle.begin(photos)
-    with HintRouter(photos).subscribe(story.id) as inbox:
+    with HintRouter(photos, ChangeFeed(photos)).subscribe(story.id) as inbox:
         events = [f.revision async for f in stream_photo(photos, inbox, story.id, 0, lambda: True)]
     assert events == [1]
 

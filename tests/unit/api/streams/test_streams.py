@@ -65,7 +65,7 @@ async def client(photos: FailingPhotos, monkeypatch: pytest.MonkeyPatch) -> Asyn
             photos=photos,
             change_feed=feed,
             summaries=cache(partial(RecentSummaries, photos)),
-            hint_router=HintRouter(photos, feed.offer),
+            hint_router=HintRouter(photos, feed),
             stopping=asyncio.Event(),
         )
         app.router.add_get("/ws", stream_all.handler)
