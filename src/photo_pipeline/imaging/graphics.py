@@ -4,6 +4,7 @@ Lossy formats store colour at half the resolution. That is invisible in photogra
 coloured text and thin lines dark and smudged.
 """
 
+from functools import reduce
 from typing import Final
 
 import numpy as np
@@ -106,7 +107,7 @@ def _with_fewer_shades(image: Image.Image) -> Image.Image:
 def _largest_differences(one: Image.Image, other: Image.Image) -> NDArray[np.uint8]:
     """Return for each pixel the difference of the channel that differs most."""
     bands = ImageChops.difference(one, other).split()
-    return np.asarray(np.maximum.reduce([np.asarray(band) for band in bands]))
+    return reduce(np.maximum, map(np.asarray, bands))  # without a copy that stacks the bands
 
 
 def encode_graphic(
