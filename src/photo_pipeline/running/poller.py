@@ -51,7 +51,7 @@ class Poller(Generic[T]):
 
         Never watch unchecked input: a key that cannot be read fails the poll for all watchers.
         """
-        watcher = _Watcher[T](on_value, on_error)
+        watcher: _Watcher[T] = _Watcher(on_value, on_error)
         watchers = self._watchers.setdefault(key, set())
         watchers.add(watcher)
         if self._task is None:
