@@ -25,7 +25,7 @@ class _Watcher(Generic[T]):
     on_error: Callable[[Exception], None]
 
 
-class Poller(Generic[T]):
+class SharedPoller(Generic[T]):
     """Calls *read* with all watched keys every *interval_s*, in one task.
 
     *read* returns the values by key, and omits unknown keys. The task runs only while a key is

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
 
 from photo_pipeline.errors import StoreUnavailableError
-from photo_pipeline.running.poller import MAX_BATCH, Poller
+from photo_pipeline.running.poller import MAX_BATCH, SharedPoller
 from support.simulated_time import in_simulated_time
 
 INTERVAL_S = 0.5  # below a tick, so that it is exact
@@ -19,7 +19,7 @@ async def test_keys_are_read_in_batches_and_only_while_watched() -> None:
         sizes.append(len(keys))
         return {key: key for key in keys if key != "0"}
 
-    poller = Poller(read, INTERVAL_S)
+    poller = SharedPoller(read, INTERVAL_S)
     keys = [str(number) for number in range(MAX_BATCH + 1)]
     values: list[str | None] = []
     with ExitStack() as stack:
@@ -43,6 +43,6 @@ async def test_polls_continue_after_failures() -> None:
         return {"key": 1}
 
     results: list[object] = []
-    with Poller(read, INTERVAL_S).watching("key", results.append, results.append):
+    with SharedPoller(read, INTERVAL_S).watching("key", results.append, results.append):
         await asyncio.sleep(3.5 * INTERVAL_S)
     assert results == [*failures, 1]

@@ -16,8 +16,8 @@ from photo_pipeline.api.access.caller import ANYBODY, UNKNOWN, Caller, Scope
 from photo_pipeline.api.access.credential_polls import (
     CREDENTIAL_POLLS,
     POLL_INTERVAL_S,
-    Credentials,
     Record,
+    StreamCredentials,
     wait_for_change,
 )
 from photo_pipeline.api.access.end_users.owner_scope import acting_for, current_owner
@@ -251,12 +251,12 @@ async def wait_until_refused(request: web.Request) -> bool:
             timeout_s = POLL_INTERVAL_S  # no poll reports the same change again
 
 
-def _credentials(request: web.Request) -> Credentials:
+def _credentials(request: web.Request) -> StreamCredentials:
     """Return what the last check of *request* has relied on."""
     caller = caller_of(request)
     in_query = request.query.get(TOKEN, "")
     has_url_token = rule_of(request).by_token and in_query and not in_query.startswith(TOKEN_PREFIX)
-    return Credentials(
+    return StreamCredentials(
         keys=request[_CHECKED_KEYS],
         token=request.get(_TOKEN_DIGEST),
         issuer=caller.name if caller.owner else None,

@@ -14,18 +14,18 @@ from typing import Any, Final
 from aiohttp import web
 
 from photo_pipeline.api.access.api_keys.keys import ApiKey, Keyring
-from photo_pipeline.running.poller import Poller
+from photo_pipeline.running.poller import SharedPoller
 from photo_pipeline.storage.mongo.access.credentials import MongoSessions
 from photo_pipeline.storage.stores import Stores
 
 POLL_INTERVAL_S: Final = 2.0  # how long a stream can outlive its credentials
 
-Record = tuple[Poller[Any], str]
+Record = tuple[SharedPoller[Any], str]
 """A record with credentials: the poller for its kind, and its id."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Credentials:
+class StreamCredentials:
     """What the access of a stream depends on. The token and the sessions are hashes."""
 
     keys: Sequence[ApiKey]  # all API keys at the time of the check
@@ -41,13 +41,13 @@ class CredentialPolls:
 
     def __init__(self, keyring: Keyring, sessions: MongoSessions, stores: Stores) -> None:
         self._keyring = keyring
-        self._keys = Poller(self._read_keys, POLL_INTERVAL_S)
-        self._tokens = Poller(stores.tokens.existing, POLL_INTERVAL_S)
-        self._sessions = Poller(sessions.existing, POLL_INTERVAL_S)
-        self._upload_urls = Poller(stores.upload_urls.existing, POLL_INTERVAL_S)
-        self._daily_limits = Poller(stores.owners.daily_limits, POLL_INTERVAL_S)
+        self._keys = SharedPoller(self._read_keys, POLL_INTERVAL_S)
+        self._tokens = SharedPoller(stores.tokens.existing, POLL_INTERVAL_S)
+        self._sessions = SharedPoller(sessions.existing, POLL_INTERVAL_S)
+        self._upload_urls = SharedPoller(stores.upload_urls.existing, POLL_INTERVAL_S)
+        self._daily_limits = SharedPoller(stores.owners.daily_limits, POLL_INTERVAL_S)
 
-    def expected_values(self, credentials: Credentials) -> dict[Record, object]:
+    def expected_values(self, credentials: StreamCredentials) -> dict[Record, object]:
         """Return the records of *credentials*, each with the value that needs no new check."""
         issuer = credentials.issuer or ""
         values: dict[Record, object] = {(self._keys, issuer): _keys_for(issuer, credentials.keys)}

@@ -19,7 +19,7 @@ from photo_pipeline.api.streaming.change_feed import ChangeFeed
 from photo_pipeline.domain.messages import StatusEvent, StatusHint
 from photo_pipeline.domain.status import EventType
 from photo_pipeline.errors import MalformedMessageError
-from photo_pipeline.running.poller import Poller
+from photo_pipeline.running.poller import SharedPoller
 from photo_pipeline.storage.photos import Photos, RevisionAndOwner
 from photo_pipeline.text.validation import describe_errors
 
@@ -60,7 +60,7 @@ def _read_headers(body: bytes) -> tuple[ChangeHeader, ...]:
 class Hints:
     """The inbox of a client that follows one photo."""
 
-    def __init__(self, photo_id: str, poller: Poller[RevisionAndOwner]) -> None:
+    def __init__(self, photo_id: str, poller: SharedPoller[RevisionAndOwner]) -> None:
         self._photo_id = photo_id
         self._poller = poller
         self._hints: deque[StatusEvent] = deque(maxlen=_INBOX_SIZE)  # drops the oldest hint
@@ -108,7 +108,7 @@ class HintRouter:
     def __init__(
         self, photos: Photos, feed: ChangeFeed, *observers: Callable[[ChangeHeader], None]
     ) -> None:
-        self._poller = Poller(photos.unfinished, POLL_INTERVAL_S)
+        self._poller = SharedPoller(photos.unfinished, POLL_INTERVAL_S)
         self._feed = feed
         self._observers = observers
         self._followers: defaultdict[str, set[Hints]] = defaultdict(set)

@@ -124,7 +124,7 @@ async def test_stream_ends_when_its_photo_gets_another_owner_without_a_revision(
 
 async def test_unknown_id_is_never_polled(server, operator, monkeypatch) -> None:
     """An id that MongoDB refuses would fail the poll for all listeners."""
-    monkeypatch.setattr(hints.Poller, "watching", None)
+    monkeypatch.setattr(hints.SharedPoller, "watching", None)
     assert await operator.status("/status/unknown?wait=60") == 404
 
 
