@@ -2,12 +2,15 @@
 
 import asyncio
 import random
+from dataclasses import replace
 from typing import Any
 
 import pytest
 
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.running.lifecycle import raise_open_files_limit
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from support.listener_crowd import assert_complete, crowd
 from support.paths import SAMPLES
 from support.servers.processes import Fleet
 from support.stream_clients import (
@@ -77,6 +80,30 @@ async def test_60_clients_cut_10_times_each_miss_nothing_and_see_nothing_twice(
     for one in of_all:
         for document in documents:
             _assert_same(one.seen[document["id"]], document)
+
+
+@pytest.mark.long
+@pytest.mark.timeout(1800)
+async def test_1000_listeners_miss_nothing_while_the_servers_and_the_api_restart(
+    fleet: Fleet, servers: EmbeddedServers
+) -> None:
+    """Each stage begins at the time of a restart, so that photos change around it."""
+    raise_open_files_limit()
+    api = await fleet.start_api()
+    await fleet.start("reconcile")
+    async with crowd([api.url], owners=50, each=20) as listeners:
+        for stage, server in (("resize", servers.mongod), ("watermark", servers.rabbitmq)):
+            await fleet.start(stage)
+            await server.stop()
+            await server.start()
+            await fleet.until_connected(api)
+        api.kill()
+        api, _ = await asyncio.gather(fleet.start_api(), fleet.start("detect"))
+        for listener in listeners:
+            listener.owner = replace(listener.owner, url=api.url)
+        ids = list({listener.photo_id for listener in listeners})
+        await assert_complete(listeners, await fleet.outcomes(api, ids, within_s=WITHIN_S))
+        assert all(listener.connections > 1 for listener in listeners)
 
 
 async def test_streams_show_changes_while_the_broker_is_unavailable(

@@ -30,9 +30,10 @@ class Listener:
     since: datetime
     revisions: list[int] = field(default_factory=list)
     connections: int = 0
+    is_done: bool = False
 
     async def follow(self) -> None:
-        while True:
+        while not self.is_done:
             self.connections += 1
             with suppress(aiohttp.ClientError, ConnectionError):
                 await getattr(self, f"_follow_{self.kind}")()
@@ -41,6 +42,7 @@ class Listener:
     def _take(self, frame: dict[str, Any]) -> None:
         assert frame["photo_id"] == self.photo_id
         self.revisions.append(frame["revision"])
+        self.is_done = frame["type"] == "photo.done"
 
     async def _frames(self, path: str) -> AsyncIterator[dict[str, Any]]:
         async with self.owner.stream(path) as socket:
@@ -69,7 +71,9 @@ class Listener:
     async def _follow_wait(self) -> None:
         path = f"/status/{self.photo_id}?wait={45 if self.revisions else 0}"
         async with self.owner.request("GET", path, raise_for_status=True) as response:
-            self.revisions = [entry["revision"] for entry in (await response.json())["timeline"]]
+            photo = await response.json()
+        self.revisions = [entry["revision"] for entry in photo["timeline"]]
+        self.is_done = photo["status"] == "done"
 
 
 @asynccontextmanager
