@@ -17,7 +17,7 @@ import resource
 import statistics
 import sys
 import time
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterable, AsyncIterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 from datetime import timedelta
@@ -47,17 +47,18 @@ from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_serv
 from support.owners import KEYS, OPERATOR, Caller
 from support.paths import SAMPLES
 from support.photo_lifecycle import REVISIONS, PhotoLifecycle
+from support.waiting import until
 
 PATHS: Final = {
-    "websocket": "/ws/{}",
-    "events": "/events/{}",
-    "owner": "/ws",
-    "wait": "/status/{}?wait=45",
+    "websocket": "/ws/{id}?since=1",
+    "events": "/events/{id}?since=1",
+    "owner": "/ws?since={now:%Y-%m-%dT%H:%M:%SZ}",
+    "wait": "/status/{id}?wait=45",
 }
 STREAMS: Final = ("websocket", "events", "owner")
 PHOTO: Final = SAMPLES / "cat-small.jpg"
 CHANGED: Final = 900
-LANES: Final = 50  # listeners that connect at the same time
+LANES: Final = 16  # listeners that connect at the same time
 FILL_WITHIN_S: Final = 300
 SETTLE_S: Final = 3.0
 PROBED_PHOTOS: Final = 10
@@ -67,7 +68,8 @@ DROPPING_CONSUMER: Final = """
 import asyncio, sys, aio_pika, uvloop
 
 async def drop(message):
-    pass
+    if message.routing_key == sys.argv[3]:
+        print("done", flush=True)
 
 async def main(url, exchange):
     channel = await (await aio_pika.connect(url)).channel()
@@ -77,7 +79,7 @@ async def main(url, exchange):
     print("ready", flush=True)
     await asyncio.Event().wait()
 
-uvloop.run(main(*sys.argv[1:]))
+uvloop.run(main(*sys.argv[1:3]))
 """
 
 
@@ -124,7 +126,7 @@ class Site:
 
         async def listen(number: int) -> None:
             kind = kinds[number % len(kinds)]
-            path = PATHS[kind].format(self.photo_ids[number])
+            path = PATHS[kind].format(id=self.photo_ids[number], now=utc_now())
             owner = self.owner(number)
             if kind == "wait":
                 await connected.wait()
@@ -133,12 +135,7 @@ class Site:
                 raise RuntimeError("a long poll has failed")
             async with AsyncExitStack() as stack:
                 async with lanes:
-                    if kind == "events":
-                        response = await stack.enter_async_context(owner.request("GET", path))
-                        messages = aiter(response.content)
-                    else:
-                        messages = aiter(await stack.enter_async_context(owner.stream(path)))
-                    await anext(messages)
+                    messages = await _connect(stack, owner, path)
                 tasks.create_task(connected.wait())
                 async for _ in messages:  # a WebSocket replies to pings only while it reads
                     pass
@@ -165,6 +162,11 @@ class Site:
         seconds = time.monotonic() - start
         return (await self._queries() - queries) / seconds, (cpu_ms(self.api.pids) - cpu) / seconds
 
+    async def usage_at_rest(self) -> tuple[float, float]:
+        """Return the ``usage`` of the quietest of some periods; others have leftover work."""
+        periods = [await self.usage(SETTLE_S) for _ in range(3)]
+        return min(periods, key=lambda usage: usage[1])
+
     async def _queries(self) -> int:
         totals = (await self.database.client.admin.command("top"))["totals"]
         prefix = f"{self.database.name}."
@@ -184,6 +186,21 @@ class Site:
             app_id="photo-pipeline",
         )
         await self.exchange.publish(message, photo_id, mandatory=False)
+
+
+async def _connect(stack: AsyncExitStack, caller: Caller, path: str) -> AsyncIterable[object]:
+    """Open a stream, and return its messages. Retry if a busy machine makes MongoDB time out."""
+    while True:
+        try:
+            if path.startswith("/ws"):
+                return await stack.enter_async_context(caller.stream(path))
+            request = caller.request("GET", path, raise_for_status=True)
+            return (await stack.enter_async_context(request)).content
+        except aiohttp.ClientResponseError as error:
+            if error.status != 503:
+                raise
+            print(f"{path}: 503", flush=True)
+            await asyncio.sleep(SETTLE_S)
 
 
 @asynccontextmanager
@@ -222,7 +239,7 @@ async def open_site(
 
 async def idle(site: Site, count: int, seconds: float) -> dict[str, Any]:
     """Return the cost of one idle listener of each kind."""
-    queries_at_rest, cpu_at_rest = await site.usage(seconds / 2)
+    queries_at_rest, cpu_at_rest = await site.usage_at_rest()
     found = {}
     for kind in PATHS:
         async with site.listening([kind], count):
@@ -263,10 +280,16 @@ async def examined(site: Site) -> dict[str, int]:
 async def hints(site: Site, count: int, log: Path) -> dict[str, float]:
     """Return the API's CPU time for a hint with two changes, also relative to dropping it."""
     command = ("-c", DROPPING_CONSUMER, site.environment["PHOTO_AMQP_URL"], site.exchange.name)
-    async with started(command, {}, log) as consumer:
-        while "ready" not in log.read_text():
-            await asyncio.sleep(0.1)
-        _, cpu_at_rest = await site.usage(SETTLE_S)
+    last = StatusEvent(
+        type=EventType.STAGE_STARTED,
+        photo_id=site.photo_ids[0],
+        revision=2,
+        at=utc_now(),
+        owner="owner-0",
+    )
+    async with started((*command, last.photo_id), {}, log) as consumer:
+        await until(lambda: "ready" in log.read_text())
+        _, cpu_at_rest = await site.usage_at_rest()
         start = time.monotonic()
         api_before = cpu_ms(site.api.pids)
         consumer_before = cpu_ms([consumer.pid])
@@ -279,7 +302,12 @@ async def hints(site: Site, count: int, log: Path) -> dict[str, float]:
             )
             if number % HINT_BURST == 0:
                 await asyncio.sleep(0.01)
-        await asyncio.sleep(SETTLE_S)
+        # Hints arrive in order, so both processes have handled all when they report the last one.
+        async with site.operator.stream(f"/ws/{last.photo_id}") as socket:
+            await socket.receive_json()
+            await site.publish(last)
+            await socket.receive_json()
+        await until(lambda: "done" in log.read_text())
         api_ms = cpu_ms(site.api.pids) - api_before - cpu_at_rest * (time.monotonic() - start)
         consumer_ms = cpu_ms([consumer.pid]) - consumer_before
     return {"cpu_ms": round(api_ms / count, 4), "times_dropping": round(api_ms / consumer_ms, 2)}

@@ -33,11 +33,13 @@ PARTS: Final = {
     "pipeline": ("system.py pipeline", _FEW),
     "models": ("system.py models", _FEW),
     "stages": ("stages.py", "--rounds 1 --photos 1"),
+    "kinds": ("kinds.py", "--rounds 1"),
     "messages": ("system.py messages", _FEW),
     "formats": ("formats.py", "--photos 1 --widths 640"),
     "s3": ("system.py s3", _FEW),
     "owners": ("owners.py", "--photos 50 --owners 20 --rounds 1"),
     "scaling": ("scaling.py", "--slots 4 --distant 4 --sleep 0.5"),
+    "listeners": ("listeners.py", "--idle 20 --crowds 30 --hints 200 --seconds 1"),
     "start": ("starting.py", "--rounds 1"),
 }
 """The command of each part, and its arguments for ``--quick``."""

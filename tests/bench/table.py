@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from bench.capacity import processor_kind
-from bench.report import BY_CPU, TIMES_AS_FAST
+from bench.report import BY_CPU, QUIET, TIMES_AS_FAST
 
 ROOT: Final = Path(__file__).parents[2]
 PAGES: Final = (ROOT / "docs" / "internals" / "performance.md", ROOT / "README.md")
@@ -33,6 +33,13 @@ ARRIVALS: Final = {
     "burst": "One owner's burst",
     "import": "An import",
     "job": "A job",
+}
+
+LISTENERS: Final = {
+    "websocket": "`/ws/{id}`",
+    "events": "`/events/{id}`",
+    "owner": "`/ws`",
+    "wait": "`?wait=`",
 }
 
 Results = Mapping[str, Any]
@@ -226,6 +233,54 @@ def _start(results: Results) -> str:
     return _with_note(_table(("Role", "Ready after, s", "Idle memory, MB"), rows), results["start"])
 
 
+def _kinds(results: Results) -> str:
+    heads = ("File", "`resize`, ms", "`watermark`, ms", "libvips, ms", "Relative CPU", "Bytes")
+    rows = (
+        (
+            kind,
+            *(f"{found[name]:.0f}" for name in ("resize_ms", "watermark_ms", "libvips_ms")),
+            f"{found['resize_ms'] / found['libvips_ms']:.2f}",
+            f"{found['bytes'] / found['libvips_bytes']:.2f}",
+        )
+        for kind, found in results["kinds"]["ours"].items()
+    )
+    return _table(heads, rows)
+
+
+def _listeners(results: Results) -> str:
+    part = results["listeners"]
+    ours = part["ours"]
+    idle_heads = (f"One of {part['idle_listeners']} idle listeners", "Queries/s", "CPU, ms/s")
+    idle_rows = (
+        (LISTENERS[kind], f"{cost['queries_per_s']:.3f}", f"{cost['cpu_ms_per_s']:.3f}")
+        for kind, cost in ours["idle"].items()
+    )
+    figures = {
+        "rss_mb": "Memory, MB",
+        "cpu_ms_per_s": "API, ms/s",
+        "mongodb_ms_per_s": "MongoDB, ms/s",
+        "queries_per_s": "Queries/s",
+        "median_delay_ms": "Median delay, ms",
+    }
+    crowd_rows = (
+        (f"{int(count):,}", *(f"{found[name]:,.0f}" for name in figures))
+        for count, found in part["crowds"].items()
+    )
+    examined = ours["examined"]
+    hints = ours["hints"]
+    sentences = [
+        f"Without other listeners, the median delay is {ours['quiet_delay_ms']:.0f} ms.",
+        f"A hint with two changes that no client wants takes {hints['cpu_ms']:.2f} ms.",
+        f"That is {hints['times_dropping']:.1f} times the CPU time of dropping it with aio-pika.",
+        "For an owner of 3 photos, beside 900 photos that have just changed, MongoDB examines",
+        f"{examined['stream']} documents for the stream and {examined['list']} for the list.",
+    ]
+    if part["load_of_others"] > QUIET:
+        sentences.append("The machine was busy, which lengthens the delays.")
+    crowds = _table(("Streams", *figures.values()), crowd_rows)
+    return "\n\n".join((_table(idle_heads, idle_rows), crowds, _paragraph(*sentences)))
+
+
 def _owners(results: Results) -> str:
     if "owners" not in results:
         return "No complete run has been published yet."
@@ -337,6 +392,8 @@ BLOCKS: Final[Mapping[str, Callable[[Results], str]]] = {
     "models": _models,
     "s3": _s3,
     "stages": _stages,
+    "kinds": _kinds,
+    "listeners": _listeners,
     "owners": _owners,
     "scaling": _scaling,
     "start": _start,
