@@ -185,7 +185,7 @@ async def test_rejection_does_not_end_the_status_stream(client: Client, world: W
         frames = stream_photo(world.photos, inbox, photo.id, photo.revision)
         await anext(frames)
         await world.run()
-        inbox.put_nowait(world.publisher.hints[-1])
+        inbox.add(world.publisher.hints[-1])
         rest = [frame async for frame in frames]
     assert len(rest) == 2 * len(STAGES) + 1
 
