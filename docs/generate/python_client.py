@@ -19,8 +19,8 @@ photo-pipeline @ git+https://example.org/photo-pipeline@COMMIT#subdirectory=depl
 ```
 
 Use the URL of your repository, and the commit or tag that your service runs. For a clone on your
-computer, the URL is `git+file://localhost/path/to/clone`. Never install the name without its URL:
-this package is on no index, so you might get a stranger's.
+computer, the URL is `git+file://localhost/path/to/clone`; pip needs `localhost`. Never install the
+name without its URL: this package is on no index, so you might get a stranger's.
 
 For the [pytest fixture](#test-with-the-fixture), add these lines to your development requirements:
 
@@ -176,7 +176,7 @@ Without `timeout_s`, a request fails after 60 seconds of silence, and most have 
 minutes, or more for a large upload. Connecting may never take over 10 seconds.
 
 `wait` and `wait_for_job` send several requests. Their own `timeout_s` limits the whole call, and
-raises `TimeoutError`.
+raises `TimeoutError`. If one of their requests fails first, they raise its `UnreachableError`.
 """
 
 _OTHER_ENDPOINTS = """\

@@ -83,6 +83,18 @@ def test_clients_ranges_allow_the_versions_of_the_service() -> None:
         assert distribution(requirement.name).version in requirement.specifier
 
 
+def test_newest_versions_of_the_client_also_suit_the_extra_testing() -> None:
+    def upper_limits(project: dict) -> dict[str, list[str]]:
+        return {
+            each.name: [limit.version for limit in each.specifier if limit.operator == "<"]
+            for each in map(Requirement, project["dependencies"])
+        }
+
+    of_client = upper_limits(CLIENT)
+
+    assert of_client == {name: upper_limits(SERVICE)[name] for name in of_client}
+
+
 def test_whole_installation_lacks_no_server_package() -> None:
     assert missing_server_packages() is None
 

@@ -85,9 +85,9 @@ async def create_token(request: web.Request) -> web.Response:
     preset = caller.limits.default_preset
     if body.preset:
         preset = Sender.of_caller(caller).preset(services.plans, body.preset).name
-    if not body.private:
-        of_uploads = services.plans.presets.named(preset)
-        refuse_ignored_presets(presets_in_query(request), of_uploads, services)
+    ignored_presets = presets_in_query(request)
+    if ignored_presets and not body.private:
+        refuse_ignored_presets(ignored_presets, services.plans.presets.named(preset), services)
     random_part, _ = make_token()
     secret = TOKEN_PREFIX + random_part
     token = StoredToken(

@@ -170,8 +170,8 @@ API_DOCS[replace_original] = EndpointDoc(
     "The old pictures are served until the new file has passed every stage, and are then deleted. "
     "`edit`, `cover` and `focal_point` are reset, and moderation judges the photo as after an "
     "edit. A covered photo refuses the file that it already has; with `PHOTO_SAFEGUARDS=0.10`, any "
-    "other file waits for a moderator. If the file is refused or its run "
-    "fails, the photo stays as it was, and `replacement` says why.",
+    "other file waits for a moderator. If the file is refused or its run fails, the photo stays as "
+    "it was, and `replacement` says why.",
     parameters=(ID, IF_MATCH),
     body=form_body("file", KEEP_TEXTS),
     responses={202: Response("Accepted.", runs.Accepted, STATUS_LOCATION)},
