@@ -38,7 +38,7 @@ def install(
     *,
     url: str,
     backup: str,
-    defaults: Literal["0.9", "0.10"] = "0.9",
+    defaults: Literal["0.9", "0.10"] | None = None,
     origin: Annotated[list[str] | None, Parameter(negative=())] = None,
     storage: str | None = None,
 ) -> None:

@@ -41,6 +41,7 @@ def test_install_without_defaults_writes_the_safeguards_of_0_9(tmp_path: Path) -
     clone.run(INSTALL.replace(" --defaults 0.10", ""), ANSWERS, FAIL_AT="*preflight*")
 
     assert "\nPHOTO_SAFEGUARDS=0.9\n" in (tmp_path / "site" / "settings.env").read_text()
+    assert "has written PHOTO_SAFEGUARDS=0.9" in clone.run(INSTALL).output
 
 
 def test_install_can_be_repeated_and_shows_no_secret(tmp_path: Path) -> None:

@@ -42,6 +42,7 @@ from photo_pipeline.tools.site.questions import add_storage_key, ask, ask_access
 from photo_pipeline.tools.site.refusals import suits_caddy
 from photo_pipeline.tools.site_folder import SETTINGS_FILE
 
+_DEFAULTS_WITHOUT_OPTION: Final = "0.9"  # the command line of that release keeps its meaning
 RABBITMQ_VERSION: Final = "4.4"
 """For a new volume. compose.yml has the series before, because a volume cannot skip a series."""
 _PASSWORDS: Final = ("RABBITMQ", "MONGO", "MONGO_ROOT", "S3", "PGVECTOR")
@@ -51,11 +52,11 @@ _RESTORE: Final = UNFINISHED / "restore"
 
 
 def install(
-    url: str, origins: Sequence[str], repository: str, storage: str | None, defaults: str
+    url: str, origins: Sequence[str], repository: str, storage: str | None, defaults: str | None
 ) -> None:
     """Ask for the secrets, try them, and only then write the site's files."""
     if SETTINGS.exists():
-        _require_same_site(url, repository, storage)
+        _require_same_site(url, repository, storage, defaults)
         note(f"continuing with the files in {SITE}")
         return
     if not repository.startswith(("s3:", "rest:")):
@@ -64,9 +65,8 @@ def install(
         with reading_setting("--storage"):
             S3Url.parse(storage)
     with new_site_folder() as folder:
-        keys = write_site(
-            folder, url=url, origins=origins, repository=repository, defaults=defaults
-        )
+        release = defaults or _DEFAULTS_WITHOUT_OPTION
+        keys = write_site(folder, url=url, origins=origins, repository=repository, defaults=release)
         if not _REPORT.exists():
             _refuse_to_overwrite(file.name for file in folder.iterdir())
         _add_backup_key(folder / BACKUP_FILE)
@@ -87,13 +87,17 @@ def install(
         replace_file(_REPORT, _report(settings, keys, no_caddy))
 
 
-def _require_same_site(url: str, repository: str, storage: str | None) -> None:
+def _require_same_site(
+    url: str, repository: str, storage: str | None, defaults: str | None
+) -> None:
     """A repeated command must not ignore a corrected argument."""
-    arguments = (
+    arguments = [
         (SETTINGS, "PHOTO_PUBLIC_URL", url),
         (SETTINGS, STORAGE_URL, storage or ""),
         (BACKUP_SETTINGS, REPOSITORY, repository),
-    )
+    ]
+    if defaults:
+        arguments.append((SETTINGS, "PHOTO_SAFEGUARDS", defaults))
     for path, name, value in arguments:
         written = EnvFile.read(path).get(name)
         if written.rstrip("/").lower() != value.rstrip("/").lower():
