@@ -176,6 +176,7 @@ QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
         "decided",
         lambda _: (DecisionSelection(verdicts=(Verdict.REJECTED,), before=(EVER, "f")), PAGE),
     ),
+    "names of presets": ("counts.preset_names", lambda _: ()),
     "of an uploader": ("counts.of_uploader", lambda _: ("shop",)),
     "verdicts of an owner": ("counts.of_owner", lambda _: ("owner-3",)),
     "decisions about an owner": ("decided", lambda _: (DecisionSelection(owner="owner-3"), PAGE)),
