@@ -124,10 +124,10 @@ class Takedown(BaseModel, frozen=True):
 
 def takedowns_of(photo: Photo, entry: BlocklistEntry | None = None) -> Iterator[Takedown]:
     """Yield the records that *photo* and its blocklist *entry* need in their current state."""
-    verdicts = _verdicts(photo)
-    only_approved_once = [verdict.type for verdict in verdicts] == [EventType.PHOTO_APPROVED]
-    if verdicts and not only_approved_once:  # a lone approval neither is nor undoes a takedown
-        verdict = verdicts[-1]
+    decisions = _verdicts(photo)
+    only_approved_once = [verdict.type for verdict in decisions] == [EventType.PHOTO_APPROVED]
+    if decisions and not only_approved_once:  # a lone approval neither is nor undoes a takedown
+        verdict = decisions[-1]
         yield Takedown(subject=photo.id, kind=_KIND_BY_EVENT[verdict.type], at=verdict.at)
     if entry is not None:
         yield blocking_of(entry)
@@ -143,7 +143,7 @@ def takedowns_of(photo: Photo, entry: BlocklistEntry | None = None) -> Iterator[
     if photo.taken_down_at:
         yield _restriction_of(photo, photo.taken_down_at)
     yield from _later_hiding_claims(photo)
-    uncovered = photo.last_edit is not None and photo.last_edit.uncovered
+    uncovered = verdicts.was_uncovered(photo)
     if at := photo.replaced_at:
         # Leave out the file's checksum, because the record remains after the photo is erased.
         details = TakedownDetails(
