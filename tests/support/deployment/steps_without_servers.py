@@ -23,7 +23,7 @@ async def copy_site(_backup_env, target) -> None:
 
 def replacements(step: str) -> dict[str, object]:
     """Return only what *step* needs, because each replacement imports its module."""
-    free_ports = {f"{SITE}.ports.SOCKET_TABLES": ()}
+    free_ports = {"psutil.net_connections": lambda _kind: []}
     bucket = {f"{SITE}.questions.open_blobs": lambda _url: AsyncMock()}
     return {
         "install": free_ports | bucket | {f"{SITE}.installation.check_repository": AsyncMock()},

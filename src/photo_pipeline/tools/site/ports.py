@@ -2,20 +2,14 @@
 
 import json
 import re
-import sys
-from collections.abc import Iterator
-from dataclasses import dataclass
-from ipaddress import IPv4Address, IPv6Address, ip_address
-from pathlib import Path
+from ipaddress import ip_address
 from typing import Final
+
+import psutil
 
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.tools.site.clone import SETTINGS
 
-SOCKET_TABLES: Final = (Path("/proc/net/tcp"), Path("/proc/net/tcp6"))
-"""An ordinary user cannot try to bind port 80. The script gives this process the host's network."""
-_LISTENING: Final = "0A"
-_WORD_DIGITS: Final = 8
 _ANY_ADDRESS: Final = "0.0.0.0"  # noqa: S104  # Docker's default
 _PUBLISHED: Final = re.compile(r":(\d+)(?:-(\d+))?->")
 _REMEDIES: Final = {
@@ -25,12 +19,6 @@ _REMEDIES: Final = {
     ("caddy", 80): "remove caddy from SITE_OPTIONS, and see docs/operations/proxy.md",
     ("caddy", 443): "remove caddy from SITE_OPTIONS, and see docs/operations/proxy.md",
 }
-
-
-@dataclass(frozen=True, slots=True)
-class _Listener:
-    address: IPv4Address | IPv6Address
-    port: int
 
 
 def refuse_taken_ports(configuration: str, own_ports: str) -> None:
@@ -55,22 +43,16 @@ def refuse_taken_ports(configuration: str, own_ports: str) -> None:
 
 
 def is_taken(port: int, address: str = _ANY_ADDRESS) -> bool:
+    """Look for a listener, because an ordinary user cannot try to bind port 80.
+
+    The script gives this process the host's network.
+    """
     wanted = ip_address(address)
-    others = (each.address for each in _listeners() if each.port == port)
-    return any(wanted.is_unspecified or other.is_unspecified or other == wanted for other in others)
-
-
-def _listeners() -> Iterator[_Listener]:
-    for table in SOCKET_TABLES:
-        rows = table.read_text().splitlines()[1:] if table.exists() else []
-        for row in rows:
-            _, local, _, state, *_ = row.split()
-            if state == _LISTENING:
-                address, port = local.split(":")
-                yield _Listener(_parse_address(address), int(port, 16))
-
-
-def _parse_address(digits: str) -> IPv4Address | IPv6Address:
-    """The kernel prints each group of four bytes as a number, in the processor's byte order."""
-    words = (digits[start : start + _WORD_DIGITS] for start in range(0, len(digits), _WORD_DIGITS))
-    return ip_address(b"".join(int(word, 16).to_bytes(4, sys.byteorder) for word in words))
+    for connection in psutil.net_connections("tcp"):
+        local = connection.laddr
+        if connection.status != psutil.CONN_LISTEN or not local or local.port != port:
+            continue
+        other = ip_address(local.ip)
+        if wanted.is_unspecified or other.is_unspecified or other == wanted:
+            return True
+    return False
