@@ -34,7 +34,7 @@ from support.servers.s3 import S3Server, s3_server
 from support.waiting import until
 
 PAGE = page("start/going-live")
-INSTALL, LOOK, UP, OTHER_COMMANDS, REHEARSE, RESTORE, PUBLISH = blocks("sh", PAGE)
+INSTALL, LOCAL, GO_PUBLIC, LOOK, UP, OTHER_COMMANDS, REHEARSE, RESTORE, PUBLISH = blocks("sh", PAGE)
 (IMPORT,) = re.findall(r".* submit .*", OTHER_COMMANDS)
 NEW_ARCHIVE, FILL_ARCHIVE = re.findall(r"`(PHOTO_ARCHIVE_URL=.*?|\S+ archive --missing)`", PAGE)
 

@@ -15,14 +15,15 @@ from cyclopts import App, Parameter
 
 from photo_pipeline.cli import report_errors, stop_at_sigterm
 from photo_pipeline.cli.arguments import app, format_error
+from photo_pipeline.tools.site_folder import PHOTOS_VOLUME
 
 if TYPE_CHECKING:
     from photo_pipeline.tools.site.env_file import EnvFile
 
 WITH_PROBLEMS: Final = 3  # the script has these exit statuses too
 ALREADY_DONE: Final = 4
+UNUSED_DATABASE: Final = 5
 PATIENCE: Final = "20s"  # the servers of a busy site may miss the time limit of one check
-PHOTOS_VOLUME: Final = Path("/var/lib/photo-pipeline/photos")
 
 steps = App(name="./photo-pipeline", error_formatter=format_error, version_flags=())
 Passed = Annotated[str, Parameter(allow_leading_hyphen=True)]
@@ -36,16 +37,33 @@ def ready() -> None:
 @steps.command
 def install(
     *,
-    url: str,
-    backup: str,
+    local: Annotated[bool, Parameter(negative=())] = False,
+    url: str | None = None,
+    backup: str | None = None,
     defaults: Literal["0.9", "0.10"] | None = None,
     origin: Annotated[list[str] | None, Parameter(negative=())] = None,
     storage: str | None = None,
 ) -> None:
     """Write the files of a new site."""
+    from photo_pipeline.errors import SettingsError
     from photo_pipeline.tools.site import installation
 
-    installation.install(url, origin or (), backup, storage, defaults)
+    if local:
+        if url or backup or storage or defaults == "0.9":
+            raise SettingsError("--local takes only --origin; for a public site, leave out --local")
+        installation.install_local(origin or ())
+    elif url and backup:
+        installation.install(url, origin or (), backup, storage, defaults)
+    else:
+        raise SettingsError("a public site needs --url and --backup; to try a site, use --local")
+
+
+@steps.command
+def is_local() -> int:
+    """Succeed if the site is only for this machine, and has no repository for backups."""
+    from photo_pipeline.tools.site import local
+
+    return 0 if local.is_local_site() else 1
 
 
 @steps.command
@@ -66,10 +84,20 @@ def after_restore() -> None:
 
 @steps.command
 def prepare() -> None:
-    """Write .env.new from the settings."""
+    """Write .env.new from the settings; standard input has the names that the shell exports."""
     from photo_pipeline.tools.site import preparation
 
     preparation.prepare()
+    check_shell()
+
+
+@steps.command
+def check_shell() -> None:
+    """Warn of each setting among the exported names on standard input."""
+    from photo_pipeline.tools.site.shell import shell_warnings
+
+    for warning in shell_warnings(sys.stdin.read().split()):
+        print(warning)  # noqa: T201  # the result
 
 
 @steps.command
@@ -84,11 +112,28 @@ def check_ports(own_ports: str) -> None:
 def preflight(role: str) -> int:
     """Run check. A mistake in a file is reported once, and not by each check that reads it."""
     from photo_pipeline.cli.commands import check
-    from photo_pipeline.cli.environment import check_start, set_up
+    from photo_pipeline.cli.environment import check_start, run_async, set_up
+    from photo_pipeline.tools.site.lost_data import is_database_unused
 
-    check_start(["api"] if role in ("api", "all") else [], set_up(quiet=True))
+    settings = set_up(quiet=True)
+    has_api = role in ("api", "all")
+    check_start(["api"] if has_api else [], settings)
     with redirect_stderr(io.StringIO()):  # it would announce each failure before the report does
-        return check(role=role, brief=True, wait=PATIENCE)
+        status = check(role=role, brief=True, wait=PATIENCE)
+    if status == 0 and has_api and run_async(is_database_unused(settings.store)):
+        return UNUSED_DATABASE
+    return status
+
+
+@steps.command
+def refuse_lost_data() -> None:
+    """Refuse an unused database if the repository has snapshots."""
+    import asyncio
+    import os
+
+    from photo_pipeline.tools.site.lost_data import refuse_if_backed_up
+
+    asyncio.run(refuse_if_backed_up(os.environ))
 
 
 @steps.command(help_flags=())
@@ -144,7 +189,7 @@ def plan_move(bucket: str, endpoint: str, region: str = "us-east-1") -> int:
 
 @steps.command
 def move(
-    part: Literal["copy", "finish", "retire"], url: str, *, volume: Path = PHOTOS_VOLUME
+    part: Literal["copy", "finish", "retire", "clear"], url: str, *, volume: Path = PHOTOS_VOLUME
 ) -> None:
     """Run one part of the move to the bucket at *url*."""
     import asyncio

@@ -80,6 +80,11 @@ def read_settings(environment: Environment | None = None) -> Settings:
     return Settings(**sections)  # type: ignore[arg-type]  # keyed by the names of SECTIONS
 
 
+def setting_names() -> list[str]:
+    """Return the variables of all settings, without their variants that end in _FILE."""
+    return [_variable(name) for name in _FIELDS]
+
+
 def setting_sources(environment: Environment) -> dict[str, str]:
     """Return where each setting that is not a default came from, by the name of its field."""
     from_file = _from_settings_file(environment)

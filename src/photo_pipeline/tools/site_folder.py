@@ -1,8 +1,13 @@
-"""The folder that ``init`` writes. A site's steps need these values, but not the roles."""
+"""The folders of a site. Its steps need these values, but not the roles."""
 
+from pathlib import Path
 from typing import Final
 
 SETTINGS_FILE: Final = "settings.env"
 FOLDER_MODE: Final = 0o2750
 """The service reads the files as a member of their group. With the setgid bit, a file keeps that
 group when an editor replaces it."""
+
+PHOTOS_VOLUME: Final = Path("/var/lib/photo-pipeline/photos")
+MOVED: Final = "moved"
+"""The volume's folder for its old files after a move. Even if empty, it stops a second move."""

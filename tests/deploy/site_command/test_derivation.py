@@ -110,7 +110,8 @@ def test_removed_line_loses_its_effect(clone: RecordedClone) -> None:
 
 
 def test_varnish_stands_between_caddy_and_the_api(clone: RecordedClone) -> None:
-    clone.add_settings("SITE_OPTIONS='caddy varnish'", "PHOTO_PURGE_URLS=https://cdn.example")
+    clone.set_options("'caddy varnish'")
+    clone.add_settings("PHOTO_PURGE_URLS=https://cdn.example")
     services = apply_settings()
     assert services["caddy"]["command"][-1] == "varnish:8080"
     assert services["api"]["environment"]["ADDED_PURGE_URLS"].split() == ["http://varnish:6092"]
@@ -130,13 +131,14 @@ def test_no_lasting_service_disables_its_health_check(clone: RecordedClone) -> N
 
 
 def test_pgvector_separates_the_roles(clone: RecordedClone) -> None:
-    clone.add_settings("SITE_OPTIONS=pgvector")
+    clone.set_options("pgvector")
     assert {"pgvector", "search"} <= running(apply_settings())
 
 
 def test_own_file_gets_its_variables(clone: RecordedClone) -> None:
     Path("site/my tunnel.yml").write_text("services: {tunnel: {image: 'tunnel:${TUNNEL_VERSION}'}}")
-    clone.add_settings("""SITE_OPTIONS='caddy "site/my tunnel.yml"'""", "TUNNEL_VERSION=3")
+    clone.set_options("""'caddy "site/my tunnel.yml"'""")
+    clone.add_settings("TUNNEL_VERSION=3")
     assert apply_settings()["tunnel"]["image"] == "tunnel:3"
 
 
@@ -179,6 +181,8 @@ def test_private_address_publishes_the_servers(clone: RecordedClone, address: st
         ("SITE_OPTIONS=deploy/compose/worker.yml", "the options are caddy, nightly"),
         ("SITE_OPTIONS=site/missing.yml", "neither an option nor your file"),
         ("SITE_OPTIONS='caddy", "lacks a closing quote"),
+        ("SITE_OPTIONS=varnish", "the last line would remove caddy"),
+        ("SITE_OPTIONS='varnish caddy'", "the last line would remove nightly"),
         ("COMPOSE_FILE=compose.yml", "name your files in SITE_OPTIONS"),
         ("PHOTO_CONCURRENCY=many", "must be a whole number"),
         ("PHOTO_CONCURRENCY=3\nDETECT_REPLICAS=2", "remove PHOTO_CONCURRENCY"),
@@ -193,6 +197,22 @@ def test_mistake_names_its_remedy(clone: RecordedClone, lines: str, remedy: str)
         prepare()
     assert remedy in raised.value.message
     assert DOT_ENV.read_text() == before
+
+
+def test_second_line_may_add_an_option(clone: RecordedClone) -> None:
+    clone.add_settings("SITE_OPTIONS='caddy nightly varnish'")
+    assert {"caddy", "nightly", "varnish"} <= apply_settings().keys()
+
+
+def test_setting_with_a_wrong_prefix_gets_a_warning(
+    clone: RecordedClone, capsys: pytest.CaptureFixture[str]
+) -> None:
+    clone.add_settings("TRASH_S=30d", "PHOTOS_TRASH_S=30d", "VISION_TRASH_S=1", "VISION_KEY=key")
+    prepare()
+    assert capsys.readouterr().err.splitlines() == [
+        f"warning: site/settings.env: {name} is no setting; did you mean PHOTO_TRASH_S?"
+        for name in ("TRASH_S", "PHOTOS_TRASH_S")
+    ]
 
 
 def test_copied_site_gets_no_default_passwords(clone: RecordedClone) -> None:

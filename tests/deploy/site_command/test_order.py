@@ -31,7 +31,9 @@ UP = "./photo-pipeline up"
 UPGRADE = "./photo-pipeline upgrade"
 BUCKET_KEY = "photos-id\nsecret-of-the-photos\n"
 KEY = re.compile(r"photo_[\w-]{40,}")
-ONLY_READS = re.compile(r" (config|version|ps|images|inspect|ready|check-ports|preflight)\b")
+ONLY_READS = re.compile(
+    r" (config|version|ps|images|inspect|info|ready|is-local|check-ports|check-shell|preflight)\b"
+)
 HEAD = "git rev-parse HEAD"
 
 
@@ -86,11 +88,12 @@ def test_up_checks_before_it_starts(clone: RecordedClone) -> None:
     assert refused.status
     assert "the planted failure" in refused.output
     assert not refused.touched_containers
-    assert "--no-deps" in refused.calls[-1]
+    assert "--no-deps" in refused.calls[refused.position("preflight")]
     assert DOT_ENV.read_text() == before
 
     applied = clone.succeed(UP)
     assert applied.has_order("step prepare", "build api", "preflight all", "compose up")
+    assert "check --brief" in applied.calls[-1]
     assert clone.services()["api"]["mem_limit"] == str(9 * 2**30)
 
 
@@ -120,7 +123,8 @@ def test_preflight_reports_a_mistake_once(
 
 def test_taken_port_leaves_the_site_running(clone: RecordedClone) -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
-        clone.add_settings(f"API_PORT={server.getsockname()[1]}", "SITE_OPTIONS=")
+        clone.add_settings(f"API_PORT={server.getsockname()[1]}")
+        clone.set_options("")
         result = clone.run(UP, REAL_PORTS="yes")
     assert "set API_PORT" in result.output
     assert not result.touched_containers
@@ -218,11 +222,13 @@ def test_failed_move_resumes_the_site_with_its_volume(clone: RecordedClone) -> N
 
 
 def test_move_never_copies_again_once_the_site_has_the_bucket(clone: RecordedClone) -> None:
-    assert "repeat this command" in clone.run(MOVE, BUCKET_KEY, FAIL_AT="* retire *").output
+    failed = clone.run(MOVE, BUCKET_KEY, FAIL_AT="* retire *")
+    assert "repeat this command" in failed.output
+    assert failed.has_order("stop api nightly", "move finish", "T backup", "step use-bucket")
 
     result = clone.succeed(MOVE)
 
-    assert result.has_order("backup move retire", "compose up", "T backup")
+    assert result.has_order("backup move retire", "compose up", "T backup", "backup move clear")
     assert not any("backup move copy" in call for call in result.calls)
     assert clone.services()["api"]["environment"]["PHOTO_STORAGE_URL"].startswith("s3://photos?")
 
@@ -323,24 +329,28 @@ def test_script_and_steps_agree_on_exit_statuses() -> None:
     script = (ROOT / "photo-pipeline").read_text()
     assert f"\nWITH_PROBLEMS={site_steps.WITH_PROBLEMS}" in script
     assert f"\nALREADY_DONE={site_steps.ALREADY_DONE}" in script
+    assert f"\nUNUSED_DATABASE={site_steps.UNUSED_DATABASE}" in script
 
 
 @pytest.mark.long
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize("signal", ["INT", "KILL"])
-@pytest.mark.parametrize("name", ["install", "restore", "up", "upgrade", "rehearse", "move-photos"])
+@pytest.mark.parametrize(
+    "name", ["install", "local", "restore", "up", "upgrade", "rehearse", "move-photos"]
+)
 def test_repetition_completes_a_command_that_was_interrupted_at_any_call(
     clone: RecordedClone, tmp_path: Path, name: str, signal: str
 ) -> None:
     command, answers = {
         "install": (INSTALL, ANSWERS),
+        "local": ("./photo-pipeline install --local", ""),
         "restore": (f"./photo-pipeline install --from-backup '{clone.folder}/site/backup.env'", ""),
         "move-photos": (MOVE, BUCKET_KEY),
     }.get(name, (f"./photo-pipeline {name}", ""))
     variables = {"BACKED_UP_SITE": str(clone.folder / "site")}
     clone.add_settings("PHOTO_CONCURRENCY=2")
     clone.publish_release(tmp_path / "origin")
-    start = new_clone(tmp_path / "new") if name in ("install", "restore") else clone
+    start = new_clone(tmp_path / "new") if name in ("install", "local", "restore") else clone
     whole = start.copy_to(tmp_path / "whole")
     calls = whole.succeed(command, answers, **variables).calls
 

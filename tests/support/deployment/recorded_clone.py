@@ -6,6 +6,7 @@ tests/containers runs the script with an engine.
 """
 
 import os
+import re
 import shlex
 import shutil
 import subprocess
@@ -50,6 +51,14 @@ case $call in
     fi
     cat "$state/image-name" ;;
   "docker compose"*" config"*) shift; exec "$COMPOSE" "$@" ;;
+  "docker info "*) echo "${SECURITY_OPTIONS:-[name=seccomp,profile=builtin]}" ;;
+  "docker inspect --format {{.Image}} "*) echo sha256:running ;;
+  "docker inspect --format {{.Config.Image}} "*) echo photo-pipeline:running ;;
+  "docker compose restart rabbitmq") rm -f "$state/stuck-broker" ;;
+  "docker compose exec -T rabbitmq sh "*) [ ! -e "$state/stuck-broker" ] ;;
+  *" preflight "*)
+    [ ! -e "$state/preflight-status" ] || exit "$(cat "$state/preflight-status")"
+    [ ! -e "$state/stuck-broker" ] ;;
   "docker volume inspect "*) [ -e "$state/volumes" ] ;;
   "step ready") [ -e "$state/image" ] ;;
   "step "*)
@@ -152,6 +161,12 @@ class RecordedClone:
     def add_settings(self, *lines: str) -> None:
         with (self.folder / "site/settings.env").open("a") as file:
             file.writelines(f"{line}\n" for line in lines)
+
+    def set_options(self, value: str) -> None:
+        """Replace the line SITE_OPTIONS; *value* is as it would be typed."""
+        settings = self.folder / "site/settings.env"
+        line = re.compile("^SITE_OPTIONS=.*", re.MULTILINE)
+        settings.write_text(line.sub(f"SITE_OPTIONS={value}", settings.read_text()))
 
     def services(self) -> dict[str, Any]:
         """Return what a bare ``docker compose`` would run."""

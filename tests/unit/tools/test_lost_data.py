@@ -1,90 +1,58 @@
-"""``check`` notices a lost database, and ``recover`` names the uploads of a lost storage."""
+"""A site that has lost its volumes does not start empty."""
 
-from collections.abc import AsyncIterator
-from datetime import timedelta
 from pathlib import Path
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.errors import BackupError, MissingRepositoryError
 from photo_pipeline.roles.storages import storage_identity
-from photo_pipeline.settings import Settings, read_settings
-from photo_pipeline.storage.backends import open_blobs
-from photo_pipeline.storage.blobs import archived_folder, archived_original_key
-from photo_pipeline.storage.identity.notes import key_of, note_for
-from photo_pipeline.storage.identity.purpose import ARCHIVE, PHOTOS
-from photo_pipeline.storage.mongo.client import Database, open_database
-from photo_pipeline.storage.mongo.installation.backups import record_backup
-from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.tools.check.finding import Severity
-from photo_pipeline.tools.check.storages import check_storage
-from photo_pipeline.tools.recovery.run import recover
-from photo_pipeline.workflows.takedowns import record_takedowns
-from support.pipeline import make_photo
+from photo_pipeline.settings import StoreSettings
+from photo_pipeline.storage.identity.purpose import PHOTOS
+from photo_pipeline.storage.mongo.client import open_database
+from photo_pipeline.tools.backup.repository import BackupSnapshot, Repository
+from photo_pipeline.tools.site.lost_data import is_database_unused, refuse_if_backed_up
 from support.servers.shared_database import separate_database
 
 
-@pytest.fixture
-def settings(tmp_path: Path):
+def use_repository(monkeypatch: pytest.MonkeyPatch, result: object) -> None:
+    """Replace restic, which quick tests cannot expect."""
+    repository = Mock(snapshots=AsyncMock(side_effect=[result]))
+    monkeypatch.setattr(Repository, "from_backup_env", lambda _: repository)
+
+
+async def test_database_is_unused_until_a_role_claims_the_storage(tmp_path: Path) -> None:
     with separate_database() as url:
-        yield read_settings(
-            {
-                "PHOTO_MONGO_URL": url,
-                "PHOTO_STORAGE_URL": (tmp_path / "photos").as_uri(),
-                "PHOTO_ARCHIVE_URL": (tmp_path / "archive").as_uri(),
-                "PHOTO_STORAGE_RESERVE_BYTES": "0",
-            }
-        )
+        store = StoreSettings(mongo_url=url)
+        async with open_database(url) as database:
+            identity = storage_identity(tmp_path.as_uri(), PHOTOS, database)
+            await identity.find_mismatch(may_claim=False)  # as check and backup do
+            assert await is_database_unused(store)
+            await identity.refresh()
+        assert not await is_database_unused(store)
 
 
-@pytest.fixture
-async def database(settings: Settings) -> AsyncIterator[Database]:
-    async with open_database(settings.store.mongo_url) as database:
-        yield database
+async def test_snapshot_leads_to_the_restore(monkeypatch: pytest.MonkeyPatch) -> None:
+    use_repository(monkeypatch, [BackupSnapshot(id="1", short_id="1", time=utc_now())])
+    with pytest.raises(BackupError, match="recover --from-backup latest"):
+        await refuse_if_backed_up({})
 
 
-async def upload(settings: Settings, database: Database) -> Photo:
-    photo = make_photo()
-    await open_blobs(settings.store.storage_url).write(photo.original, bytes(photo.bytes))
-    await MongoPhotos(database).insert(photo)
-    return photo
-
-
-async def test_empty_database_beside_another_ones_storage_is_reported(settings, database) -> None:
-    url = settings.store.storage_url
-    await storage_identity(url, PHOTOS, database).refresh()
-    assert (await check_storage(settings)).verdict is Severity.OK
-
-    await open_blobs(url).write(key_of("lost"), note_for("shop", "old-server"))
-
-    finding = await check_storage(settings)
-    assert finding.verdict is Severity.WARNING
-    assert "shop, recorded by old-server" in finding.text
-    assert "recover --from-backup" in finding.remedy
-    await upload(settings, database)
-    assert (await check_storage(settings)).verdict is Severity.OK
-
-
-@pytest.mark.parametrize("backup_has_photos", [True, False])
-async def test_uploads_that_only_the_archive_has_are_named(
-    settings, database, capsys, *, backup_has_photos: bool
+@pytest.mark.parametrize(
+    ("result", "warns"),
+    [([], False), (MissingRepositoryError("none"), False), (BackupError("unreachable"), True)],
+)
+async def test_site_starts_unless_a_snapshot_was_seen(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], result: object, warns: bool
 ) -> None:
-    await storage_identity(settings.store.storage_url, PHOTOS, database).refresh()
-    await storage_identity(settings.archive.archive_url, ARCHIVE, database).refresh()
-    kept = []
-    if backup_has_photos:
-        kept.append(await upload(settings, database))
-    else:
-        await record_backup(database, utc_now() - timedelta(days=3), "repository")
-    lost, deleted = make_photo(), make_photo()
-    for photo in (*kept, lost, deleted):
-        await open_blobs(settings.archive.archive_url).write(archived_original_key(photo), b"copy")
-    deletion = Takedown(subject=deleted.id, kind=TakedownKind.DELETED, at=utc_now())
-    await record_takedowns([deletion], open_blobs(settings.store.storage_url))
+    use_repository(monkeypatch, result)
+    await refuse_if_backed_up({})
+    assert ("starts empty" in capsys.readouterr().err) is warns
 
-    assert await recover(settings, preset=None, from_backup=True) == 0
 
-    named = [line for line in capsys.readouterr().out.splitlines() if "in the archive" in line]
-    assert named == [f"{lost.id}: only in the archive, in {archived_folder(lost)}"]
-    assert await database["photos"].count_documents({"_id": lost.id}) == 0
+async def test_site_without_a_repository_starts_silently(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    await refuse_if_backed_up({"RESTIC_REPOSITORY": "", "RESTIC_PASSWORD": "secret"})
+    assert not capsys.readouterr().err

@@ -7,19 +7,22 @@ from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from pathlib import Path
 from random import Random
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, Mock
 from uuid import uuid4
 
 import pytest
 from pytest_aiohttp import AiohttpServer
 
+from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import MoveError
 from photo_pipeline.roles.storages import storage_identity
 from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.local.files import FileBlobs
 from photo_pipeline.storage.mongo.client import Database, open_database
+from photo_pipeline.storage.mongo.installation.backups import record_backup
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.tools.backup.folder import only_command
+from photo_pipeline.tools.backup.repository import BackupSnapshot
 from photo_pipeline.tools.move_photos import rclone, steps
 from support.mock_bucket import BUCKET, MockBucket
 from support.servers.shared_database import separate_database
@@ -48,6 +51,12 @@ class Site:
     async def send_heartbeat(self) -> None:
         identity = storage_identity(self.volume.as_uri(), PHOTOS, self.database)
         await identity.heartbeat.send_if_due(marker_was_seen=True)
+
+    async def back_up(self) -> BackupSnapshot:
+        """Record a successful backup, and return its snapshot."""
+        await asyncio.sleep(0.002)  # MongoDB rounds times down to milliseconds
+        await record_backup(self.database, utc_now(), "repository")
+        return BackupSnapshot(id="1", short_id="1", time=utc_now())
 
     def files(self, folder: str = "") -> dict[str, bytes]:
         top = self.volume / folder
@@ -169,10 +178,41 @@ async def test_interrupted_retirement_is_completed(site: Site) -> None:
     (site.volume / "moved").mkdir()
     (site.volume / "storage-ids").rename(site.volume / "moved/storage-ids")
 
-    await site.run("retire", "retire")
+    await site.run("retire", "retire", "clear")
 
     assert site.files("moved") == files
     assert {path.name for path in site.volume.iterdir()} == {"moved", "backup.lock"}
+
+
+@pytest.mark.usefixtures("synchronize")
+@pytest.mark.parametrize("problem", [None, "earlier", "incomplete", "expired", "bucket"])
+async def test_old_files_are_deleted_only_with_a_snapshot_and_a_whole_bucket(
+    site: Site, problem: str | None
+) -> None:
+    await site.upload()
+    files = site.files()
+    snapshots = [await site.back_up()]
+    await site.run("finish")
+    if problem == "incomplete":  # the backup has failed, but restic has stored what it could read
+        snapshots.append(BackupSnapshot(id="2", short_id="2", time=utc_now()))
+    elif problem == "expired":
+        await site.back_up()
+    elif problem != "earlier":
+        snapshots.append(await site.back_up())
+    repository = Mock(snapshots=AsyncMock(return_value=snapshots))
+    site.patch.setattr(steps.Repository, "from_environment", lambda: repository)
+    site.use(site.url)
+    await site.run("retire", "retire")
+
+    if problem == "bucket":
+        steps.verify.return_value = 1
+        with pytest.raises(MoveError, match="the old files stay"):
+            await site.run("clear")
+    else:
+        await site.run("clear", "retire", "clear")
+
+    assert site.files("moved") == (files if problem else {})
+    assert (site.volume / "moved").is_dir()
 
 
 async def test_volume_without_a_move_is_not_retired(site: Site) -> None:

@@ -50,7 +50,10 @@ _ANY_SERVER: Final[dict[ConnectionProblem | None, _Remedy]] = {
     ConnectionProblem.EXPIRED_CERTIFICATE: _Remedy("renew the certificate", lasting=True),
 }
 _RABBITMQ: Final = {
-    ConnectionProblem.WRONG_LOGIN: _Remedy("change them in PHOTO_AMQP_URL"),
+    ConnectionProblem.WRONG_LOGIN: _Remedy(
+        "change them in PHOTO_AMQP_URL; but if they are right, as after a full disk, restart "
+        "RabbitMQ, which `./photo-pipeline up` does on a site"
+    ),
     ConnectionProblem.VIRTUAL_HOST_DENIED: _Remedy(
         "create it with `rabbitmqctl add_vhost` and `set_permissions`, or correct the end of "
         "PHOTO_AMQP_URL; RabbitMQ's log names the reason, which may also be a connection limit"

@@ -1,5 +1,6 @@
 """The file in the volume that shows an unfinished move."""
 
+from datetime import datetime
 from pathlib import Path
 from typing import Final, Self
 
@@ -22,6 +23,9 @@ class MoveProgress(BaseModel, frozen=True):
     """All marker texts that this move may have written into the bucket."""
     verified_markers: frozenset[str] | None = None
     """The volume's marker texts when the bucket was found complete."""
+    verified_at: datetime | None = None
+    is_backed_up: bool = False
+    """Whether a whole backup of the volume was made after ``verified_at``."""
 
     @classmethod
     def read(cls, volume: Path, destination: str) -> Self | None:

@@ -3,17 +3,20 @@
 1. ``copy`` runs beside the site.
 2. ``finish`` runs after the roles have stopped.
 3. ``retire`` runs once PHOTO_STORAGE_URL names the bucket. Until then, repeat from ``copy``.
+4. ``clear`` runs beside the site again. It needs a backup from between ``finish`` and ``retire``.
 
 ``rclone sync`` deletes whatever its source lacks, so the first two steps check both sides.
 """
 
 import os
+import shutil
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final, Self
 
+from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import BackupError, BlobUnavailableError, MoveError
 from photo_pipeline.roles.storages import storage_identity
 from photo_pipeline.settings import Settings, read_settings
@@ -26,15 +29,17 @@ from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.local.durable import TEMPORARY, sync_folder
 from photo_pipeline.storage.local.files import FileBlobs
 from photo_pipeline.storage.mongo.client import open_database
+from photo_pipeline.storage.mongo.installation.backups import latest_backup
 from photo_pipeline.storage.s3.connection import S3Folder
 from photo_pipeline.tools.backup.folder import DUMP, LOCK, NOT_BACKED_UP, only_command
 from photo_pipeline.tools.backup.programs import show
+from photo_pipeline.tools.backup.repository import Repository
 from photo_pipeline.tools.check.storages import remedy_for
 from photo_pipeline.tools.move_photos import rclone
 from photo_pipeline.tools.move_photos.progress import PROGRESS_FILE, MoveProgress
+from photo_pipeline.tools.site_folder import MOVED
 from photo_pipeline.tools.verify.run import NOTHING_TO_CHECK, verify
 
-MOVED: Final = "moved"  # the folder for the volume's old files
 _NOT_RETIRED: Final = (MOVED, PROGRESS_FILE, LOCK, "lost+found")
 # The markers change while the site runs, so ``finish`` copies them itself.
 _NOT_SYNCHRONIZED: Final = (*NOT_BACKED_UP, DUMP, PROGRESS_FILE, IDENTITIES)
@@ -99,14 +104,13 @@ async def finish(move: Move) -> None:
         progress.write(move.volume)  # first, so that no marker in the bucket is unknown
         await open_blobs(move.url).write_all(notes)
 
-        show("checking the bucket")
-        status = await verify(move.future, photo_id=None, jobs=1, as_json=False, quick=True)
-        if status not in (0, NOTHING_TO_CHECK):
+        if not await _is_bucket_complete(move):
             raise MoveError(
                 "the bucket does not match the database, so the site keeps its volume; repair "
                 "what photo-pipeline verify --quick finds there, and repeat the command"
             )
-        progress.model_copy(update={"verified_markers": markers}).write(move.volume)
+        verified = {"verified_markers": markers, "verified_at": utc_now()}
+        progress.model_copy(update=verified).write(move.volume)
 
 
 async def retire(move: Move) -> None:
@@ -125,17 +129,69 @@ async def retire(move: Move) -> None:
                     "the bucket may lack photos of the volume; remove PHOTO_STORAGE_URL from "
                     "site/settings.env, and repeat the command"
                 )
+            is_backed_up = await _was_backed_up(move, progress)
+            progress.model_copy(update={"is_backed_up": is_backed_up}).write(move.volume)
             moved.mkdir()
         for path in sorted(move.volume.iterdir()):
             if path.name not in _NOT_RETIRED and not (moved / path.name).exists():
                 path.rename(moved / path.name)
         sync_folder(moved)
         sync_folder(move.volume)
-        (move.volume / PROGRESS_FILE).unlink()
-    show(f"the photos are in {move.url}; the volume has their old files, in its folder {MOVED}")
+    show(f"the photos are in {move.url}")
 
 
-STEPS: Final = {"copy": copy, "finish": finish, "retire": retire}
+async def clear(move: Move) -> None:
+    """Delete the old files, which no erasure reaches, if a snapshot and the bucket have them."""
+    progress = MoveProgress.read(move.volume, move.destination)
+    moved = move.volume / MOVED
+    if progress is None or not moved.exists():
+        return
+    if not await _has_snapshot(progress):
+        show(f"warning: no backup has the old files, so they stay in the volume's folder {MOVED}")
+    elif await _is_bucket_complete(move):  # again, because a repeated command may come much later
+        show("deleting the volume's old files")
+        _empty(moved)
+    else:
+        raise MoveError(
+            f"the bucket does not match the database, so the old files stay in the volume's "
+            f"folder {MOVED}; repair what photo-pipeline verify --quick finds"
+        )
+    (move.volume / PROGRESS_FILE).unlink()
+
+
+STEPS: Final = {"copy": copy, "finish": finish, "retire": retire, "clear": clear}
+
+
+async def _is_bucket_complete(move: Move) -> bool:
+    show("checking the bucket")
+    status = await verify(move.future, photo_id=None, jobs=1, as_json=False, quick=True)
+    return status in (0, NOTHING_TO_CHECK)
+
+
+async def _was_backed_up(move: Move, progress: MoveProgress) -> bool:
+    """Ask the database, because a backup that fails can leave an incomplete snapshot."""
+    async with open_database(move.settings.store.mongo_url) as database:
+        latest = await latest_backup(database)
+    if latest is None or progress.verified_at is None:
+        return False
+    return latest.at > progress.verified_at and latest.has_photos and not latest.problem
+
+
+async def _has_snapshot(progress: MoveProgress) -> bool:
+    """Return whether the repository still has the backup of the old files."""
+    if not progress.is_backed_up or progress.verified_at is None:
+        return False
+    snapshots = await Repository.from_environment().snapshots()
+    return any(each.has_photos and each.time > progress.verified_at for each in snapshots)
+
+
+def _empty(folder: Path) -> None:
+    for path in folder.iterdir():
+        if path.is_dir() and not path.is_symlink():
+            shutil.rmtree(path)
+        else:
+            path.unlink()
+    sync_folder(folder)
 
 
 async def _require_site_storage(move: Move) -> None:

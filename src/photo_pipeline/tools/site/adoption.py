@@ -36,7 +36,7 @@ from photo_pipeline.tools.site.env_file import EnvFile, EnvLine
 
 _DEFAULT_REPLICAS: Final = "3"  # of resize, in compose.yml
 _GUARD: Final = "PHOTO_API_KEYS_FILE"
-_OVERRIDDEN_BY_SITE_YML: Final = ("PHOTO_API_KEYS", _GUARD, "PHOTO_OPEN_TO_EVERYBODY")
+OVERRIDDEN_BY_SITE_YML: Final = ("PHOTO_API_KEYS", _GUARD, "PHOTO_OPEN_TO_EVERYBODY")
 
 
 def adopt(env: DotEnv, settings: EnvFile) -> None:
@@ -102,7 +102,7 @@ def _move_lines(env: DotEnv, settings: EnvFile, files: Sequence[str]) -> None:
         env.own.remove(name)
         if name in of_compose or name == _GUARD:
             env.derived.put(line)
-        if name == COMPOSE_FILE or name in _OVERRIDDEN_BY_SITE_YML:
+        if name == COMPOSE_FILE or name in OVERRIDDEN_BY_SITE_YML:
             continue
         if name == PURGE_URLS and is_overridden and VARNISH in files:  # varnish.yml joins both
             urls = dict.fromkeys(f"{line.value} {overriding[name]}".split())

@@ -65,20 +65,31 @@ def is_elsewhere(storage_url: str) -> bool:
 
 def chosen_files(settings: EnvFile) -> list[str]:
     """Return the files that SITE_OPTIONS names."""
+    options = option_words(settings.get(OPTIONS))
+    for word in options:
+        _require_option(word)
+    return list(dict.fromkeys(options.values()))
+
+
+def option_words(value: str) -> dict[str, str]:
+    """Return the file that each word in a value of SITE_OPTIONS stands for."""
     try:
-        words = shlex.split(settings.get(OPTIONS).replace(",", " "))
+        words = shlex.split(value.replace(",", " "))
     except ValueError:
         raise SettingsError(f"{SETTINGS}: {OPTIONS} lacks a closing quote") from None
-    return list(dict.fromkeys(map(_file_of_option, words)))
+    return {word: _BY_NAME.get(_option_name(word), word.removeprefix("./")) for word in words}
 
 
-def _file_of_option(word: str) -> str:
-    name = word.removeprefix(f"{_FOLDER}/").removesuffix(".yml").lower()
-    if name in _BY_NAME:
-        return _BY_NAME[name]
+def _option_name(word: str) -> str:
+    return word.removeprefix(f"{_FOLDER}/").removesuffix(".yml").lower()
+
+
+def _require_option(word: str) -> None:
+    name = _option_name(word)
     is_outside = word.startswith(("/", "../"))  # only Compose can see such a file
-    if is_outside or (Path(word).is_file() and not word.startswith(_FOLDER)):
-        return word.removeprefix("./")
+    is_own_file = Path(word).is_file() and not word.startswith(_FOLDER)
+    if name in _BY_NAME or is_outside or is_own_file:
+        return
     similar = find_similar(name, _OFFERED)
     remedy = f"did you mean {similar}?" if similar else f"the options are {', '.join(_OFFERED)}"
     raise SettingsError(

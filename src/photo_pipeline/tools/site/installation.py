@@ -1,6 +1,7 @@
 """Write the files of a site on a new server: those of a new site, or those of a backup."""
 
 import asyncio
+import re
 import secrets
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
@@ -36,17 +37,21 @@ from photo_pipeline.tools.site.compose_files import (
     is_elsewhere,
     set_options,
 )
-from photo_pipeline.tools.site.env_file import EnvFile, replace_file
+from photo_pipeline.tools.site.env_file import EnvFile, EnvLine, replace_file
+from photo_pipeline.tools.site.local import LOCAL_URL
 from photo_pipeline.tools.site.ports import is_taken
 from photo_pipeline.tools.site.questions import add_storage_key, ask, ask_access_key
 from photo_pipeline.tools.site.refusals import suits_caddy
 from photo_pipeline.tools.site_folder import SETTINGS_FILE
 
 _DEFAULTS_WITHOUT_OPTION: Final = "0.9"  # the command line of that release keeps its meaning
+_LOCAL_DEFAULTS: Final = "0.10"
+_LOCAL_ORIGINS: Final = ("http://localhost:3000",)  # of the manual's web pages
 RABBITMQ_VERSION: Final = "4.4"
 """For a new volume. compose.yml has the series before, because a volume cannot skip a series."""
 _PASSWORDS: Final = ("RABBITMQ", "MONGO", "MONGO_ROOT", "S3", "PGVECTOR")
 _PASSWORD_BYTES: Final = 24
+_HEARTBEAT_COMMENT: Final = "Each successful backup requests this URL."
 _REPORT: Final = UNFINISHED / "install"
 _RESTORE: Final = UNFINISHED / "restore"
 
@@ -65,14 +70,9 @@ def install(
         with reading_setting("--storage"):
             S3Url.parse(storage)
     with new_site_folder() as folder:
-        release = defaults or _DEFAULTS_WITHOUT_OPTION
-        keys = write_site(folder, url=url, origins=origins, repository=repository, defaults=release)
-        if not _REPORT.exists():
-            _refuse_to_overwrite(file.name for file in folder.iterdir())
+        keys = _write_files(folder, url, origins, repository, defaults or _DEFAULTS_WITHOUT_OPTION)
         _add_backup_key(folder / BACKUP_FILE)
         settings = EnvFile.read(folder / SETTINGS_FILE)
-        settings.set("PHOTO_API_KEYS_FILE", str(IN_CONTAINER / "keys"))
-        settings.set("PHOTO_PRESETS_FILE", str(IN_CONTAINER / "presets.toml"))
         if storage:
             settings.set(STORAGE_URL, storage, comment="The photos: docs/operations/storage.md.")
             add_storage_key(settings, storage)
@@ -81,10 +81,54 @@ def install(
         set_options(settings, [NIGHTLY] if no_caddy else [CADDY, NIGHTLY])
         if not no_caddy:
             (folder / "Caddyfile").unlink()
-        _set_rabbitmq_version(settings)
         settings.save(folder / SETTINGS_FILE)
         _new_dot_env().save()
         replace_file(_REPORT, _report(settings, keys, no_caddy))
+
+
+def install_local(origins: Sequence[str]) -> None:
+    """Write the files of a site that only this machine reaches, without a proxy or a backup."""
+    url = f"http://localhost:{_api_port()}"
+    if SETTINGS.exists():
+        _require_same_site(LOCAL_URL, "", None, None)
+        note(f"continuing with the files in {SITE}")
+        # The first attempt may have failed because its port was taken.
+        replace_file(_REPORT, re.sub(r"http://localhost:\d+", url, _REPORT.read_text()))
+        return
+    with new_site_folder() as folder:
+        keys = _write_files(folder, url, origins or _LOCAL_ORIGINS, None, _LOCAL_DEFAULTS)
+        (folder / "Caddyfile").unlink()
+        backup = EnvFile.read(folder / BACKUP_FILE)
+        backup.set("AWS_ACCESS_KEY_ID", "", comment="The bucket's access key.")
+        backup.set("AWS_SECRET_ACCESS_KEY", "")
+        backup.save(folder / BACKUP_FILE)
+        settings = EnvFile.read(folder / SETTINGS_FILE)
+        # In quotes, Compose would not fill in the port.
+        settings.put(EnvLine(f"PHOTO_PUBLIC_URL={LOCAL_URL}", "PHOTO_PUBLIC_URL", LOCAL_URL))
+        settings.set(HEARTBEAT_URL, "", comment=_HEARTBEAT_COMMENT)
+        set_options(settings, [])
+        settings.save(folder / SETTINGS_FILE)
+        _new_dot_env().save()
+        replace_file(_REPORT, _local_report(url, keys))
+
+
+def _api_port() -> str:
+    return DotEnv.read().own.get("API_PORT") or EnvFile.read(SETTINGS).get("API_PORT") or "8000"
+
+
+def _write_files(
+    folder: Path, url: str, origins: Sequence[str], repository: str | None, defaults: str
+) -> dict[str, str]:
+    """Write the files of ``init`` as containers need them, and return the API keys."""
+    keys = write_site(folder, url=url, origins=origins, repository=repository, defaults=defaults)
+    if not _REPORT.exists():
+        _refuse_to_overwrite(file.name for file in folder.iterdir())
+    settings = EnvFile.read(folder / SETTINGS_FILE)
+    settings.set("PHOTO_API_KEYS_FILE", str(IN_CONTAINER / "keys"))
+    settings.set("PHOTO_PRESETS_FILE", str(IN_CONTAINER / "presets.toml"))
+    _set_rabbitmq_version(settings)
+    settings.save(folder / SETTINGS_FILE)
+    return keys
 
 
 def _require_same_site(
@@ -135,7 +179,7 @@ def _add_backup_key(path: Path) -> None:
 def _add_heartbeat(settings: EnvFile) -> None:
     url = ask("URL of your heartbeat monitor, or nothing")
     read_heartbeat_url({HEARTBEAT_URL: url})
-    settings.set(HEARTBEAT_URL, url, comment="Each successful backup requests this URL.")
+    settings.set(HEARTBEAT_URL, url, comment=_HEARTBEAT_COMMENT)
     if not url:
         note(f"warning: without {HEARTBEAT_URL}, nothing alerts you if the backups stop")
 
@@ -177,6 +221,17 @@ def _report(settings: EnvFile, keys: Mapping[str, str], no_caddy: str | None) ->
 Copy {BACKUP_SETTINGS} to another machine. Without it, nobody can read your backups.
 
 {proxy}
+"""
+
+
+def _local_report(url: str, keys: Mapping[str, str]) -> str:
+    return f"""
+{describe_keys(keys)}
+
+Open {url}, and sign in with the key admin.
+
+Only this machine reaches the site, and it has no backup. To change that, see
+docs/start/going-live.md#take-a-local-site-public.
 """
 
 

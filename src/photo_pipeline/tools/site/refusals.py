@@ -9,22 +9,27 @@ from typing import Final
 from yarl import URL
 
 from photo_pipeline.errors import SettingsError
+from photo_pipeline.settings.environment import PREFIX, setting_names
+from photo_pipeline.settings.restic import REPOSITORY
 from photo_pipeline.text.user_input import find_similar
 from photo_pipeline.tools.backup.heartbeat import HEARTBEAT_URL, read_heartbeat_url
 from photo_pipeline.tools.site.adoption import is_secret_of_machine
-from photo_pipeline.tools.site.clone import SETTINGS, DotEnv, note
+from photo_pipeline.tools.site.clone import BACKUP_SETTINGS, SETTINGS, DotEnv, note
 from photo_pipeline.tools.site.compose_files import (
     CADDY,
     COMPOSE_FILE,
+    NIGHTLY,
     OPTIONS,
     SERVERS,
     SERVERS_ADDRESS,
     SMALL,
     built_in_variables,
     listed_files,
+    option_words,
 )
 from photo_pipeline.tools.site.derivation import CONCURRENCY, count
 from photo_pipeline.tools.site.env_file import EnvFile
+from photo_pipeline.tools.site.local import has_repository
 
 DEFAULT_PASSWORDS: Final = {
     "RABBITMQ_PASSWORD": "carrier-pigeon",
@@ -34,6 +39,7 @@ DEFAULT_PASSWORDS: Final = {
 _PRIVATE_NETWORKS: Final = ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10")
 """RFC 1918, and the range of RFC 6598, which Tailscale uses."""
 _MIN_SIMILARITY: Final = 0.9  # high, because an own package may read any variable
+_MIN_PREFIX_SIMILARITY: Final = 0.8  # PHOTOS and PHOTP
 
 
 def refuse_mistakes(settings: EnvFile, files: Sequence[str], running: DotEnv) -> None:
@@ -45,7 +51,13 @@ def refuse_mistakes(settings: EnvFile, files: Sequence[str], running: DotEnv) ->
             "deploy/compose/make-env >> .env"
         )
     _refuse_misspelt_names(settings)
+    _refuse_dropped_options(settings, files, running_files)
     read_heartbeat_url(settings.values)
+    if NIGHTLY in files and NIGHTLY not in running_files and not has_repository():
+        raise SettingsError(
+            f"the option nightly needs a repository; write {REPOSITORY} and its access key into "
+            f"{BACKUP_SETTINGS}: docs/start/going-live.md#take-a-local-site-public"
+        )
     if CADDY in files and not suits_caddy(settings.get("PHOTO_PUBLIC_URL")):
         raise SettingsError(
             f"{SETTINGS}: the option caddy needs a PHOTO_PUBLIC_URL without a path or a port; "
@@ -84,10 +96,34 @@ def _refuse_misspelt_names(settings: EnvFile) -> None:
     for name in settings.values:
         if name == COMPOSE_FILE:
             raise SettingsError(f"{SETTINGS}: remove {name}, and name your files in {OPTIONS}")
-        if name in known or name.startswith("PHOTO_") or is_secret_of_machine(name):
+        if name in known or name.startswith(PREFIX) or is_secret_of_machine(name):
             continue
         if similar := find_similar(name, known, cutoff=_MIN_SIMILARITY):
             raise SettingsError(f"{SETTINGS}: {name}: unknown setting; did you mean {similar}?")
+        if similar := _setting_with_other_prefix(name):
+            note(f"warning: {SETTINGS}: {name} is no setting; did you mean {similar}?")
+
+
+def _setting_with_other_prefix(name: str) -> str | None:
+    """Return the setting that *name* is, apart from a missing or misspelt PHOTO_."""
+    start, _, rest = name.upper().partition("_")
+    has_prefix = find_similar(start, ["PHOTO"], cutoff=_MIN_PREFIX_SIMILARITY)
+    candidate = PREFIX + (rest if has_prefix else name.upper())
+    return candidate if candidate in setting_names() else None
+
+
+def _refuse_dropped_options(
+    settings: EnvFile, files: Sequence[str], running_files: Sequence[str]
+) -> None:
+    """Whoever appends a second line means to add an option, but the last line replaces all."""
+    lines = [line for line in settings.lines if line.name == OPTIONS]
+    for line in lines[:-1]:
+        for word, file in option_words(line.value).items():
+            if file in running_files and file not in files:
+                raise SettingsError(
+                    f"{SETTINGS}: {OPTIONS} is set twice, and the last line would remove {word} "
+                    "from the site; keep one line, with all the options that you want"
+                )
 
 
 def _refuse_open_servers(address: str, env: DotEnv) -> None:

@@ -1,0 +1,33 @@
+"""Keep a site that has lost its volumes from starting empty."""
+
+from collections.abc import Mapping
+
+from photo_pipeline.errors import BackupError, MissingRepositoryError, SettingsError
+from photo_pipeline.settings import StoreSettings
+from photo_pipeline.storage.mongo.client import open_database
+from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
+from photo_pipeline.tools.backup.repository import Repository
+from photo_pipeline.tools.site.clone import BACKUP_SETTINGS, note
+
+
+async def is_database_unused(store: StoreSettings) -> bool:
+    """Return whether no role has used the database. Any command may have created its volume."""
+    async with open_database(store.mongo_url) as database:
+        return await MongoStorageRecords(database).find() is None
+
+
+async def refuse_if_backed_up(environment: Mapping[str, str]) -> None:
+    """Raise BackupError if the repository of *environment* is known to have snapshots."""
+    try:
+        snapshots = await Repository.from_backup_env(environment).snapshots()
+    except (SettingsError, MissingRepositoryError):  # the site has no backups
+        return
+    except BackupError as error:
+        note(f"warning: the site starts empty, and its backups cannot be read: {error.message}")
+        return
+    if snapshots:
+        raise BackupError(
+            f"the database is empty, but the site has backups; the latest is {snapshots[-1]}. "
+            "Restore it with: ./photo-pipeline recover --from-backup latest\n"
+            f"To start an empty site instead, name another RESTIC_REPOSITORY in {BACKUP_SETTINGS}"
+        )
