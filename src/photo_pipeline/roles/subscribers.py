@@ -63,6 +63,7 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
         metrics=resources.metrics,
         open_storage=open_extra_storage,
         purges=resources.stores.purges,
+        health=resources.health,
     )
     missing_setting = subscriber.missing_setting(settings)
     heartbeats = MongoSubscriberUses(resources.database)

@@ -6,7 +6,7 @@ subscribers are in this folder, and listed in ``domain/pipeline.py``. Others com
 
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import AbstractAsyncContextManager, nullcontext
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from types import ModuleType
 from typing import Final
 
@@ -14,6 +14,7 @@ from photo_pipeline import extensions
 from photo_pipeline.domain.messages import OUTCOMES, OutcomeEvent
 from photo_pipeline.domain.status import OUTBOX_EVENTS, EventType
 from photo_pipeline.metrics import Metrics
+from photo_pipeline.running.health.checks import Health
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.blobs import Blobs
@@ -51,6 +52,7 @@ class Tools:
     metrics: Metrics
     open_storage: OpenStorage = _open_unconfirmed
     purges: MongoPurges | None = None
+    health: Health = field(default_factory=Health)
 
 
 OpenSubscriber = Callable[[Tools], AbstractAsyncContextManager[Handle | Mapping[str, Handle]]]
@@ -115,8 +117,8 @@ def _subscriber_of(module: ModuleType) -> Subscriber:
     if not hasattr(module, "open_subscriber"):
         raise TypeError(f"{module.__name__}.SUBSCRIBER is not a Subscriber")
     fields = {
-        field: getattr(module, attribute)
-        for attribute, field in _LEGACY_ATTRIBUTES.items()
+        name: getattr(module, attribute)
+        for attribute, name in _LEGACY_ATTRIBUTES.items()
         if hasattr(module, attribute)
     }
     return Subscriber(**fields)

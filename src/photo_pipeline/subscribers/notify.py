@@ -29,7 +29,7 @@ from photo_pipeline.subscribers import ALL_EVENTS, Handle, Subscriber, Tools
 from photo_pipeline.webhooks import signing
 from photo_pipeline.webhooks.addresses import ALL_NETWORKS
 from photo_pipeline.webhooks.purge import Purge, outdates_pictures
-from photo_pipeline.webhooks.receiver import MAX_CALLS, Receiver
+from photo_pipeline.webhooks.receiver import MAX_CALLS, Receiver, check_receivers
 from photo_pipeline.webhooks.sender import Send, open_sender, place
 from photo_pipeline.workflows.purging import CachePurger, retire_purges, send_purges
 
@@ -180,7 +180,7 @@ async def _open_webhooks(tools: Tools) -> AsyncIterator[Mapping[str, Handle]]:
         retried_for_s=sum(tools.settings.retry_delays_s(NAME)),
     )
     async with open_sender(settings.webhook_allowed_networks) as send:
-        yield {
+        targets = {
             receiver_id(url): WebhookTarget(
                 url=url,
                 keys=keys,
@@ -191,6 +191,9 @@ async def _open_webhooks(tools: Tools) -> AsyncIterator[Mapping[str, Handle]]:
             )
             for url in urls
         }
+        check = partial(check_receivers, [target.receiver for target in targets.values()])
+        with tools.health.watching("webhooks", check, optional=True):
+            yield targets
 
 
 def receiver_id(url: str) -> str:

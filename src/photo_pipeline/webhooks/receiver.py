@@ -1,13 +1,19 @@
-"""A circuit breaker for receivers: no calls after 410 Gone, and few while they hang."""
+"""The state of a receiver: no calls after 410 Gone, few while it hangs, and its health check."""
 
 import time
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager
 from typing import Final
 
 import structlog
 
-from photo_pipeline.errors import WebhookGoneError, WebhookTimeoutError
+from photo_pipeline.errors import (
+    WebhookFailedError,
+    WebhookGoneError,
+    WebhookRefusedError,
+    WebhookTimeoutError,
+)
+from photo_pipeline.webhooks.sender import without_response_body
 
 log = structlog.get_logger()
 
@@ -23,6 +29,14 @@ MAX_TIMEOUTS: Final = 5
 """After this many consecutive timeouts, one event at a time probes whether the receiver responds
 again. The others go straight to their retry, whose delays grow."""
 
+MAX_FAILURES: Final = 5
+"""After this many consecutive failed calls, the health check fails until a call succeeds."""
+
+_REMEDY: Final = (
+    "repair the receiver, or correct PHOTO_WEBHOOK_URLS and PHOTO_WEBHOOK_SECRET; "
+    "then replay any dead letters of notify"
+)
+
 
 class Receiver:
     """The state of one receiver after its recent calls; *place* is its URL for messages."""
@@ -32,6 +46,17 @@ class Receiver:
         self._timeouts = 0
         self._probing = False
         self._gone_until = 0.0
+        self._failures = 0
+        self._latest_error = ""
+
+    @property
+    def problem(self) -> str | None:
+        """Why the calls keep failing, without any secret of the URL; None if they do not."""
+        if time.monotonic() < self._gone_until:  # no further calls are made that could fail
+            return f"{self._place} returned 410, so it gets no calls for an hour or until a restart"
+        if self._failures >= MAX_FAILURES:
+            return f"{self._latest_error} ({self._failures} failed calls in a row)"
+        return None
 
     @asynccontextmanager
     async def calling(self) -> AsyncIterator[None]:
@@ -45,12 +70,15 @@ class Receiver:
         responded = True
         try:
             yield
-        except WebhookTimeoutError:
-            responded = False
+        except (WebhookFailedError, WebhookRefusedError) as error:
+            responded = not isinstance(error, WebhookTimeoutError)
+            self._failures += 1
+            self._latest_error = without_response_body(error.message)
+            if isinstance(error, WebhookGoneError):
+                self._stop_calls()
             raise
-        except WebhookGoneError:
-            self._stop_calls()
-            raise
+        else:
+            self._failures = 0
         finally:
             self._timeouts = 0 if responded else self._timeouts + 1
             if is_probe:
@@ -71,3 +99,10 @@ class Receiver:
             remedy = "remove its URL from PHOTO_WEBHOOK_URLS, or repair it and restart notify"
             log.error("webhook.gone", receiver=self._place, remedy=remedy)
         self._gone_until = time.monotonic() + GONE_S
+
+
+async def check_receivers(receivers: Iterable[Receiver]) -> None:
+    """Raise WebhookFailedError, with the remedy, if calls to any of *receivers* keep failing."""
+    problems = [problem for receiver in receivers if (problem := receiver.problem)]
+    if problems:
+        raise WebhookFailedError("; ".join([*problems, _REMEDY]))

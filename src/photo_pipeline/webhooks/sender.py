@@ -6,6 +6,7 @@ name cannot switch to a private address in between (DNS rebinding).
 """
 
 import asyncio
+import re
 import socket
 import ssl
 from collections.abc import AsyncIterator, Mapping, Sequence
@@ -39,6 +40,8 @@ grace period of a shutdown, so that calls in progress can end."""
 CONNECT_TIMEOUT_S: Final = 5.0  # leaves time to try a second address
 NEXT_ADDRESS_S: Final = 0.25  # RFC 8305 (Happy Eyeballs), section 8
 CLOSE_TIMEOUT_S: Final = 1.0
+
+_UP_TO_STATUS: Final = re.compile(r"\S+ returned \d+")
 
 
 class Send(Protocol):
@@ -203,3 +206,9 @@ def place(url: str) -> str:
     parts = urlsplit(url)
     _, _, host_and_port = parts.netloc.rpartition("@")
     return f"{parts.scheme}://{host_and_port}"
+
+
+def without_response_body(message: str) -> str:
+    """Cut the *message* of a failed call after its status: an error page may quote the URL."""
+    found = _UP_TO_STATUS.match(message)
+    return found[0] if found else message

@@ -46,7 +46,7 @@ BROKER_FAILURE = re.compile(r'^(?=.*"event": "broker\.)(?=.*"level": "warning")'
 NO_BROKER_CHECKS = frozenset(
     {
         *("start-up", "mongodb", "storage", "uploads", "subscribers", "backup", "listeners"),
-        *("models", "fallback model", "keys file", "presets file", "indexes"),
+        *("models", "fallback model", "keys file", "presets file", "indexes", "webhooks"),
     }
 )
 

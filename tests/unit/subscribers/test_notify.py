@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 import structlog
+from aiohttp import web
 
 from photo_pipeline.domain.messages import OutcomeEvent
 from photo_pipeline.domain.trace_context import Trace, tracing
@@ -16,6 +17,7 @@ from photo_pipeline.errors import (
     SettingsError,
     WebhookFailedError,
     WebhookGoneError,
+    WebhookRefusedError,
     WebhookTimeoutError,
 )
 from photo_pipeline.metrics import Metrics
@@ -23,13 +25,14 @@ from photo_pipeline.settings import read_settings
 from photo_pipeline.subscribers import Tools, load
 from photo_pipeline.subscribers.notify import WebhookTarget
 from photo_pipeline.urls.signed_urls import Signer
-from photo_pipeline.webhooks.receiver import GONE_S, MAX_CALLS, MAX_TIMEOUTS, Receiver
+from photo_pipeline.webhooks.receiver import GONE_S, MAX_CALLS, MAX_FAILURES, MAX_TIMEOUTS, Receiver
 from photo_pipeline.webhooks.signing import signed_headers
 from support.fakes.blobs import FakeBlobs
 from support.fakes.faults import FaultInjector, ProcessKilled
 from support.fakes.photos import FakePhotos
 from support.fakes.stores import FakeDeliveries
 from support.pipeline import TRACE, make_outcome
+from support.webhook_receiver import receiving
 
 FIRST = "https://first.example/hook"
 STATE = "congo=t61rcWkgMzE"
@@ -169,6 +172,73 @@ def _tools(**environment: Any) -> Tools:
         deliveries=FakeDeliveries(),
         metrics=Metrics(),
     )
+
+
+def _tools_for(*urls: str, networks: str = "127.0.0.1/32") -> Tools:
+    return _tools(
+        PHOTO_WEBHOOK_URLS=",".join(urls),
+        PHOTO_WEBHOOK_SECRET="0123456789abcdef",  # noqa: S106
+        PHOTO_WEBHOOK_ALLOWED_NETWORKS=networks,
+    )
+
+
+async def _fail(webhook: WebhookTarget, times: int) -> None:
+    for _ in range(times):
+        with pytest.raises((WebhookFailedError, WebhookRefusedError)):
+            await webhook(make_outcome())
+
+
+async def test_check_fails_after_five_failed_calls_in_a_row_until_one_succeeds() -> None:
+    statuses = [401] * (MAX_FAILURES - 1) + [204] + [401] * MAX_FAILURES
+    async with receiving() as server:
+        server.responses["/hush"] = deque(
+            web.Response(status=status, text="Cannot POST /hush?key=hush") for status in statuses
+        )
+        url = server.url.replace("//", "//hush:hush@") + "/hush?key=hush"
+        tools = _tools_for(url, f"{server.url}/healthy")
+        tools.health.started()
+        async with load("notify")(tools) as webhooks:
+            broken, healthy = webhooks.values()
+            await _fail(broken, MAX_FAILURES - 1)
+            await broken(make_outcome())
+            await _fail(broken, MAX_FAILURES - 1)
+            assert await tools.health.report() == {"webhooks": "ok"}
+
+            await _fail(broken, 1)
+            await healthy(make_outcome())
+            report = await tools.health.report()
+            assert report["webhooks"].startswith(f"{server.url} returned 401 (5 failed calls")
+            assert "PHOTO_WEBHOOK_SECRET" in report["webhooks"]
+            assert "hush" not in report["webhooks"]
+            assert tools.health.is_ready(report)
+
+            await broken(make_outcome())
+            assert await tools.health.report() == {"webhooks": "ok"}
+
+
+@pytest.mark.parametrize(
+    ("networks", "reason"),
+    [("127.0.0.1/32", "Cannot connect"), ("", "PHOTO_WEBHOOK_ALLOWED_NETWORKS can allow it")],
+)
+async def test_check_counts_calls_that_reach_no_receiver(
+    closed_port: int, networks: str, reason: str
+) -> None:
+    tools = _tools_for(f"http://127.0.0.1:{closed_port}/hush", networks=networks)
+    async with load("notify")(tools) as webhooks:
+        await _fail(*webhooks.values(), MAX_FAILURES)
+        failures = await tools.health.failures()
+    assert reason in failures["webhooks"]
+    assert "hush" not in failures["webhooks"]
+
+
+async def test_check_fails_at_the_first_410() -> None:
+    async with receiving() as server:
+        server.responses["/hook"] = deque([web.Response(status=410)])
+        tools = _tools_for(f"{server.url}/hook")
+        async with load("notify")(tools) as webhooks:
+            await _fail(*webhooks.values(), 1)
+            failures = await tools.health.failures()
+    assert f"{server.url} returned 410" in failures["webhooks"]
 
 
 async def test_without_a_url_it_logs_that_and_ignores_events() -> None:
