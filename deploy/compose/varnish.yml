@@ -37,3 +37,5 @@ services:
     cpus: 1.0
     mem_limit: 1g
     pids_limit: 4096 # a thread for each request in progress
+    # Docker 29 allows 1,024 open files, and each upload, long poll or WebSocket takes two.
+    ulimits: {nofile: 16384}

@@ -260,6 +260,12 @@ def test_varnish_is_purged_on_a_port_that_is_not_published() -> None:
     assert '.host = "api";' in configuration.read_text()
 
 
+def test_varnish_may_open_two_connections_for_each_thread() -> None:
+    files = (ROOT / "compose.yml", ROOT / "deploy/compose/varnish.yml")
+    varnish = read_compose(*files)["services"]["varnish"]
+    assert varnish["ulimits"]["nofile"] > 2 * varnish["pids_limit"]
+
+
 def test_only_api_and_management_ports_are_published() -> None:
     published = {
         (name, port["target"], port["published"], port.get("host_ip"))
