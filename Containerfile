@@ -80,7 +80,7 @@ RUN /build/backend/bin/hatchling build -t wheel \
 # Only presets that read text need the OCR model: the second call succeeds if nothing else is missing.
 ARG PLATES
 RUN /opt/photo-pipeline/bin/photo-pipeline download-models --ocr ${PLATES:+--plates} || { \
-      echo "To supply the models from a folder, see deploy/models/README.md." >&2; \
+      echo "The build ignores HF_TOKEN. To try again, or to supply the models from a folder, see deploy/models/README.md." >&2; \
       HF_HUB_OFFLINE=1 /opt/photo-pipeline/bin/photo-pipeline download-models ${PLATES:+--plates} >/dev/null 2>&1; \
     } \
  && chmod -R a+rX /models
