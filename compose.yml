@@ -1,7 +1,8 @@
 # The whole pipeline on one machine, with a service for each role:
 #
 #   deploy/compose/make-env >> .env    # before the first start only
-#   docker compose up --build
+#   docker compose build
+#   docker compose up
 #
 #   http://localhost:8000/docs    the API
 #   http://localhost:15672        RabbitMQ's management
@@ -181,7 +182,10 @@ services:
       RABBITMQ_DEFAULT_USER: photo-pipeline
       RABBITMQ_DEFAULT_PASS: ${RABBITMQ_PASSWORD:-carrier-pigeon}
       # docs/internals/reliability.md#retries-after-a-start-of-rabbitmq
-      RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: -rabbit dead_letter_worker_publisher_confirm_timeout 5000
+      # The second argument limits the log since RabbitMQ 4.3: see deploy/compose/rabbitmq.conf.
+      RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: >-
+        -rabbit dead_letter_worker_publisher_confirm_timeout 5000
+        -rabbit quorum_wal_max_size_bytes 67108864
     volumes:
       - rabbitmq:/var/lib/rabbitmq
       - ./deploy/compose/rabbitmq.conf:/etc/rabbitmq/conf.d/90-compose.conf:ro

@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 from photo_pipeline.settings import read_settings
+from photo_pipeline.tools.embedded.rabbitmq_node import MAX_WAL_BYTES
 from support.deployment.containers import copy_deployment, read_compose, role_services
 from support.deployment.manifests import (
     DEPLOY,
@@ -177,11 +178,19 @@ def test_rabbitmq_has_the_consumer_timeout_that_roles_assume() -> None:
         assert declared == [assumed_ms], file
 
 
-def test_single_node_limits_the_log_of_quorum_queues_like_compose() -> None:
+def test_log_of_quorum_queues_is_limited_like_that_of_the_embedded_server() -> None:
     files = ("compose/rabbitmq.conf", "overlays/single-node/rabbitmq/20-photo-pipeline.conf")
     for file in files:
         lines = (ROOT / "deploy" / file).read_text().splitlines()
-        assert f"raft.wal_max_size_bytes = {64 * 2**20}" in lines, file
+        limits = [line for line in lines if re.match(r"\S+wal_max_size_bytes", line)]
+        assert limits == [f"raft.wal_max_size_bytes = {MAX_WAL_BYTES}"], file
+
+    name = "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS"
+    in_compose = read_compose(ROOT / "compose.yml")["services"]["rabbitmq"]["environment"][name]
+    assert f"-rabbit quorum_wal_max_size_bytes {MAX_WAL_BYTES}" in in_compose
+    sets = {each["metadata"]["name"]: each for each in of_kind(SINGLE_NODE, "StatefulSet")}
+    (container,) = sets["rabbitmq"]["spec"]["template"]["spec"]["containers"]
+    assert {"name": name, "value": in_compose} in container["env"]
 
 
 def test_all_manifests_name_the_same_servers() -> None:

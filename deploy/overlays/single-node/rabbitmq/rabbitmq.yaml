@@ -49,8 +49,11 @@ spec:
             - name: RABBITMQ_DEFAULT_PASS
               valueFrom: {secretKeyRef: {name: photo-pipeline, key: rabbitmq-password}}
             # docs/internals/reliability.md#retries-after-a-start-of-rabbitmq
+            # The second argument limits the log since RabbitMQ 4.3: see 20-photo-pipeline.conf.
             - name: RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS
-              value: -rabbit dead_letter_worker_publisher_confirm_timeout 5000
+              value: >-
+                -rabbit dead_letter_worker_publisher_confirm_timeout 5000
+                -rabbit quorum_wal_max_size_bytes 67108864
           ports:
             - {name: amqp, containerPort: 5672}
           startupProbe:

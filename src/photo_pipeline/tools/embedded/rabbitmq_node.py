@@ -18,6 +18,8 @@ LOG = "log/rabbitmq.log"
 AMQP_HEADER = b"AMQP\x00\x00\x09\x01"
 METHOD_FRAME = b"\x01"  # the broker responds to the header with connection.start
 PROBE_TIMEOUT_S = 2.0  # longer than a busy broker needs for one frame
+# Acknowledged messages stay in memory until the write-ahead log is full: 512 MB by default.
+MAX_WAL_BYTES = 64 * 2**20
 # This path leads to the database through the node's working directory. It replaces the real path,
 # which RabbitMQ 3.10 cannot always use: its quorum queues crash on characters beyond Latin-1, and
 # its check of free disk space fails on a space and hangs on an apostrophe.
@@ -70,8 +72,7 @@ def _write_configuration(conf: Path, amqp: int, password: str) -> None:
         # Detect a worker that hangs after 30 s; by default that takes three minutes.
         "heartbeat": "10",
         "disk_free_limit.absolute": "50MB",
-        # Acknowledged messages stay in memory until the write-ahead log is full: 512 MB by default.
-        "raft.wal_max_size_bytes": str(64 * 2**20),
+        "raft.wal_max_size_bytes": str(MAX_WAL_BYTES),  # RabbitMQ 4.3 ignores it
         "log.console": "false",
         "log.file.level": "info",
         "log.file.rotation.size": str(10 * 2**20),
@@ -121,6 +122,8 @@ def _environment(scripts: Path, folder: Path, node: str, ports: Sequence[int]) -
         # If a message's retry delay ends while RabbitMQ starts, its dead letter exchange may not
         # exist yet. Make RabbitMQ forward the message again after 5 s instead of 3 min.
         "-rabbit dead_letter_worker_publisher_confirm_timeout 5000",
+        # The limit since RabbitMQ 4.3. With its name in rabbitmq.conf, 4.2 would not start.
+        f"-rabbit quorum_wal_max_size_bytes {MAX_WAL_BYTES}",
     ]
     tool_arguments = [
         f"-erl_epmd_port {distribution} -dist_listen false",
