@@ -65,16 +65,26 @@ test-system: system-test-programs large-models byte-code ## Run the other tests:
 	$(PYTEST) $(SIDE_BY_SIDE) -m system $(T)
 
 test-long: system-test-programs large-models byte-code ## Run sheer volume, upgrades from older releases, and the slowest other tests; PART=name or T=path
+ifneq ($(PART),rabbitmq)
 	$(PYTEST) $(SIDE_BY_SIDE) -m long $(if $(PART),$(or $(long-$(PART)),$(error PART must be one of: $(LONG_PARTS)))) $(T)
+endif
+ifeq ($(or $(PART),$(T),rabbitmq),rabbitmq)
+	[ "$$(uname -m)" = x86_64 ] || { echo "skipping the part rabbitmq, which needs x86-64"; exit 0; }; \
+		scripts=$$($(BIN)/python .ci/install-newest-rabbitmq) && \
+		TEST_RABBITMQ="$$scripts" $(PYTEST) $(SIDE_BY_SIDE) $(or $(T),$(long-rabbitmq))
+endif
 
 # Together, these parts have all long tests. The weekly workflow runs them side by side.
-LONG_PARTS := partitions failures upgrades operations features rest
+LONG_PARTS := partitions failures upgrades operations features rest rabbitmq
 long-partitions := tests/chaos/partitions tests/chaos/test_soak.py
 long-failures := tests/chaos $(addprefix --ignore=,$(long-partitions))
 long-upgrades := tests/e2e/upgrades
 long-operations := tests/e2e/operations
 long-features := tests/e2e $(addprefix --ignore=,$(long-upgrades) $(long-operations))
 long-rest := tests/lifecycle tests/integration tests/smoke tests/unit tests/deploy tests/released
+# This part repeats tests, long or not, on the RabbitMQ of Debian unstable.
+long-rabbitmq := tests/chaos/test_outages.py::test_the_broker_is_killed_under_50_photos_and_no_role_restarts \
+	tests/integration/broker
 
 # Each part has one pytest process, which imports only its own tests, and only one part starts
 # RabbitMQ. For thousands of short tests, that takes much less CPU time than pytest-xdist.

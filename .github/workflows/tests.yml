@@ -59,7 +59,8 @@ jobs:
           "test-long PART=upgrades",
           "test-long PART=operations",
           "test-long PART=features",
-          "test-long PART=rest"
+          "test-long PART=rest",
+          "test-long PART=rabbitmq"
           ]' || '[
           "test-newest",
           "test-system T=tests/chaos",

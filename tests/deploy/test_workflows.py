@@ -68,6 +68,15 @@ def test_each_file_is_in_exactly_one_weekly_part() -> None:
     assert {sum(_is_selected(file, paths) for paths in commands) for file in files} == {1}
 
 
+def test_newest_rabbitmq_runs_weekly_and_with_all_long_tests() -> None:
+    assert "test-long PART=rabbitmq" in LONG_JOBS
+    command = _dry_run("test-long PART=rabbitmq")
+    assert command.split()[0].startswith("TEST_RABBITMQ=")
+    assert "tests/integration/broker" in command.split()
+    assert _dry_run("test-long") == command
+    assert "TEST_RABBITMQ" not in _dry_run("test-long T=tests/unit")
+
+
 def _dry_run(arguments: str) -> str:
     """Return the last command that make would run."""
     call = ["make", "--dry-run", "--no-print-directory", *arguments.split()]

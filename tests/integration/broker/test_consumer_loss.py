@@ -153,12 +153,13 @@ async def test_held_delivery_is_settled_before_consumer_timeout(
     try:
         async with consuming_first(broker, hang, handling_s=1) as consumer:
             await until(is_up(consumer))
-            channel, _ = _channel_and_tag(consumer)
+            channel, tag = _channel_and_tag(consumer)
             await _send(broker)
             await until(partial(_seen, broker, 5))
             assert not channel.is_closed
-        # Requeued at least twice, by the consumer and not by the broker.
-        assert any(delivery.headers.get("x-delivery-count") for delivery in broker.seen)
+            assert _channel_and_tag(consumer) == (channel, tag), "the broker has ended the consumer"
+        # Since RabbitMQ 4.3, x-delivery-count leaves out a nack. Every version sets this flag.
+        assert any(delivery.redelivered for delivery in broker.seen)
     finally:
         await _set_env(servers, consumer_timeout="1800000", channel_tick_interval="60000")
 

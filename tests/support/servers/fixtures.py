@@ -10,7 +10,7 @@ import pytest
 
 from photo_pipeline.settings import Settings, read_settings
 from photo_pipeline.storage.mongo.client import Database, open_database
-from photo_pipeline.tools.embedded import rabbitmq_node
+from photo_pipeline.tools.embedded import rabbitmq, rabbitmq_node
 from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
 from support.servers.external_broker import BROKER_VARIABLE, servers_with_broker
 from support.servers.memory_folder import memory_folder
@@ -22,6 +22,16 @@ LONG_TICK_INTERVAL = "[{rabbit, [{quorum_tick_interval, 120000}]}].\n"
 """Each test leaves 17 queues, and by default each of them costs RabbitMQ CPU time every 5 s."""
 NO_SPINNING = {"ERL_ZFLAGS": "+sbwtdio none +S 1:1 +SDio 2"}
 """Spinning and many threads speed up RabbitMQ on an idle machine, but here they only cost CPU."""
+
+
+@pytest.fixture(scope="session", autouse=True)
+def chosen_rabbitmq() -> Iterator[None]:
+    """Start RabbitMQ from the folder of scripts that TEST_RABBITMQ names, if it is set."""
+    with pytest.MonkeyPatch.context() as monkeypatch:
+        if scripts := os.environ.get("TEST_RABBITMQ"):
+            monkeypatch.setattr(rabbitmq, "PACKAGE_FOLDER", Path(scripts))
+            assert rabbitmq.find_rabbitmq() == Path(scripts), f"{scripts} has no RabbitMQ"
+        yield
 
 
 @pytest.fixture(scope="session")
