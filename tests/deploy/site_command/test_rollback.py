@@ -15,6 +15,7 @@ from support.deployment.recorded_clone import RecordedClone
 
 KEPT = ("command", "volumes", "ports", "mem_limit", "networks")
 SERVERS = ("rabbitmq", "mongo")
+OF_THE_RELEASE = "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS"  # no site can set it
 
 
 def with_tools(clone: RecordedClone) -> dict[str, Any]:
@@ -22,7 +23,8 @@ def with_tools(clone: RecordedClone) -> dict[str, Any]:
 
 
 def values(service: dict[str, Any]) -> dict[str, str]:
-    return {name: value for name, value in service.get("environment", {}).items() if value}
+    variables = service.get("environment", {}).items()
+    return {name: value for name, value in variables if value and name != OF_THE_RELEASE}
 
 
 @pytest.mark.parametrize(
