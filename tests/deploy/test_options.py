@@ -1,4 +1,4 @@
-"""No Compose option of the manual takes the keys, the gate or the backup from a site."""
+"""No Compose option that a manual has shown takes the keys, the gate or the backup from a site."""
 
 import re
 import stat
@@ -11,19 +11,50 @@ import pytest
 from photo_pipeline.settings import read_settings
 from support.deployment.containers import copy_deployment, read_compose, role_services
 from support.deployment.site import follow, run_commands
-from support.manual import PAGES, first_cells, page
+from support.manual import PAGES, first_cells
 from support.paths import ROOT
 from support.servers.ports import own_ports
 
 OPTION = "deploy/compose/option"
 OVERRIDE = "compose.override.yml"
-OWN_FILE = "site/vision.yml"
 FILES = {path.name for path in (ROOT / "deploy/compose").glob("*.yml")}
 RELEASED = "compose.yml:deploy/compose/small.yml:deploy/compose/site.yml"
 """The list that "Go live" of 0.7.0 wrote."""
 
-COMMAND = re.compile(rf"{OPTION} (?:add|remove)(?: \S+\.yml)+|echo [^`\n]* >>? ?\.env")
-VARIABLE = re.compile(r"(?:^|`|^ +)([A-Z][A-Z0-9_]+=(?:'.*'|[^\s`]+))(?:$|`)", re.MULTILINE)
+COMMANDS = {
+    "small": f"{OPTION} add small.yml",
+    "varnish": f"{OPTION} add varnish.yml",
+    "pgvector": f"{OPTION} remove small.yml\n{OPTION} add pgvector.yml",
+    "presets": f"{OPTION} add presets.yml",
+    "no presets": f"{OPTION} remove presets.yml",
+    "site": f"echo PHOTO_TRASH_S=0 >>.env\n{OPTION} add site.yml",
+}
+LINES_OF_DOT_ENV = {
+    "address": "API_ADDRESS=0.0.0.0",
+    "plates": "PLATES=yes",
+    "options": "SITE_OPTIONS='caddy nightly varnish'",
+    "settings": (
+        "PHOTO_REJECT_REASONS='Spam; Not your photo'\n"
+        "PHOTO_STORAGE_RESERVE_BYTES=5GB\n"
+        "PHOTO_TRUSTED_PROXIES=10.0.3.7\n"
+        "PHOTO_GROUP_SCOPES='moderators=read,review; *=read'"
+    ),
+    "archive": "PHOTO_ARCHIVE_ERASE=true",
+    "s3": "COMPOSE_PROFILES=s3\nPHOTO_STORAGE_URL=s3://photos?endpoint=http://s3:8333",
+    "credentials": (
+        "PHOTO_C2PA_CHAIN_FILE=./chain.pem\n"
+        "PHOTO_C2PA_KEY_FILE=./key.pem\n"
+        "PHOTO_C2PA_TRUST_FILE=./trust.pem"
+    ),
+    "rabbitmq": "RABBITMQ_VERSION=4.4",
+    "kernel": "GLIBC_TUNABLES=glibc.pthread.rseq=1",
+    "safeguards": "PHOTO_SAFEGUARDS=0.10",
+}
+OPTIONS = COMMANDS | {
+    name: f"cat >>.env <<'END'\n{lines}\nEND" for name, lines in LINES_OF_DOT_ENV.items()
+}
+"""Operators have typed these, so a case stays when the manual drops its lines."""
+
 REPLACES_FILES = re.compile(
     r"COMPOSE_FILE=|compose\.yml:\S"
     r"|docker[ -]compose(?: +-\S+(?: +[^-\s]\S*)?)* +(?:-f|--file|--env-file)\b"
@@ -41,26 +72,7 @@ def _texts() -> dict[str, str]:
     return texts
 
 
-def _commands(section: str) -> list[str]:
-    """Return the commands that make the changes of *section* to .env."""
-    commands = []
-    if "`.env`" in section or " .env" in section or section in page("operations/containers"):
-        commands += [f"cat >>.env <<'END'\n{line}\nEND" for line in VARIABLE.findall(section)]
-    return commands + COMMAND.findall(section)
-
-
-def _options() -> dict[str, str]:
-    """Return a script for each section that changes the configuration of Compose."""
-    options = {}
-    for name, text in sorted(TEXTS.items()):
-        for number, section in enumerate(re.split(r"\n##+ ", text)):
-            if commands := _commands(section):
-                options[f"{name}-{number}"] = "\n".join(commands)
-    return options
-
-
 TEXTS = _texts()
-OPTIONS = _options()
 
 
 def assert_intact(site: Path) -> set[str]:
@@ -90,9 +102,14 @@ def test_no_page_replaces_the_list_of_files() -> None:
     assert not found, f"use {OPTION} instead"
 
 
-def test_every_file_of_a_site_has_a_row() -> None:
-    rows = set(first_cells(page("operations/containers"), "File"))
-    assert rows == {*FILES, OWN_FILE} - {"rehearsal.yml"}
+def test_every_shown_command_has_a_case() -> None:
+    shown = re.findall(rf"{OPTION} (?:add|remove)(?: \S+\.yml)+", "\n".join(TEXTS.values()))
+    assert shown
+    assert set(shown) <= {line for script in COMMANDS.values() for line in script.splitlines()}
+
+
+def test_every_compose_file_has_a_row() -> None:
+    assert set(first_cells(PAGES["deploy/README.md"], "File")) == FILES
 
 
 @pytest.mark.parametrize("name", OPTIONS)
