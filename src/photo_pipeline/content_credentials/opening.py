@@ -26,7 +26,7 @@ def open_signer(chain_file: Path | None, key_file: Path | None) -> Certificate |
     except ImportError as error:
         raise SettingsError(
             "PHOTO_C2PA_KEY_FILE needs the extra credentials: "
-            "pip install 'photo-pipeline[credentials]'"
+            "pip install '.[credentials]' in the clone"
         ) from error
     signer = read_certificate(chain_file, key_file)
     if signer.expires - datetime.now(UTC) < EXPIRY_WARNING:

@@ -83,7 +83,7 @@ def _failure(detector: Detector[Any], cause: str, fallback: str | None = None) -
     elif cause == ModelProblem.OTHER_HASH:
         remedy = f"{DOWNLOAD_REMEDY} --ocr" if detector is TEXT else DOWNLOAD_REMEDY
     else:  # the file is intact, so the memory or a library is at fault
-        remedy = "raise PHOTO_STAGE_MEMORY_BYTES, or reinstall photo-pipeline[detect]"
+        remedy = "raise PHOTO_STAGE_MEMORY_BYTES, or reinstall the service with the extra detect"
     return LoadFailure(detector.name, cause[:MAX_REASON], remedy, fallback)
 
 

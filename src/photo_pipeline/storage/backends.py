@@ -86,4 +86,4 @@ def _needing(modules: set[str], problem: str, *, extra: str) -> Iterator[None]:
     except ModuleNotFoundError as error:
         if error.name not in modules:
             raise
-        raise SettingsError(f"{problem}: pip install 'photo-pipeline[{extra}]'") from None
+        raise SettingsError(f"{problem}: pip install '.[{extra}]' in the clone") from None

@@ -137,5 +137,5 @@ def test_missing_rabbitmq_is_named_without_a_traceback(tmp_path: Path) -> None:
     )
     output = run_pytest(tmp_path, tests)
     assert "not installed: rabbitmq-server" in output
-    assert "(pip install 'photo-pipeline[embedded]')\n" in output
+    assert "(pip install '.[embedded]' in the clone)\n" in output
     assert "launcher.py" not in output

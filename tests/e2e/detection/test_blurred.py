@@ -68,7 +68,7 @@ async def test_without_the_model_nothing_is_served(
     api = await fleet.start_api("api,workers", environment=environment)
     logged = [line for line in api.log.read_text().splitlines() if "stage.incomplete" in line]
     assert len(logged) == 1
-    assert "pip install 'photo-pipeline[detect]'" in logged[0]
+    assert "pip install '.[detect]' in the clone" in logged[0]
     photo_id = await fleet.upload(api, SAMPLES / "astronaut.jpg", preset="street")
 
     async def failed() -> bool:

@@ -196,7 +196,7 @@ async def test_without_the_models_all_but_gated_photos_are_processed(
     async with fleet.http.post(f"{api.url}/upload/", data=form) as response:
         problem = await response.json()
         assert (response.status, problem["code"]) == (503, "detection_unavailable")
-        assert "pip install 'photo-pipeline[detect]'" in problem["detail"]
+        assert "pip install '.[detect]' in the clone" in problem["detail"]
         assert int(response.headers["Retry-After"]) > 0
     assert (await _get(fleet, api, "/photos"))[1]["items"] == []
     assert space.files() == []

@@ -271,7 +271,7 @@ def test_missing_package_names_the_extra(monkeypatch: pytest.MonkeyPatch) -> Non
     for module in [name for name in sys.modules if name.startswith("photo_pipeline.storage.s3")]:
         monkeypatch.delitem(sys.modules, module)
     monkeypatch.setitem(sys.modules, "obstore", None)
-    with pytest.raises(SettingsError, match=r"pip install 'photo-pipeline\[s3\]'"):
+    with pytest.raises(SettingsError, match=r"pip install '\.\[s3\]' in the clone"):
         open_blobs("s3://photos?endpoint=http://127.0.0.1:1")
 
 

@@ -42,7 +42,7 @@ def check_format(name: str | None, refused: Collection[str] = ()) -> str:
     elif name in refused:
         problem = f"This service does not accept {FORMATS[name].title} files."
     else:
-        install = f"pip install 'photo-pipeline[{FORMATS[name].extra}]'"
+        install = f"pip install '.[{FORMATS[name].extra}]' in the clone"
         problem = f"For {FORMATS[name].title} files, the service needs an extra: {install}."
     supported = ", ".join(each.title for key, each in FORMATS.items() if _is_accepted(key, refused))
     raise UnsupportedFormatError(f"{problem} Supported formats: {supported}.")

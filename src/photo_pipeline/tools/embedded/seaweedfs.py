@@ -39,7 +39,7 @@ async def start_seaweedfs(folder: Path) -> Server:
     """
     binary = await find_weed()
     if binary is None:
-        raise EmbeddedServerError("weed is not installed: pip install 'photo-pipeline[embedded]'")
+        raise EmbeddedServerError("weed is not installed: pip install '.[embedded]' in the clone")
     return await start_on_free_ports(Server, PORTS, functools.partial(plan, binary, folder))
 
 

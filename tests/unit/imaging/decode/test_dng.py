@@ -143,7 +143,7 @@ def test_export_with_copied_dng_tags_stays_a_tiff() -> None:
 
 def test_refusal_names_the_missing_extra(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "rawpy", None)
-    with pytest.raises(UnsupportedFormatError, match=r"photo-pipeline\[raw\]") as refusal:
+    with pytest.raises(UnsupportedFormatError, match=r"install '\.\[raw\]'") as refusal:
         probed(dng(CHART))
     assert "DNG" not in str(refusal.value).partition("Supported formats")[2]
 

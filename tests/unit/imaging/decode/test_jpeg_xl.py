@@ -120,5 +120,5 @@ def test_pixel_limit_applies_to_the_header() -> None:
 def test_refusal_names_the_missing_extra(monkeypatch: pytest.MonkeyPatch) -> None:
     data = jxl(CHART)
     monkeypatch.setitem(sys.modules, "imagecodecs", None)
-    with pytest.raises(UnsupportedFormatError, match=r"photo-pipeline\[jxl\]"):
+    with pytest.raises(UnsupportedFormatError, match=r"install '\.\[jxl\]'"):
         size_in_header(data)

@@ -164,7 +164,7 @@ def test_missing_detectors_are_reported_with_the_command_to_install_them(
     change_model_settings(object_model=tmp_path / "m.onnx")
     assert missing() == {"objects": "model file missing"}
     monkeypatch.setattr(model_files, "find_spec", lambda _: None)
-    reason = "not installed: pip install 'photo-pipeline[detect]'"
+    reason = "not installed: pip install '.[detect]' in the clone"
     assert missing() == dict.fromkeys(("labels", "faces", "unsafe", "objects", "codes"), reason)
 
 
