@@ -23,6 +23,7 @@ help: ## List the targets
 
 demo: $(VENV)/.embedded $(DATA_SETTINGS) ## Install everything, start the pipeline and process the samples
 	@$(RUN_DEMO) || { $(LACKS_RABBITMQ) && sh .ci/install-packages rabbitmq-server && $(RUN_DEMO); }
+	@echo "next, see these photos in the web UI and try the API: make run"
 
 # The demo installs RabbitMQ itself while the models download, so the fallback comes afterwards.
 RUN_DEMO = $(BIN)/photo-pipeline demo $(SAMPLES) --data $(DATA)

@@ -199,7 +199,9 @@ def _write_env_file(settings: Settings, data: Path, url: str | None) -> None:
     file.write_text(
         "".join(f"export {name}={shlex.quote(value)}\n" for name, value in values.items() if value)
     )
-    print(f"for commands in another shell, first run: . {shlex.quote(str(file))}", file=sys.stderr)  # noqa: T201
+    # In a subshell, because Compose would pass exported settings to its containers.
+    command = f"(. {shlex.quote(str(file))} && photo-pipeline COMMAND)"
+    print(f"to run a command in another shell: {command}", file=sys.stderr)  # noqa: T201
 
 
 def _print(text: str) -> None:

@@ -143,6 +143,10 @@ def test_apt_is_the_fallback_and_runs_once(needs_apt: Path, target: str) -> None
     assert _steps_of_demo(needs_apt, target) == ["demo"]
 
 
+def test_demo_ends_by_naming_the_next_command(fresh_machine: Path) -> None:
+    assert _make(fresh_machine, "demo").stdout.endswith(": make run\n")
+
+
 def test_demo_that_fails_for_another_reason_does_not_use_apt(fresh_machine: Path) -> None:
     _write_program(fresh_machine / ".venv/bin/photo-pipeline", "echo port in use >&2; exit 1")
     assert _steps_of_demo(fresh_machine, error="port in use") == ["python"]
