@@ -2,10 +2,11 @@
 
 import inspect
 import re
+import subprocess
 from collections.abc import Iterator
 
 from cyclopts import App, Argument
-from docs.generate.markdown import anchor, code, marked_up, prose, table
+from docs.generate.markdown import DOCS, anchor, code, marked_up, prose, table
 
 from photo_pipeline.cli import commands
 
@@ -15,13 +16,11 @@ _INTRODUCTION = """\
 `photo-pipeline --help` lists the commands, and `photo-pipeline COMMAND --help` lists the arguments
 of one. Invalid arguments or settings give the exit status 2.
 
-In a clone, `./photo-pipeline` runs these commands in the containers of its site, or else with the
-service of `make run`. It also has the commands that install and operate a site: see
-docs/start/going-live.md.
+In a clone, type `./photo-pipeline`. That script runs these commands in the containers of its site,
+or else with the service of `make run`. It also has the [commands of a site](#commands-of-a-site).
 
 Commands with the option `--url` call a running service. Without the option, they use PHOTO_URL, or
-else PHOTO_HTTP_PORT on this machine. For the service of `make run`, `. data/servers.env` sets the
-URL.
+else PHOTO_HTTP_PORT on this machine.
 
 ```sh
 export PHOTO_URL=https://photos.example.com
@@ -31,6 +30,10 @@ export PHOTO_API_KEY=photo_…   # or PHOTO_API_KEY_FILE
 If the service has API keys, `submit` needs the scopes `upload` and `read`, and `operate` to update
 photos. `holds` and `known` need `review`, and the other commands need `operate`. See
 docs/reference/access.md.
+"""
+_SITE_COMMANDS = """\
+The script `./photo-pipeline` installs and operates a site in Docker. docs/start/going-live.md has
+the steps.
 """
 
 
@@ -47,9 +50,17 @@ def blocks() -> Iterator[str]:
             for heading, (name, app) in found.items()
         ],
     )
+    yield "## Commands of a site"
+    yield prose(_SITE_COMMANDS)
+    yield f"```text\n{_script_help()}```"
     for heading, (name, app) in found.items():
         yield f"## {heading}"
         yield from _command(name, app)
+
+
+def _script_help() -> str:
+    command = ["/bin/sh", str(DOCS.parent / "photo-pipeline"), "--help"]
+    return subprocess.check_output(command, text=True)  # noqa: S603  # our own script
 
 
 def _commands(app: App, name: str) -> Iterator[tuple[str, App]]:

@@ -12,6 +12,7 @@ from typing import Any
 DOCS = Path(__file__).parents[1]
 WIDTH = 120
 
+_BLOCK = re.compile(r"(```.*?```)", re.DOTALL)
 _CODE = re.compile(r"(```.*?```|`[^`]*`)", re.DOTALL)
 _SETTING = re.compile(r"\bPHOTO_[A-Z0-9_]+\b")
 
@@ -29,13 +30,15 @@ def navigation() -> dict[str, str]:
 
 
 def link_pages(text: str) -> str:
-    """Turn each ``docs/folder/page.md`` in a reference page into a link."""
+    """Turn each ``docs/folder/page.md`` in a reference page into a link, except in code."""
     titles = navigation()
 
     def link(found: re.Match[str]) -> str:
         return f"[{titles[found[1]]}]({posixpath.relpath(found[1], 'reference')})"
 
-    return re.sub(r"\bdocs/([\w/-]+\.md)", link, text)
+    parts = _BLOCK.split(text)
+    parts[::2] = [re.sub(r"\bdocs/([\w/-]+\.md)", link, part) for part in parts[::2]]
+    return "".join(parts)
 
 
 def anchor(heading: str) -> str:
@@ -57,7 +60,7 @@ def marked_up(text: str, names: re.Pattern[str] = _SETTING) -> str:
 
 def prose(text: str) -> str:
     """Return *text* with its ordinary paragraphs wrapped to the width of the manual."""
-    parts = re.split(r"(```.*?```)", marked_up(text), flags=re.DOTALL)
+    parts = _BLOCK.split(marked_up(text))
     blocks: list[str] = []
     for part in parts:
         for block in [part] if part.startswith("```") else part.strip().split("\n\n"):

@@ -29,7 +29,7 @@ IN_S3: Final = {
     "COMPOSE_PROFILES": "s3",
     "PHOTO_STORAGE_URL": "s3://photos?endpoint=http://s3:8333",
 }
-"""The variables that docs/operations/containers.md puts into .env."""
+"""The lines of "Photos in S3" in docs/operations/containers.md."""
 
 
 @pytest.fixture(scope="session")

@@ -192,7 +192,7 @@ async def add_own_check(machine: Machine) -> None:
     (package / "pyproject.toml").write_text(project.partition("vision =")[0])
     (package / "photo_checks/classifier.py").write_text(blocks("python", OWN_CHECK)[0])
     (package / "photo_checks/classifier.onnx").write_bytes(redness_model())
-    copy, start, *_ = blocks("sh", section(OWN_CHECK, "Install it on a live site"))
+    copy, start, *_ = blocks("sh", section(OWN_CHECK, "Install it on a site in Docker"))
     await machine.shell(copy + start)
     preset = presets.partition("[asked]")[0].replace("[classified]", "[default]")
     (machine.checkout / "site/presets.toml").write_text(preset)

@@ -52,7 +52,7 @@ _OUTPUTS: Final = ("json", "text")
 _SETTINGS_FILE: Final = "data/site/settings.env"
 _APPLY_LINK: Final = "guide-setup.md#apply-a-setting"
 _BLOCK: Final = re.compile(r"((?:^(?!```).+\n)*)\n```(\w+)\n((?s:.*?))^```$", re.MULTILINE)
-_FILE: Final = re.compile(r"`((?:\$SITE/)?[\w-]+\.(?:py|m?js|html|toml|csv))`")
+_FILE: Final = re.compile(r"`((?:\$SITE/|data/site/)?[\w-]+\.(?:py|m?js|html|toml|csv))`")
 _PORT: Final = re.compile(r"(?:(?<=:)|(?<=port=)|(?<=listen\())(?:8000|3000)\b")
 _TAGS: Final = re.compile(r'("tags":\\\[[^]]+)(?=\\\])')  # in an escaped text
 _SHARED_TABLE: Final = re.compile(r'^\["\*"\].*\n(?P<lines>(?:(?!\[).*\n)*)', re.MULTILINE)
@@ -115,7 +115,8 @@ class Reader:
         # Not pipes, which a program in the background would keep open.
         output, errors = (self.folder / f".{name}-{len(self._groups)}" for name in ("out", "err"))
         async with forking_functions() if self.forks else nullcontext("") as functions:
-            _write_program(self.folder / ".program", f'#!/bin/bash\n{functions}photo-pipeline "$@"')
+            program = f"{functions}photo-pipeline" if functions else "exec photo-pipeline"
+            _write_program(self.folder / ".program", f'#!/bin/bash\n{program} "$@"')
             with output.open("wb") as stdout, errors.open("wb") as stderr:
                 shell = await asyncio.create_subprocess_exec(
                     *("bash", "-c", functions + _SHELL + commands),
@@ -230,11 +231,11 @@ async def reading_guides(fleet: Fleet, folder: Path) -> AsyncIterator[Reader]:
 
 
 def as_live_command(guide: str, url: str) -> str:
-    """Return a command that follows the setup for the live site at *url*, and then *guide*.
+    """Return a command that follows the setup for the site in Docker at *url*, and then *guide*.
 
     It reads the site's four keys from standard input. The guide must write no files.
     """
-    setup = section(GUIDE_SETUP, "On a live site").replace("https://photos.example.org", url)
+    setup = section(GUIDE_SETUP, "On a site in Docker").replace("http://localhost:8000", url)
     script = "".join(blocks("sh", setup + API_SCRIPT + guide))
     return shlex.join(["bash", "-eo", "pipefail", "-c", script])
 

@@ -407,12 +407,12 @@ class NotifySettings(Section):
 class ArchiveSettings(Section):
     """Archive.
 
-    The `archive` role reads these settings. See docs/operations/backup.md.
+    The `archive` role reads these settings. See docs/operations/archive.md.
     """
 
     archive_url: FolderUrl | None = None
-    """The folder of the archive, written like `PHOTO_STORAGE_URL`. Without it, nothing is archived.
-    """
+    """The folder of the archive, written like `PHOTO_STORAGE_URL`. An empty value turns the
+    archive off. Compose and Kubernetes set a folder if you do not name the variable at all."""
     archive_erase: bool = False
     """Whether deleting a photo also removes it from the archive."""
 

@@ -116,7 +116,7 @@ async def test_readme(newcomer: Reader, space: Space) -> None:
     await newcomer.follow(in_background(listener))
     await until(lambda: "listening\n" in newcomer.printed())
     await newcomer.follow(readme.partition("\n## The pipeline\n")[0] + websocket)
-    (outcome,) = re.findall(r"prints `(.+?)`", listener)
+    (outcome,) = re.findall(r"such as `(.+?)`", listener)
     await until(lambda: outcome in newcomer.printed())
 
     async def has_resize_workers(count: int) -> bool:
@@ -127,12 +127,12 @@ async def test_readme(newcomer: Reader, space: Space) -> None:
     await until(lambda: has_resize_workers(2))
     await newcomer.run("kill $PID")
     await until(lambda: has_resize_workers(1))
+    assert "PHOTO_STORAGE_URL" not in newcomer.variables, "Compose would pass it to its containers"
 
 
 async def test_quickstart(newcomer: Reader, tmp_path: Path) -> None:
     newcomer.forks = False  # one page runs the installed program
-    before_keys, _ = page("start/quickstart").split("## Add API keys")  # the guides follow the rest
-    await newcomer.follow(before_keys)
+    await newcomer.follow(page("start/quickstart"))
     assert size(tmp_path / "watermarked.jpg") == (600, 400)
     assert size(tmp_path / "small.webp") == (480, 320)
     assert size(tmp_path / "finished/mountains-orientation-3-card.jpg") == (400, 300)

@@ -27,7 +27,7 @@ def test_compose_has_the_scaled_stage_and_the_management_user() -> None:
     (stage,) = re.findall(r"--scale (\w+)=", DEPLOY)
     assert stage in services
     user = services["rabbitmq"]["environment"]["RABBITMQ_DEFAULT_USER"]
-    assert f"user is `{user}`" in DEPLOY
+    assert f"user is `{user}`" in " ".join(DEPLOY.split())
 
 
 def test_kubernetes_command_is_that_of_the_manual() -> None:
