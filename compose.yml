@@ -19,9 +19,8 @@
 # With a bind address but without keys the API refuses to start, unless PHOTO_OPEN_TO_EVERYBODY=yes is
 # set there too.
 #
-# Put any other setting in pipeline.env: docs/operations/containers.md#settings.
-# For three containers and other options, see docs/operations/containers.md#options.
-# For a public site, see docs/start/going-live.md.
+# Put any other setting in pipeline.env. For that file and the options, see docs/operations/containers.md#plain-compose.
+# For a site with keys, on this machine or in public, see docs/start/going-live.md.
 #
 # Scale a stage until the next `up` with: docker compose up --detach --scale resize=5
 # To keep the number, or to add a machine, see docs/operations/growing.md.

@@ -21,6 +21,20 @@ def test_stuck_broker_is_restarted_before_the_site(clone: RecordedClone) -> None
     assert sum("preflight" in call for call in result.calls) == 2
 
 
+def test_only_a_queue_that_fails_again_with_free_space_is_deleted(clone: RecordedClone) -> None:
+    (clone.state / "queues").write_text("running\tdetect\ndown\tresize\n")
+    (clone.state / "queues-until-restart").write_text("down\tprocessed_images.notify\n")
+    assert UP in clone.succeed("./photo-pipeline status").output
+
+    still_full = clone.run(UP, FAIL_AT="*check_local_alarms")
+    assert "free some" in still_full.output
+    result = clone.succeed(UP)
+
+    deletions = [call for call in still_full.calls + result.calls if "delete_queue" in call]
+    assert [call.split()[-1] for call in deletions] == ["resize"]
+    assert result.has_order("restart rabbitmq", "delete_queue", "close_all_connections")
+
+
 def test_only_an_unused_database_is_compared_with_the_backups(clone: RecordedClone) -> None:
     (clone.state / "preflight-status").write_text(str(UNUSED_DATABASE))
     refused = clone.run(UP, FAIL_AT="*backup refuse-lost-data")

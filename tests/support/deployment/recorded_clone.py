@@ -54,7 +54,8 @@ case $call in
   "docker info "*) echo "${SECURITY_OPTIONS:-[name=seccomp,profile=builtin]}" ;;
   "docker inspect --format {{.Image}} "*) echo sha256:running ;;
   "docker inspect --format {{.Config.Image}} "*) echo photo-pipeline:running ;;
-  "docker compose restart rabbitmq") rm -f "$state/stuck-broker" ;;
+  "docker compose restart rabbitmq") rm -f "$state/stuck-broker" "$state/queues-until-restart" ;;
+  *" list_queues "*) cat "$state"/queues* ;;
   "docker compose exec -T rabbitmq sh "*) [ ! -e "$state/stuck-broker" ] ;;
   *" preflight "*)
     [ ! -e "$state/preflight-status" ] || exit "$(cat "$state/preflight-status")"
@@ -73,7 +74,7 @@ case $call in
   "docker compose ps --services"*) [ ! -e "$state/running" ] || printf '%s\n' api mongo nightly ;;
   "docker compose ps --format"*) ;;
   "docker compose ps "*) [ ! -e "$state/running" ] || echo container ;;
-  "docker compose exec -T rabbitmq "* | "docker compose exec -T mongo "*)
+  *" authenticate_user "* | "docker compose exec -T mongo "*)
     [ -e "$state/default-passwords" ] ;;
   "docker compose run "*) printenv PHOTO_API_KEY >"$state/key" || true ;;
 esac
