@@ -361,6 +361,10 @@ class RecoveryNeededError(WrongStorageError, own_code=False):
     """The database was restored from a backup, and waits for photo-pipeline recover."""
 
 
+class SiteMovedError(RecoveryNeededError, own_code=False):
+    """The site has moved to another server, which has restored its backup."""
+
+
 class PermanentError(PhotoPipelineError, own_code=False):
     """The request can never succeed."""
 

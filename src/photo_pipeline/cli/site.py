@@ -69,7 +69,7 @@ def init(
     )
 
 
-def backup(*, keep: str = "14d", daily: str | None = None) -> int:
+def backup(*, keep: str = "14d", daily: str | None = None, take_over: Flag = False) -> int:
     """Back up the database, the photos and the site's files with restic, while the roles run.
 
     RESTIC_REPOSITORY, RESTIC_PASSWORD and restic's other variables come from the environment, or
@@ -84,6 +84,9 @@ def backup(*, keep: str = "14d", daily: str | None = None) -> int:
     daily
         Keep running until SIGINT or SIGTERM, and back up every day at this time in UTC, such as
         03:17. There is no backup at the start, and a failed backup does not end the command.
+    take_over
+        Back up although another server has restored this site and has made a backup, as after a
+        rehearsal there. From then on, that server's backups are refused instead.
 
     Notes
     -----
@@ -94,18 +97,21 @@ def backup(*, keep: str = "14d", daily: str | None = None) -> int:
     The backup has neither the archive nor photos in S3. To restore it, run `recover --from-backup`.
     See docs/operations/backup.md.
     """
-    from photo_pipeline.errors import reading_setting
+    from photo_pipeline.errors import SettingsError, reading_setting
     from photo_pipeline.tools.backup.daily import back_up_daily, parse_time_of_day
     from photo_pipeline.tools.backup.heartbeat import read_heartbeat_url
     from photo_pipeline.tools.backup.repository import Repository
     from photo_pipeline.tools.backup.run import back_up, parse_keep
 
+    if take_over and daily is not None:
+        raise SettingsError("--take-over is for a single backup; leave out --daily")
     keep_s = parse_keep(keep)
     environment = dict(os.environ)  # set_up adds today's values from the settings file
     settings = set_up(quiet=True)
     heartbeat_url = read_heartbeat_url(os.environ)
     if daily is None:
-        return run_interruptible(back_up(settings, keep_s=keep_s, heartbeat_url=heartbeat_url))
+        once = back_up(settings, keep_s=keep_s, heartbeat_url=heartbeat_url, take_over=take_over)
+        return run_interruptible(once)
     with reading_setting("--daily"):
         at = parse_time_of_day(daily)
     Repository.from_environment()  # report a missing variable now, and not at night
@@ -117,6 +123,7 @@ def recover(
     *,
     from_backup: str | None = None,
     database_only: Flag = False,
+    take_over: Flag = False,
     preset: str | None = None,
     yes: bool = False,
     dry_run: bool = False,
@@ -138,14 +145,18 @@ def recover(
         First restore this snapshot of the command "backup": an id, or latest.
     database_only
         With --from-backup, restore no photo's file, because the photo storage is intact.
+    take_over
+        Bring the site back to this server, after another one has restored its backup. Without
+        --yes, only name what would be lost.
     preset
         Preset for the recreated status documents, instead of the one that each photo had.
     yes
-        With --from-backup, replace a database that has photos. Otherwise, create status documents
-        and apply recovery records even if the photos also belong to another database.
+        With --from-backup, replace a database that has photos. With --take-over, accept the losses.
+        Otherwise, create status documents and apply recovery records even if the photos also belong
+        to another database.
     dry_run
         Show what would happen, including the jobs and periods of deletions, and change nothing.
-        With --from-backup, only list the snapshots.
+        With --from-backup, only list the snapshots. With --take-over, only name the losses.
     skip_job
         Leave out the deletions of the job with this id for good. Photos that somebody else has
         deleted too stay deleted. Repeat the option for several jobs.
@@ -160,25 +171,33 @@ def recover(
     delete the photo and upload it again. See docs/operations/backup.md.
 
     With `--from-backup`, it refuses a database or a storage that running roles use. To find that
-    out, it may wait for 90 seconds.
+    out, it may wait for 90 seconds. The restored database supersedes the one that it came from.
     """
     from photo_pipeline.errors import SettingsError
     from photo_pipeline.tools.backup.restore import list_snapshots, restore
+    from photo_pipeline.tools.backup.take_over import take_over as take_over_site
     from photo_pipeline.tools.recovery.run import recover as recover_photos
     from photo_pipeline.tools.recovery.skipping import parse_period
 
     if database_only and from_backup is None:
         raise SettingsError("--database-only needs --from-backup")
+    if take_over and from_backup is not None:
+        raise SettingsError("a restore always takes over the site; leave out --take-over")
     period = None if skip_deletions is None else parse_period(skip_deletions)
     settings = set_up(quiet=True)
     recovery = partial(
         recover_photos, settings, preset=preset, skip_deletions=period, skip_jobs=skip_job or ()
     )
+    after_restore = partial(recovery, from_backup=True)
+    if take_over:
+        taking_over = take_over_site(
+            settings, after_restore, preset=preset, yes=yes, dry_run=dry_run
+        )
+        return run_interruptible(taking_over)
     if from_backup is None:
         return run_async(recovery(yes=yes, dry_run=dry_run))
     if dry_run:
         return run_async(list_snapshots())
-    after_restore = partial(recovery, from_backup=True)
     restoring = restore(
         settings, from_backup, after_restore, preset=preset, yes=yes, database_only=database_only
     )

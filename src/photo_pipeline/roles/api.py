@@ -86,6 +86,7 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
             stage_pauses=MongoStagePauses(resources.database),
             has_archive=partial(subscriber_uses.is_running, "archive"),
             needs_recovery=resources.blobs.needs_recovery,
+            has_moved=resources.blobs.has_moved,
             count_queues=partial(_count_with_receivers, broker_link, subscriber_uses),
             plans=plans,
             refused_formats=refused_formats(settings.http),

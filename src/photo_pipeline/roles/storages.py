@@ -12,6 +12,7 @@ from photo_pipeline.storage.backends import local_folder, open_blobs
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.comparison import StorageIdentity
 from photo_pipeline.storage.identity.confirmed_blobs import ConfirmedBlobs
+from photo_pipeline.storage.identity.generation import Generations
 from photo_pipeline.storage.identity.heartbeat import Heartbeat
 from photo_pipeline.storage.identity.purpose import PHOTOS, Purpose
 from photo_pipeline.storage.identity.restore_marker import RestoreMarker
@@ -39,6 +40,7 @@ def storage_identity(url: str, purpose: Purpose, database: Database) -> StorageI
         database=database.name,
     )
     if purpose is PHOTOS:
+        identity.generations = Generations(blobs, database)
         identity.takedowns = TakedownCount(blobs, database)
         identity.restore_marker = RestoreMarker(blobs, database)
         identity.heartbeat = Heartbeat(

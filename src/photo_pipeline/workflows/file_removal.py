@@ -11,6 +11,7 @@ from photo_pipeline.domain.removal.takedowns import Takedown
 from photo_pipeline.domain.removal.trash import undeleted
 from photo_pipeline.errors import StorageFullError
 from photo_pipeline.storage.blobs import Blobs, photo_prefixes
+from photo_pipeline.storage.identity.confirmed_blobs import require_not_taken_over
 from photo_pipeline.storage.inventory import recorded_files
 from photo_pipeline.storage.photos import Photos
 from photo_pipeline.storage.takedown_files import write_takedown
@@ -56,6 +57,8 @@ async def empty_trash(
 
     Return the reason if the storage keeps old versions. May raise a RetryableError.
     """
+    # Another server may have restored the photo, and a return to this one cannot undo the mark.
+    await require_not_taken_over(blobs)
     # Mark the photo first, so that nobody can restore it once its files are being removed.
     if not await photos.retention.begin_emptying(tombstone):
         return None

@@ -1,7 +1,7 @@
 """Refuse requests while the database is from a backup, until ``recover`` has run.
 
 The backup lacks later takedowns. Until the recovery has repeated them, the API would serve photos
-that were taken down.
+that were taken down. So would a server that a restore has superseded.
 """
 
 from typing import Final
@@ -12,7 +12,7 @@ from aiohttp.typedefs import Handler
 from photo_pipeline.api.endpoints import documentation, web_ui
 from photo_pipeline.api.endpoints.monitoring import probes
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.errors import RecoveryNeededError
+from photo_pipeline.errors import RecoveryNeededError, SiteMovedError
 
 _MODULES_WITHOUT_PHOTOS: Final = frozenset(
     each.__name__ for each in (documentation, probes, web_ui)
@@ -26,6 +26,7 @@ async def require_recovery(request: web.Request, handler: Handler) -> web.Stream
     This must run before ``authorize``: the backup may contain tokens that were revoked since.
     """
     shows_photos = request.match_info.handler.__module__ not in _MODULES_WITHOUT_PHOTOS
-    if shows_photos and await request.app[SERVICES].needs_recovery():
-        raise RecoveryNeededError
+    services = request.app[SERVICES]
+    if shows_photos and await services.needs_recovery():
+        raise SiteMovedError if services.has_moved() else RecoveryNeededError
     return await handler(request)

@@ -59,6 +59,7 @@ class Services:
     topology: Topology
     has_archive: Callable[[], Awaitable[bool]]
     needs_recovery: Callable[[], Awaitable[bool]]
+    has_moved: Callable[[], bool] = lambda: False  # one reason for ``needs_recovery``
     count_queues: Callable[[Iterable[str]], Awaitable[dict[str, QueueCount]]]
     plans: Plans
     refused_formats: frozenset[str] = frozenset()

@@ -10,5 +10,7 @@ The first record wins, so roles that start at the same time agree.
 
 While the roles run, they write a heartbeat into the marker of the photo storage.
 
+A restore begins a new generation, which stops the roles of the database that it came from.
+
 The archive has a record for each URL, because a new URL starts a new archive.
 """

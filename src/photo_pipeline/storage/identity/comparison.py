@@ -4,6 +4,7 @@ The right storage has a marker file ("note") that is named after the id in that 
 """
 
 import asyncio
+import time
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import KW_ONLY, dataclass, field
@@ -19,12 +20,14 @@ from photo_pipeline.errors import (
     BlobUnavailableError,
     RecoveryNeededError,
     RetryableError,
+    SiteMovedError,
     StorageDownError,
     WrongStorageError,
 )
 from photo_pipeline.running.periodic import align_to_tick
 from photo_pipeline.storage.backends import local_folder
 from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.identity.generation import Generations
 from photo_pipeline.storage.identity.heartbeat import Heartbeat
 from photo_pipeline.storage.identity.notes import key_of, lacks_database_name, note_for
 from photo_pipeline.storage.identity.purpose import Purpose
@@ -38,6 +41,9 @@ log = structlog.get_logger()
 CHECK_INTERVAL_S: Final = 5.0  # a check is cheap: a few queries and file lookups
 
 FIRST_COMPARISON_TIMEOUT_S: Final = 2.0  # far more than a comparison normally takes
+
+STALE_S: Final = 2 * CHECK_INTERVAL_S
+"""An older result may be from before a pause of the process, and from before a restore."""
 
 RENEW: Final = timedelta(seconds=10)  # how often one of the roles renews the record
 
@@ -75,6 +81,13 @@ UNKNOWN_RESTORE: Final = Mismatch(
     "the storage; but if the restore was meant for this database, repeat that command",
     RecoveryNeededError,
 )
+MOVED: Final = Mismatch(
+    "the site has moved: another server has restored its backup, and has taken over the photo "
+    "storage",
+    "shut down this server; or, to bring the site back here, run photo-pipeline recover "
+    "--take-over",
+    SiteMovedError,
+)
 
 
 @dataclass(eq=False, repr=False)
@@ -92,13 +105,15 @@ class StorageIdentity:
     url: str
     host: str
     database: str = ""
-    # Only the photo storage has these three, because a restore leaves the archive alone.
+    # Only the photo storage has these four, because a restore leaves the archive alone.
+    generations: Generations | None = None
     takedowns: TakedownCount | None = None
     restore_marker: RestoreMarker | None = None
     heartbeat: Heartbeat | None = None
     _new_id: str = field(default_factory=lambda: uuid4().hex)
     _lock: asyncio.Lock = field(default_factory=asyncio.Lock)
     _compared_at: float = float("-inf")
+    _looked_at: float = float("-inf")  # when the last look for a restore began
     _last_error: RetryableError | None = None  # why the last comparison has no result
     _other_used_at: datetime | None = None  # of the first record with another kind of storage
     _has_result: bool = False  # whether any comparison has succeeded
@@ -107,6 +122,10 @@ class StorageIdentity:
     @property
     def is_wrong(self) -> bool:
         return self._problem is not None
+
+    @property
+    def has_moved(self) -> bool:
+        return self._problem is MOVED
 
     async def raise_if_wrong(self) -> None:
         """Raise WrongStorageError if this is the wrong storage; reuse the last result, if any."""
@@ -121,7 +140,31 @@ class StorageIdentity:
         if not self._has_result and not storage_has_failed:
             with suppress(RetryableError):
                 await self.refresh()
-        return self._problem in (RESTORED, UNFINISHED_RESTORE, UNKNOWN_RESTORE)
+        elif self.is_stale and not storage_has_failed:
+            with suppress(RetryableError, TimeoutError):
+                async with asyncio.timeout(FIRST_COMPARISON_TIMEOUT_S):
+                    await self.raise_if_taken_over()
+        return self._problem in (RESTORED, UNFINISHED_RESTORE, UNKNOWN_RESTORE, MOVED)
+
+    @property
+    def is_stale(self) -> bool:
+        return time.monotonic() - self._looked_at > STALE_S
+
+    async def raise_if_taken_over(self) -> None:
+        """Like ``raise_if_wrong``, but also notice a restore since the last comparison.
+
+        This reads two small files, and needs MongoDB only if one of them has changed.
+        """
+        await self.raise_if_wrong()
+        if self.generations is None or self.restore_marker is None:
+            return
+        began_at = time.monotonic()
+        try:
+            # In this order, because a restore writes its generation before it removes its marker.
+            if await self.restore_marker.exists() or await self.generations.has_changed():
+                await self.refresh()
+        finally:
+            self._looked_at = began_at
 
     async def raise_if_unusable(self) -> None:
         """Like ``raise_if_unconfirmed``, but also raise the last comparison's StorageDownError.
@@ -165,6 +208,7 @@ class StorageIdentity:
 
     async def _compare(self) -> None:
         """Compare once, and store the result or the error."""
+        began_at = time.monotonic()
         try:
             problem = await self.find_mismatch()
         except RetryableError as error:
@@ -172,6 +216,7 @@ class StorageIdentity:
             return
         self._log_change(problem)
         self._problem = problem
+        self._looked_at = began_at
         self._has_result = True
         self._last_error = None
 
@@ -202,7 +247,9 @@ class StorageIdentity:
             return unfinished
         if other_kind := await self._find_other_kind():
             return other_kind
-        return await self.find_problem(may_claim=may_claim) or await self.find_restore()
+        if problem := await self.find_problem(may_claim=may_claim):
+            return problem
+        return await self.find_move(may_join=may_claim) or await self.find_restore()
 
     async def _find_other_kind(self) -> Mismatch | None:
         """Refuse a folder while other roles use a bucket, and the other way round.
@@ -269,6 +316,12 @@ class StorageIdentity:
             return None
         return UNFINISHED_RESTORE if restore is UnfinishedRestore.OWN else UNKNOWN_RESTORE
 
+    async def find_move(self, *, may_join: bool = False) -> Mismatch | None:
+        """Return MOVED if a restore into this storage has superseded the database."""
+        if self.generations and await self.generations.is_superseded(may_join=may_join):
+            return MOVED
+        return None
+
     async def find_restore(self) -> Mismatch | None:
         """Return RESTORED if this storage has recovery records that are newer than the database."""
         return RESTORED if self.takedowns and await self.takedowns.is_behind() else None
@@ -320,7 +373,8 @@ class StorageIdentity:
         )
 
     def _log_change(self, problem: Mismatch | None) -> None:
-        if problem is not None and self._problem is None:
+        has_just_moved = problem is MOVED and self._problem is not MOVED
+        if problem is not None and (self._problem is None or has_just_moved):
             log.error("storage.wrong", reason=problem.reason, remedy=problem.remedy)
         elif problem is None and self._problem is not None:
             log.info("storage.right", url=self.url)

@@ -1,13 +1,14 @@
 """Refuse to use a storage that does not belong to the database."""
 
-from collections.abc import AsyncGenerator, AsyncIterator, Mapping
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Mapping
 from contextlib import aclosing, asynccontextmanager
+from dataclasses import dataclass
 from datetime import datetime
 from typing import BinaryIO, Final
 
 from photo_pipeline.errors import BlobUnavailableError, MissingBlobError, StorageFullError
 from photo_pipeline.settings import MIB
-from photo_pipeline.storage.blobs import TAKEDOWNS, Blobs, Fetched, Upload
+from photo_pipeline.storage.blobs import ORIGINALS, TAKEDOWNS, Blobs, Fetched, T, Upload, Written
 from photo_pipeline.storage.identity.comparison import StorageIdentity
 
 ROOM_BYTES: Final = 64 * MIB
@@ -23,12 +24,40 @@ async def require_room(blobs: Blobs) -> int:
     return free_bytes
 
 
+async def require_not_taken_over(blobs: Blobs) -> None:
+    """Raise WrongStorageError if *blobs* is a role's storage, and a restore has taken it over."""
+    if isinstance(blobs, ConfirmedBlobs):
+        await blobs.raise_if_taken_over()
+
+
+@dataclass(frozen=True, slots=True)
+class _ConfirmedUpload:
+    """An upload that is not committed to a storage which a restore has taken over."""
+
+    upload: Upload
+    identity: StorageIdentity
+
+    async def write(self, chunk: bytes) -> None:
+        await self.upload.write(chunk)
+
+    async def written(self) -> Written:
+        return await self.upload.written()
+
+    async def examine(self, look: Callable[[BinaryIO], T]) -> T:
+        return await self.upload.examine(look)
+
+    async def commit(self, key: str) -> None:
+        await self.identity.raise_if_taken_over()
+        await self.upload.commit(key)
+
+
 class ConfirmedBlobs:
     """Wraps *blobs*, and raises WrongStorageError while that is the wrong storage.
 
     *identity* regularly compares the storage with a record in the database. Most methods rely on
     the last result, which costs nothing. They compare again before an irreversible step: reporting
-    a blob as missing, or listing blobs for deletion.
+    a blob as missing, or listing blobs for deletion. They look for a restore on another server
+    before they commit an upload or remove an original.
     """
 
     def __init__(self, blobs: Blobs, identity: StorageIdentity) -> None:
@@ -57,7 +86,7 @@ class ConfirmedBlobs:
     @asynccontextmanager
     async def upload(self) -> AsyncIterator[Upload]:
         async with self._writing(), self._blobs.upload() as upload:
-            yield upload
+            yield _ConfirmedUpload(upload, self._identity)
 
     async def read(self, key: str) -> bytes:
         async with self._reading():
@@ -103,12 +132,21 @@ class ConfirmedBlobs:
         return size
 
     async def delete(self, key: str) -> None:
-        await self._identity.raise_if_wrong()
+        await self._confirm_deletion(key)
         await self._blobs.delete(key)
 
     async def delete_under(self, prefix: str) -> str | None:
-        await self._identity.raise_if_wrong()
+        await self._confirm_deletion(prefix)
         return await self._blobs.delete_under(prefix)
+
+    async def _confirm_deletion(self, key: str) -> None:
+        if key.startswith(f"{ORIGINALS}/") or self._identity.is_stale:
+            await self._identity.raise_if_taken_over()
+        else:
+            await self._identity.raise_if_wrong()
+
+    async def raise_if_taken_over(self) -> None:
+        await self._identity.raise_if_taken_over()
 
     async def why_deleted_remain(self) -> str | None:
         await self._identity.raise_if_wrong()
@@ -129,8 +167,12 @@ class ConfirmedBlobs:
             self._may_refuse_writes = False
 
     async def needs_recovery(self) -> bool:
-        """Return whether the database is from a backup, and older than some recovery records."""
+        """Return whether the database lacks changes, because it is restored or superseded."""
         return await self._identity.needs_recovery()
+
+    def has_moved(self) -> bool:
+        """Return whether the last comparison has found that a restore superseded the database."""
+        return self._identity.has_moved
 
     async def names(self, folder: str) -> list[str]:
         await self._identity.raise_if_wrong()

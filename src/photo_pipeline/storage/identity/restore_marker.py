@@ -47,6 +47,9 @@ class RestoreMarker:
             return UnfinishedRestore.OWN
         return UnfinishedRestore.UNKNOWN
 
+    async def exists(self) -> bool:
+        return await self.blobs.size(RESTORING) is not None
+
     async def create(self) -> None:
         restore_id = uuid4().hex
         await record_restore(self.database, restore_id)  # first, so that the file is never unknown

@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager, nullcontext, suppress
 from datetime import timedelta
 from typing import Any, Final, Never
+from uuid import UUID
 
 import pymongo
 import structlog
@@ -159,6 +160,17 @@ async def upsert_if(collection: Collection, matching: Document, update: Document
     except DuplicateKeyError:  # the filter did not match, and the upsert hit the existing id
         return False
     return True
+
+
+async def collection_uuid(database: Database, name: str) -> str | None:
+    """Return the id that MongoDB has given the collection *name* at its creation."""
+    with mongo_errors():
+        response = await database.command("listCollections", filter={"name": name})
+    for collection in response["cursor"]["firstBatch"]:
+        uuid = collection.get("info", {}).get("uuid")  # its type depends on an option of the URL
+        if uuid is not None:
+            return uuid.hex if isinstance(uuid, UUID) else bytes(uuid).hex()
+    return None
 
 
 async def take_lease(

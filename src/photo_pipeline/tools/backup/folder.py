@@ -14,6 +14,7 @@ from typing import Final, TextIO
 from photo_pipeline.errors import BackupError
 from photo_pipeline.storage.backends import local_folder
 from photo_pipeline.storage.blobs import TAKEDOWNS
+from photo_pipeline.storage.identity import generation
 from photo_pipeline.storage.local.durable import TEMPORARY, sync_folder
 from photo_pipeline.storage.upload_records import UPLOAD_RECORD
 from photo_pipeline.tools.backup.programs import format_size
@@ -22,6 +23,7 @@ DUMP: Final = "database.archive"
 LOCK: Final = "backup.lock"
 STAGING: Final = "restored"  # a restore writes its files here first
 NOT_BACKED_UP: Final = (TEMPORARY, LOCK, STAGING, "lost+found")
+NOT_RESTORED: Final = generation.FOLDER  # an older copy would let a superseded server resume
 
 
 def working_folder(storage_url: str) -> Path:

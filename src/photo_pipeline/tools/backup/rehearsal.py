@@ -27,7 +27,7 @@ from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.tools.backup.database_dump import find_mongo_tool, load_database
 from photo_pipeline.tools.backup.folder import DUMP, require_space
 from photo_pipeline.tools.backup.programs import format_size, show
-from photo_pipeline.tools.backup.repository import BackupSnapshot, Repository
+from photo_pipeline.tools.backup.repository import BackupSnapshot, Repository, latest_snapshot
 from photo_pipeline.tools.backup.restore import restore_dump, restore_snapshot
 from photo_pipeline.tools.recovery.run import recover
 
@@ -58,7 +58,7 @@ async def rehearse(settings: Settings) -> int:
         snapshots = await repository.snapshots()
         if not snapshots:
             raise BackupError(f"{repository.name} has no snapshot; run photo-pipeline backup")
-        snapshot = snapshots[-1]
+        snapshot = latest_snapshot(snapshots)
         folder.mkdir(parents=True, exist_ok=True)
         async with noticing_pruning(repository):
             await _require_room(repository, snapshot, folder, settings.http.storage_reserve_bytes)

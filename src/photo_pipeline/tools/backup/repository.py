@@ -13,6 +13,7 @@ import shutil
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from itertools import takewhile
 from pathlib import Path
 from typing import IO, Any, Final
 
@@ -31,6 +32,7 @@ from photo_pipeline.settings.restic import (
     restic_environment,
 )
 from photo_pipeline.storage.blobs import ORIGINALS
+from photo_pipeline.storage.identity.generation import Generation
 from photo_pipeline.text.user_input import read_text
 from photo_pipeline.tools.backup.programs import (
     PROGRESS_INTERVAL_S,
@@ -53,6 +55,7 @@ CHECKED_SAMPLE: Final = "200M"
 so it is well below the limit of 500 MB."""
 
 _STORAGE_TAG: Final = "storage="
+_GENERATION_TAG: Final = "generation="
 _NO_PHOTOS_TAG: Final = "photos=none"
 _NOT_REMOVED: Final = "unable to remove"  # restic may print this, and end with status 0
 _RETRY: Final = "retrying after"
@@ -85,8 +88,16 @@ class BackupSnapshot(BaseModel, frozen=True):
     @property
     def storage_id(self) -> str | None:
         """The id of the installation that made this backup."""
-        tags = (tag for tag in self.tags if tag.startswith(_STORAGE_TAG))
-        return next((tag.removeprefix(_STORAGE_TAG) for tag in tags), None)
+        return self._value_of(_STORAGE_TAG)
+
+    @property
+    def generation(self) -> Generation | None:
+        """The generation of its database; None up to release 0.9.0."""
+        return Generation.parse(self._value_of(_GENERATION_TAG) or "")
+
+    def _value_of(self, prefix: str) -> str | None:
+        tags = (tag for tag in self.tags if tag.startswith(prefix))
+        return next((tag.removeprefix(prefix) for tag in tags), None)
 
     @property
     def has_photos(self) -> bool:
@@ -94,6 +105,30 @@ class BackupSnapshot(BaseModel, frozen=True):
 
     def __str__(self) -> str:
         return f"{self.short_id} from {self.time.astimezone(UTC):%F %T} UTC"
+
+
+def latest_snapshot(snapshots: Sequence[BackupSnapshot]) -> BackupSnapshot:
+    """Return the newest snapshot of the latest generation; *snapshots* are sorted by time.
+
+    A superseded server may have a later one, because of its clock or a backup that was paused.
+    """
+    # A snapshot without a generation is from a rollback, and makes the earlier ones obsolete.
+    newest_first = takewhile(lambda each: each.generation, reversed(snapshots))
+    return max(newest_first, key=_generation_number, default=snapshots[-1])
+
+
+def _generation_number(snapshot: BackupSnapshot) -> int:
+    return snapshot.generation.number if snapshot.generation else 0
+
+
+def superseding_snapshot(
+    snapshots: Sequence[BackupSnapshot], own: Generation
+) -> BackupSnapshot | None:
+    """Return the latest snapshot if it is from a restore that supersedes the generation *own*."""
+    if not snapshots:
+        return None
+    latest = latest_snapshot(snapshots)
+    return latest if latest.generation and latest.generation.supersedes(own) else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -247,6 +282,7 @@ class Repository:
         database: str,
         storage_id: str,
         has_photos: bool = True,
+        generation: Generation | None = None,
     ) -> BackupSummary:
         """Make a snapshot of *folder*, without the files and folders with the *excluded* names.
 
@@ -254,6 +290,8 @@ class Repository:
         and the recovery records last.
         """
         options = [f"--host={HOST}", f"--tag={database}", f"--tag={_STORAGE_TAG}{storage_id}"]
+        if generation:
+            options.append(f"--tag={_GENERATION_TAG}{generation}")
         if not has_photos:
             options.append(f"--tag={_NO_PHOTOS_TAG}")
         for _ in range(MAX_PASSES):

@@ -18,6 +18,7 @@ from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.backends import local_folder, open_blobs
 from photo_pipeline.storage.blobs import ORIGINALS, Blobs
+from photo_pipeline.storage.identity.generation import Generation, Generations
 from photo_pipeline.storage.identity.notes import key_of
 from photo_pipeline.storage.identity.restore_marker import RestoreMarker, UnfinishedRestore
 from photo_pipeline.storage.mongo.client import Database, open_database
@@ -32,6 +33,7 @@ from photo_pipeline.tools.backup.bucket import fill_bucket
 from photo_pipeline.tools.backup.database_dump import find_mongo_tool, load_database
 from photo_pipeline.tools.backup.folder import (
     DUMP,
+    NOT_RESTORED,
     STAGING,
     move_into,
     only_command,
@@ -39,7 +41,12 @@ from photo_pipeline.tools.backup.folder import (
     working_folder,
 )
 from photo_pipeline.tools.backup.programs import PROGRESS_INTERVAL_S, format_size, show
-from photo_pipeline.tools.backup.repository import LATEST, BackupSnapshot, Repository
+from photo_pipeline.tools.backup.repository import (
+    LATEST,
+    BackupSnapshot,
+    Repository,
+    latest_snapshot,
+)
 from photo_pipeline.tools.backup.running_site import require_no_running_site
 from photo_pipeline.tools.verify.run import NOTHING_TO_CHECK, verify
 
@@ -82,9 +89,17 @@ async def restore(
     read_plans(settings).presets.named(preset or DEFAULT_PRESET)  # fail before anything changes
     repository = Repository.from_environment()
     mongorestore = await find_mongo_tool("mongorestore")
-    snapshot = _choose(await repository.snapshots(), snapshot_id)
+    snapshots = await repository.snapshots()
+    snapshot = _choose(snapshots, snapshot_id)
     has_problems = await restore_snapshot(
-        settings, repository, snapshot, mongorestore, recover, yes=yes, database_only=database_only
+        settings,
+        repository,
+        snapshot,
+        mongorestore,
+        recover,
+        yes=yes,
+        database_only=database_only,
+        superseded=[each.generation for each in snapshots],
     )
     show(_IF_STORAGE_WAS_LOST)  # always, because a repeated restore finds the files of the first
     ending = "with the problems above" if has_problems else "completely"
@@ -101,8 +116,12 @@ async def restore_snapshot(
     *,
     yes: bool = False,
     database_only: bool = False,
+    superseded: Sequence[Generation | None] = (),
 ) -> bool:
-    """Do the steps of ``restore``, and return whether they have printed problems."""
+    """Do the steps of ``restore``, and return whether they have printed problems.
+
+    The restored database gets a generation after that of its storage, and after the *superseded*.
+    """
     store = settings.store
     folder = working_folder(store.storage_url)
     blobs = open_blobs(store.storage_url)
@@ -139,6 +158,8 @@ async def restore_snapshot(
                 await blobs.delete(key_of(replaced.id))  # or the storage would count as shared
             await drop_collections(database)
             await load_database(mongorestore, store.mongo_url, database.name, folder / DUMP)
+            generations = Generations(blobs, database)
+            await generations.begin(await generations.next(superseded))
             await record_backup(
                 database, snapshot.time, repository.location_hash, has_photos=snapshot.has_photos
             )
@@ -155,7 +176,7 @@ async def restore_snapshot(
 def _choose(snapshots: Sequence[BackupSnapshot], snapshot_id: str) -> BackupSnapshot:
     wanted = snapshot_id.strip().lower()
     if wanted == LATEST:
-        matches = snapshots[-1:]
+        matches = [latest_snapshot(snapshots)] if snapshots else []
     else:
         matches = [each for each in snapshots if each.id.startswith(wanted)]
     if len(matches) != 1:
@@ -234,6 +255,7 @@ async def _restore_files(
 
 
 async def _put_in_place(staging: Path, folder: Path, bucket: Blobs | None) -> None:
+    shutil.rmtree(staging / NOT_RESTORED, ignore_errors=True)  # release 0.9.0 backs it up
     if bucket is None:
         await asyncio.to_thread(os.sync)  # restic does not, and good files are replaced next
         await asyncio.to_thread(move_into, staging, folder)

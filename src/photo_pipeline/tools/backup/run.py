@@ -1,7 +1,7 @@
 """Back up the database and then the photos, while the roles run: ``photo-pipeline backup``."""
 
 import os
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Final, TextIO
 
@@ -21,7 +21,8 @@ from photo_pipeline.settings.restic import (
     overrides_saved_password,
     unexpanded_variables,
 )
-from photo_pipeline.storage.backends import local_folder
+from photo_pipeline.storage.backends import local_folder, open_blobs
+from photo_pipeline.storage.identity.generation import Generation, Generations
 from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.installation.backups import (
@@ -36,6 +37,7 @@ from photo_pipeline.tools.backup.database_dump import dump_database, find_mongo_
 from photo_pipeline.tools.backup.folder import (
     DUMP,
     NOT_BACKED_UP,
+    NOT_RESTORED,
     create_takedowns_folder,
     only_command,
     require_space,
@@ -43,7 +45,14 @@ from photo_pipeline.tools.backup.folder import (
 )
 from photo_pipeline.tools.backup.heartbeat import send_heartbeat
 from photo_pipeline.tools.backup.programs import format_size, show
-from photo_pipeline.tools.backup.repository import HOST, SITE_HOST, BackupSummary, Repository
+from photo_pipeline.tools.backup.repository import (
+    HOST,
+    SITE_HOST,
+    BackupSnapshot,
+    BackupSummary,
+    Repository,
+    superseding_snapshot,
+)
 from photo_pipeline.tools.backup.site_files import SiteBackup, back_up_site
 
 MIN_KEEP_S: Final = 3600  # restic counts in hours
@@ -59,8 +68,17 @@ def parse_keep(text: str) -> float:
     return keep_s
 
 
-async def back_up(settings: Settings, *, keep_s: float, heartbeat_url: URL | None = None) -> int:
-    """Make and check a snapshot, remove those that are *keep_s* older; return the exit status."""
+async def back_up(
+    settings: Settings,
+    *,
+    keep_s: float | None,
+    heartbeat_url: URL | None = None,
+    take_over: bool = False,
+) -> int:
+    """Make and check a snapshot, remove those that are *keep_s* older; return the exit status.
+
+    With *take_over*, supersede a later restore that has made backups, instead of refusing.
+    """
     store = settings.store
     has_photos = local_folder(store.storage_url) is not None
     folder = working_folder(store.storage_url)
@@ -72,7 +90,12 @@ async def back_up(settings: Settings, *, keep_s: float, heartbeat_url: URL | Non
         storage_id = await _verified_storage_id(store.storage_url, database)
         with only_command(folder) as lock:
             show("opening the repository")
-            await _open_repository(repository, database, storage_id)
+            snapshots = await _open_repository(repository, database, storage_id)
+            generations = Generations(open_blobs(store.storage_url), database)
+            own_generation = await generations.current()
+            generation = await choose_generation(
+                own_generation, snapshots, database, take_over=take_over
+            )
             await _unlock_repository(repository, lock)
             for warning in _warnings(repository, folder):
                 show(f"warning: {warning}")
@@ -92,11 +115,15 @@ async def back_up(settings: Settings, *, keep_s: float, heartbeat_url: URL | Non
                 create_takedowns_folder(folder)
             summary = await repository.back_up(
                 folder,
-                excluded=NOT_BACKED_UP,
+                excluded=(*NOT_BACKED_UP, NOT_RESTORED),
                 database=database.name,
                 storage_id=storage_id,
                 has_photos=has_photos,
+                generation=generation,
             )
+            if generation != own_generation:  # only now, so that a failed attempt changes nothing
+                await _verified_storage_id(store.storage_url, database)  # a restore may have begun
+                await generations.begin(generation)
             (folder / DUMP).unlink()
 
             show("checking the repository")
@@ -107,15 +134,35 @@ async def back_up(settings: Settings, *, keep_s: float, heartbeat_url: URL | Non
                 show(site.error)
                 await record_problem(database, "it lacks some of the site's files")
 
-            show("removing old snapshots")
-            # An incomplete snapshot of the site must not make the whole ones expire.
-            hosts = [HOST] if site.error else [HOST, SITE_HOST]
-            await _remove_old_snapshots(repository, keep_s, hosts)
+            if keep_s is not None:
+                show("removing old snapshots")
+                # An incomplete snapshot of the site must not make the whole ones expire.
+                hosts = [HOST] if site.error else [HOST, SITE_HOST]
+                await _remove_old_snapshots(repository, keep_s, hosts)
     if site.error:
         return 1
     if heartbeat_url:
         await send_heartbeat(heartbeat_url)
     return 0
+
+
+async def choose_generation(
+    own: Generation, snapshots: Sequence[BackupSnapshot], database: Database, *, take_over: bool
+) -> Generation:
+    """Return the generation for a new snapshot; raise BackupError if *own* is superseded."""
+    later = superseding_snapshot(snapshots, own)
+    if later is None:
+        return own
+    if take_over:
+        return Generation.after(each.generation for each in snapshots)
+    problem = (
+        f"another server has restored this site, and has made snapshot {later}. If that was only "
+        "a rehearsal, resume the backups here with photo-pipeline backup --take-over. If the site "
+        "has moved, shut down this server, or bring the site back with photo-pipeline recover "
+        "--take-over"
+    )
+    await record_problem(database, f"backups are refused, because {problem}")
+    raise BackupError(f"no backup was made, because {problem}")
 
 
 def _warnings(repository: Repository, folder: Path) -> Iterator[str]:
@@ -182,8 +229,10 @@ async def _verified_storage_id(url: str, database: Database) -> str:
     return record.id
 
 
-async def _open_repository(repository: Repository, database: Database, storage_id: str) -> None:
-    """Create the repository if it is new; refuse one that is lost, or belongs to another site."""
+async def _open_repository(
+    repository: Repository, database: Database, storage_id: str
+) -> list[BackupSnapshot]:
+    """Return the snapshots; create a new repository, and refuse a lost or a foreign one."""
     try:
         snapshots = await repository.snapshots()
     except MissingRepositoryError as error:
@@ -200,7 +249,7 @@ async def _open_repository(repository: Repository, database: Database, storage_i
             ) from None
         show("creating the repository")
         await repository.create()
-        return
+        return []
     # The snapshot of a new, empty machine would become "latest", and make the real ones expire.
     if snapshots and snapshots[-1].storage_id != storage_id:
         raise BackupError(
@@ -208,6 +257,7 @@ async def _open_repository(repository: Repository, database: Database, storage_i
             f"{snapshots[-1]}. Restore it with photo-pipeline recover --from-backup latest, or "
             "name another repository in RESTIC_REPOSITORY"
         )
+    return snapshots
 
 
 async def _unlock_repository(repository: Repository, lock: TextIO) -> None:

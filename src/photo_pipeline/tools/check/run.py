@@ -97,7 +97,7 @@ def _api_checks(settings: Settings) -> Iterator[tuple[str, Check]]:
             yield "watermark", partial(public_site.check_watermark, settings)
             yield "gate", partial(public_site.check_gate, settings)
         yield "trash", partial(public_site.check_trash, settings.store)
-        yield "backup", partial(public_site.check_backup, settings.store)
+        yield "backup", partial(public_site.check_backup, settings)
 
 
 def _model_checks(settings: Settings) -> Iterator[tuple[str, Check]]:

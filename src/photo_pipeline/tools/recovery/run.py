@@ -69,8 +69,10 @@ async def recover(
     async with open_database(settings.store.mongo_url) as database:
         await synchronize_clock(database)
         identity = storage_identity(settings.store.storage_url, PHOTOS, database)
-        if not from_backup and (problem := await identity.find_unfinished_restore()):
-            raise problem.error(str(problem))
+        if not from_backup:
+            problem = await identity.find_unfinished_restore() or await identity.find_move()
+            if problem:
+                raise problem.error(str(problem))
         blobs = await open_verified(settings.store.storage_url, PHOTOS, database)
         other_dbs: list[str] = []  # other databases that use this storage
         if not yes:
