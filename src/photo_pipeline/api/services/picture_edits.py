@@ -15,6 +15,7 @@ from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.runs.editing import (
     held_as_uncovered,
+    loses_cover,
     moved_focal_point,
     run_edited,
     with_edit,
@@ -106,8 +107,7 @@ async def _edit_change(
 
 def must_review_uncovering(photo: Photo, edit: PhotoEdit | None, services: Services) -> bool:
     """Return whether *edit* lacks a region that *photo* has covered, and the site reviews that."""
-    lost_regions = set((photo.edit or UNEDITED).cover) - set((edit or UNEDITED).cover)
-    return bool(lost_regions) and services.settings.access.has_safeguards("0.10")
+    return loses_cover(photo.edit, edit) and services.settings.access.has_safeguards("0.10")
 
 
 def start_run(photo: Photo, services: Services) -> None:

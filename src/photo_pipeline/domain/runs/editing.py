@@ -84,6 +84,11 @@ def with_new_picture(
     )
 
 
+def loses_cover(before: PhotoEdit | None, after: PhotoEdit | None) -> bool:
+    """Return whether the edit *after* lacks a region that the edit *before* has covered."""
+    return bool(set((before or UNEDITED).cover) - set((after or UNEDITED).cover))
+
+
 def held_as_uncovered(edited: Photo, at: datetime) -> Photo:
     """Return a photo from ``with_new_picture`` that waits for a review, as it has lost a cover."""
     last_edit = edited.last_edit and edited.last_edit.model_copy(update={"uncovered": True})

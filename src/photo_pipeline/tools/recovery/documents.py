@@ -6,6 +6,7 @@ starts their runs.
 
 import asyncio
 import sys
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -15,18 +16,19 @@ from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.restrictions import added_restrictions
 from photo_pipeline.domain.removal.blocklist import Likeness
-from photo_pipeline.domain.removal.takedowns import TakedownKind, latest
-from photo_pipeline.domain.runs.editing import with_edit
+from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind, latest
+from photo_pipeline.domain.runs.editing import held_as_uncovered, loses_cover, with_edit
 from photo_pipeline.domain.runs.new_photo import new_photo
 from photo_pipeline.domain.runs.restoring import recreated
 from photo_pipeline.domain.trace_context import trace_of
 from photo_pipeline.errors import BadInputError, MissingBlobError
 from photo_pipeline.storage import inventory
 from photo_pipeline.storage.blobs import Blobs
-from photo_pipeline.storage.edit_files import read_edit
+from photo_pipeline.storage.edit_files import StoredEdit, read_edit
 from photo_pipeline.storage.inventory import unknown_photos
 from photo_pipeline.storage.mongo.owners.usage import OwnerUsage
 from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.takedown_files import with_details
 from photo_pipeline.storage.upload_records import (
     UploadRecord,
     change_recorded_owner,
@@ -158,7 +160,20 @@ class DocumentRecovery:
         was_replaced = latest(history, TakedownKind.REPLACED) is not None
         if not was_replaced and (stored := await read_edit(photo_id, takedowns.blobs)):
             photo = with_edit(photo, stored.edit, focal_point=None, at=stored.at)
+            if await self._has_lost_cover(stored, history):
+                photo = held_as_uncovered(photo, stored.at)
         return recreated(photo)
+
+    async def _has_lost_cover(self, stored: StoredEdit, history: Sequence[Takedown]) -> bool:
+        """Return whether the *stored* edit needs an approval, which its file does not say."""
+        record = latest(history, TakedownKind.EDITED)
+        # Without a stored edit to apply, or with a later record, the record itself is repeated.
+        if stored.edit is None or record is None or record.at > stored.at:
+            return False
+        details = (await with_details(record, self.takedowns.blobs)).details
+        if details.uncovered:
+            return True
+        return self.takedowns.reviews_uncovering and loses_cover(details.edit, stored.edit)
 
     async def _owner(self, record: UploadRecord | None) -> str | None:
         """Return the recorded owner, unless that owner has been erased since.

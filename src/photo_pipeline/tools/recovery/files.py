@@ -9,7 +9,13 @@ from dataclasses import asdict, dataclass, field
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import DETECT, OriginalFile, Photo, utc_now
 from photo_pipeline.domain.removal.trash import as_if_restored, change_in_trash
-from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_edit
+from photo_pipeline.domain.runs.editing import (
+    held_as_uncovered,
+    loses_cover,
+    moved_focal_point,
+    run_edited,
+    with_edit,
+)
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import MissingBlobError
@@ -44,7 +50,9 @@ class ReplacedFiles:
     lost: list[Photo] = field(default_factory=list)
 
 
-async def replace_files(photos: Photos, blobs: Blobs, archive: Blobs | None) -> ReplacedFiles:
+async def replace_files(
+    photos: Photos, blobs: Blobs, archive: Blobs | None, *, reviews_uncovering: bool = False
+) -> ReplacedFiles:
     """Copy missing originals, and start runs for missing renditions; ``reconcile`` queues them.
 
     The run of a photo in the trash waits for its restore.
@@ -60,7 +68,7 @@ async def replace_files(photos: Photos, blobs: Blobs, archive: Blobs | None) -> 
             replaced.originals += 1
         missing_renditions = missing_keys - {photo.original}
         if as_if_restored(photo).status is PhotoStatus.DONE and missing_renditions:
-            change = await _run_again(photo, blobs)
+            change = await _run_again(photo, blobs, reviews_uncovering=reviews_uncovering)
             result = await photos.apply(photo.id, photo.run, change)
             if result.applied:
                 replaced.runs += 1
@@ -81,7 +89,7 @@ async def replace_vectors(photos: Photos) -> int:
     return runs
 
 
-async def _run_again(photo: Photo, blobs: Blobs) -> Change:
+async def _run_again(photo: Photo, blobs: Blobs, *, reviews_uncovering: bool) -> Change:
     """Return the change that starts a run; if the storage has a newer edit, apply that edit too."""
     restored = as_if_restored(photo)
     preset = restored.preset
@@ -96,6 +104,9 @@ async def _run_again(photo: Photo, blobs: Blobs) -> Change:
     edited_photo = with_edit(
         photo, stored.edit, moved_focal_point(photo, stored.edit), at=stored.at
     )
+    # The edit has no recovery record, or the photo would have it by now.
+    if reviews_uncovering and loses_cover(photo.edit, stored.edit):
+        edited_photo = held_as_uncovered(edited_photo, stored.at)
     return run_edited(photo, edited_photo, preset=preset, pipeline=pipeline, at=at)
 
 

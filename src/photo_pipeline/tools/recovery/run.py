@@ -124,6 +124,7 @@ async def _takedown_recovery(
         plans=plans,
         max_pixels=settings.work.max_pixels,
         hiding_events=settings.broker.hiding_events,
+        reviews_uncovering=settings.access.has_safeguards("0.10"),
     )
 
 
@@ -165,7 +166,9 @@ async def _repair(
 
     if not other_dbs:  # in a shared storage, unknown parts may belong to another database
         await remove_lost_upload_parts(takedowns.sources, blobs)
-    replaced = await replace_files(photos, blobs, archive)
+    replaced = await replace_files(
+        photos, blobs, archive, reviews_uncovering=takedowns.reviews_uncovering
+    )
     without_vector = await replace_vectors(photos)
     await takedowns.stores.search_progress.begin_generation()  # resynchronizes the search index
 
