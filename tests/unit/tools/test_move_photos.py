@@ -16,6 +16,7 @@ from pytest_aiohttp import AiohttpServer
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import MoveError
 from photo_pipeline.roles.storages import storage_identity
+from photo_pipeline.settings import read_settings
 from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.local.files import FileBlobs
 from photo_pipeline.storage.mongo.client import Database, open_database
@@ -23,6 +24,8 @@ from photo_pipeline.storage.mongo.installation.backups import record_backup
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.tools.backup.folder import only_command
 from photo_pipeline.tools.backup.repository import BackupSnapshot
+from photo_pipeline.tools.check import storages
+from photo_pipeline.tools.check.run import checks
 from photo_pipeline.tools.move_photos import rclone, steps
 from support.mock_bucket import BUCKET, MockBucket
 from support.servers.shared_database import separate_database
@@ -213,6 +216,8 @@ async def test_old_files_are_deleted_only_with_a_snapshot_and_a_whole_bucket(
 
     assert site.files("moved") == (files if problem else {})
     assert (site.volume / "moved").is_dir()
+    site.patch.setattr(storages, "PHOTOS_VOLUME", site.volume)
+    assert ("old files" in dict(checks(["api"], read_settings()))) is bool(problem)
 
 
 async def test_volume_without_a_move_is_not_retired(site: Site) -> None:

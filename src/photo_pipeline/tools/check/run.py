@@ -28,7 +28,13 @@ from photo_pipeline.tools.check.running import running_findings
 from photo_pipeline.tools.check.search_index import check_search_index
 from photo_pipeline.tools.check.servers import check_mongodb, check_rabbitmq
 from photo_pipeline.tools.check.settings_list import list_settings
-from photo_pipeline.tools.check.storages import check_archive, check_redirects, check_storage
+from photo_pipeline.tools.check.storages import (
+    check_archive,
+    check_redirects,
+    check_storage,
+    has_old_files,
+    report_old_files,
+)
 from photo_pipeline.tools.check.subscribers import (
     check_missing_setting,
     check_purges,
@@ -79,6 +85,8 @@ def checks(roles: Sequence[str], settings: Settings) -> Iterator[tuple[str, Chec
 
 
 def _api_checks(settings: Settings) -> Iterator[tuple[str, Check]]:
+    if has_old_files():
+        yield "old files", report_old_files
     if settings.http.picture_delivery == "redirect":
         yield "pictures", partial(check_redirects, settings.store)
     yield "presets", partial(processing.check_presets, settings)

@@ -32,7 +32,9 @@ async def running_findings(settings: Settings, own: Mapping[str, Finding]) -> di
     findings = {}
     for failure in failures:
         repeats_backup_warning = failure.check == "backup" and "backup" in own
-        if not repeats_backup_warning and not _repeats_postgres_problem(failure, failures, own):
+        if repeats_backup_warning or _repeats_broker_problem(failure, own["RabbitMQ"]):
+            continue
+        if not _repeats_postgres_problem(failure, failures, own):
             text = f"{failure.reason} (reported by {', '.join(failure.processes)})"
             findings[f"running: {failure.check}"] = warning(text, "")
     if own["RabbitMQ"].verdict is not Severity.FAILED:
@@ -41,6 +43,11 @@ async def running_findings(settings: Settings, own: Mapping[str, Finding]) -> di
                 "no process with this role is ready", f"run photo-pipeline --role {role}"
             )
     return findings
+
+
+def _repeats_broker_problem(failure: FailedCheck, broker: Finding) -> bool:
+    """Each consumer reports the error, and a dozen such lines would bury the remedy."""
+    return broker.verdict is Severity.FAILED and failure.reason.endswith(broker.text)
 
 
 def _repeats_postgres_problem(

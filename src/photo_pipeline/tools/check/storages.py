@@ -27,6 +27,7 @@ from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Selection
 from photo_pipeline.tools.check.finding import Finding, Severity, failed, ok, warning
+from photo_pipeline.tools.site_folder import MOVED, PHOTOS_VOLUME
 
 _FREE_SPACE: Final = "free up space, for example with photo-pipeline empty-trash"
 _S3_REMEDIES: Final = {
@@ -80,6 +81,19 @@ async def _lost_databases(store: StoreSettings) -> list[str]:
             return []
         record = await MongoStorageRecords(database).find()
     return await other_databases(open_blobs(store.storage_url), record)
+
+
+def has_old_files() -> bool:
+    """Return whether a move to a bucket has left files in the volume of a site."""
+    return any((PHOTOS_VOLUME / MOVED).glob("*"))
+
+
+async def report_old_files() -> Finding:
+    return warning(
+        f"{PHOTOS_VOLUME / MOVED} has the files from before the move to the bucket, "
+        "where no deletion or erasure reaches them",
+        "empty that folder: docs/operations/growing.md#move-the-photos-to-a-bucket",
+    )
 
 
 async def check_redirects(settings: StoreSettings) -> Finding:

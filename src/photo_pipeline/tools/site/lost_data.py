@@ -6,7 +6,7 @@ from photo_pipeline.errors import BackupError, MissingRepositoryError, SettingsE
 from photo_pipeline.settings import StoreSettings
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
-from photo_pipeline.tools.backup.repository import Repository
+from photo_pipeline.tools.backup.repository import Repository, latest_snapshot
 from photo_pipeline.tools.site.clone import BACKUP_SETTINGS, note
 
 
@@ -26,8 +26,9 @@ async def refuse_if_backed_up(environment: Mapping[str, str]) -> None:
         note(f"warning: the site starts empty, and its backups cannot be read: {error.message}")
         return
     if snapshots:
+        latest = latest_snapshot(snapshots)
         raise BackupError(
-            f"the database is empty, but the site has backups; the latest is {snapshots[-1]}. "
+            f"the database is empty, but the site has backups; the latest is {latest}. "
             "Restore it with: ./photo-pipeline recover --from-backup latest\n"
             f"To start an empty site instead, name another RESTIC_REPOSITORY in {BACKUP_SETTINGS}"
         )
