@@ -38,6 +38,9 @@ INSTALL, LOCAL, GO_PUBLIC, LOOK, UP, OTHER_COMMANDS, REHEARSE, RESTORE, PUBLISH 
 (IMPORT,) = re.findall(r".* submit .*", OTHER_COMMANDS)
 NEW_ARCHIVE, FILL_ARCHIVE = re.findall(r"`(PHOTO_ARCHIVE_URL=.*?|\S+ archive --missing)`", PAGE)
 
+REPOSITORY, PUBLIC = blocks("ini", PAGE)
+(RESTORE_VOLUMES,) = re.findall(r"`(\S+ recover --from-backup latest)`", PAGE)
+
 HOST = "photos.localhost"  # Caddy asks no public authority for this name's certificate
 OWN_PROXY_VARIABLE = "COMPOSE_CHECK_OWN_PROXY"
 """If it is set, the site's URL gets a port, so that `install` leaves ports 80 and 443 alone."""
@@ -299,3 +302,39 @@ async def test_site_goes_live_and_returns_after_a_loss(tmp_path: Path) -> None:
         await machine.shell("./photo-pipeline verify")
 
         await lose_archive(machine, tmp_path / "third", photos.ids["public"])
+
+
+@pytest.mark.timeout(3600)
+@pytest.mark.usefixtures("image")
+async def test_local_site_goes_public_and_survives_the_loss_of_its_volumes(tmp_path: Path) -> None:
+    api_port, management_port = free_ports(2)
+    own_values = {"photos.example.org": HOST}
+    if os.getenv(OWN_PROXY_VARIABLE):
+        own_values["caddy nightly"] = "nightly"
+    machine = Machine(clone(tmp_path / "site"), new_project(), own_values)
+
+    async with AsyncExitStack() as stack:
+        s3 = await stack.enter_async_context(s3_server(tmp_path / "s3"))
+        address = await stack.enter_async_context(reachable_at(bridge_address(), s3.endpoint))
+        own_values["s3.example.net/photo-backups"] = f"http://{address}/{BUCKET}/backups"
+        own_values["YOUR_KEY_ID"], own_values["YOUR_SECRET"] = s3.environment.values()
+        stack.push_async_callback(machine.shell, "docker compose down --volumes --remove-orphans")
+        http = await stack.enter_async_context(aiohttp.ClientSession())
+
+        await machine.choose_ports(api_port, management_port)
+        keys = printed_keys(await machine.shell(LOCAL))
+        visitor = Caller(http, f"http://{LOOPBACK}:{api_port}")
+        photos = Library(replace(visitor, secret=keys["website"]), {})
+        await photos.upload("first", owner="ada")
+
+        await machine.shell(f"cat >>site/backup.env <<'END'\n{REPOSITORY}END")
+        await machine.shell(f"cat >>site/settings.env <<'END'\n{PUBLIC}END")
+        await machine.shell(GO_PUBLIC)
+        await check_status(machine)
+        await rehearse(machine, s3)
+
+        await machine.shell("docker compose down --volumes")
+        assert RESTORE_VOLUMES in await machine.refusal(UP)
+        assert await machine.running_services() == {"rabbitmq", "mongo"}
+        await machine.shell(f"{RESTORE_VOLUMES}\n{UP}")
+        assert await visitor.status(f"/photos/{photos.ids['first']}/320") == 200

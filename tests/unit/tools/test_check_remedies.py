@@ -7,9 +7,13 @@ import pytest
 from pymongo.errors import OperationFailure, WriteError, WTimeoutError
 
 from photo_pipeline.broker.connection import amqp_errors
-from photo_pipeline.settings import BrokerSettings, StoreSettings
-from photo_pipeline.storage.mongo.client import mongo_errors
+from photo_pipeline.settings import BrokerSettings, StoreSettings, read_settings
+from photo_pipeline.storage.mongo.client import mongo_errors, open_database
+from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
 from photo_pipeline.tools.check import servers
+from photo_pipeline.tools.check.finding import failed, ok
+from photo_pipeline.tools.check.running import running_findings
+from support.servers.shared_database import separate_database
 
 
 @pytest.mark.parametrize(
@@ -111,3 +115,14 @@ async def test_server_without_pipeline_updates_fails(
     assert str(error) in finding.text
     assert ("DocumentDB" in finding.remedy) is is_unsupported
     assert finding.lasting is is_unsupported
+
+
+async def test_error_of_rabbitmq_is_not_repeated_for_each_consumer() -> None:
+    error = "rabbitmq:5672: wrong user or password"
+    own = {"MongoDB": ok(""), "RabbitMQ": failed(error, "restart it")}
+    reasons = {"resize consumer": f"not connected to RabbitMQ at {error}", "webhooks": "401"}
+    with separate_database() as url:
+        async with open_database(url) as database:
+            await MongoHealthReports(database).record("worker-1", reasons)
+        findings = await running_findings(read_settings({"PHOTO_MONGO_URL": url}), own)
+    assert list(findings) == ["running: webhooks"]
