@@ -50,7 +50,7 @@ from support.waiting import until
 
 GROWING = blocks("sh", page("operations/growing"))
 LOOK, MORE_WORKERS, EACH_STAGE, MOVE, DELETE_OLD, ADD_MACHINE, _ = GROWING
-(UPGRADE,) = blocks("sh", section(page("operations/upgrade"), "From 0.8.0"))
+UPGRADE, _ = blocks("sh", section(page("operations/upgrade"), "From 0.9.0"))
 ROLL_BACK = blocks("sh", section(page("operations/upgrade"), "Roll back"))
 OWN_CHECK = page("guides/own-check")
 IMAGE = "$(docker compose --file deploy/base/image.yml config --images)"
@@ -157,20 +157,21 @@ async def clone(machine: Machine, commit: str) -> None:
 
 
 async def go_live(machine: Machine) -> str:
-    """Follow the manual of 0.8.0, without Caddy; return the key `admin`."""
+    """Let the last release adopt a site of 0.8.0 without Caddy; return the key `admin`."""
     output = await machine.shell(WRITE_FILES + START + BACK_UP)
+    await machine.shell("./photo-pipeline up")
     return printed_keys(output)["admin"]
 
 
 async def upgrade(machine: Machine) -> None:
-    """The site is adopted, and gets neither a second proxy nor a second nightly backup."""
+    """The site keeps its settings, and gets neither a second proxy nor a second nightly backup."""
     passwords = await machine.shell("grep PASSWORD= .env")
-    port = await machine.shell("grep ^API_PORT= .env")
+    port = await machine.shell("grep ^API_PORT= site/settings.env")
     show(await machine.shell(UPGRADE))
     assert await machine.shell("grep PASSWORD= .env") == passwords
     assert await machine.shell("grep ^API_PORT= site/settings.env") == port
     assert await machine.running_services() == {"api", "rabbitmq", "mongo"}
-    await machine.shell("./photo-pipeline jobs")  # with the new key `console`
+    await machine.shell("./photo-pipeline jobs")  # with the key `console`
 
 
 async def add_machine(first: Machine, second: Machine) -> None:
@@ -200,12 +201,10 @@ async def add_own_check(machine: Machine) -> None:
 
 async def roll_back(site: Site) -> None:
     machine = site.first
-    await machine.shell("sed -i '/^PHOTO_SAFEGUARDS=/s/=.*/=true/' site/settings.env")
-    await machine.shell("sed -i '/^SITE_OPTIONS=/s/nightly//' site/settings.env")
-    await machine.shell("./photo-pipeline up")
-    assert "nightly" not in await machine.running_services()
+    await machine.shell("sed -i '/^PHOTO_SAFEGUARDS=/s/=.*/=0.9/' site/settings.env")
     for commands in ROLL_BACK:
         await machine.shell(commands)
+    assert "nightly" in await machine.running_services()
     version = await machine.shell("docker compose exec -T api photo-pipeline --version")
     assert f"return to {version.split()[-1]}" in page("operations/upgrade")
     await site.assert_intact()
@@ -239,7 +238,7 @@ async def grow(site: Site, second: Machine, host: Host) -> None:
         await upgrade(first)
     async with site.step("own check and safeguards"):
         await add_own_check(first)
-        await first.shell("echo PHOTO_SAFEGUARDS=0.9 >>site/settings.env")
+        await first.shell("echo PHOTO_SAFEGUARDS=0.10 >>site/settings.env")
         await first.shell("./photo-pipeline up")
         site.has_own_check = True
     assert len((await first.shell("docker compose ps --quiet")).split()) == 3

@@ -35,7 +35,6 @@ def test_last_release_gets_the_same_servers_volumes_and_settings(
 ) -> None:
     assert {"caddy", "nightly"} <= clone.services().keys()
     clone.add_settings(setting)
-    clone.succeed("sed -i -E '/^SITE_OPTIONS=/s/caddy|nightly//g' site/settings.env")
     clone.succeed("./photo-pipeline up")
     before = with_tools(clone)
 

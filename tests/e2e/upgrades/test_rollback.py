@@ -1,4 +1,4 @@
-"""A site uses every new feature, follows "Roll back" to an earlier release, and upgrades again.
+"""A site uses every new feature, follows "Roll back" to the last release, and upgrades again.
 
 ``tests/containers/test_growing.py`` runs the page's commands for Compose.
 """
@@ -16,35 +16,38 @@ from typing import Any
 
 import aiohttp
 import pytest
-import yaml
 from PIL import Image
 
-from photo_pipeline.storage.mongo.client import open_database
 from released.releases import ROLLBACK_RELEASE, source_of
 from released.store_site import animation
 from support.backups import Library
+from support.guides import UNDERSTANDING
 from support.manual import page, section
 from support.owners import Caller
 from support.paths import ROOT
 from support.pictures import save
-from support.servers.commands import NO_UNDERSTANDING, run_command
+from support.servers.commands import run_command
 from support.servers.processes import Fleet, RoleProcess, Space
 from support.snapshots import Server
 from support.waiting import until
 
 ROWS = [
-    "`PHOTO_SAFEGUARDS=0.10`, `0.9` or `0.8`",
-    'the table `["*"]`',
-    "a key with `preset=*`",
-    "[covers](../reference/http-api.md#cover-a-region)",
+    "`PHOTO_SAFEGUARDS=0.10`",
+    "`detect.rule_thresholds`",
+    "a line that declines a shared rule or logo",
 ]
-SHARED_LINES = 'gate = "hold"\nresize.sizes = [320]\nwatermark = false\n'
-PRESETS = f'["*"]\n{SHARED_LINES}[document]\nserve = "signed"\n'
-RELEASED_PRESETS = f'[default]\n{SHARED_LINES}[document]\nserve = "signed"\n{SHARED_LINES}'
+SHARED_LINES = '["*"]\ngate = "hold"\nresize.sizes = [320]\nwatermark = false\n'
+RULE = 'detect.rules.weapon = ["a gun"]\n'
+DOCUMENT = '[document]\nserve = "signed"\n'
+UNGATED = '[ungated]\ngate = "off"\n'
+DECLINE = "detect.rules.weapon = false\n"
+THRESHOLD = "detect.rule_thresholds.weapon = 0.5\n"
+PRESETS = SHARED_LINES + RULE + THRESHOLD + DOCUMENT + DECLINE + UNGATED + DECLINE
+RELEASED_PRESETS = f"{SHARED_LINES}[default]\n{RULE}detect.min_rule = 0.5\n{DOCUMENT}{UNGATED}"
 PICTURES = ("original", "320")
 BLUE = save(Image.new("RGB", (640, 480), "blue"), "JPEG")
 REGIONS = [[0.25, 0.25, 0.5, 0.25]]
-COVERED = ("covered", "covered and trashed")
+UNCOVERED = {"uncovered": "default", "uncovered without a gate": "ungated"}
 FLIP = {"flip": True}
 
 
@@ -72,14 +75,10 @@ class Site:
     def caller(self, secret: str) -> Caller:
         return replace(self.photos.api, secret=secret)
 
-    def configure(self, *, safeguards: str, presets: str, key_limit: str) -> None:
+    def configure(self, *, safeguards: str, presets: str) -> None:
         (self.server.folder / "site/presets.toml").write_text(presets)
-        self._set("settings.env", "PHOTO_SAFEGUARDS", safeguards)
-        self._set("keys", "preset", key_limit)
-
-    def _set(self, file: str, name: str, value: str) -> None:
-        path = self.server.folder / "site" / file
-        text, count = re.subn(rf"\b{name}=\S+", f"{name}={value}", path.read_text())
+        path = self.server.folder / "site/settings.env"
+        text, count = re.subn(r"(?<=\bPHOTO_SAFEGUARDS=)\S+", safeguards, path.read_text())
         assert count == 1
         path.write_text(text)
 
@@ -91,10 +90,18 @@ class Site:
         assert photo["status"] == "done", photo["error"]
         return photo
 
-    async def cover(self, name: str, regions: list[list[float]]) -> None:
+    async def cover(self, name: str) -> None:
         path = f"/photos/{self.photos.ids[name]}/cover"
-        await self.photos.api.json(path, "POST", json={"regions": regions})
+        await self.photos.api.json(path, "POST", json={"regions": REGIONS})
         await self.photos.status(name)
+
+    async def uncover(self, name: str) -> None:
+        await self.photos.api.json(f"/photos/{self.photos.ids[name]}/cover", "DELETE")
+        await self.photos.status(name)
+
+    async def in_review(self) -> set[str]:
+        listed = {item["id"] for item in (await self.photos.api.json("/review"))["items"]}
+        return {name for name, photo_id in self.photos.ids.items() if photo_id in listed}
 
     async def run_job(self, action: str, **terms: str) -> str:
         api = self.photos.api
@@ -125,14 +132,14 @@ class Site:
 async def site(space: Space, photos_in_files: None) -> AsyncIterator[Site]:
     home = space.storage.parent
     options = ("--url", "https://photos.example.org", "--backup", f"{home}/restic")
-    written = await run_command("init", f"{home}/site", "--defaults", "0.9", *options, "--json")
+    written = await run_command("init", f"{home}/site", "--defaults", "0.10", *options, "--json")
     keys = json.loads(written.output)["keys"]
     (home / "site/presets.toml").write_text(PRESETS)
     settings = {
         "PHOTO_SETTINGS_FILE": f"{home}/site/settings.env",
         "PHOTO_CONCURRENCY": "1",
         "RESTIC_CACHE_DIR": f"{home}/cache",
-        **NO_UNDERSTANDING,
+        **UNDERSTANDING,
     }
     space = replace(space, environment={**space.environment, **settings})
     async with Fleet(space) as fleet, aiohttp.ClientSession() as http:
@@ -149,31 +156,17 @@ async def use_new_features(site: Site) -> str:
     await site.upload("trashed draft", BLUE, private="true")
     await site.photos.remove("/photos/{trashed}")
     await site.photos.remove("/photos/{trashed draft}")
-    for name in COVERED:
-        await site.upload(name, BLUE)
-        await site.cover(name, REGIONS)
-    await site.photos.remove("/photos/{covered and trashed}")
+    await site.upload("covered", BLUE)
+    await site.cover("covered")
+    for name, preset in UNCOVERED.items():
+        await site.upload(name, BLUE, preset=preset)
+        await site.cover(name)
+        await site.uncover(name)
 
     await site.upload("banned", BLUE, owner="bob")
     await site.photos.api.json("/owners/bob", "PUT", json={"max_per_day": 0})
     await site.upload("after the ban", BLUE, owner="bob")
     return await site.run_job("hide", owner="bob")
-
-
-async def hide_and_uncover(site: Site) -> dict[str, list[list[float]]]:
-    """Follow the row about covers, and return the saved regions by the photo's name."""
-    steps = section(page("operations/upgrade"), "Roll back")
-    (arguments,) = re.findall(r"`db\.photos\.distinct\((.*?)\)`", steps)
-    async with open_database(site.server.environment["PHOTO_MONGO_URL"]) as database:
-        covered_ids = await database["photos"].distinct(*yaml.safe_load(f"[{arguments}]"))
-    photos = site.photos
-    saved = {}
-    for name in [name for name, photo_id in photos.ids.items() if photo_id in covered_ids]:
-        await photos.change(name, private=True)
-        saved[name] = (await photos.restore(name))["cover"]
-        await photos.api.json(f"/photos/{photos.ids[name]}/cover", "DELETE")
-        await photos.status(name)
-    return saved
 
 
 async def use_released_processes(site: Site, ban: str) -> None:
@@ -182,9 +175,11 @@ async def use_released_processes(site: Site, ban: str) -> None:
     await site.run_job("unhide", hidden_by_job=ban)
     await site.photos.restore("trashed")
     await site.photos.restore("trashed draft")
-    for name in ("draft", "document", "trashed"):
+    for name in ("draft", "document", "trashed", *UNCOVERED):
         await site.photos.change(name, edit=FLIP)
         assert (await site.photos.status(name))["status"] == "done", name
+    await site.run_job("reprocess", preset="ungated")
+    await site.photos.status("uncovered without a gate")
     await site.photos.change("public", private=True)
 
 
@@ -193,20 +188,21 @@ def test_every_row_of_the_page_is_followed() -> None:
     assert re.findall(r"^\| (.*?) \|", steps, re.MULTILINE)[1:] == ROWS
 
 
-@pytest.mark.long  # it rolls back to an older release than the last one
+@pytest.mark.long
 async def test_rollback_loses_and_publishes_nothing(site: Site) -> None:
     released = source_of(ROLLBACK_RELEASE, site.server.folder / "released")
     await site.deploy(ROOT / "src")
     ban = await use_new_features(site)
     token = await site.caller(site.keys["website"]).token("ada", preset="document")
-    covered_pictures = (await site.public_pictures())["covered"]
-    saved_covers = await hide_and_uncover(site)
-    assert saved_covers == dict.fromkeys(COVERED, REGIONS)
-    await site.server.run("backup")
     before = await site.public_pictures()
-    assert before.keys() == {"public"}
+    assert before.keys() == {"public", "covered"}
 
-    site.configure(safeguards="true", presets=RELEASED_PRESETS, key_limit="default")
+    site.configure(safeguards="0.9", presets=RELEASED_PRESETS)
+    await site.deploy(ROOT / "src")
+    await site.run_job("reprocess", outdated="true")
+    for name in site.photos.ids.keys() - {"trashed", "trashed draft"}:
+        await site.photos.status(name)
+    await site.server.run("backup")
     await site.deploy(released)
     await site.run_command(released, "backup")
     assert await site.public_pictures() == before
@@ -217,14 +213,12 @@ async def test_rollback_loses_and_publishes_nothing(site: Site) -> None:
     assert (await site.photos.status("by a token"))["preset"] == "document"
     await use_released_processes(site, ban)
     after = await site.public_pictures()
-    assert after.keys() == {"new", "banned", "trashed"}
+    assert after.keys() == {"new", "banned", "trashed", "covered"}
+    assert await site.in_review() == {"held", "new animation", *UNCOVERED}
 
-    site.configure(safeguards="0.9", presets=PRESETS, key_limit="*")
+    site.configure(safeguards="0.10", presets=PRESETS)
     await site.deploy(ROOT / "src")
     assert await site.public_pictures() == after
     await site.photos.change("public", private=False)
     assert await site.public_pictures() == before | after
-    await site.cover("covered", saved_covers["covered"])
-    await site.photos.change("covered", private=False)
-    assert (await site.public_pictures())["covered"] == covered_pictures
     await site.server.run("backup")
