@@ -70,8 +70,13 @@ def test_containers_can_read_their_files_after_a_strict_umask(clone: RecordedClo
     assert mounted
     assert copied
 
-    clone.succeed("chmod -R go-rwx deploy; ./photo-pipeline logs")
+    clone.succeed("chmod -R go-rwx deploy; git add deploy; touch -d 2020-01-01 deploy/varnish/*")
+    clone.succeed("./photo-pipeline logs")
+    changed_at = Path(mounted[0]).stat().st_ctime_ns
+    clone.succeed("./photo-pipeline logs")
 
+    assert Path(mounted[0]).stat().st_ctime_ns == changed_at
+    assert not clone.succeed("git diff-files --name-only").output  # or no rollback could begin
     for top in map(Path, mounted + copied):
         for path in (top, *top.rglob("*")):
             assert path.stat().st_mode & stat.S_IROTH, path
