@@ -336,5 +336,9 @@ async def test_local_site_goes_public_and_survives_the_loss_of_its_volumes(tmp_p
         await machine.shell("docker compose down --volumes")
         assert RESTORE_VOLUMES in await machine.refusal(UP)
         assert await machine.running_services() == {"rabbitmq", "mongo"}
-        await machine.shell(f"{RESTORE_VOLUMES}\n{UP}")
+        await machine.shell(RESTORE_VOLUMES)
+        assert not is_taken(api_port, LOOPBACK)
+        assert await machine.running_services() == {"api", "rabbitmq", "mongo"}
+        await machine.shell("./photo-pipeline jobs")  # so the operator can repeat takedowns
+        await machine.shell(UP)
         assert await visitor.status(f"/photos/{photos.ids['first']}/320") == 200

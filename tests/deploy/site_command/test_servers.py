@@ -24,6 +24,7 @@ def test_stuck_broker_is_restarted_before_the_site(clone: RecordedClone) -> None
 def test_only_a_queue_that_fails_again_with_free_space_is_deleted(clone: RecordedClone) -> None:
     (clone.state / "queues").write_text("running\tdetect\ndown\tresize\n")
     (clone.state / "queues-until-restart").write_text("down\tprocessed_images.notify\n")
+    (clone.state / "health").write_text("api healthy\nresize unhealthy\nresize unhealthy\n")
     assert UP in clone.succeed("./photo-pipeline status").output
 
     still_full = clone.run(UP, FAIL_AT="*check_local_alarms")
@@ -32,7 +33,10 @@ def test_only_a_queue_that_fails_again_with_free_space_is_deleted(clone: Recorde
 
     deletions = [call for call in still_full.calls + result.calls if "delete_queue" in call]
     assert [call.split()[-1] for call in deletions] == ["resize"]
-    assert result.has_order("restart rabbitmq", "delete_queue", "close_all_connections")
+    assert "docker compose restart resize" in result.calls
+    assert result.has_order(
+        "restart rabbitmq", "delete_queue", "close_all_connections", "--remove-orphans"
+    )
 
 
 def test_only_an_unused_database_is_compared_with_the_backups(clone: RecordedClone) -> None:
@@ -43,6 +47,25 @@ def test_only_an_unused_database_is_compared_with_the_backups(clone: RecordedClo
 
     (clone.state / "preflight-status").unlink()
     clone.succeed(UP, FAIL_AT="*backup refuse-lost-data")
+
+
+def test_restore_of_lost_volumes_publishes_nothing_before_up(clone: RecordedClone) -> None:
+    clone.succeed("./photo-pipeline recover --from-backup latest --yes")
+    assert not clone.is_running  # it had its containers; this Docker now lists none
+    clone.succeed("./photo-pipeline recover")
+    assert not clone.is_running
+
+    for _ in range(2):
+        result = clone.succeed("./photo-pipeline recover --from-backup latest")
+        started = result.calls[result.position("compose up")].split()
+        assert "api" in started
+        assert "caddy" not in started
+        assert (clone.state / "address").read_text() == "127.0.0.2\n"
+        assert "Ban, reject, hide, cover and delete again" in result.output
+
+    assert "finish the restore first" in clone.run(UPGRADE).output
+    clone.succeed(UP)
+    assert (clone.state / "address").read_text() == "\n"
 
 
 def test_exported_setting_is_named_without_its_value(clone: RecordedClone) -> None:

@@ -72,6 +72,7 @@ case $call in
     echo "${API_ADDRESS:-}" >"$state/address" ;;
   "docker compose stop"*) rm -f "$state/running" ;;
   "docker compose ps --services"*) [ ! -e "$state/running" ] || printf '%s\n' api mongo nightly ;;
+  "docker compose ps --format"*Health*) cat "$state/health" 2>/dev/null || true ;;
   "docker compose ps --format"*) ;;
   "docker compose ps "*) [ ! -e "$state/running" ] || echo container ;;
   *" authenticate_user "* | "docker compose exec -T mongo "*)
