@@ -17,4 +17,4 @@ OWN_PRESETS: Final = "*"
 """Stands for the site's own presets: ``default``, and those in its presets file."""
 
 VISITOR: Final = "visitor"
-"""The view of a photo that a site may pass on to anybody."""
+"""The view of a photo that an application may pass on to anybody."""

@@ -1,4 +1,4 @@
-"""A public photo as a site may pass it on to anybody: ``view=visitor``.
+"""A public photo as an application may pass it on to anybody: ``view=visitor``.
 
 These models are the list of what visitors may see. Nothing else reaches them, so a new field of a
 photo stays hidden until somebody adds it here.

@@ -20,6 +20,11 @@ from photo_pipeline.tools.backup.run import back_up
 NOTICE_S: Final = 3 * comparison.CHECK_INTERVAL_S
 """The other server's roles notice the change in this time, and finish their writes."""
 
+_NOT_SUPERSEDED: Final = (
+    "no other server has superseded this one; nothing was changed.\n"
+    "If you have restored the site on another server, shut that one down, because its first backup "
+    "would supersede this one"
+)
 _WITH_SHARED_STORAGE: Final = (
     "another server has restored this site, and uses the same photo storage. Taking over stops "
     "that server's roles, repeats its takedowns, and adopts its uploads.\n"
@@ -52,7 +57,7 @@ async def take_over(
         shares_storage = await generations.is_superseded()
         losses = _WITH_SHARED_STORAGE if shares_storage else await _describe_snapshot(generations)
         if losses is None:
-            print("no other server has superseded this one; nothing was changed")  # noqa: T201
+            print(_NOT_SUPERSEDED)  # noqa: T201  # the result
             return 0
         if dry_run:
             print(f"{losses}\nnothing was changed")  # noqa: T201  # the result

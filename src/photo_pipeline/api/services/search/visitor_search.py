@@ -28,9 +28,9 @@ class ViewQuery(BaseModel):
 
     view: Annotated[str, OneOf((VISITOR,))] | None = Field(
         None,
-        description="`visitor`: a response that a site may pass on whole. It has only public "
-        "photos, and only the fields that a public page needs. Searches match only those fields, "
-        "and `owner`. A key with `view=visitor` always gets this view.",
+        description="`visitor`: a response that your application may pass on whole. It has only "
+        "public photos, and only the fields that a public page needs. Searches match only those "
+        "fields, and `owner`. A key with `view=visitor` always gets this view.",
     )
 
 
