@@ -1,20 +1,25 @@
-"""Pictures are requested while a MongoDB replica set of three loses its primary."""
+"""Photos and pictures are requested while a MongoDB replica set of three loses its primary."""
 
 import asyncio
 import os
 from collections import Counter
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from pathlib import Path
 from typing import Any, Final
 
 import pytest
 from motor.motor_asyncio import AsyncIOMotorClient
+from pymongo import WriteConcern
 
+from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
+from photo_pipeline.storage.mongo.client import open_database
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.tools.embedded.process import Server
 from support.paths import ROOT, SAMPLES
+from support.pipeline import make_photo
 from support.readiness import ReadinessReport, until_readiness
-from support.servers.cluster import EmbeddedCluster, embedded_cluster
+from support.servers.cluster import EmbeddedCluster, embedded_cluster, embedded_replica_set
 from support.servers.freezing import frozen
 from support.servers.processes import Fleet, RoleProcess, Space
 from support.waiting import DEADLINE_S, until
@@ -55,11 +60,11 @@ async def _command(member: Server, **command: object) -> Any:
         client.close()
 
 
-async def _members(cluster: EmbeddedCluster) -> tuple[Server, list[Server]]:
+async def _members(members: Sequence[Server]) -> tuple[Server, list[Server]]:
     """Wait until all members have joined; return the primary and the secondaries."""
 
     async def joined() -> tuple[Server, list[Server]] | None:
-        hellos = [(member, await _command(member, hello=1)) for member in cluster.mongod]
+        hellos = [(member, await _command(member, hello=1)) for member in members]
         primaries = [member for member, hello in hellos if hello["isWritablePrimary"]]
         others = [member for member, hello in hellos if hello["secondary"]]
         return (primaries[0], others) if primaries and len(others) == len(hellos) - 1 else None
@@ -98,6 +103,31 @@ async def _published(fleet: Fleet, api: RoleProcess, preset: str = "default") ->
 
     await until(has_size)
     return f"/photos/{photo_id}"
+
+
+async def test_photo_is_not_unknown_while_the_primary_waits_for_a_majority(
+    data_folder: Path,
+) -> None:
+    """A new primary is in this state, and a takedown that gets 404 would not be repeated."""
+    async with embedded_replica_set(data_folder) as (url, members), open_database(url) as database:
+        _, others = await _members(members)
+        photos = MongoPhotos(database)
+        with pytest.raises(UnknownPhotoError):
+            await photos.get("missing")
+        photo = make_photo(["resize"])
+        await photos.insert(photo)
+        document = await database["photos"].find_one({"_id": photo.id})
+
+        for member in others:
+            await _command(member, fsync=1, lock=True)
+        only_primary = database["photos"].with_options(write_concern=WriteConcern(w=1))
+        await only_primary.insert_one(document | {"_id": "latest"})
+        with pytest.raises(StoreUnavailableError):
+            await photos.get("latest")
+
+        for member in others:
+            await _command(member, fsyncUnlock=1)
+        assert (await photos.get("latest")).id == "latest"
 
 
 @pytest.mark.long
@@ -145,7 +175,7 @@ async def _fail_over(
         async with fleet.http.get(viewed.replace("/photos/", "/status/")):
             pass
 
-    primary, others = await _members(cluster)
+    primary, others = await _members(cluster.mongod)
     await until(_is(fleet, f"{gated}/320", (200, "private, no-cache")))
     for member in others:  # no election until the test has seen the API without a primary
         await _command(member, replSetFreeze=3600)

@@ -54,13 +54,28 @@ async def embedded_cluster(
             nodes, members = await asyncio.gather(
                 _start_nodes(binaries, folder, running), _start_members(binaries, folder, running)
             )
-            hosts = ",".join(_address(member) for member in members)
             yield EmbeddedCluster(
                 amqp_url=cluster_url([node.url for node in nodes]),
-                mongo_url=f"mongodb://{hosts}/{mongod.DATABASE}?replicaSet={REPLICA_SET}",
+                mongo_url=_mongo_url(members),
                 rabbitmq=nodes,
                 mongod=members,
             )
+
+
+@asynccontextmanager
+async def embedded_replica_set(folder: Path) -> AsyncIterator[tuple[str, Sequence[Server]]]:
+    """Run three members without RabbitMQ; yield their URL and the members."""
+    running: list[Server] = []
+    try:
+        members = await _start_members(await find_binaries(), folder, running)
+        yield _mongo_url(members), members
+    finally:
+        await asyncio.gather(*(member.kill() for member in running))
+
+
+def _mongo_url(members: Sequence[Server]) -> str:
+    hosts = ",".join(_address(member) for member in members)
+    return f"mongodb://{hosts}/{mongod.DATABASE}?replicaSet={REPLICA_SET}"
 
 
 @asynccontextmanager

@@ -22,6 +22,7 @@ from pymongo.errors import (
     ServerSelectionTimeoutError,
     WriteError,
 )
+from pymongo.read_concern import ReadConcern
 
 from photo_pipeline.errors import IndexRefusedError, SettingsError, StoreUnavailableError
 from photo_pipeline.running.lifecycle import run_in_background
@@ -108,6 +109,23 @@ async def find_one(
 ) -> Document | None:
     with mongo_errors():
         return await collection.find_one(query, fields, sort=sort)
+
+
+async def find_acknowledged(collection: Collection, query: Document) -> Document | None:
+    """Like ``find_one``, but also find a document that the former primary has just inserted.
+
+    A new primary hides its latest documents until it knows that a majority has them.
+    """
+    if document := await find_one(collection, query):
+        return document
+    driver = collection.database.delegate.client
+    if driver.topology_description.topology_type_name == "Single":
+        return None
+    unconfirmed = collection.with_options(read_concern=ReadConcern("local"))
+    with mongo_errors(), driver.start_session(causal_consistency=True) as session:
+        if await unconfirmed.find_one(query, ["_id"], session=session) is None:
+            return None
+        return await collection.find_one(query, session=session)  # waits for the majority
 
 
 async def find_all(
