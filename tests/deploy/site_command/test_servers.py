@@ -63,6 +63,7 @@ def test_restore_of_lost_volumes_publishes_nothing_before_up(clone: RecordedClon
         assert (clone.state / "address").read_text() == "127.0.0.2\n"
         assert "Ban, reject, hide, cover and delete again" in result.output
 
+    assert "Repeat the takedowns" in clone.succeed("./photo-pipeline status").output
     assert "finish the restore first" in clone.run(UPGRADE).output
     clone.succeed(UP)
     assert (clone.state / "address").read_text() == "\n"

@@ -276,6 +276,8 @@ def steps_after_restore() -> str:
     if NIGHTLY not in options:
         steps.append(f"Add nightly to {OPTIONS} in {SETTINGS}, or this server makes no backups.")
     steps.append("Publish the site with: ./photo-pipeline up")
+    steps.append("Back it up with: ./photo-pipeline backup")
     numbered = (f"  {number}. {step}" for number, step in enumerate(steps, start=1))
-    heading = "\nThe site runs, but only for this machine, at 127.0.0.2. Next:"
+    url = f"http://127.0.0.2:{_api_port()}"
+    heading = f"\nThe site runs, but only for this machine, at {url}. Next:"
     return "\n".join([heading, *numbered])
