@@ -90,7 +90,8 @@ class Space:
 
     def files(self) -> list[Path | StoredObject]:
         """Every file of photos in the storage, temporary ones included."""
-        return [path for path in self._all_files() if not {IDENTITIES, TAKEDOWNS} & {*path.parts}]
+        of_site = {GENERATIONS, IDENTITIES, TAKEDOWNS}
+        return [path for path in self._all_files() if of_site.isdisjoint(path.parts)]
 
     def pictures(self) -> list[Path | StoredObject]:
         """The ``files`` except upload records."""
