@@ -22,6 +22,7 @@ import psutil
 from obstore.store import S3Store
 
 from photo_pipeline.storage.blobs import IDENTITIES, TAKEDOWNS
+from photo_pipeline.storage.identity.generation import FOLDER as GENERATIONS
 from photo_pipeline.tools.embedded.ports import LOOPBACK
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from photo_pipeline.worker.sandbox.process import START_TIMEOUT_S
