@@ -342,3 +342,9 @@ async def test_local_site_goes_public_and_survives_the_loss_of_its_volumes(tmp_p
         await machine.shell("./photo-pipeline jobs")  # so the operator can repeat takedowns
         await machine.shell(UP)
         assert await visitor.status(f"/photos/{photos.ids['first']}/320") == 200
+
+        await machine.shell("docker compose down --volumes")
+        await machine.shell("docker compose up --detach --wait")  # an empty site
+        await machine.shell(RESTORE_VOLUMES)
+        assert not is_taken(api_port, LOOPBACK)
+        await machine.shell("./photo-pipeline jobs")

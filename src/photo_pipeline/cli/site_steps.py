@@ -136,6 +136,17 @@ def refuse_lost_data() -> None:
     asyncio.run(refuse_if_backed_up(os.environ))
 
 
+@steps.command
+def has_backed_up_storage() -> int:
+    """Succeed if the photo storage is still the one of the latest snapshot."""
+    from photo_pipeline.cli.environment import run_async, set_up
+    from photo_pipeline.tools.backup.repository import Repository
+    from photo_pipeline.tools.site.lost_data import is_storage_lost
+
+    storage_url = set_up(quiet=True).store.storage_url
+    return 1 if run_async(is_storage_lost(storage_url, Repository.from_environment())) else 0
+
+
 @steps.command(help_flags=())
 def recover(*arguments: Passed) -> int:
     """Run that command, with an exit status that tells listed problems from a refusal."""

@@ -49,14 +49,18 @@ def test_only_an_unused_database_is_compared_with_the_backups(clone: RecordedClo
     clone.succeed(UP, FAIL_AT="*backup refuse-lost-data")
 
 
-def test_restore_of_lost_volumes_publishes_nothing_before_up(clone: RecordedClone) -> None:
-    clone.succeed("./photo-pipeline recover --from-backup latest --yes")
-    assert not clone.is_running  # it had its containers; this Docker now lists none
-    clone.succeed("./photo-pipeline recover")
+def test_restore_of_a_lost_storage_publishes_nothing_before_up(clone: RecordedClone) -> None:
+    restore = "./photo-pipeline recover --from-backup latest --yes"
+    clone.succeed(restore)
     assert not clone.is_running
 
-    for _ in range(2):
-        result = clone.succeed("./photo-pipeline recover --from-backup latest")
+    # The storage is lost, and the first restore is killed after it has filled it again.
+    killed = clone.run(restore, FAIL_AT="*site_steps backup *", FAIL_WITH="137")
+    assert killed.has_order("backup has-backed-up-storage", "backup recover")
+    assert not clone.is_running
+
+    for command in (restore, restore, "./photo-pipeline recover"):
+        result = clone.succeed(command)
         started = result.calls[result.position("compose up")].split()
         assert "api" in started
         assert "caddy" not in started
@@ -67,6 +71,8 @@ def test_restore_of_lost_volumes_publishes_nothing_before_up(clone: RecordedClon
     assert "finish the restore first" in clone.run(UPGRADE).output
     clone.succeed(UP)
     assert (clone.state / "address").read_text() == "\n"
+    clone.succeed(restore)
+    assert not clone.is_running
 
 
 def test_exported_setting_is_named_without_its_value(clone: RecordedClone) -> None:

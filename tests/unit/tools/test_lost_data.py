@@ -1,4 +1,4 @@
-"""A site that has lost its volumes does not start empty."""
+"""A site notices that it has lost its database or its photo storage."""
 
 from pathlib import Path
 from unittest.mock import AsyncMock, Mock
@@ -11,8 +11,13 @@ from photo_pipeline.roles.storages import storage_identity
 from photo_pipeline.settings import StoreSettings
 from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.mongo.client import open_database
+from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
 from photo_pipeline.tools.backup.repository import BackupSnapshot, Repository
-from photo_pipeline.tools.site.lost_data import is_database_unused, refuse_if_backed_up
+from photo_pipeline.tools.site.lost_data import (
+    is_database_unused,
+    is_storage_lost,
+    refuse_if_backed_up,
+)
 from support.servers.shared_database import separate_database
 
 
@@ -31,6 +36,26 @@ async def test_database_is_unused_until_a_role_claims_the_storage(tmp_path: Path
             assert await is_database_unused(store)
             await identity.refresh()
         assert not await is_database_unused(store)
+
+
+async def claim(storage: Path) -> str:
+    """Let a new database use *storage*, and return the id that its snapshots would have."""
+    with separate_database() as url:
+        async with open_database(url) as database:
+            await storage_identity(storage.as_uri(), PHOTOS, database).refresh()
+            return (await MongoStorageRecords(database).find()).id
+
+
+async def test_storage_is_lost_also_after_an_empty_site_has_used_it(tmp_path: Path) -> None:
+    own, new = tmp_path / "own", tmp_path / "new"
+    tags = (f"storage={await claim(own)}",)
+    snapshot = BackupSnapshot(id="1", short_id="1", time=utc_now(), tags=tags)
+    repository = Mock(snapshots=AsyncMock(return_value=[snapshot]))
+
+    assert not await is_storage_lost(own.as_uri(), repository)
+    assert await is_storage_lost(new.as_uri(), repository)
+    await claim(new)
+    assert await is_storage_lost(new.as_uri(), repository)
 
 
 async def test_snapshot_leads_to_the_restore(monkeypatch: pytest.MonkeyPatch) -> None:

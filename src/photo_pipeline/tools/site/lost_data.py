@@ -1,9 +1,11 @@
-"""Keep a site that has lost its volumes from starting empty."""
+"""Notice that a site has lost its database or its photo storage."""
 
 from collections.abc import Mapping
 
 from photo_pipeline.errors import BackupError, MissingRepositoryError, SettingsError
 from photo_pipeline.settings import StoreSettings
+from photo_pipeline.storage.backends import open_blobs
+from photo_pipeline.storage.identity.notes import key_of
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
 from photo_pipeline.tools.backup.repository import Repository, latest_snapshot
@@ -14,6 +16,15 @@ async def is_database_unused(store: StoreSettings) -> bool:
     """Return whether no role has used the database. Any command may have created its volume."""
     async with open_database(store.mongo_url) as database:
         return await MongoStorageRecords(database).find() is None
+
+
+async def is_storage_lost(storage_url: str, repository: Repository) -> bool:
+    """Return whether the storage lacks the marker that it had at the latest backup."""
+    snapshots = await repository.snapshots()
+    storage_id = latest_snapshot(snapshots).storage_id if snapshots else None
+    if storage_id is None:
+        return False
+    return await open_blobs(storage_url).size(key_of(storage_id)) is None
 
 
 async def refuse_if_backed_up(environment: Mapping[str, str]) -> None:
