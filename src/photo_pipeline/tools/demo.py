@@ -200,7 +200,7 @@ def _write_env_file(settings: Settings, data: Path, url: str | None) -> None:
         "".join(f"export {name}={shlex.quote(value)}\n" for name, value in values.items() if value)
     )
     # In a subshell, because Compose would pass exported settings to its containers.
-    command = f"(. {shlex.quote(str(file))} && photo-pipeline COMMAND)"
+    command = f"(. {shlex.quote(str(file))} && {shlex.quote(sys.argv[0])} COMMAND)"
     print(f"to run a command in another shell: {command}", file=sys.stderr)  # noqa: T201
 
 

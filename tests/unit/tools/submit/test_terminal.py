@@ -76,9 +76,10 @@ def test_status_documents_of_many_photos_are_not_kept() -> None:
     assert all(document() is None for document in documents[:-1])
 
 
-def test_photos_that_moderation_holds_are_named() -> None:
+@pytest.mark.parametrize("incomplete", [False, True])
+def test_photos_that_moderation_holds_are_named(incomplete: bool) -> None:
     document = status_document(photo_after(FIRST_ID, "a.jpg", life(RETRIED)))
-    moderation = Moderation(gate=Gate.HOLD, verdict=Verdict.REVIEW)
+    moderation = Moderation(gate=Gate.HOLD, verdict=Verdict.REVIEW, incomplete=incomplete)
     documents = (document, document.model_copy(update={"moderation": moderation}))
     results = [
         SubmitResult(file=Path(name), status=Ending.DONE, photo_id=FIRST_ID, document=document)
@@ -87,6 +88,7 @@ def test_photos_that_moderation_holds_are_named() -> None:
     screen = StringIO()
     print_table(Console(file=screen, width=200), _tally(results))
     assert "held  b.jpg: awaiting review" in screen.getvalue().splitlines()
+    assert ("a check could not run on 1 of them" in screen.getvalue()) is incomplete
 
 
 def test_a_very_narrow_terminal_gets_the_counts_alone() -> None:

@@ -140,10 +140,13 @@ def _errors(tally: Tally, names: Mapping[int, str]) -> Iterator[Text]:
 
 
 def _held(tally: Tally, names: Mapping[int, str]) -> Iterator[Text]:
-    """Yield a line about the photos whose renditions await a moderator's approval."""
+    """Yield the lines about the photos whose renditions await a moderator's approval."""
     if tally.held.count:
         files = _file_names(tally.held, names, tally.finished)
         yield Text.assemble(("held", "yellow"), f"  {files}: awaiting review")
+    if tally.unchecked:
+        remedy = "to see why, run photo-pipeline check"
+        yield Text(f"a check could not run on {tally.unchecked} of them; {remedy}")
 
 
 def _file_names(group: ResultGroup, names: Mapping[int, str], total: int) -> str:

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
+from photo_pipeline.domain.moderation import only_lacks_check
 from photo_pipeline.domain.photo import PhotoError
 from photo_pipeline.tools.submit.result import SUCCESSFUL, Ending, PhotoChange, SubmitResult
 
@@ -42,6 +43,7 @@ class Tally:
     errors: dict[tuple[Ending, PhotoError], ResultGroup] = field(default_factory=dict)
     other_errors: int = 0
     held: ResultGroup = field(default_factory=ResultGroup)  # photos that await a moderator
+    unchecked: int = 0  # those of them that are held only because a check could not run
 
     def add(self, index: int, result: SubmitResult) -> None:
         self.statuses[result.status] += 1
@@ -66,6 +68,8 @@ class Tally:
         moderation = result.document and result.document.moderation
         if moderation and not moderation.released:
             self.held.add(index, result.file)
+            if only_lacks_check(moderation):
+                self.unchecked += 1
 
     def summary(self, skipped: int) -> str:
         interrupted = self.statuses[Ending.INTERRUPTED]
