@@ -210,7 +210,7 @@ async def test_select_all_covers_the_search_but_no_later_upload(
         assert list(job.photos) == ["ids"]  # by its words, a deletion would spare detail tags
 
 
-async def test_a_late_count_of_a_search_is_shown(page: Page) -> None:
+async def test_a_late_count_of_a_search_is_shown_and_keeps_the_focus(page: Page) -> None:
     listed, shown = asyncio.Event(), asyncio.Event()
 
     async def respond_after(event: asyncio.Event, route: Route) -> None:
@@ -224,8 +224,10 @@ async def test_a_late_count_of_a_search_is_shown(page: Page) -> None:
             await page.goto(f"{service.url}/#/photos?q=img")
         listed.set()
         await expect(page.locator(".tile img").first).to_be_visible()
+        await page.locator("a.tile").first.focus()
         shown.set()
         await expect(page.get_by_role("heading", name="230 photos")).to_be_visible()
+        await expect(page.locator("a.tile").first).to_be_focused()
 
 
 async def test_photos_that_fail_reprocessing_stay_selected(open_page: Open) -> None:

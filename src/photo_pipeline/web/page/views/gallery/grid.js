@@ -15,6 +15,9 @@ const BELOW_BAR = 100; // pixels from the top of the viewport to the scroll anch
 export const photoAt = (node) => node?.closest?.("li")?.photo;
 export const focusedPhoto = () => photoAt(document.activeElement);
 
+/** Identifies a section across layouts. The name of a search's results is their number, which changes. */
+const keyOf = ({ found, name }) => (found ? "found" : name);
+
 /** Renders sections into the element that the ref *node* points to; *unfold* shows all waiting photos. */
 export class Grid {
   sections = [];
@@ -24,7 +27,7 @@ export class Grid {
   #selection;
   #unfold;
   #shown = new Map(); // photo: its item in the page, with its cell and section
-  #days = new Map(); // name of a section: its node
+  #days = new Map(); // key of a section: its node
   #places = new Map(); // photo: its cell and section
   #wanted = null; // the photo that gets the focus as soon as it is there
 
@@ -55,13 +58,13 @@ export class Grid {
     this.#places = new Map(sections.flatMap((section) => section.cells.map((cell) => [cell.photo, { cell, section }])));
     for (const [photo, tileOf] of this.#shown) {
       const place = this.#places.get(photo);
-      if (place?.section.name !== tileOf.section.name) this.#take(photo);
+      if (!place || keyOf(place.section) !== keyOf(tileOf.section)) this.#take(photo);
       else this.#place(Object.assign(tileOf, place));
     }
-    const names = new Map(sections.map((section) => [section.name, section]));
-    for (const [name, day] of this.#days) {
-      if (names.has(name)) this.#head(day, names.get(name));
-      else this.#drop(name);
+    const byKey = new Map(sections.map((section) => [keyOf(section), section]));
+    for (const [key, day] of this.#days) {
+      if (byKey.has(key)) this.#head(day, byKey.get(key));
+      else this.#drop(key);
     }
     this.#node.current.style.height = this.height ? `${this.height}px` : "";
     this.offset = this.#node.current.offsetTop;
@@ -87,7 +90,7 @@ export class Grid {
       if (!near(section.top + HEADING + cell.top, cell.height) && !item.contains(focused)) this.#take(photo);
     let after = null;
     for (const section of this.sections) {
-      let day = this.#days.get(section.name);
+      let day = this.#days.get(keyOf(section));
       if (near(section.top, section.height)) {
         if (!day) {
           day = this.#day(section);
@@ -96,7 +99,7 @@ export class Grid {
         }
         this.#fill(section, day.lastChild, from - section.top - HEADING, to - section.top - HEADING);
       } else if (day && !day.contains(focused)) {
-        this.#drop(section.name);
+        this.#drop(keyOf(section));
         day = null;
       }
       after = day ?? after;
@@ -151,7 +154,7 @@ export class Grid {
   #day(section) {
     const day = document.createElement("section");
     day.className = "day";
-    this.#days.set(section.name, day);
+    this.#days.set(keyOf(section), day);
     this.#head(day, section);
     return day;
   }
@@ -210,11 +213,11 @@ export class Grid {
     this.#shown.delete(photo);
   }
 
-  #drop(name) {
-    const day = this.#days.get(name);
+  #drop(key) {
+    const day = this.#days.get(key);
     for (const item of day.lastChild.children) this.#shown.delete(item.photo);
     day.remove();
-    this.#days.delete(name);
+    this.#days.delete(key);
   }
 }
 
