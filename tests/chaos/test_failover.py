@@ -5,12 +5,14 @@ import os
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
 import pytest
 from motor.motor_asyncio import AsyncIOMotorClient
 from pymongo import WriteConcern
+from pymongo.errors import OperationFailure
 
 from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
 from photo_pipeline.storage.mongo.client import open_database
@@ -58,6 +60,17 @@ async def _command(member: Server, **command: object) -> Any:
         return await client.admin.command(command)
     finally:
         client.close()
+
+
+async def _locked(member: Server) -> bool:
+    """Try to block a member's writes, which it refuses for a moment after its initial sync."""
+    try:
+        await _command(member, fsync=1, lock=True)
+    except OperationFailure as error:
+        if "Cannot take checkpoints" not in str(error):
+            raise
+        return False
+    return True
 
 
 async def _members(members: Sequence[Server]) -> tuple[Server, list[Server]]:
@@ -119,7 +132,7 @@ async def test_photo_is_not_unknown_while_the_primary_waits_for_a_majority(
         document = await database["photos"].find_one({"_id": photo.id})
 
         for member in others:
-            await _command(member, fsync=1, lock=True)
+            await until(partial(_locked, member), interval_s=0.5)
         only_primary = database["photos"].with_options(write_concern=WriteConcern(w=1))
         await only_primary.insert_one(document | {"_id": "latest"})
         with pytest.raises(StoreUnavailableError):

@@ -69,8 +69,12 @@ async def test_held_photos_are_approved_and_rejected_by_keyboard(
     await _verdict(fleet, api, ids[0], "approved")
     await _verdict(fleet, api, ids[1], "rejected")
     assert (await fleet.status(api, ids[1]))["moderation"]["reason"] == "Privacy violation"
-    async with fleet.http.get(f"{api.url}/known") as response:
-        assert [each["label"] for each in (await response.json())["items"]] == ["Privacy violation"]
+
+    async def blocklist() -> list[str]:
+        async with fleet.http.get(f"{api.url}/known") as response:
+            return [each["label"] for each in (await response.json())["items"]]
+
+    assert await until(blocklist) == ["Privacy violation"]  # the entry follows the verdict
 
     await page.keyboard.press("g")
     await page.keyboard.press("p")
