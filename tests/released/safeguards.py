@@ -18,7 +18,7 @@ from support.owners import KEYS, OPERATOR
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, new_space
 
-NAMES = {"true": "safeguards", "0.9": "safeguards_0_9"}
+NAMES = {"true": "safeguards", "0.9": "safeguards_0_9", "0.10": "safeguards_0_10"}
 """Each value has the program NAME_program.py, whose results a release keeps in NAME.json."""
 PRESETS = """
 default = { resize.sizes = [160], watermark = false, detect = false }

@@ -157,7 +157,8 @@ async def _use(
     documents |= await _leave_work(call, cat, ids)
     deferred = documents.pop("deferred")  # its status changes as soon as reconcile runs
     lists = {path: await call("GET", path) for path in LISTS}
-    assert lists["/counts"]["review"] == 5  # held, flagged, two reported photos, and the appeal
+    # Held, flagged, two reported photos, the appeal, and the photo whose rules could not run.
+    assert lists["/counts"]["review"] == 6
     async with ClientSession() as http:  # the fleet's client expects the fields of the full view
         visitor_list = await Caller(http, api.url, visitor_key["key"]).json("/photos")
     await api.terminate()
@@ -275,6 +276,7 @@ async def _upload(fleet: Fleet, api: RoleProcess, files: Sequence[Path]) -> dict
         **{name: await fleet.upload(api, cat, preset="small", owner="nora") for name in OF_NORA},
         "flagged": await fleet.upload(api, cat, preset="inspected", owner="ada"),
         "hidden_late": await fleet.upload(api, cat, preset="small"),
+        "with_thresholds": await fleet.upload(api, cat, preset="thresholds"),
         "transferred": await fleet.upload(api, cat, preset="small", owner="eve"),
     }
 

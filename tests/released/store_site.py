@@ -3,7 +3,7 @@
 ``pin.py`` calls ``store_site.py SOURCE FOLDER``. The package of the release is in SOURCE. FOLDER
 gets these:
 
-- ``site/``: the files that ``init --defaults 0.9`` has written
+- ``site/``: the files that ``init --defaults 0.10`` has written
 - ``init.json``: the keys that ``init`` has printed, which protect nothing but this test data
 - ``repository/``: the repository of restic
 - ``contents.json``: the release's responses, and the hashes of its files, at the time of the backup
@@ -40,7 +40,7 @@ async def store_site(source: Path, folder: Path) -> None:
     site = SITE_HOME / "site"
     repository = SITE_HOME / "repository"
     options = ("--url", URL, "--origin", ORIGIN, "--backup", str(repository), "--json")
-    printed = await _run(source, {}, "init", str(site), "--defaults", "0.9", *options)
+    printed = await _run(source, {}, "init", str(site), "--defaults", "0.10", *options)
     admin_key = json.loads(printed)["keys"]["admin"]
     settings = {"PHOTO_SETTINGS_FILE": str(site / "settings.env")}
 

@@ -13,7 +13,7 @@ from support.paths import ROOT
 from support.servers.processes import Fleet
 
 V0_3, V0_4, V0_5, V0_6 = "4f10142", "91d38d4", "a18915e", "1336cac"
-V0_8, V0_9 = "543e70e", "2b10db9"
+V0_8, V0_9, V0_10 = "543e70e", "2b10db9", "50d6067"
 
 DASHED_DIGITS = ("-4k", "-35mm", "-3d", "-1970s", "-2019-07")
 
@@ -143,6 +143,15 @@ async def test_released_program_works_unchanged_with_the_safeguards_of_0_9(
     client = source_of(release.name, tmp_path / "released")
     today = await observe_safeguards(fleet, tmp_path, "0.9", service=ROOT / "src", client=client)
     assert today == json.loads(results_file(release, "0.9").read_text())
+
+
+@pytest.mark.parametrize("release", latest_first(since(V0_10)))
+async def test_released_program_works_unchanged_with_the_safeguards_of_0_10(
+    fleet: Fleet, release: Path, tmp_path: Path
+) -> None:
+    client = source_of(release.name, tmp_path / "released")
+    today = await observe_safeguards(fleet, tmp_path, "0.10", service=ROOT / "src", client=client)
+    assert today == json.loads(results_file(release, "0.10").read_text())
 
 
 def test_only_contradictions_between_releases_are_exempt() -> None:
