@@ -12,9 +12,11 @@ from PIL.ImageFile import ImageFile
 
 from photo_pipeline import errors
 from photo_pipeline.imaging.decode.colour_spaces.icc_profiles import hdr_profile
+from photo_pipeline.imaging.decode.damaged_exif import orient_by_tags_before_damage
 from photo_pipeline.imaging.decode.headers.dng import is_dng
 from photo_pipeline.imaging.decode.limited_reads import LimitedReads
 from photo_pipeline.imaging.decode.out_of_memory import raise_if_out_of_memory
+from photo_pipeline.imaging.decode.pixel_limit import check_pixels
 from photo_pipeline.imaging.decode.readers.bmp import Bmp
 from photo_pipeline.imaging.decode.readers.gif import Gif
 from photo_pipeline.imaging.decode.readers.jpeg import open_jpeg
@@ -40,7 +42,7 @@ _HEIF: Final = "photo_pipeline.imaging.decode.readers.heif"
 OPENERS: Final[dict[str, Callable[[IO[bytes]], ImageFile]]] = {
     "jpeg": open_jpeg,
     "png": open_png,
-    "webp": _lazy("PIL.WebPImagePlugin", "WebPImageFile"),
+    "webp": _lazy("photo_pipeline.imaging.decode.readers.webp", "WebP"),
     "gif": Gif,
     "tiff": open_tiff,
     "bmp": Bmp,
@@ -51,8 +53,9 @@ OPENERS: Final[dict[str, Callable[[IO[bytes]], ImageFile]]] = {
     "dng": _lazy("photo_pipeline.imaging.decode.readers.dng", "Dng"),
 }
 """The plug-ins are called directly, not through ``Image.open``. So a file reaches no other plug-in,
-and only the first picture of a multi-picture JPEG is read. It also makes our pixel limit the only
-one: ``Image.open`` warns at its own limit, and raises an error at twice that limit."""
+and only the first picture of a multi-picture JPEG is read."""
+
+ORIENTED_BY_EXIF: Final = frozenset({"jpeg", "png", "webp"})
 
 MAX_SIDE: Final = 1_000_000
 """Limit on width and height: a decoder takes time for each row, even if the row has one pixel."""
@@ -123,10 +126,10 @@ def read_header(
     with only_our_errors():
         image = readers[name](cast("IO[bytes]", limited))
     limited.release()
+    if name in ORIENTED_BY_EXIF:
+        orient_by_tags_before_damage(image)
     width, height = image.size
-    if max_pixels is not None and width * height > max_pixels:
-        pixels = f"{width} x {height} = {width * height} pixels"
-        raise errors.TooManyPixelsError(f"The image has {pixels}; the limit is {max_pixels}.")
+    check_pixels(width, height, max_pixels)
     if max(width, height) > MAX_SIDE:
         raise errors.TooManyPixelsError(
             f"The image has {width} x {height} pixels; a side may have {MAX_SIDE}."

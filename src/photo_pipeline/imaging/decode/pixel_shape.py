@@ -10,9 +10,9 @@ from math import isclose
 from typing import Any, Final
 
 from PIL import ExifTags, Image
-from PIL.TiffImagePlugin import TiffImageFile
+from PIL.TiffImagePlugin import RESOLUTION_UNIT, X_RESOLUTION, Y_RESOLUTION, TiffImageFile
 
-from photo_pipeline.imaging.decode.orientation import SIDEWAYS
+from photo_pipeline.imaging.decode.orientation import SIDEWAYS, orientation
 
 MIN_RATIO: Final = 1.02  # Smaller ratios are rounding errors in the file.
 MAX_RATIO: Final = 4.0
@@ -21,7 +21,7 @@ MAX_RATIO: Final = 4.0
 FAXES: Final = ((204, 98), (204, 196), (204, 391), (200, 100), (300, 600), (400, 800), (600, 1200))
 """The non-square resolutions of ITU-T T.30, in pixels per inch, across and down."""
 TOLERANCE: Final = 0.02  # JFIF rounds to whole pixels per centimetre.
-CENTIMETRES: Final = 3  # a value of the EXIF tag ResolutionUnit
+NO_UNIT, CENTIMETRES = 1, 3  # values of the EXIF tag ResolutionUnit
 CENTIMETRES_PER_INCH: Final = 2.54
 
 
@@ -44,9 +44,7 @@ def displayed_size(image: Image.Image, turn: int) -> tuple[int, int]:
 
 def _is_transposed(image: Image.Image) -> bool:
     """Return whether Pillow has swapped the sides already, as it does in the header of a TIFF."""
-    return isinstance(image, TiffImageFile) and (
-        image.tag_v2.get(ExifTags.Base.Orientation) in SIDEWAYS
-    )
+    return isinstance(image, TiffImageFile) and orientation(image) in SIDEWAYS
 
 
 def _ratios(image: Image.Image) -> Iterator[tuple[float, float]]:
@@ -77,6 +75,9 @@ def _densities(image: Image.Image) -> Iterator[tuple[Any, Any]]:
     The unit is pixels per inch, but a TIFF may have another.
     """
     yield image.info.get("dpi", (1, 1))
+    if isinstance(image, TiffImageFile) and image.tag_v2.get(RESOLUTION_UNIT) != NO_UNIT:
+        # A missing resolution counts as 1, which has given stored photos their size.
+        yield image.tag_v2.get(X_RESOLUTION, 1), image.tag_v2.get(Y_RESOLUTION, 1)
     with suppress(Exception):  # the parser may raise anything on damaged EXIF
         exif = Image.Image.getexif(image)  # the PNG plug-in's override would decode all pixels
         in_centimetres = exif.get(ExifTags.Base.ResolutionUnit) == CENTIMETRES

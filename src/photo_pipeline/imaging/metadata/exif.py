@@ -4,7 +4,7 @@ import io
 import struct
 import warnings
 from collections.abc import Iterator, Mapping
-from typing import Any, Final, Literal
+from typing import IO, Any, Final, Literal
 
 from PIL.ExifTags import IFD
 from PIL.TiffImagePlugin import SUBIFD, IFDRational, ImageFileDirectory_v2
@@ -19,6 +19,7 @@ from photo_pipeline.imaging.metadata.xmp import LISTS
 MAX_TAGS: Final = 4096
 """Limit per directory. Cameras write a few hundred tags, and Pillow takes microseconds for each."""
 
+BYTE: Final = 1
 ASCII: Final = 2
 SHORT: Final = 3
 LONG: Final = 4
@@ -97,6 +98,24 @@ _LOADERS: Final = ImageFileDirectory_v2._load_dispatch  # noqa: SLF001
 _LOADERS.setdefault(UTF8, _LOADERS[ASCII])
 
 
+class Directory(ImageFileDirectory_v2):
+    """The tags of a directory whose values can be read. ``raw`` has the bytes of each value."""
+
+    raw: dict[int, bytes]
+
+    def load(self, fp: IO[bytes]) -> None:
+        """Read the directory twice, because Pillow decodes each value only once, by its type."""
+        start = fp.tell()
+        super().load(fp)
+        self.tagtype = dict.fromkeys(self.tagtype, BYTE)
+        values = dict(self)
+        self.raw = {tag: value for tag, value in values.items() if value}
+        fp.seek(start)
+        super().load(fp)
+        for tag in values.keys() - self.raw.keys():
+            del self[tag]
+
+
 def exif_items(data: bytes, *, is_file: bool = False) -> list[Item | Block]:
     """Return the metadata in a TIFF structure, up to the first damage.
 
@@ -115,14 +134,14 @@ def exif_items(data: bytes, *, is_file: bool = False) -> list[Item | Block]:
 
 def _read(data: bytes, *, is_file: bool) -> Iterator[Item | Block]:
     main = _load(io.BytesIO(data))
-    previews: list[ImageFileDirectory_v2] = []
+    previews: list[Directory] = []
     # Skip leading previews, except in a DNG (with SubIFDs), whose first page has the metadata.
     skips_previews = is_file and SUBIFD not in main
     while skips_previews and main.next and is_reduced(main) and len(previews) < MAX_PREVIEWS:
         previews.append(main)
         main = _load(io.BytesIO(data), main.next)
     # Use the raw bytes: some programs write IPTC as integers, of which Pillow decodes only one.
-    raw = main._tagdata  # noqa: SLF001
+    raw = main.raw
     digest = read_digest(raw.get(IMAGE_RESOURCES, b""))
     for tag, kind in NESTED.items():
         if tag in raw:
@@ -137,35 +156,37 @@ def _read(data: bytes, *, is_file: bool) -> Iterator[Item | Block]:
         yield from (Item(Group.GPS) for _ in _load(io.BytesIO(data), main[IFD.GPSInfo]))
 
 
-def _load(file: io.BytesIO, offset: int | None = None) -> ImageFileDirectory_v2:
+def _load(file: io.BytesIO, offset: int | None = None) -> Directory:
     file.seek(0)
     # The header has 8 bytes, or 16 in a BigTIFF. It points to the first directory.
     head = file.read(8)
-    if head[2] == BIG_TIFF:
+    if BIG_TIFF in head[2:4]:
         head += file.read(8)
-    directory = ImageFileDirectory_v2(head)
+    directory = Directory(head)
     start = directory.next if offset is None else offset
-    if _count(file, directory, start) > MAX_TAGS:
+    if _count(file, start) > MAX_TAGS:
         raise BrokenContainerError("too many tags")
     file.seek(start)
     directory.load(file)
     return directory
 
 
-def _count(file: io.BytesIO, directory: ImageFileDirectory_v2, start: int) -> int:
+def _count(file: io.BytesIO, start: int) -> int:
     """Return how many tags the directory at *start* claims to have."""
-    order: Literal["little", "big"] = "little" if directory.prefix == b"II" else "big"
+    file.seek(0)
+    head = file.read(4)
+    order: Literal["little", "big"] = "little" if head.startswith(b"II") else "big"
     file.seek(start)
-    return int.from_bytes(file.read(8 if directory._bigtiff else 2), order)  # noqa: SLF001
+    return int.from_bytes(file.read(8 if BIG_TIFF in head[2:] else 2), order)
 
 
-def _tags(directory: ImageFileDirectory_v2) -> Iterator[Item]:
+def _tags(directory: Directory) -> Iterator[Item]:
     for tag in directory:  # Pillow decodes a value only when it is asked for
         if tag in FIELDS:
             field, type_ = FIELDS[tag]
             yield Item(GROUPS[tag], field, _text(type_, directory[tag]))
         elif tag in WINDOWS_TEXTS:
-            text = directory._tagdata[tag].decode("utf-16-le", "ignore")  # noqa: SLF001
+            text = directory.raw[tag].decode("utf-16-le", "ignore")
             field = WINDOWS_TEXTS[tag]
             text = text.replace(";", "; ") if field in LISTS else text
             yield Item(GROUPS[tag], value=as_field(field, text), read_as=field)
@@ -207,7 +228,7 @@ def has_hidden_bytes(data: bytes) -> bool:
             if file.unread.strip(b"\0"):
                 return True
             for directory in (main, *exif_ifds):
-                has_skipped_tags = len(directory) < _count(file, directory, directory.offset)
+                has_skipped_tags = len(directory) < _count(file, directory.offset)
                 tags = (tag for tag in FIELDS if tag in directory)
                 if has_skipped_tags or any(_is_longer_than_its_text(directory, t) for t in tags):
                     return True
@@ -216,11 +237,11 @@ def has_hidden_bytes(data: bytes) -> bool:
     return False
 
 
-def _is_longer_than_its_text(directory: ImageFileDirectory_v2, tag: int) -> bool:
+def _is_longer_than_its_text(directory: Directory, tag: int) -> bool:
     """Return whether a tag has more bytes than the text or number that ``_text`` reads from it."""
     _, type_ = FIELDS[tag]
     text = _text(type_, directory[tag])
-    value = directory._tagdata[tag].rstrip(b"\0 ")  # noqa: SLF001
+    value = directory.raw[tag].rstrip(b"\0 ")
     return len(value) > max(NUMBER_BYTES, len(text.encode()))
 
 

@@ -20,6 +20,7 @@ from photo_pipeline.imaging.decode.colour_spaces.icc_profiles import (
     TAGS_AT,
 )
 from photo_pipeline.imaging.decode.header import reopened
+from photo_pipeline.imaging.decode.readers.tiff import PLANAR
 
 Curve = NDArray[np.float32]  # The linear light, 0 to 1, of each 16-bit value.
 
@@ -31,7 +32,6 @@ SWAPPED: Final = {
 value, so decoding in the opposite order gives the low byte. N (native) is little-endian."""
 VALUES: Final = np.linspace(0, 1, 1 << 16)
 LINEAR_TO_SRGB: Final = np.interp(VALUES, LINEAR, np.arange(256)).round().astype(np.uint8)
-PLANAR: Final = 2  # A TIFF with one plane per channel: there Pillow ignores the swapped byte order.
 BAND_PIXELS: Final = 1 << 16  # How many pixels are converted at once.
 MAX_MID_LIGHT: Final = 0.25
 """If the middle value has more linear light than this, 8 bits show banding. It has 0.5 in linear
@@ -85,7 +85,7 @@ def deep_colours(source: ImageFile) -> DeepColours | None:
     if not profile or _layout(source)[0] not in SWAPPED or not is_usable(profile, "RGB"):
         return None
     if isinstance(source, TiffImageFile) and source.tag_v2.get(PLANAR_CONFIGURATION) == PLANAR:
-        return None
+        return None  # Pillow ignores the swapped byte order
     try:
         tags = _tags(profile)
         curves = tuple(_curve(tags[name]) for name in (b"rTRC", b"gTRC", b"bTRC"))

@@ -5,11 +5,12 @@ import struct
 from collections.abc import Container
 from typing import IO, Final, Literal, NamedTuple
 
-from PIL import ExifTags, TiffImagePlugin
+from PIL import ExifTags, Image, TiffImagePlugin
 from PIL.TiffImagePlugin import SUBIFD, TiffImageFile
 
 from photo_pipeline.imaging.containers.file_bytes import FileBytes
 from photo_pipeline.imaging.containers.tiff import BIG_TIFF, MAX_PREVIEWS, SUBFILE_TYPE, is_reduced
+from photo_pipeline.imaging.decode.pixel_limit import check_pixels
 from photo_pipeline.imaging.decode.readers.tiff import DNG_VERSION, open_tiff
 
 KEPT: Final = frozenset(
@@ -48,7 +49,15 @@ _MISSING: Final = TiffEntry(0, 0, b"")
 
 def read_tiff(source: IO[bytes]) -> TiffImageFile:
     """Open the picture of a TIFF without its pixels; raise the errors of ``open_tiff``."""
-    return open_tiff(io.BytesIO(Directories(FileBytes(source), KEPT).without_pixels()))
+    directories = Directories(FileBytes(source), KEPT)
+    page = directories.main_page()
+    try:
+        return open_tiff(io.BytesIO(directories.without_pixels(page)))
+    except (Image.DecompressionBombError, Image.DecompressionBombWarning):
+        width, *_ = directories.numbers(page, TiffImagePlugin.IMAGEWIDTH)
+        height, *_ = directories.numbers(page, TiffImagePlugin.IMAGELENGTH)
+        check_pixels(int(width), int(height), Image.MAX_IMAGE_PIXELS)
+        raise
 
 
 class Directories:
@@ -83,10 +92,10 @@ class Directories:
             return [numerator / (denominator or 1) for numerator, denominator in fractions]
         return integers
 
-    def without_pixels(self) -> bytes:
-        """Return a TIFF with only the kept tags, of the page that ``open_tiff`` would choose."""
+    def without_pixels(self, page: Tags) -> bytes:
+        """Return a TIFF with only the tags of *page*."""
         magic_size = self._offset_field.size  # the header, up to the offset of the first directory
-        return self._data[:magic_size] + self._packed(self.main_page())
+        return self._data[:magic_size] + self._packed(page)
 
     def main_page(self) -> Tags:
         """Return the tags of the page that ``open_tiff`` would choose."""

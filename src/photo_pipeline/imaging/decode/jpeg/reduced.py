@@ -40,11 +40,11 @@ def load_reduced(
     reduced_size = source.width // scale, source.height // scale
     mode_and_region = source.draft(None, reduced_size)
     source.load()
+    if not mode_and_region:  # a lossless JPEG is always decoded at its full size
+        return size, None
     if tolerance and max(reduced_size) <= max(size):
         # Cut off an incomplete last row or column: it is not worth resampling.
         return reduced_size, (0, 0, *reduced_size)
-    if not mode_and_region:
-        return size, None
     _mode, region = mode_and_region
     return size, region
 

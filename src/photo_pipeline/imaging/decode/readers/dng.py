@@ -8,11 +8,10 @@ or Lightroom edits. Sensor data that is compressed with JPEG XL cannot be develo
 """
 
 import io
-from typing import IO, Any, Final, cast
+from typing import IO, Final, cast
 
 import rawpy
 from PIL import Image
-from PIL.ImageFile import ImageFile
 from PIL.TiffImagePlugin import ICCPROFILE
 
 from photo_pipeline.errors import TooManyPixelsError
@@ -24,13 +23,22 @@ from photo_pipeline.imaging.decode.readers.jpeg import open_jpeg
 from photo_pipeline.imaging.decode.readers.lens_shading import correct_shading
 from photo_pipeline.imaging.decode.readers.profiles import add_camera_profile, add_profile
 from photo_pipeline.imaging.decode.readers.tiff import Tiff
+from photo_pipeline.imaging.decode.readers.whole_frames import WholeFrames
 from photo_pipeline.imaging.modes import as_mode, on_grey, plain
 from photo_pipeline.imaging.scale import fit, shrink
 
 SRGB_GAMMA: Final = (2.4, 12.92)
 
 
-class Dng(ImageFile):
+class UnrotatedTiff(Tiff):
+    """A TIFF that is decoded without its orientation."""
+
+    def getexif(self) -> Image.Exif:
+        """Return no tags, because Pillow applies the orientation that it finds here."""
+        return Image.Exif()
+
+
+class Dng(WholeFrames):
     """A DNG; like a JPEG, it is decoded without its orientation."""
 
     format = "DNG"
@@ -42,13 +50,11 @@ class Dng(ImageFile):
         self.info["has_more"] = self.negative.has_more
         self.getexif()[ORIENTATION] = self.negative.orientation
 
-    def load(self) -> Any:
-        if self._im is None:
-            page = self.negative.rendered
-            image = self._preview(page) if page else self._developed(self.size)
-            add_profile(self, image.info.get("icc_profile"))
-            self.im = as_mode(image, "RGB").im
-        return Image.Image.load(self)
+    def decode_frame(self) -> Image.Image:
+        page = self.negative.rendered
+        image = self._preview(page) if page else self._developed(self.size)
+        add_profile(self, image.info.get("icc_profile"))
+        return as_mode(image, "RGB")
 
     def other_pictures(self) -> dict[str, DngPage]:
         """Return the pages that other programs may show instead of the photo, by name."""
@@ -71,7 +77,7 @@ class Dng(ImageFile):
 
     def _preview(self, page: DngPage) -> Image.Image:
         _check_pixels(page)
-        image: ImageFile
+        image: Image.Image
         if span := page.jpeg_span():
             image = open_jpeg(io.BytesIO(self._read(span)))
             add_profile(image, image.info.get("icc_profile") or page.value(ICCPROFILE))
@@ -79,9 +85,7 @@ class Dng(ImageFile):
         else:  # Pillow opens the first page, so make the header (bytes 4 to 7) point to this page
             data = self._read(slice(0, None))
             offset = page.at.to_bytes(4, "little" if data.startswith(b"II") else "big")
-            image = Tiff(io.BytesIO(b"".join((data[:4], offset, memoryview(data)[8:]))))
-            image.getexif().pop(ORIENTATION, None)  # or Pillow would apply it
-            image._size = image._tile_size  # noqa: SLF001  # the size before orientation
+            image = UnrotatedTiff(io.BytesIO(b"".join((data[:4], offset, memoryview(data)[8:]))))
         if image.size != page.size:
             raise BrokenContainerError("the preview has another size than its directory says")
         image.load()

@@ -1,10 +1,10 @@
 """Read the formats in HEIF containers: AVIF and HEIC."""
 
 from contextlib import suppress
-from typing import IO, Any, cast
+from typing import IO, Any, Final
 
 import pillow_heif.options
-from PIL import AvifImagePlugin
+from PIL import AvifImagePlugin, Image
 from PIL.AvifImagePlugin import AvifImageFile
 from PIL.ImageFile import ImageFile
 from pillow_heif import HeifImageFile
@@ -16,6 +16,7 @@ from photo_pipeline.imaging.containers.stream_colour import read_stream_colour
 from photo_pipeline.imaging.decode.colour_spaces.icc_profiles import HDR, profile_from_cicp
 from photo_pipeline.imaging.decode.headers.heif import check_heic
 from photo_pipeline.imaging.decode.readers.profiles import add_profile
+from photo_pipeline.imaging.decode.readers.whole_frames import WholeFrames
 
 # Decode in the calling thread: each photo gets one core, and ``is_out_of_memory`` sees one thread.
 AvifImagePlugin.DEFAULT_MAX_THREADS = 1
@@ -24,48 +25,66 @@ pillow_heif.options.THUMBNAILS = False  # skip the extra pictures in a HEIC
 pillow_heif.options.DEPTH_IMAGES = False
 pillow_heif.options.AUX_IMAGES = False
 
+MAX_AVIF_PIXELS: Final = 2**31 - 1  # Pillow passes its limit to libavif as a C integer
+
 
 class Avif(AvifImageFile):
-    """An AVIF that is cropped as its container says (``clap``), which Pillow ignores."""
-
-    def _open(self) -> None:
-        super()._open()
-        self._stored_size = self._size
-        self._crop_box: tuple[int, int, int, int] | None = None
-        self.colour = UNSPECIFIED_COLOUR
-        with suppress(*DAMAGE):
-            picture = main_picture(FileBytes(cast("IO[bytes]", self.fp)))
-            self.colour = picture.colour
-            left, top, right, bottom = picture.crop
-            cropped_size = right - left, bottom - top
-            if picture.size == self._stored_size and picture.size != cropped_size:
-                self._crop_box = picture.crop
-                self._size = cropped_size
+    """An AVIF that may have as many pixels as any other picture."""
 
     def load(self) -> Any:
-        """Decode the whole frame, which ``load_end`` then crops."""
-        if self.tile and self._crop_box:
-            self._size = self._stored_size
-            self._im = None
-            self.tile = [self.tile[0]._replace(extents=(0, 0, *self._stored_size))]
-        return super().load()
-
-    def load_end(self) -> None:
-        super().load_end()
-        if self._crop_box:
-            self.im = self.im.crop(self._crop_box)
-            self._size = self.im.size
+        """Double Pillow's pixel limit for this call, because it gives libavif only half of it."""
+        limit = Image.MAX_IMAGE_PIXELS
+        Image.MAX_IMAGE_PIXELS = limit and 2 * min(limit, MAX_AVIF_PIXELS)
+        try:
+            return super().load()
+        finally:
+            Image.MAX_IMAGE_PIXELS = limit
 
 
-def open_avif(source: IO[bytes]) -> AvifImageFile:
+class CroppedAvif(WholeFrames):
+    """An AVIF that is cropped as its container says (``clap``), which Pillow ignores."""
+
+    format = AvifImageFile.format
+
+    def __init__(self, source: IO[bytes], whole: Avif, box: tuple[int, int, int, int]) -> None:
+        self._whole = whole
+        self._box = box
+        super().__init__(source)
+
+    def _open(self) -> None:
+        left, top, right, bottom = self._box
+        self._size = right - left, bottom - top
+        self._mode = self._whole.mode
+        self.info = self._whole.info  # shared, because loading a frame adds its duration
+        self.n_frames = self._whole.n_frames
+        self.is_animated = self._whole.is_animated
+
+    def seek(self, frame: int) -> None:
+        self._whole.seek(frame)
+
+    def tell(self) -> int:
+        return self._whole.tell()
+
+    def decode_frame(self) -> Image.Image:
+        return self._whole.crop(self._box)
+
+
+def open_avif(source: IO[bytes]) -> ImageFile:
     """Open an AVIF, and make a profile if only H.273 codes describe its colours.
 
     Removes XMP, because its orientation describes the picture before its conversion to AVIF. Only
     the container's rotation counts, which Pillow reports as the EXIF orientation.
     """
-    image = Avif(source)
-    image.info.pop("xmp", None)
-    _add_colours(image, image.colour, FileBytes(source))
+    whole = Avif(source)
+    whole.info.pop("xmp", None)
+    image: ImageFile = whole
+    colour = UNSPECIFIED_COLOUR
+    with suppress(*DAMAGE):
+        picture = main_picture(FileBytes(source))
+        colour = picture.colour
+        if picture.size == whole.size and picture.crop != (0, 0, *whole.size):
+            image = CroppedAvif(source, whole, picture.crop)
+    _add_colours(image, colour, FileBytes(source))
     return image
 
 

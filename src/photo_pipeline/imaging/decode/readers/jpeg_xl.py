@@ -13,11 +13,11 @@ from importlib import import_module
 from typing import IO, Any, Final, cast
 
 from PIL import ExifTags, Image
-from PIL.ImageFile import ImageFile
 
 from photo_pipeline.errors import UnsupportedFormatError
 from photo_pipeline.imaging.containers.blocks import BrokenContainerError
 from photo_pipeline.imaging.containers.jpeg_xl import has_gain_map
+from photo_pipeline.imaging.decode.readers.whole_frames import WholeFrames
 
 # The extension module links to libjxl, so the library's functions are found through it.
 LIBRARY: Final = ctypes.CDLL(import_module("imagecodecs._jpegxl").__file__)
@@ -46,7 +46,7 @@ TRANSFER: Final = 20  # an index into JxlColorEncoding
 LINEAR, SRGB = 8, 13  # values of JxlTransferFunction
 
 
-class JpegXl(ImageFile):
+class JpegXl(WholeFrames):
     """The first frame of a JPEG XL, with 8 bits and without its orientation.
 
     ``info["has_more"]`` is true if the file has further frames, a preview or a gain map.
@@ -70,16 +70,14 @@ class JpegXl(ImageFile):
         self.getexif()[ExifTags.Base.Orientation] = info[ORIENTATION]
         self.info["has_more"] = info[IS_ANIMATED] or info[HAS_PREVIEW] or has_gain_map(self._data)
 
-    def load(self) -> Any:
-        if self._im is None:
-            pixels = ctypes.create_string_buffer(self.width * self.height * len(self.mode))
-            with _decoder(self._data) as (call, _):
-                call("ProcessInput", expected=NEEDS_BUFFER)
-                layout = Fields(len(self.mode), UINT8)  # JxlPixelFormat
-                call("SetImageOutBuffer", layout, pixels, ctypes.c_size_t(len(pixels)))
-                call("ProcessInput", expected=FULL_IMAGE)
-            self.im = Image.frombytes(self.mode, self.size, memoryview(pixels)).im
-        return Image.Image.load(self)
+    def decode_frame(self) -> Image.Image:
+        pixels = ctypes.create_string_buffer(self.width * self.height * len(self.mode))
+        with _decoder(self._data) as (call, _):
+            call("ProcessInput", expected=NEEDS_BUFFER)
+            layout = Fields(len(self.mode), UINT8)  # JxlPixelFormat
+            call("SetImageOutBuffer", layout, pixels, ctypes.c_size_t(len(pixels)))
+            call("ProcessInput", expected=FULL_IMAGE)
+        return Image.frombytes(self.mode, self.size, memoryview(pixels))
 
 
 @contextmanager

@@ -2,17 +2,15 @@
 
 import io
 import struct
-from typing import IO, Final
+from typing import IO, Any, Final
 
 from PIL import PngImagePlugin
-from PIL.PngImagePlugin import PngImageFile, PngStream
+from PIL.PngImagePlugin import Disposal, PngImageFile, PngStream
 
 from photo_pipeline.imaging.containers.chunks import CHUNK_HEAD, PNG_CHECKSUM_BYTES, PNG_FIRST_CHUNK
 from photo_pipeline.imaging.decode.colour_spaces import icc_profiles
 from photo_pipeline.imaging.decode.readers.profiles import HEAD_BYTES, add_profile
 
-GREY_FACTORS: Final = {"L;2": 85, "L;4": 17}
-"""The factor that scales 2-bit or 4-bit greys to 8 bits, by Pillow's raw mode."""
 USUAL_GAMMA: Final = 0.45455  # 1 / 2.2, the gamma that stands for the curve of sRGB
 GAMMA_TOLERANCE: Final = 0.01
 MAX_EXIF_BYTES: Final = 1 << 20  # the same limit as Pillow has for text chunks
@@ -35,26 +33,38 @@ PngImagePlugin.MAX_TEXT_CHUNK = HEAD_BYTES
 
 
 class Png(PngImageFile):
-    """A PNG that supports the APNG disposal method "restore the previous picture"."""
+    """A PNG whose frames are cleared to its transparent colour. Pillow clears them to zero."""
 
-    def load_end(self) -> None:
-        """Keep a copy of the previous picture, because Pillow draws the frame into it."""
-        below = self._prev_im.copy() if self.is_animated and self._prev_im else None
-        super().load_end()
-        self._prev_im = below
+    def seek(self, frame: int) -> None:
+        if frame < self.tell():
+            super().seek(min(frame, 0))
+        while self.tell() < frame:
+            self._clear_frame()
+            super().seek(self.tell() + 1)
+
+    def _clear_frame(self) -> None:
+        """Dispose of the current frame in Pillow's place, if it is to be cleared."""
+        is_last = self.tell() == self.n_frames - 1
+        if is_last or self.dispose_op != Disposal.OP_BACKGROUND:
+            return
+        self.load()
+        self.paste(self._transparent_value(), self.info["bbox"])
+        self.dispose_op = Disposal.OP_NONE
+
+    def _transparent_value(self) -> Any:
+        """Return the transparent colour or palette index, or 0 if the file has none."""
+        if "transparency" in self.info:
+            return self.info["transparency"]
+        palette = self.getpalette("RGBA") or []
+        alphas = palette[3::4]
+        return alphas.index(0) if 0 in alphas else 0
 
 
 def open_png(source: IO[bytes]) -> PngImageFile:
-    """Open a PNG, and make a profile if only ``cICP``, ``cHRM`` or ``gAMA`` describe its colours.
-
-    A transparent grey of 2 or 4 bits is converted to 8 bits, like the pixels.
-    """
+    """Open a PNG; make a profile if only ``cICP``, ``cHRM`` or ``gAMA`` describe its colours."""
     image = Png(source)
     if exif := _exif(source):
         image.info.setdefault("exif", b"Exif\0\0" + exif)
-    factor = GREY_FACTORS.get(str(image.tile[0].args)) if image.tile else None
-    if factor and "transparency" in image.info:
-        image.info["transparency"] *= factor
     add_profile(image, _profile(image, source))
     return image
 

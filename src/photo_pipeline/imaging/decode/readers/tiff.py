@@ -10,6 +10,7 @@ from PIL.TiffImagePlugin import (
     COMPRESSION_INFO,
     OPEN_INFO,
     PHOTOMETRIC_INTERPRETATION,
+    PLANAR_CONFIGURATION,
     SAMPLEFORMAT,
     SAMPLESPERPIXEL,
     SUBIFD,
@@ -21,6 +22,8 @@ from photo_pipeline.errors import UnsupportedFormatError
 from photo_pipeline.imaging.containers.tiff import MAX_PREVIEWS, is_reduced
 
 WHITE_IS_ZERO: Final = 0
+PALETTE: Final = 3
+PLANAR: Final = 2  # a planar configuration: one plane for each channel
 FLOAT: Final = 3  # a sample format
 DNG_VERSION: Final = 0xC612
 SENSOR_DATA: Final = frozenset({32803, 34892})
@@ -28,16 +31,25 @@ SENSOR_DATA: Final = frozenset({32803, 34892})
 RAW_COMPRESSIONS: Final = frozenset({32767, 32769, 32770, 34713, 65000, 65535})
 """The raw compressions of Sony, Samsung, Nikon, Kodak and Pentax."""
 RAW_MESSAGE: Final = f"The file is {RAW}, not a TIFF image."
-NATIVE_RAW_MODES: Final = {"F;32BF": "F;32NF", "I;32BS": "I;32NS", "I;16BS": "I;16NS"}
-"""Maps Pillow's big-endian raw modes of 16 and 32 bits to those in native byte order."""
 
 # Always use libtiff: Pillow's own decoder assumes 8 bits if channels are stored separately.
 TiffImagePlugin.READ_LIBTIFF = True
 # Pillow lists compression 50001 (WebP) as supported, but its libtiff cannot read it.
 COMPRESSION_INFO.pop(50001, None)
-# Add big-endian 16-bit WHITE_IS_ZERO greys to Pillow's table, which has only little-endian ones.
-# The key is byte order, interpretation, sample format, fill order, bits, and extra samples.
-OPEN_INFO[b"MM", WHITE_IS_ZERO, (1,), 1, (16,), ()] = "I;16B", "I;16B"
+
+
+def _accept_reversed_bits() -> None:
+    """Add the greys and palettes with fill order 2 that Pillow's table lacks. libtiff reads them.
+
+    A key is byte order, interpretation, sample format, fill order, bits, and extra samples.
+    """
+    for order in (b"II", b"MM"):
+        for interpretation, bits in ((WHITE_IS_ZERO, 8), (PALETTE, 1), (PALETTE, 2), (PALETTE, 4)):
+            modes = OPEN_INFO[order, interpretation, (1,), 1, (bits,), ()]
+            OPEN_INFO[order, interpretation, (1,), 2, (bits,), ()] = modes
+
+
+_accept_reversed_bits()
 
 
 class Tiff(TiffImageFile):
@@ -48,6 +60,15 @@ class Tiff(TiffImageFile):
             super()._setup()
         except (SyntaxError, KeyError) as exc:  # no entry in one of the plug-in's tables
             raise UnsupportedFormatError(_why_unsupported(self.tag_v2)) from exc
+
+    def load_end(self) -> None:
+        """Hide a grey picture whose alpha is a plane of its own, so that no stored one appears.
+
+        Pillow 13.0 left such an alpha at zero, so moderators have judged an invisible picture.
+        """
+        super().load_end()
+        if self.mode in {"LA", "La", "PA"} and self.tag_v2.get(PLANAR_CONFIGURATION) == PLANAR:
+            self.putalpha(0)
 
 
 def _why_unsupported(tags: Mapping[int, Any]) -> str:
@@ -67,10 +88,10 @@ def _why_unsupported(tags: Mapping[int, Any]) -> str:
 
 
 def open_tiff(source: IO[bytes]) -> TiffImageFile:
-    """Open a TIFF, and set its raw mode to native byte order, in which libtiff returns values.
+    """Open a TIFF, and skip its leading previews.
 
-    Leading previews are skipped. Raises UnsupportedFormatError if the first page is the preview of
-    a picture in a SubIFD, as in most camera raw files.
+    Raises UnsupportedFormatError if the first page is the preview of a picture in a SubIFD, as in
+    most camera raw files.
     """
     image = Tiff(source)
     if is_reduced(image.tag_v2) and SUBIFD in image.tag_v2:
@@ -80,9 +101,6 @@ def open_tiff(source: IO[bytes]) -> TiffImageFile:
             image.seek(image.tell() + 1)
     except EOFError:  # it has nothing but previews
         image.seek(0)
-    (tile,) = image.tile
-    mode, *others = tuple(tile.args or ())
-    image.tile = [tile._replace(args=(NATIVE_RAW_MODES.get(mode, mode), *others))]
     return image
 
 
