@@ -22,6 +22,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 HERE = Path(__file__).parent
+sys.path.insert(0, str(HERE.parent))
+
+from released.old_pillow import add_old_pillow  # noqa: E402
+
 VERSIONS = HERE / "releases.txt"
 PROGRAM = r"^```python\n(.*?)^```"
 
@@ -52,7 +56,7 @@ def pin(commit: str) -> None:
         code = Path(folder)
         unpack(name, code)
         # From here on, the package of the release is found before the installed one.
-        sys.path[:0] = [str(code / "src"), str(HERE.parent)]
+        sys.path.insert(0, str(code / "src"))
         from photo_pipeline import __version__  # noqa: PLC0415
 
         if is_new:
@@ -122,6 +126,7 @@ def unpack(commit: str, folder: Path) -> None:
     extract = ["tar", "--extract", "--no-same-owner"]
     subprocess.run(extract, input=archive, cwd=folder, check=True)
     (folder / "src/pi_heif.py").write_text(PI_HEIF)
+    add_old_pillow(commit, folder / "src")
 
 
 def extending_page(code: Path) -> str:

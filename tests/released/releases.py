@@ -26,11 +26,15 @@ def source_of(name: str, folder: Path) -> Path:
     """Unpack a release into *folder*, and return its source. Skip the test if it cannot run."""
     if module := NEEDS.get(name):
         pytest.importorskip(module, reason=f"release {name} needs {module}")
-    try:
-        unpack(name, folder)
-    except subprocess.CalledProcessError:
+    if not has_commit(name):
         pytest.skip("needs the repository with its history")
+    unpack(name, folder)
     return folder / "src"
+
+
+def has_commit(name: str) -> bool:
+    call = ["git", "cat-file", "-e", f"{name}^{{commit}}"]
+    return subprocess.run(call, cwd=FOLDER, check=False, capture_output=True).returncode == 0
 
 
 def since(commit: str) -> Sequence[Path]:

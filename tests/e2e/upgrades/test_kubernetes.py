@@ -2,7 +2,6 @@
 
 import base64
 import shutil
-import subprocess
 from collections.abc import AsyncIterator
 from pathlib import Path
 from uuid import uuid4
@@ -11,7 +10,7 @@ import pytest
 import yaml
 
 from released.pin import unpack
-from released.releases import latest_first, since
+from released.releases import has_commit, latest_first, since
 from support.deployment.installation import TRIAL, Installation
 from support.deployment.manifests import IMAGE
 from support.manual import blocks, page, section
@@ -53,10 +52,9 @@ def _write_overlay(cluster: Installation, *resources: str, **fields: object) -> 
 def _install(cluster: Installation, release: str) -> None:
     """Install *release* with the kubectl commands of its own manual, and the operator's overlay."""
     code = cluster.folder / release
-    try:
-        unpack(release, code)
-    except subprocess.CalledProcessError:
+    if not has_commit(release):
         pytest.skip("needs the repository with its history")
+    unpack(release, code)
     cluster.check_out(code / "deploy")
     manual = (code / "docs/operations/kubernetes.md").read_text()
     lines = blocks("sh", section(manual, "Single node"))[0].splitlines()
