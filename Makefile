@@ -15,7 +15,8 @@ WITH_NODE := env PATH="$(abspath $(BIN)):$(CURDIR)/node_modules/.bin:$$PATH"
 
 .DEFAULT_GOAL := help
 .PHONY: bench byte-code check clean compose-check coverage demo docs example format help lock run servers
-.PHONY: bench-publish cluster-check image-name models-check test test-long test-newest test-quick test-system
+.PHONY: audit bench-publish cluster-check image-name models-check
+.PHONY: test test-decoders test-long test-newest test-quick test-system
 .PHONY: always installed large-models quick-and-smoke small-models system-test-programs
 
 help: ## List the targets
@@ -61,6 +62,20 @@ test-newest: $(VENV)/.dev ## Run mypy and the tests of "make test" on the newest
 	python=$$($(BIN)/python .ci/install-python $(NEWEST_PYTHON)) && \
 		$(SHOW_PROGRESS) $(MAKE) $(IN_PARTS) check-mypy quick-and-smoke \
 		PYTHON="$$python" VENV=$(VENV)-$(NEWEST_PYTHON)
+
+# These libraries decode uploads, or work on their pixels. Some have no new releases for Python 3.11.
+DECODERS := pillow pillow-heif imagecodecs rawpy c2pa-python cykooz-resizer zxing-cpp
+
+test-decoders: $(VENV)/.dev ## Run the imaging tests with the newest decoders, also beyond our version ranges
+	@sh .ci/install-packages libfribidi-bin libimage-exiftool-perl
+	python=$$($(BIN)/python .ci/install-python $(NEWEST_PYTHON)) && \
+		$(MAKE) $(VENV)-decoders/.dev PYTHON="$$python" VENV=$(VENV)-decoders
+	$(VENV)-decoders/bin/pip install --quiet --upgrade --only-binary=:all: --no-warn-conflicts $(DECODERS)
+	@$(VENV)-decoders/bin/pip freeze | grep -i $(addprefix -e ^,$(subst -,.,$(DECODERS)))
+	$(VENV)-decoders/bin/python -m pytest -q $(SIDE_BY_SIDE) -m "not long" $(or $(T),tests/unit/imaging)
+
+audit: $(VENV)/audit/.installed ## Look for known vulnerabilities in the packages of runtime.lock
+	$(BIN)/python .ci/audit $(VENV)/audit/bin/pip-audit $(LOCKS)/runtime.lock
 
 test-system: system-test-programs large-models byte-code ## Run the other tests: browser, large models, failures, upgrade; T=path
 	$(PYTEST) $(SIDE_BY_SIDE) -m system $(T)
@@ -193,6 +208,7 @@ lock: $(VENV)/.dev ## Update the lock files after a change of pyproject.toml
 		$(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/example.lock
 	printf 'hatchling\neditables\n' | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/build.lock
 	echo 'thumbor>=7.8,<8' | $(COMPILE) - -o $(LOCKS)/thumbor.lock
+	echo 'pip-audit>=2.10,<3' | $(COMPILE) - -o $(LOCKS)/audit.lock
 	echo py-rattler | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/rattler.lock
 	echo uv | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/uv.lock
 
@@ -242,6 +258,11 @@ $(VENV)/thumbor/.installed: $(VENV)/.python $(LOCKS)/thumbor.lock
 	$(@D)/bin/python -m pip install --quiet --require-hashes -r $(LOCKS)/thumbor.lock
 	@touch $@
 
+$(VENV)/audit/.installed: $(VENV)/.python $(LOCKS)/audit.lock
+	$(BIN)/python -m venv $(@D)
+	$(@D)/bin/python -m pip install --quiet --require-hashes -r $(LOCKS)/audit.lock
+	@touch $@
+
 # A new data folder gets a trash of seven days. In an existing one, deletion keeps its meaning.
 $(DATA)/trash-seconds:
 	@mkdir -p -m 700 $(DATA)
@@ -265,6 +286,6 @@ system-test-programs: $(NODE_TOOLS)
 		rabbitmq-server rclone restic rsync varnish
 
 clean: ## Delete the virtual environments, caches and build results, but keep the photos
-	rm -rf $(VENV) $(VENV)-$(NEWEST_PYTHON) htmlcov .coverage*
+	rm -rf $(VENV) $(VENV)-$(NEWEST_PYTHON) $(VENV)-decoders htmlcov .coverage*
 	rm -rf node_modules build .mypy_cache .ruff_cache .pytest_cache .import_linter_cache
 	@[ ! -d "$(DATA)" ] || echo "kept the photos and the database in $(DATA)"

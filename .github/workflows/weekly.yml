@@ -14,6 +14,19 @@ jobs:
     with:
       long: true
 
+  dependencies:
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [test-decoders, audit]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: make ${{ matrix.target }}
+
   models:
     runs-on: ubuntu-24.04
     timeout-minutes: 45

@@ -53,6 +53,16 @@ def test_called_targets_exist() -> None:
     assert suites <= _called_targets() <= set(targets)
 
 
+def test_newest_decoders_and_the_audit_run_weekly() -> None:
+    job = JOBS["weekly/dependencies"]
+    assert job["steps"][-1] == {"run": "make ${{ matrix.target }}"}
+    targets = job["strategy"]["matrix"]["target"]
+    tests, audit = map(_dry_run, targets)
+    assert tests.startswith(".venv-decoders/")
+    assert tests.endswith("tests/unit/imaging")
+    assert audit.endswith("runtime.lock")
+
+
 def test_parallel_jobs_run_the_targets_of_ci_run() -> None:
     assert JOBS["tests/tests"]["steps"][-1] == {"run": "make ${{ matrix.target }}"}
     script = (ROOT / ".ci/run").read_text()

@@ -14,7 +14,7 @@ from uv import find_uv_bin
 from support.paths import ROOT
 
 LOCKS = ROOT / "deploy" / "requirements"
-NAMES = ("build", "dev", "embedded", "example", "runtime", "uv")  # all but those of benchmarks
+NAMES = ("build", "dev", "embedded", "example", "runtime", "uv")  # all but those of single tools
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
 PYTHONS = re.findall(r"Python :: (3\.\d+)", "\n".join(PROJECT["classifiers"]))
 GLIBC = "2_28"  # the minimum that docs/start/install.md names
