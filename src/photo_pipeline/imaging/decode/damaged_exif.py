@@ -31,7 +31,7 @@ def _read_value_or_zero(directory: ImageFileDirectory_v2, tag: int) -> Any:
         return 0
 
 
-ImageFileDirectory_v2.__getitem__ = _read_value_or_zero  # type: ignore[method-assign, assignment]
+ImageFileDirectory_v2.__getitem__ = _read_value_or_zero  # type: ignore[method-assign]
 
 
 def orient_by_tags_before_damage(image: Image.Image) -> None:

@@ -54,7 +54,7 @@ def read_jpeg(source: IO[bytes]) -> JpegImageFile:
 
 def _header(data: FileBytes) -> tuple[list[bytes], int]:
     """Return the segments that describe the displayed picture, and where the first scan starts."""
-    segments = []
+    segments: list[bytes] = []
     kept_bytes = len(SOI)
     at = len(SOI)
     file_size = len(data)

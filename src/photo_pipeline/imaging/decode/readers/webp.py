@@ -5,7 +5,7 @@ from typing import Any, Final
 from PIL import Image
 from PIL.WebPImagePlugin import WebPImageFile
 
-NO_TIMING: Final = {"timestamp": 0, "duration": 0}
+NO_TIMING: Final[dict[Any, int]] = {"timestamp": 0, "duration": 0}
 
 
 class WebP(WebPImageFile):
