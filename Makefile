@@ -63,12 +63,14 @@ test-newest: $(VENV)/.dev ## Run mypy and the tests of "make test" on the newest
 		$(SHOW_PROGRESS) $(MAKE) $(IN_PARTS) check-mypy quick-and-smoke \
 		PYTHON="$$python" VENV=$(VENV)-$(NEWEST_PYTHON)
 
-# These libraries decode uploads, or work on their pixels. Some have no new releases for Python 3.11.
+# These libraries decode uploads, or work on their pixels.
 DECODERS := pillow pillow-heif imagecodecs rawpy c2pa-python cykooz-resizer zxing-cpp
+# The image has this Python. 3.11 gets no new imagecodecs, and 3.14 has no packaged face model.
+DECODERS_PYTHON := 3.13
 
 test-decoders: $(VENV)/.dev ## Run the imaging tests with the newest decoders, also beyond our version ranges
 	@sh .ci/install-packages libfribidi-bin libimage-exiftool-perl
-	python=$$($(BIN)/python .ci/install-python $(NEWEST_PYTHON)) && \
+	python=$$($(BIN)/python .ci/install-python $(DECODERS_PYTHON)) && \
 		$(MAKE) $(VENV)-decoders/.dev PYTHON="$$python" VENV=$(VENV)-decoders
 	$(VENV)-decoders/bin/pip install --quiet --upgrade --only-binary=:all: --no-warn-conflicts $(DECODERS)
 	@$(VENV)-decoders/bin/pip freeze | grep -i $(addprefix -e ^,$(subst -,.,$(DECODERS)))
