@@ -12,7 +12,7 @@ from PIL import Image, ImageFile
 from PIL.JpegImagePlugin import JpegImageFile, get_sampling
 
 from photo_pipeline.domain.pictures.formats import FORMATS
-from photo_pipeline.domain.presets.encoding import AUTO, MAX_EFFORT, MAX_QUALITY, Encoding
+from photo_pipeline.domain.presets.encoding import AUTO, MAX_EFFORT, MAX_QUALITY, QUALITY, Encoding
 from photo_pipeline.domain.stage import Picture
 from photo_pipeline.imaging import modes
 from photo_pipeline.imaging.containers.chunks import has_palette, is_lossless_webp
@@ -26,7 +26,6 @@ from photo_pipeline.moved_names import forward_moved_names
 
 forward_moved_names(__name__)
 
-QUALITY: Final = {"jpeg": 82, "webp": 82, "avif": 60}
 MIN_QUALITY: Final = 60
 """The minimum JPEG quality: below it, blocks become visible in a photograph that had none."""
 JPEG_EXCESS: Final = {"jpeg": 1.0, "webp": 1.2, "avif": 1.7}

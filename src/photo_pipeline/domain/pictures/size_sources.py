@@ -9,6 +9,8 @@ from typing import Any, Final, NamedTuple
 
 from photo_pipeline.domain.photo import Rendition
 from photo_pipeline.domain.pictures.on_demand import SizedPicture
+from photo_pipeline.domain.presets.encoding import QUALITY
+from photo_pipeline.domain.presets.quality import equal_quality, quality_table
 from photo_pipeline.domain.stage import ORIGINAL
 
 AVIF_QUALITY: Final = 70
@@ -96,5 +98,26 @@ def _parameters(picture: SizedPicture, file_width: int) -> dict[str, Any]:
     may_be_graphic = picture.source.format != "jpeg"
     if picture.is_graphic or (is_avif and may_be_graphic):
         rendition["chroma"] = "4:4:4"
+    rendition |= _raised_encoding(picture, rendition["quality"])
     size_of = "graphic" if picture.is_graphic else "any"
     return {**parameters, "renditions": [rendition], "size_of": size_of}
+
+
+def _raised_encoding(picture: SizedPicture, usual_quality: int | None) -> dict[str, Any]:
+    """Return the encoding that matches a high quality of the source; it is empty for others."""
+    format_ = picture.format
+    may_be_lossless = format_ == "png" or (format_ == "webp" and picture.is_graphic)
+    table = quality_table(picture.photo.preset.stages, picture.source.name)
+    if table is None or may_be_lossless:
+        return {}
+    # The table may have the format `auto`, so only the rendition knows what the quality means.
+    rendition = picture.photo.rendition(table.picture)
+    if rendition is None or rendition.format == "png" or table.quality <= QUALITY[rendition.format]:
+        return {}
+    quality = equal_quality(table.quality, rendition.format, format_)
+    if quality <= (usual_quality or QUALITY[format_]):
+        return {}
+    # At a high quality, an AVIF with 4:4:4 reaches the same score in a tenth fewer bytes.
+    if format_ == "avif" or table.values.get("chroma") == "4:4:4":
+        return {"quality": quality, "chroma": "4:4:4"}
+    return {"quality": quality}

@@ -9,6 +9,8 @@ from photo_pipeline.text.user_input import parse_colour
 
 AUTO: Final = "auto"
 
+QUALITY: Final = {"jpeg": 82, "webp": 82, "avif": 60}
+"""The default quality of each lossy format."""
 MAX_QUALITY: Final = 95
 """Above this quality, files grow steeply without a visible gain (libjpeg's documentation)."""
 MAX_EFFORT: Final = 9
@@ -26,8 +28,8 @@ class Encoding(Parameters):
     """The quality of all formats but PNG.
 
     By default, graphics in WebP are lossless, and a photo that is not scaled is encoded at no more
-    than the upload's quality. WebP at 86 and AVIF at 68 keep about as much detail as JPEG at 82.
-    Default: 82, or 60 for AVIF.
+    than the upload's quality. A quality above the default also raises that of on-demand sizes.
+    WebP at 87 and AVIF at 68 keep about as much detail as JPEG at 82. Default: 82, or 60 for AVIF.
     """
     effort: Annotated[int, Field(ge=0, le=MAX_EFFORT)] | None = None
     """Trades encoding time for size at the same quality: 0 is fast and 9 is small. Default: the

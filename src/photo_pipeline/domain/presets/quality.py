@@ -1,0 +1,67 @@
+"""Find the quality that a preset sets for a picture, and convert qualities between formats."""
+
+from collections.abc import Iterator, Mapping
+from itertools import pairwise
+from typing import Any, Final, NamedTuple
+
+from photo_pipeline.domain.presets.encoding import MAX_QUALITY
+from photo_pipeline.domain.presets.stored import StoredStages, watermarked_source
+
+EQUAL_QUALITIES: Final = {
+    "jpeg": (0, 60, 72, 82, 88, 92, 95, 100),
+    "webp": (0, 64, 80, 87, 92, 95, 97, 100),
+    "avif": (0, 52, 59, 68, 77, 85, 90, 100),  # with the chroma 4:4:4
+}
+"""The qualities in one column give about the same median SSIMULACRA2 score."""
+
+
+class QualityTable(NamedTuple):
+    """The stored table of a preset that sets the *quality* of *picture*."""
+
+    picture: str
+    quality: int
+    values: Mapping[str, Any]
+
+
+def equal_quality(quality: int, from_format: str, to_format: str) -> int:
+    """Return the quality in *to_format* that looks like *quality* in *from_format*."""
+    columns = zip(EQUAL_QUALITIES[from_format], EQUAL_QUALITIES[to_format], strict=True)
+    for (low, equal_low), (high, equal_high) in pairwise(columns):
+        if quality <= high:
+            share = (quality - low) / (high - low)
+            return min(round(equal_low + share * (equal_high - equal_low)), MAX_QUALITY)
+    return MAX_QUALITY
+
+
+def quality_table(stages: StoredStages, name: str) -> QualityTable | None:
+    """Return the table that sets a quality for the picture *name*, or else for its source."""
+    for picture, table in _encoding_tables(stages, name):
+        if quality := table.get("quality"):
+            return QualityTable(picture, quality, table)
+    return None
+
+
+def _encoding_tables(stages: StoredStages, name: str) -> Iterator[tuple[str, Mapping[str, Any]]]:
+    """Yield *name* with its table, and then each picture that it is a copy of, with its table."""
+    resize = stages.get("resize", {})
+    tables = {str(side): resize for side in resize.get("sizes", ())}
+    tables |= {table["name"]: table for table in resize.get("renditions", ())}
+    if name in tables:
+        yield name, tables[name]
+    elif name.endswith("-blurred"):
+        yield name, stages.get("detect", {}).get("blur_encoding", {})
+        yield from _encoding_tables(stages, name.removesuffix("-blurred"))
+    elif name.endswith("-watermarked"):
+        source = name.removesuffix("-watermarked")
+        yield name, watermark_encoding(stages, source)
+        yield from _encoding_tables(stages, source)
+
+
+def watermark_encoding(stages: StoredStages, source: str) -> Mapping[str, Any]:
+    """Return the encoding of the watermarked copy of the rendition *source*."""
+    watermark = stages.get("watermark", {})
+    encoding: Mapping[str, Any] = watermark.get("encoding", {})
+    for entry in watermark.get("renditions", ()):
+        if isinstance(entry, Mapping) and watermarked_source(entry) == source:
+            return entry.get("encoding") or encoding
+    return encoding
