@@ -51,11 +51,12 @@ from photo_pipeline.imaging.encode import (
 from photo_pipeline.imaging.gain_map.renditions import GainMaps
 from photo_pipeline.imaging.graphics import encode_graphic, encode_photo, is_graphic
 from photo_pipeline.imaging.metadata.upload import Upload, fitted, read_upload
-from photo_pipeline.imaging.modes import is_transparent, on_grey
+from photo_pipeline.imaging.modes import as_mode, is_transparent, on_grey
 from photo_pipeline.imaging.resize.crop import WHOLE, shown_share, without_cutting
 from photo_pipeline.imaging.resize.framing import Framed, framed, render
 from photo_pipeline.imaging.resize.ground import on_ground
 from photo_pipeline.imaging.resize.saliency import saliency_profile
+from photo_pipeline.imaging.resize.sharpen import sharpen
 from photo_pipeline.imaging.scale import fit, shrink
 
 PLACEHOLDER_SIDE: Final = 16
@@ -197,6 +198,7 @@ class _Source:
     reference: Reference
     framing: Framing
     may_be_scaled: bool  # the source of an on-demand size may be a scaled picture already
+    sharpen: float
     frame_count: int  # 1 unless a rendition asks for all frames
     plans: Sequence[Framed]
 
@@ -261,6 +263,7 @@ def _read(
         reference=Reference(opened.image),
         framing=framing,
         may_be_scaled=parameters.size_of is not None,
+        sharpen=parameters.sharpen,
         frame_count=animation.frame_count(original) if wants_animation else 1,
         plans=plans,
     )
@@ -348,11 +351,20 @@ class _Stills:
                 rendition.name, image, rendition, fields, source.gamut, scaled=has_soft_edges
             )
         else:
+            image = self._sharpened(plan, image)
             encoding = rendition if is_changed else no_better_than(source.data, rendition, image)
             picture = encode_photo(rendition.name, image, encoding, fields, source.gamut)
         if is_changed:
             return picture
         return no_larger_than(source.data, picture, image, rendition, fields, source.gamut)
+
+    def _sharpened(self, plan: Framed, image: Image.Image) -> Image.Image:
+        """Return a sharpened copy for encoding; smaller renditions are scaled from *image*."""
+        source = self._source
+        if not source.sharpen or is_transparent(source.image):  # a cut-out would get a fringe
+            return image
+        scale = plan.longest_side / max(source.displayed)
+        return sharpen(as_mode(image, "RGB"), source.sharpen, scale)
 
 
 def _labels(upload: Upload, wanted: MetadataParameters) -> dict[str, Any]:

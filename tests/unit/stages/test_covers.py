@@ -72,6 +72,12 @@ def test_files_that_differ_in_the_region_give_the_same_bytes(orientation, edit):
     _assert_same_output(files, edit, sizes=[96, 50], renditions=[SQUARE])
 
 
+def test_sharpening_reveals_nothing():
+    files = [save(each) for each in _pair(_clouds((96, 64)))]
+    sharpened = _assert_same_output(files, COVER, sizes=[80, 50], renditions=[SQUARE], sharpen=1)
+    assert sharpened.pictures[0].data != _resize(files[0], COVER, sizes=[80]).pictures[0].data
+
+
 @pytest.mark.parametrize("subsampling", ["4:4:4", "4:2:2", "4:2:0"])
 @pytest.mark.parametrize("scale", [1, 2, 4, 8])
 def test_reduced_decoding_of_a_jpeg_spreads_nothing(scale, subsampling):

@@ -27,7 +27,8 @@ class ResizeParameters(Parameters):
     """Longest sides in pixels. Each makes a rendition of the whole photo in the format `auto`,
     named after the size."""
     quality: Annotated[int, Field(ge=1, le=MAX_QUALITY)] | None = None
-    """The quality of the renditions in `sizes`. Default: 82."""
+    """The quality of the renditions in `sizes`. Above 82, it also raises the quality of their
+    on-demand sizes. Default: 82."""
     renditions: Annotated[tuple[RenditionParameters, ...], Field(max_length=MAX_RENDITIONS)] = ()
     """More renditions, such as crops and other formats."""
     tolerance: Annotated[float, Field(ge=0, le=MAX_TOLERANCE)] = 0.05
@@ -37,11 +38,14 @@ class ResizeParameters(Parameters):
     `2048` of a 4000 px photo is therefore 2000 px. 0 gives exact sizes. Renditions with
     `fit = "fill"` are always exact.
     """
-    # These two omit their defaults, so that older preset versions and recipe hashes stay valid.
+    # These three omit their defaults, so that older preset versions and recipe hashes stay valid.
     hdr: bool = Field(default=True, exclude_if=lambda hdr: hdr)
     """Whether JPEGs of 640 px or more keep the gain map of an HDR photo."""
     wide_gamut: bool = Field(default=False, exclude_if=lambda wide: not wide)
     """Whether the renditions of a photo with a wide gamut are in Display P3 instead of sRGB."""
+    sharpen: Annotated[float, Field(ge=0, le=1)] = Field(0, exclude_if=lambda amount: not amount)
+    """How much to sharpen the renditions and on-demand sizes of a photograph that is scaled down:
+    0.5 looks natural, and 1 is strong. See docs/reference/presets.md."""
     metadata: MetadataParameters = MetadataParameters()
     """Which metadata the renditions keep."""
     focal_point: tuple[Fraction, Fraction] | None = None

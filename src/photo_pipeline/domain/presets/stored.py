@@ -60,7 +60,7 @@ def listed_groups(parameters: Mapping[str, Any]) -> Sequence[str] | None:
 def on_demand_options(stages: StoredStages) -> dict[str, Any]:
     """Return the parameters of ``resize`` that also apply to on-demand sizes."""
     resize = stages.get("resize", {})
-    return {name: resize[name] for name in ("metadata", "hdr") if name in resize}
+    return {name: resize[name] for name in ("metadata", "hdr", "sharpen") if name in resize}
 
 
 def default_focal_point(stages: StoredStages) -> Sequence[float] | None:

@@ -18,7 +18,7 @@ from support.presets import preset_with
 NOT_IN_ON_DEMAND_OPTIONS = {
     "sizes": "the URL gives the size",
     "renditions": "the URL gives the size and the format",
-    "quality": "applies only to `sizes`",
+    "quality": "`size_sources.py` converts it, outside of the hash",
     "tolerance": "on-demand sizes are exact",
     "wide_gamut": "`SizedPicture.parameters` adds it, outside of the hash",
     "focal_point": "`SizedPicture.parameters` adds it, unless the photo has its own",
@@ -92,7 +92,7 @@ RESTRICTING: list[tuple[dict[str, Any], str, Any, Stricter]] = [
 NOT_RESTRICTING = {
     "": ["description"],
     # These change how a picture looks, but not who gets it.
-    "resize.": ["quality", "tolerance", "hdr", "wide_gamut", "focal_point"],
+    "resize.": ["quality", "tolerance", "hdr", "wide_gamut", "sharpen", "focal_point"],
     "resize.renditions.": [
         *("format", "quality", "effort", "progressive", "chroma", "background"),
         *("fit", "gravity", "enlarge", "animation", "credentials"),
