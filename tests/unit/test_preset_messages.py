@@ -25,6 +25,11 @@ def shop(folder: Path, lines: str) -> Settings:
     return read_settings({"PHOTO_PRESETS_FILE": str(path)})
 
 
+def decided_shop(folder: Path, lines: str) -> Settings:
+    """Like ``shop``, but with a watermark that causes no warning by itself."""
+    return shop(folder, f'{lines}\n["*"]\nwatermark = {{ text = "Ada", unmarked = "served" }}')
+
+
 def error_of(settings: Settings) -> str:
     with pytest.raises(SettingsError) as caught:
         read_plans(settings)
@@ -33,7 +38,9 @@ def error_of(settings: Settings) -> str:
 
 def test_unknown_key_lists_and_suggests_no_internal_key(tmp_path: Path) -> None:
     message = error_of(shop(tmp_path, 'resize.aspect_ratio = "16:9"'))
-    allowed = "focal_point, hdr, metadata, quality, renditions, sizes, tolerance, wide_gamut"
+    allowed = (
+        "focal_point, hdr, metadata, quality, renditions, sharpen, sizes, tolerance, wide_gamut"
+    )
     assert message.endswith(f"shop.resize.aspect_ratio: unknown key (allowed: {allowed})")
 
 
@@ -109,7 +116,7 @@ def test_internal_key_keeps_its_value_in_any_spelling(tmp_path: Path) -> None:
     ],
 )
 def test_warnings_name_their_keys(tmp_path: Path, lines: str, keys: list[str]) -> None:
-    warnings = read_plans(shop(tmp_path, lines)).presets.warnings
+    warnings = read_plans(decided_shop(tmp_path, lines)).presets.warnings
     assert [warning.key for warning in warnings] == [f"shop.{key}" for key in keys]
 
 
@@ -133,7 +140,8 @@ async def test_warnings_are_logged_at_the_start_and_after_a_reload(
         return [each["key"] for each in logs if each["event"] == "presets.warning"]
 
     with capture_logs() as logs:
-        async with presets_reload.following_presets_file(shop(tmp_path, "watermark.opacity = 0.2")):
+        settings = decided_shop(tmp_path, "watermark.opacity = 0.2")
+        async with presets_reload.following_presets_file(settings):
             assert logged() == ["shop.watermark.opacity"]
             shop(tmp_path, "resize.ratio = [16, 9]")
             await until(lambda: "shop.resize.ratio" in logged())
@@ -145,6 +153,7 @@ async def test_lost_check_and_lost_text_reach_check_and_the_log(
     monkeypatch.setattr(presets_reload, "CHECK_INTERVAL_S", 0.005)
     Image.new("RGB", (20, 20), "red").save(tmp_path / "small.png")
     shared = '["*"]\ndetect.review_text = ["phone"]\nwatermark.image_file = "small.png"'
+    shared += '\nwatermark.unmarked = "served"'
     contacts = "shop.detect.review_text"
     text = "shop.watermark.text"
 

@@ -22,7 +22,7 @@ from support.waiting import until
 
 
 def shop(text: str) -> str:
-    return f'[shop]\nwatermark.text = "{text}"\n'
+    return f'[shop]\nwatermark.text = "{text}"\nwatermark.unmarked = "served"\n'
 
 
 def text_of(plans: Plans) -> str:

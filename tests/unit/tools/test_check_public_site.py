@@ -6,11 +6,13 @@ import pytest
 
 from photo_pipeline.settings import read_settings
 from photo_pipeline.tools.check.finding import Severity, failed, ok, warning
+from photo_pipeline.tools.check.public_site import check_caching
 from photo_pipeline.tools.check.report import CheckReport
 from photo_pipeline.tools.check.run import checks
 from photo_pipeline.tools.check.settings_list import list_settings
 
 SUBJECTS = ("watermark", "gate", "trash")
+PURGED = {"PHOTO_PURGE_URLS": "http://127.0.0.1:6092"}
 HASH = "0" * 64
 GATED = 'default = { gate = "hold", watermark = false }'
 
@@ -50,6 +52,23 @@ async def test_decisions_get_no_warning(tmp_path: Path, watermark: str, trash_s:
 )
 async def test_key_that_can_avoid_the_gate_gets_a_warning(tmp_path, key, warns) -> None:
     assert ("gate" in await warnings(tmp_path, GATED, PHOTO_API_KEYS=f"{key} {HASH}")) is warns
+
+
+@pytest.mark.parametrize(
+    ("presets", "variables", "warns"),
+    [
+        (GATED, PURGED, True),
+        ('shop.gate = "hold"', PURGED, True),
+        (GATED, PURGED | {"PHOTO_GATED_MAX_AGE_S": "1d"}, False),
+        (GATED, PURGED | {"PHOTO_GATED_MAX_AGE_S": "0"}, False),
+        (GATED, {}, False),
+        ("", PURGED, False),
+    ],
+)
+async def test_cdn_that_may_keep_nothing_gets_a_warning(tmp_path, presets, variables, warns):
+    (file := tmp_path / "presets.toml").write_text(presets)
+    finding = await check_caching(read_settings({"PHOTO_PRESETS_FILE": str(file), **variables}))
+    assert (finding.verdict is Severity.WARNING) is warns
 
 
 def test_report_ends_with_its_warnings(capsys: pytest.CaptureFixture[str]) -> None:

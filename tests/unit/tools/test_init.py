@@ -103,7 +103,7 @@ async def test_check_shows_that_a_misnamed_table_shares_nothing(tmp_path: Path) 
 
 
 @pytest.mark.parametrize("defaults", [None, "0.9"])
-def test_uncommented_watermark_withholds_every_clean_picture(tmp_path: Path, defaults) -> None:
+def test_uncommented_watermark_reserves_every_clean_picture(tmp_path: Path, defaults) -> None:
     init(tmp_path, defaults=defaults)
     file = tmp_path / "presets.toml"
 
@@ -111,9 +111,9 @@ def test_uncommented_watermark_withholds_every_clean_picture(tmp_path: Path, def
 
     presets = read_plans(settings_of(tmp_path)).presets
     default = presets.named("default")
-    assert default.withholds("original")
+    assert default.reserves("original")
     for size in default.stages["resize"]["sizes"]:
-        assert default.withholds(str(size), "resize")
+        assert default.reserves(str(size), "resize")
         assert str(size) in default.stages["watermark"]["renditions"]
     assert {presets.named(name).gate for name in presets.own_names} == {Gate.HOLD}
     assert presets.own_names == ({"default"} if defaults else {"default", "clean"})

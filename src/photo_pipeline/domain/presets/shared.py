@@ -8,8 +8,9 @@ from typing import Any, Final
 
 from photo_pipeline.domain.names import DEFAULT_PRESET, OWN_PRESETS
 from photo_pipeline.domain.presets.overrides import TablePair, override_warnings, without_declined
-from photo_pipeline.domain.presets.preset import Presets, validate_presets
+from photo_pipeline.domain.presets.preset import Preset, Presets, validate_presets
 from photo_pipeline.domain.presets.warnings import PresetWarning
+from photo_pipeline.domain.presets.watermark_warnings import watermark_warnings
 from photo_pipeline.domain.stage import Stage
 from photo_pipeline.errors import InvalidPresetError
 from photo_pipeline.text.user_input import find_word
@@ -43,7 +44,19 @@ def make_site_presets(
     warnings = _attributed_warnings(result.warnings, alone.warnings, own)
     for name, pair in pairs.items():
         warnings += override_warnings(name, pair)
+    warnings += _watermark_warnings(result.presets, merged, own)
     return Presets(result.presets, warnings, own_names=own, has_shared_lines=bool(shared))
+
+
+def _watermark_warnings(
+    presets: Mapping[str, Preset], merged: Tables, own: Tables
+) -> Iterable[PresetWarning]:
+    """Return the warnings about the *own* presets, and only one for each key of ``["*"]``."""
+    by_key: dict[str, PresetWarning] = {}
+    for name, table in own.items():
+        for warning in watermark_warnings(presets[name], merged[name], table):
+            by_key.setdefault(warning.key, warning)
+    return by_key.values()
 
 
 def _merged_preset(tables: TablePair) -> Any:

@@ -54,6 +54,18 @@ async def check_gate(settings: Settings) -> Finding:
     )
 
 
+async def check_caching(settings: Settings) -> Finding:
+    """Warn if the site purges a CDN that may keep none of its moderated pictures."""
+    if all(preset.gate is Gate.OFF for preset in read_plans(settings).presets):
+        return ok("a CDN may keep public pictures")
+    if settings.http.gated_max_age_s:
+        return ok("a CDN may keep public pictures, also those of presets with a gate")
+    text = "no CDN may keep the pictures of presets with a gate"
+    if not settings.notify.purge_urls or "gated_max_age_s" in settings.http.model_fields_set:
+        return ok(f"{text}; see PHOTO_GATED_MAX_AGE_S")
+    return warning(text, "set PHOTO_GATED_MAX_AGE_S to a time such as 1d, or to 0 if you mean it")
+
+
 def _keys(access: AccessSettings) -> Sequence[ApiKey]:
     if access.api_keys_file is not None:
         with reading_setting("PHOTO_API_KEYS_FILE"):
