@@ -6,12 +6,11 @@ import pytest
 
 from photo_pipeline.settings import read_settings
 from photo_pipeline.tools.check.finding import Severity, failed, ok, warning
-from photo_pipeline.tools.check.public_site import check_caching
 from photo_pipeline.tools.check.report import CheckReport
 from photo_pipeline.tools.check.run import checks
 from photo_pipeline.tools.check.settings_list import list_settings
 
-SUBJECTS = ("watermark", "gate", "trash")
+SUBJECTS = ("watermark", "gate", "caching", "trash")
 PURGED = {"PHOTO_PURGE_URLS": "http://127.0.0.1:6092"}
 HASH = "0" * 64
 GATED = 'default = { gate = "hold", watermark = false }'
@@ -66,9 +65,7 @@ async def test_key_that_can_avoid_the_gate_gets_a_warning(tmp_path, key, warns) 
     ],
 )
 async def test_cdn_that_may_keep_nothing_gets_a_warning(tmp_path, presets, variables, warns):
-    (file := tmp_path / "presets.toml").write_text(presets)
-    finding = await check_caching(read_settings({"PHOTO_PRESETS_FILE": str(file), **variables}))
-    assert (finding.verdict is Severity.WARNING) is warns
+    assert ("caching" in await warnings(tmp_path, presets, **variables)) is warns
 
 
 def test_report_ends_with_its_warnings(capsys: pytest.CaptureFixture[str]) -> None:

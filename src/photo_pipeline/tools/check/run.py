@@ -104,6 +104,7 @@ def _api_checks(settings: Settings) -> Iterator[tuple[str, Check]]:
         if any_preset(settings, lambda _: True):  # otherwise both would repeat the file's error
             yield "watermark", partial(public_site.check_watermark, settings)
             yield "gate", partial(public_site.check_gate, settings)
+            yield "caching", partial(public_site.check_caching, settings)
         yield "trash", partial(public_site.check_trash, settings.store)
         yield "backup", partial(public_site.check_backup, settings)
 
