@@ -74,6 +74,16 @@ def vips_resize(photo: bytes, suffix: str = f".jpg[Q={QUALITY},strip]") -> dict[
 
 def vips_avif(photo: Path, dimensions: tuple[int, int], quality: int) -> bytes:
     """Make an AVIF with these *dimensions* from the original, in sRGB and without metadata."""
+    options = f"Q={quality},effort={9 - AVIF_SPEED},bitdepth=8,subsample-mode=on,keep=none"
+    return _vips_size(photo, dimensions, f".avif[{options}]")
+
+
+def vips_webp(photo: Path, dimensions: tuple[int, int], quality: int) -> bytes:
+    """Make a WebP like ``vips_avif``, with the default effort."""
+    return _vips_size(photo, dimensions, f".webp[Q={quality},keep=none]")
+
+
+def _vips_size(photo: Path, dimensions: tuple[int, int], suffix: str) -> bytes:
     import pyvips  # noqa: PLC0415
 
     pyvips.cache_set_max(0)  # a new size cannot reuse an earlier result
@@ -81,8 +91,7 @@ def vips_avif(photo: Path, dimensions: tuple[int, int], quality: int) -> bytes:
     image: Any = pyvips.Image.thumbnail(str(photo), width, height=height, size="force")
     if image.get_typeof("icc-profile-data"):
         image = image.icc_transform("srgb")
-    options = f"Q={quality},effort={9 - AVIF_SPEED},bitdepth=8,subsample-mode=on,keep=none"
-    return bytes(image.write_to_buffer(f".avif[{options}]"))
+    return bytes(image.write_to_buffer(suffix))
 
 
 def _upright(photo: bytes) -> Image.Image:

@@ -36,6 +36,8 @@ PARTS: Final = {
     "kinds": ("kinds.py", "--rounds 1"),
     "messages": ("system.py messages", _FEW),
     "formats": ("formats.py", "--photos 1 --widths 640"),
+    "picture-quality": ("picture_quality.py", "--photos 1"),
+    "preset-costs": ("preset_costs.py", "--photos 1 --rounds 1"),
     "s3": ("system.py s3", _FEW),
     "owners": ("owners.py", "--photos 50 --owners 20 --rounds 1"),
     "scaling": ("scaling.py", "--slots 4 --distant 4 --sleep 0.5"),

@@ -10,7 +10,11 @@ from bench.capacity import processor_kind
 from bench.report import BY_CPU, QUIET, TIMES_AS_FAST
 
 ROOT: Final = Path(__file__).parents[2]
-PAGES: Final = (ROOT / "docs" / "internals" / "performance.md", ROOT / "README.md")
+PAGES: Final = (
+    ROOT / "docs" / "internals" / "performance.md",
+    ROOT / "docs" / "guides" / "photographers.md",
+    ROOT / "README.md",
+)
 RESULTS: Final = Path(__file__).with_name("results.json")
 DETECTION: Final = ROOT / "docs" / "internals" / "detection-quality.md"
 
@@ -34,6 +38,26 @@ ARRIVALS: Final = {
     "import": "An import",
     "job": "A job",
 }
+
+SCORED_SIZES: Final = {
+    "plain avif": "AVIF, no watermark",
+    "default avif": "AVIF, under a watermark",
+    "fine avif": "AVIF, `quality = 92`",
+    "portfolio avif": "AVIF, the preset for photographers without `sharpen`",
+    "libvips avif": "libvips, AVIF 63 at speed 8",
+    "plain webp": "WebP, no watermark",
+    "fine webp": "WebP, `quality = 92`",
+    "libvips webp": "libvips, WebP 80",
+}
+
+PRESET_LINES: Final = {
+    "sizes": "a size of 3840 pixels",
+    "quality": "`quality = 92`",
+    "sharpen": "`sharpen = 0.5`",
+    "all": "the whole preset",
+    "tolerance": "`tolerance = 0`, only for a photo of 7,300 to 7,680 pixels",
+}
+_SOURCES: Final = ("original", "rendition")
 
 LISTENERS: Final = {
     "websocket": "`/ws/{id}`",
@@ -137,6 +161,34 @@ def _formats(results: Results) -> str:
         f"our JPEG. These are geometric means over {found['pictures']} pictures that are "
         f"{' and '.join(map(str, found['widths']))} pixels wide."
     )
+
+
+def _picture_quality(results: Results) -> str:
+    found = results["picture-quality"]["rows"]
+    rows = []
+    for row, title in SCORED_SIZES.items():
+        figures = found[row]
+        scores = f"{figures['score']:.1f}", f"{figures['worst']:.1f}"
+        rows.append((title, *scores, str(figures["kb"]), _optional(figures.get("of_vips", 0), 2)))
+    return _table(("`w1600`", "Median score", "Worst", "kB", "Times libvips's bytes"), rows)
+
+
+def _preset_costs(results: Results) -> str:
+    ratios = results["preset-costs"]["ratios"]
+    rows = (
+        (title, f"{ratios[f'{line} cpu']:.2f}", f"{ratios[f'{line} bytes']:.2f}")
+        for line, title in PRESET_LINES.items()
+    )
+    return _table(("Compared with the default", "CPU time of `resize`", "Stored bytes"), rows)
+
+
+def _sharpening(results: Results) -> str:
+    ratios = results["preset-costs"]["ratios"]
+    rows = (
+        (f"{side} pixels", *(f"{ratios[f'{side} from {source}']:.2f}" for source in _SOURCES))
+        for side in (640, 1600)
+    )
+    return _table(("Fine detail, against none", "From the original", "From `2048`"), rows)
 
 
 def _speedup(found: Results, way: str, other: str) -> float:
@@ -387,6 +439,9 @@ BLOCKS: Final[Mapping[str, Callable[[Results], str]]] = {
     "delivery": _delivery,
     "first_view": _first_view,
     "formats": _formats,
+    "picture_quality": _picture_quality,
+    "preset_costs": _preset_costs,
+    "sharpening": _sharpening,
     "pipeline": _pipeline,
     "messages": _messages,
     "models": _models,
