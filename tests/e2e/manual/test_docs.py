@@ -298,6 +298,16 @@ async def test_responsive_images(reader: Reader, page: Page, tmp_path: Path) -> 
     await expect(page.locator("img")).to_have_attribute("alt", "")
 
 
+async def test_photographers(reader: Reader, page: Page, tmp_path: Path) -> None:
+    await reader.follow(PAGES["docs/guides/photographers.md"])
+    assert size(tmp_path / "clean.jpg") == (3840, 2160)
+    assert "PHOTO_OWNER_MAX_PER_DAY=5000" in (tmp_path / "data/site/settings.env").read_text()
+    await page.set_viewport_size({"width": 900, "height": 800})
+    async with page.expect_response("**/w960?*", timeout=DEADLINE_S * 1000) as picture:
+        await page.goto((tmp_path / "portfolio.html").as_uri())
+    assert (await picture.value).ok
+
+
 async def test_watermarks(reader: Reader, tmp_path: Path) -> None:
     await reader.follow(page("guides/watermarks"))
     clean, branded = (

@@ -6,16 +6,18 @@ import tomllib
 from photo_pipeline.api.uploading.file_names import MAX_NAME_LENGTH
 from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.pictures.formats import FORMATS
+from photo_pipeline.domain.pictures.size_sources import AVIF_QUALITY, REDUCED_AVIF_QUALITY
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.metadata import MAX_FIELD
 from photo_pipeline.domain.presets.preset import Serve, make_presets
+from photo_pipeline.domain.presets.quality import equal_quality
 from photo_pipeline.domain.presets.shared import make_site_presets
 from photo_pipeline.imaging.decode import header, limited_reads
 from photo_pipeline.imaging.decode.animation import MAX_DECODED_PIXELS
 from photo_pipeline.imaging.decode.readers import gif, jpeg, profiles
 from photo_pipeline.stages import load
 from support.guides import with_presets
-from support.manual import PACKAGE, PAGES, blocks, page, section
+from support.manual import DOCS, PACKAGE, PAGES, blocks, page, section
 
 
 def test_the_page_lists_all_input_formats() -> None:
@@ -55,6 +57,31 @@ def test_the_presets_of_the_pages_are_valid() -> None:
     signed, sold = examples["docs/reference/access.md"]
     assert make_presets(tomllib.loads(sold), stages).named("agency").reserved
     assert make_presets(tomllib.loads(signed), stages).named("members").serve is Serve.SIGNED
+
+
+def test_every_example_of_a_watermark_protects_the_clean_pictures() -> None:
+    examples = [example for text in PAGES.values() for example in blocks("toml", text)]
+    examples.append((DOCS / "example/presets.toml").read_text())
+    templates = [path.read_text() for path in PACKAGE.glob("tools/init_templates/*/presets.toml")]
+    examples += [re.sub(r"(?m)^# (?=\S+ = |\[)", "", text) for text in templates]  # uncommented
+    presets = [table for example in examples for table in tomllib.loads(example).values()]
+    watermarked = [table for table in presets if isinstance(table, dict) and table.get("watermark")]
+    assert len(watermarked) > 12
+    stages = {name: load(name) for name in PIPELINE}
+    for table in watermarked:
+        assert table["watermark"].get("unmarked") in ("signed", "withheld"), table
+        if table["watermark"].pop("image_file", None):  # only reading a file loads a logo
+            table["watermark"]["text"] = "a logo"
+        assert make_site_presets({}, {"a": table}, stages, inherit_gate=False).warnings == ()
+
+
+def test_the_page_states_the_qualities_of_sizes() -> None:
+    text = section(page("reference/pictures"), "On-demand sizes")
+    rows = re.findall(r"(\d+) \| \1 \| (\d+) \| (\d+) \|", text)
+    assert len(rows) == 3
+    for quality, *others in (map(int, row) for row in rows):
+        assert others == [equal_quality(quality, "jpeg", format_) for format_ in ("webp", "avif")]
+    assert f"| {AVIF_QUALITY}, or {REDUCED_AVIF_QUALITY} from" in text
 
 
 def test_the_guides_extend_the_file_of_a_site_one_after_the_other() -> None:

@@ -124,7 +124,8 @@ def test_shared_line_that_does_not_suit_one_preset_names_that_preset(read) -> No
 
 
 def test_warning_about_a_shared_line_names_the_star_once(read) -> None:
-    presets = read(f'["*"]\nwatermark.opacity = 0.2\n{AVATAR}[shop]')
+    watermark = 'watermark = { opacity = 0.2, text = "Ada", unmarked = "served" }'
+    presets = read(f'["*"]\n{watermark}\n{AVATAR}[shop]')
 
     assert [warning.key for warning in presets.warnings] == ["*.watermark.opacity"]
 
@@ -170,11 +171,12 @@ def test_shared_line_equals_that_line_in_each_preset(read, seed) -> None:
 
 
 RULES = (
-    '["*"]\ngate = "hold"\n'
+    '["*"]\ngate = "hold"\nwatermark = false\n'
     'detect.rules.weapon = ["a knife", "a gun"]\ndetect.rules.drugs = ["pills"]\n'
 )
 LISTS = f'{RULES}detect.review_words = ["casino", "bet"]\ndetect.review_text = ["phone", "url"]\n'
 LOGO = f'["*"]\nwatermark.image_file = "{ROOT}/docs/pictures/logo.png"\n'
+LOGO += 'watermark.unmarked = "served"\n'
 
 
 @pytest.mark.parametrize(
