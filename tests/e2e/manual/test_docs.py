@@ -302,6 +302,9 @@ async def test_photographers(reader: Reader, page: Page, tmp_path: Path) -> None
     await reader.follow(PAGES["docs/guides/photographers.md"])
     assert size(tmp_path / "clean.jpg") == (3840, 2160)
     assert "PHOTO_OWNER_MAX_PER_DAY=5000" in (tmp_path / "data/site/settings.env").read_text()
+    photo = await reader.get(f"/status/{reader.variables['ID']}")
+    public = [each["name"] for each in photo["renditions"] if not each.get("reserved")]
+    assert public == [f"{side}-watermarked" for side in (3840, 2048, 1280, 640)]
     await page.set_viewport_size({"width": 900, "height": 800})
     async with page.expect_response("**/w960?*", timeout=DEADLINE_S * 1000) as picture:
         await page.goto((tmp_path / "portfolio.html").as_uri())
