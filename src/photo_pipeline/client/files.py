@@ -7,10 +7,13 @@ import io
 import os
 import re
 import stat
-from collections.abc import AsyncIterator, Iterator
-from contextlib import AbstractContextManager, asynccontextmanager, nullcontext
+import threading
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import AbstractContextManager, asynccontextmanager, closing, nullcontext, suppress
+from copy import deepcopy
+from functools import partial
 from pathlib import Path
-from typing import IO, Any, Final, Protocol
+from typing import IO, Any, Final, Protocol, Self
 
 from aiohttp.payload import IOBasePayload
 
@@ -65,14 +68,60 @@ class FilePart(IOBasePayload):
         pass
 
 
+class _BorrowedStream:
+    """Has the methods of a stream during a ``with`` block, and then restores its position.
+
+    aiohttp reads in another thread, which continues after a timeout, a cancellation or an early
+    refusal. That read must not move the position again, so the block waits for it.
+    """
+
+    def __init__(self, stream: IO[bytes], position: int) -> None:
+        self._stream = stream
+        self._position = position
+        self._lock = threading.Lock()
+        self._is_returned = False
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        with self._lock:
+            self._is_returned = True
+            with suppress(OSError, ValueError):  # the application may have closed the stream
+                self._stream.seek(self._position)
+
+    def __getattr__(self, name: str) -> Callable[..., object]:
+        return partial(self._call, getattr(self._stream, name))
+
+    def __deepcopy__(self, memo: dict[int, object]) -> IO[bytes]:
+        """Leave out the lock, which cannot be copied. VCR.py copies each request."""
+        return deepcopy(self._stream, memo)
+
+    def _call(self, method: Callable[..., object], *arguments: object) -> object:
+        with self._lock:
+            if self._is_returned:
+                raise ValueError("the upload has ended")
+            return method(*arguments)
+
+
+def _borrow(stream: IO[bytes]) -> AbstractContextManager[Any]:
+    """Return a context manager that restores the position of *stream*, if the stream can seek."""
+    try:
+        position = stream.tell()
+        stream.seek(position)
+    except (OSError, AttributeError):
+        return nullcontext(stream)
+    return _BorrowedStream(stream, position)
+
+
 @asynccontextmanager
 async def file_part(
     file: File, name: str | None, transport: Transport
 ) -> AsyncIterator[tuple[FilePart, str]]:
     """Yield the form part for *file*, and its file name, which *name* overrides."""
     # Do not open the file in a thread: a cancelled call would leave the file open.
-    with _open_stream(file) as stream:
-        part = await transport.run_file_io(FilePart, stream)
+    with _open_stream(file) as stream, _borrow(stream) as borrowed:
+        part = await transport.run_file_io(FilePart, borrowed)
         filename = _file_name(file) if name is None else name
         yield part, _NOT_IN_HEADERS.sub("\ufffd", filename)
 
@@ -83,12 +132,29 @@ def _open_stream(file: File) -> AbstractContextManager[IO[bytes]]:
         return open_file(Path(file))
     if isinstance(file, bytes | bytearray | memoryview):
         return nullcontext(io.BytesIO(bytes(file)))
+    if stored := _open_from_storage(file):
+        return stored
     stream: Any = getattr(file, "file", file)  # an upload object has its stream in `file`
     if not hasattr(stream, "read") or inspect.iscoroutinefunction(stream.read):
         raise TypeError(f"expected a path, bytes or a file object, not {type(file).__name__}")
     if hasattr(stream, "encoding"):
         raise TypeError('the file is open in text mode; open it with "rb"')
     return nullcontext(stream)
+
+
+def _open_from_storage(file: Any) -> AbstractContextManager[IO[bytes]] | None:
+    """Open a saved and closed ``FieldFile`` of Django anew; return None for any other *file*.
+
+    The field opens its own ``file`` only once, so after closing that, nobody could read the field.
+    """
+    if not hasattr(file, "storage"):
+        return None
+    # The name of an unsaved field may be that of another stored file. Django has no public
+    # attribute for this state, and the thumbnails of django-imagekit lack this one.
+    is_saved = getattr(file, "_committed", True)
+    if is_saved and file and file.closed:  # an empty field is false
+        return closing(file.storage.open(file.name, "rb"))
+    return None
 
 
 def _file_name(file: File) -> str:
