@@ -39,9 +39,11 @@ from photo_pipeline.client.responses import (
     Owner,
     Page,
     ReportedPhoto,
+    SummaryPage,
     Token,
     Uploaded,
     UploadUrl,
+    VisitorPage,
     parse,
 )
 from photo_pipeline.client.transport import (
@@ -116,9 +118,11 @@ class Client:
     ) -> Uploaded:
         """Upload *file* under the file name *name*; may also raise OSError.
 
-        *file* is a path, bytes, a binary file object or the upload object of a web framework. A
-        file object is sent from its start, and stays open. One that cannot seek is read into
-        memory, and can be sent only once.
+        *file* is a path, bytes, a binary file object, the upload object of a web framework, or a
+        Django ``FieldFile``. A file object is sent from its start. It stays open, and is back at
+        its position afterwards, also after an error. One that cannot seek is read into memory, and
+        can be sent only once. A saved ``FieldFile`` that is closed is read from its storage, and
+        stays closed.
 
         *form* has further fields, already as text. With an *idempotency_key*, a repeated call
         creates no second photo.
@@ -214,7 +218,7 @@ class Client:
         """
         paging = _without_none(limit=limit, cursor=cursor, count=count or None)
         query = query_of({**terms, **paging})
-        return parse(Page[PhotoSummary], await self.call("GET", "photos", query=query))
+        return parse(SummaryPage, await self.call("GET", "photos", query=query))
 
     async def search_as_visitor(
         self,
@@ -227,7 +231,7 @@ class Client:
         """Like ``search``, but return only public photos, with what anybody may see of them."""
         paging = _without_none(limit=limit, cursor=cursor, count=count or None)
         query = query_of({**terms, **paging, "view": VISITOR})
-        return parse(Page[VisitorPhoto], await self.call("GET", "photos", query=query))
+        return parse(VisitorPage, await self.call("GET", "photos", query=query))
 
     async def photos(self, **terms: Unpack[Terms]) -> AsyncIterator[PhotoSummary]:
         """Yield every photo that matches all *terms*. ``restorable=True`` lists the trash."""
@@ -240,7 +244,7 @@ class Client:
         """Return the photos that look most like this one, best first; *public* is a search term."""
         query = query_of(_without_none(limit=limit, public=public))
         page = await self.call("GET", "photos", photo_id, "similar", query=query)
-        return parse(Page[PhotoSummary], page).items
+        return parse(SummaryPage, page).items
 
     async def picture(self, photo_id: Id, name: str) -> bytes:
         """Return a rendition, an on-demand size such as ``w800-16x9.webp``, or the ``original``."""

@@ -14,6 +14,8 @@ from pydantic import Field, ValidationError
 from photo_pipeline.client.errors import UnexpectedAnswerError
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.tolerant_model import TolerantModel
+from photo_pipeline.domain.views.summary import PhotoSummary
+from photo_pipeline.domain.views.visitor import VisitorPhoto
 
 T = TypeVar("T")
 M = TypeVar("M", bound=TolerantModel)
@@ -41,6 +43,12 @@ class Page(TolerantModel, Generic[T], frozen=True):
     next_cursor: str | None = None
     total: int | None = None
     ambiguous_words: tuple[str, ...] = ()  # words of `q`, such as -4k, that were not excluded
+
+
+# Caches pickle their values, and pickle finds a class by its name in a module. pydantic adds that
+# name only if the class is first written at the level of a module.
+SummaryPage = Page[PhotoSummary]
+VisitorPage = Page[VisitorPhoto]
 
 
 class UploadUrl(TolerantModel, frozen=True):

@@ -3,6 +3,7 @@
 import asyncio
 import io
 import json
+import pickle
 import subprocess
 import sys
 from datetime import date
@@ -161,6 +162,19 @@ async def test_photos_follows_the_pages(client: Client, monkeypatch: pytest.Monk
         page = await client.search(limit=1, count=True, from_=date(2020, 1, 1))
     assert found == ids[2::-1]
     assert (len(page.items), page.total) == (1, 4)
+
+
+@pytest.mark.slow
+async def test_cached_pages_are_read_in_another_process(aiohttp_server) -> None:
+    world = World(mongodb=True)
+    client = Client(str((await aiohttp_server(api_over(world))).make_url("")))
+    photo_id = (await client.upload(PHOTO)).id
+    await world.run()
+    cached = pickle.dumps([await client.search(), await client.search_as_visitor()])
+    program = "import pickle, sys; print(*(p.items[0].id for p in pickle.load(sys.stdin.buffer)))"
+    command = [sys.executable, "-c", program]
+    output = await asyncio.to_thread(subprocess.check_output, command, input=cached)
+    assert output.decode().split() == [photo_id, photo_id]
 
 
 @pytest.mark.parametrize("terms", [{"owner": None}, {"id": []}, {"metadata": {"user": None}}])

@@ -130,6 +130,14 @@ def test_other_values_are_parsed_as_without_the_unknown_one() -> None:
     assert pickle.loads(pickle.dumps(event)) == event  # noqa: S301
 
 
+@pytest.mark.parametrize("model", MODELS, ids=lambda model: model.__name__)
+def test_result_survives_pickle(model: Any) -> None:
+    known = example(schemas()[NAMES_IN_OPENAPI.get(model.__name__, model.__name__)], (), [])
+    for content in (known, *(newer for newer, _, _ in newer_contents(model))):
+        result = parse(model, content)
+        assert pickle.loads(pickle.dumps(result)) == result  # noqa: S301
+
+
 def test_unknown_field_of_an_edit_is_ignored() -> None:
     content = make_outcome().photo.model_dump() | {"edit": {"flip": True, "straighten": 2}}
     assert parse(StatusDocument, content).edit == PhotoEdit(flip=True)
