@@ -9,7 +9,13 @@ import aiohttp
 
 from photo_pipeline.client.arguments import to_json
 from photo_pipeline.client.errors import connection_error
-from photo_pipeline.client.transport import CONNECT_S, ServiceRequest, ServiceResponse, Transport
+from photo_pipeline.client.transport import (
+    CONNECT_S,
+    MAX_IDLE_S,
+    ServiceRequest,
+    ServiceResponse,
+    Transport,
+)
 
 T = TypeVar("T")
 
@@ -71,7 +77,7 @@ class AsyncTransport(Transport):
                 total=None, sock_connect=CONNECT_S, sock_read=self._max_silence_s
             ),
             # No limit here, because a long poll must never block an upload.
-            connector=aiohttp.TCPConnector(limit=0),
+            connector=aiohttp.TCPConnector(limit=0, keepalive_timeout=MAX_IDLE_S),
             headers=self._headers,
             json_serialize=to_json,
             requote_redirect_url=False,  # requoting would break the signature of a redirect to S3

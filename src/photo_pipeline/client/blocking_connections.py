@@ -18,10 +18,9 @@ from typing import Any, Final
 import urllib3
 from urllib3.connection import HTTPConnection, HTTPSConnection
 
-from photo_pipeline.client.transport import CONNECT_S
+from photo_pipeline.client.transport import CONNECT_S, MAX_IDLE_S
 
 MAX_IDLE_CONNECTIONS: Final = 100  # for each host; further concurrent calls open their own
-MAX_IDLE_S: Final = 15.0  # as in aiohttp: a firewall may drop an idle connection without notice
 
 # Each thread and each greenlet has its own value.
 _deadline: Final = ContextVar("deadline", default=math.inf)

@@ -20,6 +20,8 @@ from photo_pipeline.client.arguments import Id, id_text
 
 CONNECT_S: Final = 10.0
 RESPONSE_S: Final = 60.0  # after the whole request is sent
+MAX_IDLE_S: Final = 4.0
+"""A request fails if a proxy closes its idle connection just then, as Varnish does after 5 s."""
 
 T = TypeVar("T")
 

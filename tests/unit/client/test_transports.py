@@ -4,6 +4,7 @@ import asyncio
 import io
 import socket
 import sys
+import time
 from base64 import b64encode
 from collections.abc import AsyncIterator
 from dataclasses import dataclass, field
@@ -92,6 +93,21 @@ async def test_fifteen_calls_use_one_connection(new_client, service: Mock) -> No
                     await client.status("1")
         assert (len(service.requests), relay.connection_count) == (15, 1)
         await until(lambda: relay.open_count == 0)
+
+
+async def test_upload_avoids_a_connection_that_a_proxy_is_about_to_close(
+    new_client, service: Mock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def later() -> float:
+        return time.monotonic() + 4.9
+
+    async with relaying(service.port) as relay, new_client(f"127.0.0.1:{relay.port}") as client:
+        await client.ping()
+        monkeypatch.setattr("aiohttp.connector.monotonic", later)
+        clock = SimpleNamespace(monotonic=later)
+        monkeypatch.setattr("photo_pipeline.client.blocking_connections.time", clock)
+        await client.upload(b"photo")
+        assert relay.connection_count == 2
 
 
 @pytest.mark.parametrize("respond", [stay_silent, drip_headers, drip_body])
@@ -191,14 +207,27 @@ async def test_redirect_keeps_its_signature_and_loses_the_key(
         return web.Response(status=307, headers={"Location": bucket.url + signed})
 
     service.respond = redirect
-    client = new_client(service.url, "secret", headers={"Cookie": "session=secret"})
+    headers = {"Cookie": "session=secret", "Proxy-Authorization": "Basic secret", "X-App": "shop"}
+    client = new_client(service.url, "secret", headers=headers)
     assert await client.picture("1", "original") == b'{"id": "1"}'
     with pytest.raises(UnexpectedAnswerError, match="redirected to"):
         await client.upload(b"photo")
     (request,) = bucket.requests
     assert request.raw_path == signed
     assert "secret" not in str(request.headers)
+    assert request.headers["X-App"] == "shop"
     assert service.requests[0].headers["Authorization"] == "Bearer secret"
+
+
+async def test_proxy_variables_are_ignored(
+    new_client, service: Mock, closed_port: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name in ("http_proxy", "HTTP_PROXY", "ALL_PROXY"):
+        monkeypatch.setenv(name, f"http://127.0.0.1:{closed_port}")
+    for name in ("no_proxy", "NO_PROXY"):
+        monkeypatch.delenv(name, raising=False)
+    await new_client(service.url).ping()
+    assert len(service.requests) == 1
 
 
 async def test_password_in_the_url_is_sent(new_client, service: Mock) -> None:
