@@ -73,7 +73,7 @@ def parse_query(
             key, key_value = wildcard_pair
             wildcard_values[key].append(key_value)
             continue
-        name = user_input.find_word(_INDEX.sub("", raw_name), fields)
+        name = find_parameter(raw_name, fields)
         if name is not None:
             values[name].append(value)
             continue
@@ -89,6 +89,11 @@ def parse_query(
         return model.model_validate(data)
     except ValidationError as error:
         raise InvalidQueryError(describe_errors(error, model)) from error
+
+
+def find_parameter(raw_name: str, names: Iterable[str]) -> str | None:
+    """Return which of *names* the parameter *raw_name* is, in any spelling and with any index."""
+    return user_input.find_word(_INDEX.sub("", raw_name), names)
 
 
 def _resembles_field(name: str, fields: Mapping[str, FieldInfo]) -> bool:

@@ -72,7 +72,9 @@ class JobBody(BaseModel, frozen=True, extra="forbid"):
         "prefixes of translated label names. `folder` selects only the folder with exactly this "
         "spelling. If it has no photos, a folder that differs only in case or accents is used "
         "instead, but `delete` is refused if the accents differ. `restore` and `empty_trash` "
-        "select only photos in the trash, which have no texts, folder or labels."
+        "select only photos in the trash, which have no texts, folder or labels. A negation such "
+        'as `"preset": "-lease"`, `"owner!": "sam"` or `"q": "!dog"` is refused: only a `-` in `q` '
+        "excludes."
     )
     to: str | None = Field(
         None,

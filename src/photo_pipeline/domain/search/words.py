@@ -38,7 +38,7 @@ _INVISIBLE: Final = re.compile(r"[\u00ad\u200c-\u200f\u2060\ufe00-\ufe0f\U000e01
 _ARABIC_ARTICLE: Final = re.compile(r"(?:[\u0648\u0628\u0643\u0641]?\u0627|\u0644)\u0644(?=..)")
 """Matches the article al-, also after the prefixes that mean and, with, like, so and for."""
 
-_DASHES: Final = r"\-\u2010-\u2015\u2212\u30fc"  # as phones, editors and Japanese keyboards type it
+DASHES: Final = r"\-\u2010-\u2015\u2212\u30fc"  # as phones, editors and Japanese keyboards type it
 _DOUBLE_QUOTES: Final = r'"\u201c-\u201f\u00ab\u00bb\u300c-\u300f'
 _SINGLE_QUOTES: Final = r"'\u2018-\u201b"
 _CLOSING: Final = rf"[{_SINGLE_QUOTES}](?!\w)"  # not an apostrophe
@@ -46,9 +46,9 @@ _COMMAS: Final = r",;+|\u3001\u060c"
 _BLANKS: Final = r"\s\u061c\u200b\u202a-\u202e\u2066-\u2069\ufeff"  # some are invisible
 # Dashes at the start of the text or after a separator, possibly behind opening brackets or quotes.
 _LEADING_DASH: Final = (
-    rf"(?<![^{_BLANKS}{_COMMAS}])[(\[{_DOUBLE_QUOTES}{_SINGLE_QUOTES}]*[{_DASHES}]+"
+    rf"(?<![^{_BLANKS}{_COMMAS}])[(\[{_DOUBLE_QUOTES}{_SINGLE_QUOTES}]*[{DASHES}]+"
 )
-_WORD: Final = rf"[^\s{_DASHES}{_COMMAS}>]\S*"  # -> is an arrow
+_WORD: Final = rf"[^\s{DASHES}{_COMMAS}>]\S*"  # -> is an arrow
 # Text in double or single quotes. The closing quote may be missing.
 _PHRASE: Final = (
     rf"[{_DOUBLE_QUOTES}][^{_DOUBLE_QUOTES}\n]*[{_DOUBLE_QUOTES}]?"
@@ -70,9 +70,11 @@ _EXCLUSION_OR_QUOTED: Final = re.compile(
 before a digit is a sign, unless the word is a number with four or more digits. Quoted text is
 matched too, so that no dash in it starts an exclusion."""
 
-_SIGN: Final = re.compile(rf"(?<=\s)[{_DASHES}]+(?=\d)")
+_SIGN: Final = re.compile(rf"(?<=\s)[{DASHES}]+(?=\d)")
 _DASHED_WORD: Final = re.compile(rf"{_LEADING_DASH}(?!\d+(?:[.,]\d+)?[°%]){_WORD}")
 """Matches a word that starts with a dash, except a measurement such as -5°C."""
+_NEGATED_WORD: Final = re.compile(rf"(?<![^{_BLANKS}{_COMMAS}(\[{_SINGLE_QUOTES}])[!¬]=?[^\s!¬]+")
+"""Matches a word that starts with "not" as other languages write it, such as !dog."""
 
 
 def index_words(text: str, limit: int | None) -> list[str]:
@@ -121,6 +123,13 @@ def find_ambiguous_words(query: str) -> list[str]:
     remaining_query, _ = split_exclusions(query)
     without_quoted_signs = _QUOTED.sub(lambda quoted: _SIGN.sub("", quoted[0]), remaining_query)
     return _unique(found[0] for found in _DASHED_WORD.finditer(without_quoted_signs))
+
+
+def find_negated_word(query: str) -> str | None:
+    """Return a word such as ``!dog``, which *query* asks for, because only a dash excludes."""
+    remaining_query, _ = split_exclusions(query)
+    found = _NEGATED_WORD.search(_QUOTED.sub(" ", remaining_query))
+    return found[0] if found else None
 
 
 def count_words(text: str) -> int:
