@@ -3,6 +3,7 @@
 The functions take the tables as the file has them, so they find a key in any spelling.
 """
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
@@ -17,10 +18,12 @@ _Keys = tuple[str, ...]  # the path of a value in a preset's table
 
 _RULES: Final = ("detect", "rules")
 _THRESHOLDS: Final = ("detect", "rule_thresholds")
+_MIN_RULE: Final = ("detect", "min_rule")
 _LOGO: Final = ("watermark", "image")  # reading the file turns a path in `image_file` into `image`
 _LOGO_FILE: Final = ("watermark", "image_file")
 _TEXT: Final = ("watermark", "text")
 _CHECK_LISTS: Final = ("review_text", "review_words", "review_stages")
+_BARE_KEY: Final = re.compile(r"[\w-]+", re.ASCII)  # TOML needs quotes around any other key
 
 
 class TablePair(NamedTuple):
@@ -80,6 +83,7 @@ def override_warnings(name: str, tables: TablePair) -> Iterator[PresetWarning]:
                 f"so the preset does not check for {dropped[0]!r}{others}",
                 remedy="repeat the shared entries in this list",
             )
+    yield from _threshold_warnings(name, tables)
     inherits_logo = _value(tables.shared, _LOGO) and not _value(tables.own, _LOGO)
     if inherits_logo and _value(tables.own, _TEXT):
         yield PresetWarning(
@@ -87,6 +91,23 @@ def override_warnings(name: str, tables: TablePair) -> Iterator[PresetWarning]:
             problem='the logo in ["*"] is drawn instead of this text',
             remedy="add watermark.image = false to this preset, or remove the text",
         )
+
+
+def _threshold_warnings(name: str, tables: TablePair) -> Iterator[PresetWarning]:
+    """Yield a warning for each inherited threshold that is above the preset's own ``min_rule``."""
+    if _value(tables.own, _MIN_RULE) is None:
+        return
+    min_rule = _parsed(tables.own, "min_rule")
+    for rule, threshold in _parsed(tables.shared, "rule_thresholds").items():
+        is_inherited = _value(tables.own, (*_THRESHOLDS, rule)) is None
+        if is_inherited and threshold > min_rule:
+            key = rule if _BARE_KEY.fullmatch(rule) else f'"{rule}"'
+            yield PresetWarning(
+                key=f"{name}.detect.min_rule",
+                problem=f'the threshold {threshold:g} in ["*"] overrides it for the rule {rule!r}, '
+                f"so the preset passes photos that {min_rule:g} would hold",
+                remedy=f"add detect.rule_thresholds.{key} = {min_rule:g} to this preset",
+            )
 
 
 def _check_lists(table: Any) -> dict[str, Sequence[str]]:

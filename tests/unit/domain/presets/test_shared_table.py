@@ -234,6 +234,46 @@ def test_declining_a_misspelt_rule_is_refused(read, value) -> None:
         read(f"{RULES}[kitchen]\ndetect.rules.wepon = {value}")
 
 
+THRESHOLD = f"{RULES}detect.rule_thresholds.weapon = 0.5\n"
+
+
+@pytest.mark.parametrize("line", ["detect.min_rule = 0.1", 'Detect.Min-Rule = "0.1"'])
+def test_shared_threshold_above_the_own_min_rule_gets_a_warning(read, line) -> None:
+    presets = read(f"{THRESHOLD}[shop]\n[strict]\n{line}")
+
+    (warning,) = presets.warnings
+    assert warning.key == "strict.detect.min_rule"
+    assert warning.remedy == "add detect.rule_thresholds.weapon = 0.1 to this preset"
+    assert presets.named("strict").stages["detect"]["rule_thresholds"] == {"weapon": 0.5}
+
+
+@pytest.mark.parametrize("rule", ["weapon", "hard drugs", "pu\u00f1al"])
+def test_line_in_the_remedy_ends_the_threshold_warning(read, rule) -> None:
+    shared = f'["*"]\ndetect.rules."{rule}" = ["a thing"]\ndetect.rule_thresholds."{rule}" = 0.5\n'
+    text = f"{shared}[strict]\ndetect.min_rule = 0.1\n"
+    (warning,) = read(text).warnings
+
+    presets = read(text + warning.remedy.removeprefix("add ").removesuffix(" to this preset"))
+
+    assert presets.warnings == ()
+    assert presets.named("strict").stages["detect"]["rule_thresholds"] == {rule: 0.1}
+
+
+@pytest.mark.parametrize(
+    "lines",
+    [
+        "detect.min_tag = 0.1",
+        "detect.min_rule = 0.5",
+        "detect.min_rule = 0.7",
+        "detect.min_rule = 0.1\ndetect.Rule-Thresholds.Weapon = 0.5",
+        "detect.min_rule = 0.1\ndetect.rules.weapon = false",
+        "detect.min_rule = 0.1\ndetect.rules = false",
+    ],
+)
+def test_threshold_that_loosens_nothing_by_accident_gets_no_warning(read, lines) -> None:
+    assert read(f"{THRESHOLD}[strict]\n{lines}").warnings == ()
+
+
 def test_text_that_the_shared_logo_replaces_gets_a_warning(read) -> None:
     presets = read(f'{LOGO}[proof]\nwatermark.text = "PROOF"\n[shop]\nwatermark.tile = true')
 
