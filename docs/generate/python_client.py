@@ -60,6 +60,8 @@ client = SyncClient(PHOTO_URL, os.environ.get("PHOTO_API_KEY"), timeout_s=10)
 
 
 def add_photo(file, user_id):
+    if user_id is None:  # the photo would have no owner, so no quota or ban would apply
+        raise PermissionError("sign in first")
     uploaded = client.upload(file, owner=user_id)
     photo = client.wait(uploaded.id, timeout_s=30)
     renditions = [each for each in photo.renditions if not each.reserved]
@@ -86,15 +88,19 @@ service has [keys](access.md#api-keys), set `PHOTO_API_KEY` to one with the scop
 [template for responsive images](../guides/responsive-images.md#use-the-picture-element-for-crops).
 `urljoin` is needed because the URLs are paths, unless the service has `PHOTO_PUBLIC_URL`.
 
-`upload` also takes the upload objects of web frameworks. These are views for Django:
+`upload` also takes the upload objects of web frameworks, and a Django model's file field, as in
+`client.upload(listing.image)`. It leaves them as it found them, so you can save your own copy
+afterwards. These are views for Django:
 
 ```python
+from django.contrib.auth.decorators import login_required
 from django.http import HttpResponse, JsonResponse
 from django.views.decorators.csrf import csrf_exempt
 
 from photo_service import add_photo, receive_webhook
 
 
+@login_required
 def upload(request):
     return JsonResponse(add_photo(request.FILES["photo"], request.user.pk))
 
@@ -107,7 +113,7 @@ def webhook(request):
 These are views for Flask:
 
 ```python
-from flask import Flask, request, session
+from flask import Flask, abort, request, session
 
 from photo_service import add_photo, receive_webhook
 
@@ -116,6 +122,8 @@ app = Flask(__name__)
 
 @app.post("/upload")
 def upload():
+    if session.get("user_id") is None:
+        abort(401)
     return add_photo(request.files["photo"], session["user_id"])
 
 
@@ -158,6 +166,9 @@ def test_upload_and_webhook(photo_pipeline, monkeypatch):
 
 The first run downloads the [models](detection.md#models) and any missing
 [server](../start/install.md#embedded-servers).
+
+VCR.py does not intercept a global `SyncClient`, which calls the real service even with
+`record_mode="none"`.
 """
 
 _ASYNCHRONOUS = """\
@@ -177,6 +188,18 @@ minutes, or more for a large upload. Connecting may never take over 10 seconds.
 
 `wait` and `wait_for_job` send several requests. Their own `timeout_s` limits the whole call, and
 raises `TimeoutError`. If one of their requests fails first, they raise its `UnreachableError`.
+"""
+
+_CONNECTIONS = """\
+Both clients connect directly: they ignore `HTTP_PROXY`, `HTTPS_PROXY` and `ALL_PROXY`. They also
+ignore `REQUESTS_CA_BUNDLE` and `CURL_CA_BUNDLE`. To trust a private certificate authority, set
+`SSL_CERT_FILE` before your application starts.
+
+A download follows redirects, for example to your S3 bucket. Another origin gets neither `key` nor
+the headers `Authorization`, `Cookie` and `Proxy-Authorization`. **It gets all other `headers`**,
+including `X-API-Key`, so pass your key as `key`.
+
+A connection is reused only within 4 seconds, because some proxies close idle ones after 5.
 """
 
 _OTHER_ENDPOINTS = """\
@@ -291,6 +314,8 @@ def blocks() -> Iterator[str]:
     yield prose(_OTHER_ENDPOINTS)
     yield "## Time limits"
     yield prose(_TIME_LIMITS)
+    yield "## Proxies, certificates and redirects"
+    yield prose(_CONNECTIONS)
     yield "## Errors and warnings"
     yield table(("Exception", "Meaning"), [(code(each.__name__), _doc(each)) for each in errors])
     yield prose(_ERRORS)
@@ -373,6 +398,10 @@ def _results(classes: list[type]) -> Iterator[str]:
     yield prose(
         f"These classes have the fields of the API's objects as attributes: {', '.join(links)}. "
         "A status document's `detection` is a dictionary, which `Detection.model_validate` parses."
+    )
+    yield prose(
+        "All results can be pickled, so Django's cache takes them. Cache them briefly: signed URLs "
+        "expire, and a cached page still lists a photo that was hidden meanwhile."
     )
     rows = [(code(each.__name__), code(*inspect.get_annotations(each)), _doc(each)) for each in own]
     yield table(("Class", "Attributes", "Description"), rows)

@@ -44,25 +44,69 @@ from django.urls import path
 from types import SimpleNamespace
 
 databases = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}}
-settings.configure(DEBUG=True, ROOT_URLCONF=__name__, SECRET_KEY="-", DATABASES=databases)
+apps = ["django.contrib.auth", "django.contrib.contenttypes"]
+settings.configure(
+    DEBUG=True, ROOT_URLCONF=__name__, SECRET_KEY="-", DATABASES=databases, INSTALLED_APPS=apps
+)
 django.setup()
 
 import views
 
 def upload(request):
-    request.user = SimpleNamespace(pk=7)
+    user_id = request.GET.get("user")
+    request.user = SimpleNamespace(pk=user_id, is_authenticated=user_id is not None)
     connection.cursor().execute("SELECT 1")  # refused while another greenlet runs an event loop
     return views.upload(request)
 
 urlpatterns = [path("upload", upload), path("webhook", views.webhook)]
 app = get_wsgi_application()
 """
+DJANGO_FIELDS = """
+import sys
+from pathlib import Path
+import django
+from django.conf import settings
+from django.core.files import File
+from django.db import models
+from photo_pipeline.client import SyncClient
+
+client = SyncClient(sys.argv[1])
+samples = Path(sys.argv[2])
+settings.configure(MEDIA_ROOT=samples)
+django.setup()
+
+class Listing(models.Model):
+    image = models.ImageField()
+
+    class Meta:
+        app_label = "shop"
+
+def upload(field):
+    return client.picture(client.upload(field).id, "original")
+
+cat = (samples / "cat-small.jpg").read_bytes()
+unread, measured = (Listing(image="cat-small.jpg").image for _ in range(2))
+assert measured.width
+assert upload(unread) == upload(measured) == cat
+assert unread.closed and measured.closed
+assert unread.read() == cat
+
+with open(samples / "astronaut.jpg", "rb") as file:
+    unsaved = Listing(image=File(file, "cat-small.jpg")).image
+    assert upload(unsaved) == unsaved.read() != cat
+try:
+    upload(unsaved)
+except ValueError:
+    pass
+else:
+    sys.exit("the stored file with the same name was uploaded")
+"""
 FLASK_SITE = """
-from flask import session
+from flask import request, session
 from views import app
 
 app.secret_key = "-"
-app.before_request(lambda: session.update(user_id=7))
+app.before_request(lambda: session.update(user_id=request.args.get("user")))
 """
 
 
@@ -164,10 +208,13 @@ async def test_views_work_concurrently_under_gunicorn(
     run(UV, "add", lines[0], framework, "gunicorn[gevent]", cwd=tmp_path)
     api = await fleet.start_api("api,workers")
 
-    async def upload_and_show() -> str:
+    def photo_form() -> aiohttp.FormData:
         form = aiohttp.FormData()
         form.add_field("photo", (SAMPLES / "cat-small.jpg").read_bytes(), filename="cat.jpg")
-        async with http.post(f"{url}/upload", data=form) as response:
+        return form
+
+    async def upload_and_show() -> str:
+        async with http.post(f"{url}/upload?user=7", data=photo_form()) as response:
             assert response.status == 200, await response.text()
             photo = await response.json()
         async with http.get(photo["urls"]["640"]) as picture:
@@ -187,9 +234,24 @@ async def test_views_work_concurrently_under_gunicorn(
             assert all(each.startswith("image/") for each in types)
             async with http.post(f"{url}/webhook", data="{}") as unsigned:
                 assert unsigned.status == 401
+            signed_out = await http.post(f"{url}/upload", data=photo_form(), allow_redirects=False)
+            assert signed_out.status == {"django": 302, "flask": 401}[framework]
+            async with http.get(f"{api.url}/photos") as listed:
+                assert [photo["owner"] for photo in (await listed.json())["items"]] == ["7"] * 3
     finally:
         gunicorn.terminate()
         await gunicorn.wait()
+
+
+async def test_django_fields_are_uploaded_in_any_state(
+    fleet: Fleet, lines: list[str], tmp_path: Path
+) -> None:
+    (tmp_path / "fields.py").write_text(DJANGO_FIELDS)
+    run(UV, "init", "--bare", "--name=site", cwd=tmp_path)
+    run(UV, "add", lines[0], "django", "pillow", cwd=tmp_path)
+    api = await fleet.start_api("api")
+    command = (".venv/bin/python", "fields.py", api.url, SAMPLES)
+    await asyncio.to_thread(run, *command, cwd=tmp_path)
 
 
 def test_lowest_versions_pass_the_clients_tests(tmp_path: Path) -> None:
