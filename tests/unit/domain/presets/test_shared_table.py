@@ -250,7 +250,7 @@ def test_shared_threshold_above_the_own_min_rule_gets_a_warning(read, line) -> N
 @pytest.mark.parametrize("rule", ["weapon", "hard drugs", "pu\u00f1al"])
 def test_line_in_the_remedy_ends_the_threshold_warning(read, rule) -> None:
     shared = f'["*"]\ndetect.rules."{rule}" = ["a thing"]\ndetect.rule_thresholds."{rule}" = 0.5\n'
-    text = f"{shared}[strict]\ndetect.min_rule = 0.1\n"
+    text = f"{shared}watermark = false\n[strict]\ndetect.min_rule = 0.1\n"
     (warning,) = read(text).warnings
 
     presets = read(text + warning.remedy.removeprefix("add ").removesuffix(" to this preset"))
