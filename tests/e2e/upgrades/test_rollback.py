@@ -189,6 +189,24 @@ def test_every_row_of_the_page_is_followed() -> None:
 
 
 @pytest.mark.long
+async def test_owner_edits_a_once_sharpened_photo_after_the_return_to_0_10(site: Site) -> None:
+    site.configure(safeguards="0.10", presets=f"{SHARED_LINES}resize.sharpen = 0.5\n")
+    await site.deploy(ROOT / "src")
+    await site.upload("sharpened", BLUE, owner="ada")
+
+    site.configure(safeguards="0.10", presets=SHARED_LINES)
+    await site.deploy(ROOT / "src")
+    await site.run_job("reprocess", outdated="true")
+    await site.photos.status("sharpened")
+    await site.deploy(source_of("50d6067", site.server.folder / "released"))
+
+    owner = await site.caller(site.keys["website"]).token("ada", scopes=["read", "edit"])
+    await owner.json(f"/photos/{site.photos.ids['sharpened']}", "PATCH", json={"edit": FLIP})
+    assert (await site.photos.status("sharpened"))["status"] == "done"
+    assert (await site.public_pictures()).keys() == {"sharpened"}
+
+
+@pytest.mark.long
 async def test_rollback_loses_and_publishes_nothing(site: Site) -> None:
     released = source_of(ROLLBACK_RELEASE, site.server.folder / "released")
     await site.deploy(ROOT / "src")
