@@ -9,7 +9,7 @@ services:
       pgvector: {condition: service_started} # the role works while PostgreSQL is unavailable
 
   pgvector:
-    image: docker.io/pgvector/pgvector:0.8.6-pg18-trixie
+    image: docker.io/pgvector/pgvector:0.8.7-pg18-trixie
     user: postgres
     # Do not turn on WAL archiving: the archive would keep the vectors of erased photos.
     command: [postgres, -c, shared_buffers=2GB, -c, "maintenance_work_mem=${PGVECTOR_BUILD_MEMORY:-2GB}"]

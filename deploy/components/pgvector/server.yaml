@@ -35,7 +35,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: pgvector
-          image: pgvector/pgvector:0.8.6-pg18-trixie
+          image: pgvector/pgvector:0.8.7-pg18-trixie
           # Do not turn on WAL archiving: the archive would keep the vectors of erased photos.
           args: [postgres, -c, shared_buffers=2GB, -c, maintenance_work_mem=2GB]
           env:
