@@ -92,7 +92,7 @@ RUN for package in site/packages/*; do \
       [ ! -e "$package" ] || pip --python /opt/photo-pipeline install "./$package" || exit; \
     done
 
-RUN mkdir /volumes && mkdir -m 0750 /volumes/photos /volumes/archive
+RUN mkdir /volumes && mkdir -m 0750 /volumes/photos /volumes/archive /volumes/bucket-copy
 
 FROM ${BASE}
 # No label for licences: it would have to cover Debian and every dependency (docs/operations/containers.md#the-image).

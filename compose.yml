@@ -295,6 +295,7 @@ volumes:
   photos:
   temporary:
   archive:
+  bucket-copy: # only for a site's backups: docs/operations/backup.md#photos-in-s3
   rabbitmq:
   mongo:
   s3:

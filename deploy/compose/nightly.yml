@@ -14,6 +14,7 @@ services:
       RESTIC_CACHE_DIR: /var/tmp/restic
     volumes:
       - {type: bind, source: ./site, target: /run/site, read_only: true}
+      - bucket-copy:/var/lib/photo-pipeline/bucket-copy
     networks: [inside, outside]
     healthcheck: # `up --wait` of Compose 2.26 fails if a service has disabled its check
       test: [CMD, "true"]

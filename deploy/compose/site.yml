@@ -15,7 +15,7 @@ services:
       PHOTO_OPEN_TO_EVERYBODY: "no"
     volumes:
       # The whole folder: a mounted file would keep its old content when an editor replaces it.
-      - {type: bind, source: ./site, target: /run/site, read_only: true}
+      - &site-folder {type: bind, source: ./site, target: /run/site, read_only: true}
   resize: *site
   watermark: *site
   detect: *site
@@ -36,6 +36,9 @@ services:
     environment:
       <<: *paths
       RESTIC_CACHE_DIR: /var/tmp/restic
+    volumes:
+      - *site-folder
+      - bucket-copy:/var/lib/photo-pipeline/bucket-copy # for BACKUP_PHOTOS
     networks: [inside, outside]
     healthcheck: {disable: true}
     mem_limit: 2g

@@ -86,7 +86,8 @@ def backup(*, keep: str = "14d", daily: str | None = None, take_over: Flag = Fal
         03:17. There is no backup at the start, and a failed backup does not end the command.
     take_over
         Back up although another server has restored this site and has made a backup, as after a
-        rehearsal there. From then on, that server's backups are refused instead.
+        rehearsal there. From then on, that server's backups fail instead. This also ends the
+        warning of an earlier server that has kept running.
 
     Notes
     -----
@@ -94,8 +95,9 @@ def backup(*, keep: str = "14d", daily: str | None = None, take_over: Flag = Fal
     if the environment or the settings file sets it. Let a monitor alert you when these requests
     stop. A failed request causes a warning, but does not change the exit status.
 
-    The backup has neither the archive nor photos in S3. To restore it, run `recover --from-backup`.
-    See docs/operations/backup.md.
+    The backup has photos in S3 only if `BACKUP_PHOTOS` names a folder for a copy of the bucket. It
+    then exits with status 1 if the bucket has lost an original. It never has the archive. To
+    restore it, run `recover --from-backup`. See docs/operations/backup.md.
     """
     from photo_pipeline.errors import SettingsError, reading_setting
     from photo_pipeline.tools.backup.daily import back_up_daily, parse_time_of_day
@@ -123,6 +125,7 @@ def recover(
     *,
     from_backup: str | None = None,
     database_only: Flag = False,
+    missing_files: Flag = False,
     take_over: Flag = False,
     preset: str | None = None,
     yes: bool = False,
@@ -145,6 +148,9 @@ def recover(
         First restore this snapshot of the command "backup": an id, or latest.
     database_only
         With --from-backup, restore no photo's file, because the photo storage is intact.
+    missing_files
+        Only copy the files that the photo storage has lost from the snapshots. The database is not
+        replaced, and the roles may keep running.
     take_over
         Bring the site back to this server, after another one has restored its backup. Without
         --yes, only name what would be lost.
@@ -156,7 +162,8 @@ def recover(
         to another database.
     dry_run
         Show what would happen, including the jobs and periods of deletions, and change nothing.
-        With --from-backup, only list the snapshots. With --take-over, only name the losses.
+        With --from-backup, only list the snapshots. With --take-over, only name the losses. With
+        --missing-files, only list the missing originals.
     skip_job
         Leave out the deletions of the job with this id for good. Photos that somebody else has
         deleted too stay deleted. Repeat the option for several jobs.
@@ -174,6 +181,7 @@ def recover(
     out, it may wait for 90 seconds. The restored database supersedes the one that it came from.
     """
     from photo_pipeline.errors import SettingsError
+    from photo_pipeline.tools.backup.missing_files import restore_missing_files
     from photo_pipeline.tools.backup.restore import list_snapshots, restore
     from photo_pipeline.tools.backup.take_over import take_over as take_over_site
     from photo_pipeline.tools.recovery.run import recover as recover_photos
@@ -183,6 +191,10 @@ def recover(
         raise SettingsError("--database-only needs --from-backup")
     if take_over and from_backup is not None:
         raise SettingsError("a restore always takes over the site; leave out --take-over")
+    if missing_files:
+        if from_backup or take_over or preset or skip_job or skip_deletions:
+            raise SettingsError("--missing-files keeps the database; leave out the other options")
+        return run_interruptible(restore_missing_files(set_up(quiet=True), dry_run=dry_run))
     period = None if skip_deletions is None else parse_period(skip_deletions)
     settings = set_up(quiet=True)
     recovery = partial(

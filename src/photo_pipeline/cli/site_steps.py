@@ -137,6 +137,16 @@ def refuse_lost_data() -> None:
 
 
 @steps.command
+def refuse_two_servers() -> None:
+    """Refuse to choose a snapshot if two servers have kept backing up the site."""
+    from photo_pipeline.cli.environment import run_async
+    from photo_pipeline.tools.backup.repository import Repository
+    from photo_pipeline.tools.site import lost_data
+
+    run_async(lost_data.refuse_two_servers(Repository.from_environment()))
+
+
+@steps.command
 def has_backed_up_storage() -> int:
     """Succeed if the photo storage is still the one of the latest snapshot."""
     from photo_pipeline.cli.environment import run_async, set_up

@@ -16,6 +16,9 @@ from photo_pipeline.text.user_input import clean, read_text
 BACKUP_FILE: Final = "backup.env"
 """The file beside the settings file. It is separate, so that no role needs its secrets."""
 REPOSITORY: Final = "RESTIC_REPOSITORY"
+BACKUP_PHOTOS: Final = "BACKUP_PHOTOS"
+"""Names a folder for a copy of the bucket, or has the value ELSEWHERE."""
+ELSEWHERE: Final = "elsewhere"
 
 _REPOSITORIES: Final = (REPOSITORY, "RESTIC_REPOSITORY_FILE")
 _PASSWORDS: Final = ("RESTIC_PASSWORD", "RESTIC_PASSWORD_FILE", "RESTIC_PASSWORD_COMMAND")

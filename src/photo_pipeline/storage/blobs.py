@@ -6,7 +6,7 @@ from contextlib import AbstractAsyncContextManager, aclosing, suppress
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import PurePosixPath
-from typing import BinaryIO, Final, Protocol, TypeVar
+from typing import BinaryIO, Final, NamedTuple, Protocol, TypeVar
 
 from photo_pipeline.domain.photo import OriginalFile, Photo, new_photo_id
 from photo_pipeline.domain.pictures.on_demand import SizedPicture
@@ -51,6 +51,13 @@ class Written:
 
     size: int
     sha256: str
+
+
+class FileStamp(NamedTuple):
+    """The size and the Unix time of a file, which show whether a copy is up to date."""
+
+    size: int
+    modified_s: int
 
 
 class Upload(Protocol):

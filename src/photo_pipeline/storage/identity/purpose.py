@@ -23,7 +23,8 @@ PHOTOS: Final = Purpose(
     original=attrgetter("original"),
     one_per_url=False,
     remedy="mount the missing volume, or set PHOTO_STORAGE_URL to the same for all roles",
-    if_lost="; if the photos are lost for good, run `photo-pipeline use-storage`",
+    if_lost="; to refill it from the backup, run `photo-pipeline recover --missing-files`; "
+    "if the photos are lost for good, run `photo-pipeline use-storage`",
 )
 ARCHIVE: Final = Purpose(
     original=archived_original_key,

@@ -26,6 +26,7 @@ from photo_pipeline.storage.blobs import (
     SHARED_FOLDERS,
     UPLOAD_PARTS,
     Fetched,
+    FileStamp,
     checked_key,
     without_sizes,
 )
@@ -292,6 +293,16 @@ class S3Blobs:
             entries = [each async for page in pages for each in page]
         entries.sort(key=lambda each: (each["last_modified"], each["path"]))
         return {each["path"]: each["size"] for each in entries}
+
+    async def stamps_under(self, prefix: str) -> dict[str, FileStamp]:
+        """Return the size and the time of each blob in the folder *prefix*."""
+        stamps = {}
+        with s3_errors(prefix):
+            async for page in obstore.list(self._store, checked_key(prefix), chunk_size=PAGE):
+                for entry in page:
+                    modified_s = int(entry["last_modified"].timestamp())
+                    stamps[entry["path"]] = FileStamp(entry["size"], modified_s)
+        return stamps
 
     async def aged(
         self, shard: str, before: datetime, after: str = ""

@@ -1,7 +1,4 @@
-"""Copy the files of a snapshot into a bucket that lacks them.
-
-A snapshot has photos only if the site kept them in a folder at that time.
-"""
+"""Copy the files of a snapshot into a bucket that lacks them."""
 
 import asyncio
 from collections.abc import Sequence

@@ -10,9 +10,11 @@ import math
 import os
 import re
 import shutil
-from collections.abc import Mapping, Sequence
+import tempfile
+import time
+from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from itertools import takewhile
 from pathlib import Path
 from typing import IO, Any, Final
@@ -50,6 +52,8 @@ OPEN_TIMEOUT_S: Final = 120.0  # restic would try to reach an unavailable server
 CHECK_TIMEOUT_S: Final = 30.0  # the same limit while somebody waits at a terminal
 UNREAD_FILES: Final = 3  # the exit status of a backup that could not read some files
 MAX_PASSES: Final = 3  # of a backup that keeps missing an original
+MAX_OVERLAP: Final = timedelta(days=1)  # after a move, the old server may make one more backup
+LOCK_RETRY_INTERVAL_S: Final = 10.0
 CHECKED_SAMPLE: Final = "200M"
 """How much data a check reads. restic turns this into a number of random files, whose sizes differ,
 so it is well below the limit of 500 MB."""
@@ -58,6 +62,7 @@ _STORAGE_TAG: Final = "storage="
 _GENERATION_TAG: Final = "generation="
 _NO_PHOTOS_TAG: Final = "photos=none"
 _NOT_REMOVED: Final = "unable to remove"  # restic may print this, and end with status 0
+_LOCKED: Final = "repository is already locked"
 _RETRY: Final = "retrying after"
 _RETRY_PREFIX: Final = re.compile(rf".*{_RETRY} \S+ ")
 _SUBPROCESS_PREFIXES: Final = ("subprocess ", "rclone: ")
@@ -131,6 +136,21 @@ def superseding_snapshot(
     return latest if latest.generation and latest.generation.supersedes(own) else None
 
 
+def rival_snapshot(snapshots: Sequence[BackupSnapshot]) -> BackupSnapshot | None:
+    """Return the newest snapshot of a superseded server, if that server has kept running.
+
+    Either it or the server of the latest snapshot may then be the live site.
+    """
+    if not snapshots:
+        return None
+    latest = latest_snapshot(snapshots)
+    first = next(each for each in snapshots if each.generation == latest.generation)
+    earlier = [each for each in snapshots if _generation_number(each) < _generation_number(latest)]
+    if earlier and earlier[-1].time - first.time > MAX_OVERLAP:
+        return earlier[-1]
+    return None
+
+
 @dataclass(frozen=True, slots=True)
 class BackupSummary:
     """The id of a new snapshot, the size of its files, and how much of that was new."""
@@ -150,6 +170,7 @@ class Repository:
     environment: Mapping[str, str]
     options: Sequence[str] = ()
     open_timeout_s: float = OPEN_TIMEOUT_S
+    lock_timeout_s: float = 0.0  # how long a new snapshot waits for another command's lock
 
     @classmethod
     def from_environment(cls) -> "Repository":
@@ -322,9 +343,16 @@ class Repository:
 
         command = [self.program, "backup", "--json", *options, *exclusions, "."]
         environment = {**self.environment, "PWD": str(folder)}
-        result = await run_program(
-            command, environment=environment, folder=folder, on_output=on_output
-        )
+        deadline = time.monotonic() + self.lock_timeout_s  # restic 0.14 lacks --retry-lock
+        while True:
+            result = await run_program(
+                command, environment=environment, folder=folder, on_output=on_output
+            )
+            is_locked = result.status and any(_LOCKED in line for line in result.errors)
+            if not is_locked or time.monotonic() >= deadline:
+                break
+            show("  waiting for another command's lock on the repository")
+            await asyncio.sleep(LOCK_RETRY_INTERVAL_S)
         vanished = []
         if result.status == UNREAD_FILES:
             vanished = _vanished_files(result, folder)
@@ -368,10 +396,27 @@ class Repository:
         lines = await self._run("ls", "--no-lock", "--json", snapshot.id, "/")
         return sum(node.get("size", 0) for node in map(_parse, lines) if node.get("name") == name)
 
+    async def files(self, snapshot: BackupSnapshot) -> AsyncIterator[tuple[str, int]]:
+        """Yield the relative path and the size of each file of *snapshot*, folder by folder."""
+        with tempfile.TemporaryFile() as listing:  # it may be too large for memory
+            await self._run("ls", "--no-lock", "--json", snapshot.id, output=listing)
+            listing.seek(0)
+            for line in listing:
+                node = _parse(line.decode())
+                if node.get("type") == "file":
+                    yield node["path"].removeprefix("/"), node.get("size", 0)
+
     async def restore(self, snapshot: BackupSnapshot, target: Path, filters: Sequence[str]) -> None:
         """Write the files of *snapshot* that pass restic's *filters* into *target*."""
         # Without a lock, so that the lock of a lost machine does not delay its restore.
         await self._run("restore", "--no-lock", f"--target={target}", *filters, snapshot.id)
+
+    async def restore_files(
+        self, snapshot: BackupSnapshot, target: Path, paths: Iterable[str]
+    ) -> None:
+        """Write those of the relative *paths* that *snapshot* has into *target*."""
+        filters = [f"--include={_escaped(Path('/', path))}" for path in paths]
+        await self.restore(snapshot, target, filters)
 
     async def write_tar(self, snapshot: BackupSnapshot, file: IO[bytes]) -> None:
         """Write all files of *snapshot* to *file*, as a tar archive."""

@@ -7,6 +7,7 @@ import asyncio
 import os
 import shutil
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import aclosing
 from pathlib import Path
 from typing import Final, Never
 
@@ -46,8 +47,10 @@ from photo_pipeline.tools.backup.repository import (
     BackupSnapshot,
     Repository,
     latest_snapshot,
+    rival_snapshot,
 )
 from photo_pipeline.tools.backup.running_site import require_no_running_site
+from photo_pipeline.tools.backup.snapshot_files import download, lacking_files
 from photo_pipeline.tools.verify.run import NOTHING_TO_CHECK, verify
 
 _IF_STORAGE_WAS_LOST: Final = (
@@ -67,6 +70,8 @@ _ROOM_FOR_A_PART: Final = 1 / 8  # of the snapshot's size; twice the usual size 
 async def list_snapshots() -> int:
     snapshots = await Repository.from_environment().snapshots()
     lines = [_describe(each) for each in snapshots] or ["the repository has no snapshot"]
+    if two_servers := describe_two_servers(snapshots):
+        lines.append(two_servers)
     print("\n".join([*lines, "nothing was changed"]))  # noqa: T201  # the result
     return 0
 
@@ -74,6 +79,18 @@ async def list_snapshots() -> int:
 def _describe(snapshot: BackupSnapshot) -> str:
     note = "" if snapshot.has_photos else ", without photos"
     return f"snapshot {snapshot}{note}"
+
+
+def describe_two_servers(snapshots: Sequence[BackupSnapshot]) -> str | None:
+    """Name each server's newest snapshot, if ``latest`` may be that of a mere rehearsal."""
+    rival = rival_snapshot(snapshots)
+    if rival is None:
+        return None
+    return (
+        f"two servers have kept backing up this site. The earlier one has made snapshot {rival}. "
+        f"The later one has restored the site, and has made snapshot {latest_snapshot(snapshots)}, "
+        f"which counts as {LATEST}"
+    )
 
 
 async def restore(
@@ -91,6 +108,9 @@ async def restore(
     mongorestore = await find_mongo_tool("mongorestore")
     snapshots = await repository.snapshots()
     snapshot = _choose(snapshots, snapshot_id)
+    two_servers = describe_two_servers(snapshots)
+    if two_servers and snapshot_id.strip().lower() == LATEST:
+        show(f"warning: {two_servers}. If that was only a rehearsal, restore the other snapshot")
     has_problems = await restore_snapshot(
         settings,
         repository,
@@ -142,10 +162,12 @@ async def restore_snapshot(
                 await marker.create()
             try:
                 shutil.rmtree(folder / STAGING, ignore_errors=True)  # of a killed restore
-                if restores_photos:
-                    await _restore_files(repository, snapshot, folder, bucket)
-                else:
+                if not restores_photos:
                     await restore_dump(repository, snapshot, folder)
+                elif bucket and await _is_own_storage(snapshot, bucket):
+                    await _restore_lacking_files(repository, snapshot, folder, bucket)
+                else:
+                    await _restore_files(repository, snapshot, folder, bucket)
                 _require_dump(snapshot, folder)
             except BaseException:
                 if unfinished is None:  # the database is as it was, so the roles may use it
@@ -187,19 +209,26 @@ def _choose(snapshots: Sequence[BackupSnapshot], snapshot_id: str) -> BackupSnap
     return matches[0]
 
 
+def _marker_of(snapshot: BackupSnapshot) -> str:
+    return key_of(snapshot.storage_id or "unknown")
+
+
+async def _is_own_storage(snapshot: BackupSnapshot, blobs: Blobs) -> bool:
+    return await blobs.size(_marker_of(snapshot)) is not None
+
+
 async def _require_own_storage(snapshot: BackupSnapshot, blobs: Blobs, url: str) -> None:
     """Raise BackupError unless *blobs* is the storage that belongs to the snapshot's database."""
-    marker = key_of(snapshot.storage_id or "unknown")
-    if await blobs.size(marker) is not None:
+    if await _is_own_storage(snapshot, blobs):
         return
     if snapshot.has_photos:
         cause = "--database-only restores no photos"
         remedy = "leave out that option"
     else:
         cause = f"snapshot {snapshot} has no photos"
-        remedy = "first restore your copy of the bucket"
+        remedy = "first restore your copy of the bucket, or name a snapshot that has photos"
     raise BackupError(
-        f"{cause}, and {url} is not the snapshot's storage: it lacks {marker}. "
+        f"{cause}, and {url} is not the snapshot's storage: it lacks {_marker_of(snapshot)}. "
         f"Correct PHOTO_STORAGE_URL, or {remedy}; nothing was changed"
     )
 
@@ -252,6 +281,18 @@ async def _restore_files(
     finally:
         shutil.rmtree(staging, ignore_errors=True)
     await asyncio.to_thread(os.sync)
+
+
+async def _restore_lacking_files(
+    repository: Repository, snapshot: BackupSnapshot, folder: Path, bucket: Blobs
+) -> None:
+    """Do what ``_restore_files`` does, but download no file that *bucket* has."""
+    await restore_dump(repository, snapshot, folder)
+    show("looking for files that the bucket lacks")
+    files = lacking_files(repository, snapshot, bucket)
+    async with aclosing(download(repository, snapshot, files, folder)) as batches:
+        async for staging in batches:
+            await fill_bucket(staging, bucket)
 
 
 async def _put_in_place(staging: Path, folder: Path, bucket: Blobs | None) -> None:

@@ -2,8 +2,9 @@
 
 import os
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
-from typing import Final, TextIO
+from typing import Final, Never, TextIO
 
 from yarl import URL
 
@@ -14,47 +15,43 @@ from photo_pipeline.errors import (
     SettingsError,
     reading_setting,
 )
-from photo_pipeline.roles.storages import storage_identity
 from photo_pipeline.settings import Settings
 from photo_pipeline.settings.restic import (
     BACKUP_FILE,
     overrides_saved_password,
     unexpanded_variables,
 )
-from photo_pipeline.storage.backends import local_folder, open_blobs
+from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.identity.generation import Generation, Generations
-from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.installation.backups import (
     WITHOUT_PHOTOS,
-    data_bytes,
     latest_backup,
     record_backup,
     record_problem,
 )
 from photo_pipeline.text.user_input import parse_seconds
-from photo_pipeline.tools.backup.database_dump import dump_database, find_mongo_tool
-from photo_pipeline.tools.backup.folder import (
-    DUMP,
-    NOT_BACKED_UP,
-    NOT_RESTORED,
-    create_takedowns_folder,
-    only_command,
-    require_space,
-    working_folder,
-)
+from photo_pipeline.tools.backup.bucket_copy import LostOriginal
+from photo_pipeline.tools.backup.copy_folder import CopySetting, note_copies
+from photo_pipeline.tools.backup.database_dump import find_mongo_tool
+from photo_pipeline.tools.backup.folder import only_command, working_folder
 from photo_pipeline.tools.backup.heartbeat import send_heartbeat
 from photo_pipeline.tools.backup.programs import format_size, show
 from photo_pipeline.tools.backup.repository import (
     HOST,
+    LATEST,
     SITE_HOST,
     BackupSnapshot,
     BackupSummary,
     Repository,
+    rival_snapshot,
     superseding_snapshot,
 )
 from photo_pipeline.tools.backup.site_files import SiteBackup, back_up_site
+from photo_pipeline.tools.backup.snapshot import SnapshotSource, verified_storage_id
+from photo_pipeline.tools.check.backups import further_warnings, how_to_copy_bucket
 
+OTHER_SERVER_TIMEOUT_S: Final = 3600.0
 MIN_KEEP_S: Final = 3600  # restic counts in hours
 TROUBLESHOOTING: Final = "https://restic.readthedocs.io/en/stable/077_troubleshooting.html"
 
@@ -77,92 +74,121 @@ async def back_up(
 ) -> int:
     """Make and check a snapshot, remove those that are *keep_s* older; return the exit status.
 
-    With *take_over*, supersede a later restore that has made backups, instead of refusing.
+    With *take_over*, supersede another server that makes backups of this site.
     """
-    store = settings.store
-    has_photos = local_folder(store.storage_url) is not None
-    folder = working_folder(store.storage_url)
+    url = settings.store.storage_url
+    folder = working_folder(url)
     repository = Repository.from_environment()
     if repository.folder and repository.folder.is_relative_to(folder):
         raise SettingsError("RESTIC_REPOSITORY is in the photo storage; choose another place")
+    copy_setting = CopySetting.read(settings, repository)
     mongodump = await find_mongo_tool("mongodump")
-    async with open_database(store.mongo_url) as database:
-        storage_id = await _verified_storage_id(store.storage_url, database)
+    async with open_database(settings.store.mongo_url) as database:
+        storage_id = await verified_storage_id(url, database)
+        source = SnapshotSource(
+            settings=settings,
+            database=database,
+            storage_id=storage_id,
+            copy=copy_setting.copy_of(storage_id),
+            mongodump=mongodump,
+        )
         with only_command(folder) as lock:
             show("opening the repository")
             snapshots = await _open_repository(repository, database, storage_id)
-            generations = Generations(open_blobs(store.storage_url), database)
-            own_generation = await generations.current()
-            generation = await choose_generation(
-                own_generation, snapshots, database, take_over=take_over
-            )
             await _unlock_repository(repository, lock)
+            copies = await note_copies(copy_setting, storage_id, database)
+            generations = Generations(open_blobs(url), database)
+            own_generation = await generations.current()
+            later = superseding_snapshot(snapshots, own_generation)
+            if later and not take_over:
+                await fail_as_superseded(source, repository, own_generation, later)
+            rival = rival_snapshot(snapshots)
+            generation = own_generation
+            if take_over and (later or rival):
+                generation = Generation.after([generation, *(one.generation for one in snapshots)])
+                rival = None
+            rival_name = str(rival) if rival else None
             for warning in _warnings(repository, folder):
                 show(f"warning: {warning}")
+            for finding in further_warnings(copies, rival_name):
+                show(f"warning: {finding.text}; {finding.remedy}")
             began_at = utc_now()
 
             # This comes first, so that restic's own "latest" is the snapshot with the database.
             show("copying the site's files")
             site = await back_up_site(settings, repository)
 
-            show("dumping the database")
-            require_space(folder, await data_bytes(database), "the dump of the database")
-            (folder / DUMP).touch(mode=0o600)
-            await dump_database(mongodump, store.mongo_url, folder / DUMP)
-
-            show("copying the dump and the photos" if has_photos else "copying the dump")
-            if has_photos:
-                create_takedowns_folder(folder)
-            summary = await repository.back_up(
-                folder,
-                excluded=(*NOT_BACKED_UP, NOT_RESTORED),
-                database=database.name,
-                storage_id=storage_id,
-                has_photos=has_photos,
-                generation=generation,
-            )
+            snapshot = await source.back_up(repository, generation)
             if generation != own_generation:  # only now, so that a failed attempt changes nothing
-                await _verified_storage_id(store.storage_url, database)  # a restore may have begun
+                await verified_storage_id(url, database)  # a restore may have begun
                 await generations.begin(generation)
-            (folder / DUMP).unlink()
 
             show("checking the repository")
             await _check_repository(repository, database)
-            await record_backup(database, began_at, repository.location_hash, has_photos=has_photos)
-            _print_result(summary, repository, site, has_photos=has_photos)
-            if site.error:
-                show(site.error)
-                await record_problem(database, "it lacks some of the site's files")
+            await record_backup(
+                database,
+                began_at,
+                repository.location_hash,
+                has_photos=source.has_photos,
+                rival_snapshot=rival_name,
+            )
+            _print_result(snapshot.summary, repository, site, source, copy_setting)
+            await _report_problems(site, snapshot.lost, database)
 
-            if keep_s is not None:
+            # An old snapshot may have the last copy of a lost original.
+            if keep_s is not None and all(each.has_copy for each in snapshot.lost):
                 show("removing old snapshots")
                 # An incomplete snapshot of the site must not make the whole ones expire.
                 hosts = [HOST] if site.error else [HOST, SITE_HOST]
                 await _remove_old_snapshots(repository, keep_s, hosts)
-    if site.error:
+    if site.error or snapshot.lost:
         return 1
     if heartbeat_url:
         await send_heartbeat(heartbeat_url)
     return 0
 
 
-async def choose_generation(
-    own: Generation, snapshots: Sequence[BackupSnapshot], database: Database, *, take_over: bool
-) -> Generation:
-    """Return the generation for a new snapshot; raise BackupError if *own* is superseded."""
-    later = superseding_snapshot(snapshots, own)
-    if later is None:
-        return own
-    if take_over:
-        return Generation.after(each.generation for each in snapshots)
+async def fail_as_superseded(
+    source: SnapshotSource, repository: Repository, own: Generation, later: BackupSnapshot
+) -> Never:
+    """Raise BackupError, but first make a snapshot, because this may still be the live site."""
     problem = (
         f"another server has restored this site, and has made snapshot {later}. If that was only "
-        "a rehearsal, resume the backups here with photo-pipeline backup --take-over. If the site "
-        "has moved, shut down this server, or bring the site back with photo-pipeline recover "
-        "--take-over"
+        "a rehearsal, shut down that server, and resume the backups here with photo-pipeline "
+        "backup --take-over. If the site has moved, shut down this server, or bring the site back "
+        "with photo-pipeline recover --take-over"
     )
-    await record_problem(database, f"backups are refused, because {problem}")
-    raise BackupError(f"no backup was made, because {problem}")
+    if later.generation and later.generation.number == own.number:  # it would become the latest
+        await record_problem(source.database, f"backups are refused, because {problem}")
+        raise BackupError(f"no backup was made, because {problem}")
+    await record_problem(source.database, f"later backups do not count, because {problem}")
+    # Both servers back up at the same time of day, and the other one locks while it prunes.
+    patient = replace(repository, lock_timeout_s=OTHER_SERVER_TIMEOUT_S)
+    snapshot = await source.back_up(patient, own)
+    raise BackupError(
+        f"snapshot {snapshot.summary.snapshot_id} has this server's data, but does not count as "
+        f"{LATEST}, because {problem}"
+    )
+
+
+async def _report_problems(
+    site: SiteBackup, lost: Sequence[LostOriginal], database: Database
+) -> None:
+    problems = []
+    if site.error:
+        show(site.error)
+        problems.append("it lacks some of the site's files")
+    if lost:
+        problem = (
+            f"the bucket has lost originals ({len(lost):,}); "
+            "bring them back with photo-pipeline recover --missing-files, and back up again"
+        )
+        show(f"error: {problem}")
+        problems.append(problem)
+    if not all(each.has_copy for each in lost):
+        show("If that command finds an original in no snapshot, delete its photo")
+    if problems:
+        await record_problem(database, ", and ".join(problems))
 
 
 def _warnings(repository: Repository, folder: Path) -> Iterator[str]:
@@ -179,7 +205,11 @@ def _warnings(repository: Repository, folder: Path) -> Iterator[str]:
 
 
 def _print_result(
-    summary: BackupSummary, repository: Repository, site: SiteBackup, *, has_photos: bool
+    summary: BackupSummary,
+    repository: Repository,
+    site: SiteBackup,
+    source: SnapshotSource,
+    copy_setting: CopySetting,
 ) -> None:
     total = format_size(summary.total_bytes)
     added = format_size(summary.added_bytes)
@@ -189,8 +219,10 @@ def _print_result(
         f"repository: {repository.name}",
         f"site: {site.description}",
     ]
-    if not has_photos:
+    if copy_setting.is_elsewhere:
         lines.append(WITHOUT_PHOTOS)
+    elif not source.has_photos:
+        lines.append(f"{WITHOUT_PHOTOS}; {how_to_copy_bucket()}")
     print("\n".join(lines), flush=True)  # noqa: T201  # the result
 
 
@@ -213,20 +245,6 @@ async def _remove_old_snapshots(repository: Repository, keep_s: float, hosts: li
             f"{error.message}\nThe new snapshot is complete, but old snapshots or their data "
             "remain, which may have erased photos; see docs/operations/backup.md#old-snapshots"
         ) from None
-
-
-async def _verified_storage_id(url: str, database: Database) -> str:
-    """Return the storage's id; raise an error unless database and storage make a whole site."""
-    identity = storage_identity(url, PHOTOS, database)
-    if problem := await identity.find_mismatch(may_claim=False):
-        raise problem.error(str(problem))
-    record = await identity.records.find()
-    if record is None:
-        raise BackupError(
-            f"there is nothing to back up, because no role has used the database {database.name}; "
-            "check PHOTO_MONGO_URL"
-        )
-    return record.id
 
 
 async def _open_repository(

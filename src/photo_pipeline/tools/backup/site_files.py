@@ -27,7 +27,7 @@ class SiteBackup:
 
 async def back_up_site(settings: Settings, repository: Repository) -> SiteBackup:
     """Make a snapshot of the site's folder, if there is one."""
-    site = _site_folder(settings)
+    site = site_folder_of(settings)
     if site is None:
         return SiteBackup(
             "your settings, presets and keys are not in the backup; "
@@ -81,7 +81,7 @@ def _unpack(archive: IO[bytes], target: Path) -> None:
         tar.extractall(target, filter=as_own_file)  # noqa: S202  # the filter checks the paths
 
 
-def _site_folder(settings: Settings) -> Path | None:
+def site_folder_of(settings: Settings) -> Path | None:
     # Compose passes the settings as variables, so only the presets file leads to the folder.
     presets_file = settings.process.presets_file
     if presets_file is None:

@@ -69,7 +69,7 @@ async def take_over(
             status = await _take_storage(generations, recover)
         else:
             status = await back_up(settings, keep_s=None, take_over=True)
-            show("stop the other server yourself: its backups are refused, but its roles still run")
+            show("stop the other server yourself: its backups fail, but its roles still run")
     ending = ", with the problems above" if status else ""
     print(f"this server has taken over the site{ending}; you can start the roles")  # noqa: T201
     return status

@@ -11,15 +11,10 @@ from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.names import DEFAULT_PRESET
 from photo_pipeline.domain.presets.stored import WATERMARK_TEXT
-from photo_pipeline.errors import StoreUnavailableError, reading_setting
+from photo_pipeline.errors import reading_setting
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import AccessSettings, Settings, StoreSettings
-from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.settings.safeguards import LATEST, release_of
-from photo_pipeline.storage.backends import local_folder
-from photo_pipeline.storage.mongo.client import open_database
-from photo_pipeline.storage.mongo.installation.backups import latest_backup
-from photo_pipeline.storage.mongo.installation.state import archives_in_use
 from photo_pipeline.tools.check.finding import Finding, ok, warning
 
 
@@ -104,34 +99,3 @@ async def check_trash(store: StoreSettings) -> Finding:
         "there is none, so deletions are final",
         "set PHOTO_TRASH_S to a time such as 7d, or to 0 if you want no trash",
     )
-
-
-async def check_backup(settings: Settings) -> Finding:
-    store = settings.store
-    remedy = "run photo-pipeline backup every day; this check cannot see other backup tools"
-    try:
-        async with open_database(store.mongo_url) as database:
-            latest = await latest_backup(database)
-            archives = await archives_in_use(database)  # only its own role may have the setting
-    except StoreUnavailableError:
-        return warning("unknown, because MongoDB is unavailable", "")
-    if latest is None:
-        return warning("photo-pipeline backup has never succeeded", remedy)
-    if latest.problem:
-        return warning(str(latest), "run photo-pipeline backup, and read its errors")
-    if latest.is_overdue:
-        return warning(str(latest), remedy)
-    if settings.archive.archive_url:
-        archives.append(settings.archive.archive_url)
-    has_copy = any(_bucket_of(url) != _bucket_of(store.storage_url) for url in archives)
-    if not latest.has_photos and not has_copy:
-        return warning(str(latest), "keep an archive in another place, or copy the bucket yourself")
-    return ok(str(latest))
-
-
-def _bucket_of(url: str) -> tuple[str | None, str] | None:
-    """Return the server and the name of the bucket, or None for a folder."""
-    if local_folder(url):
-        return None
-    parsed = S3Url.parse(url)
-    return parsed.endpoint, parsed.bucket

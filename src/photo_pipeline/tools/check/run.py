@@ -22,6 +22,7 @@ from photo_pipeline.settings import Settings, setting_sources
 from photo_pipeline.subscribers import load
 from photo_pipeline.tools.check import own_presets, processing, public_site
 from photo_pipeline.tools.check.access import check_access, check_probes
+from photo_pipeline.tools.check.backups import check_backup
 from photo_pipeline.tools.check.finding import Check, Finding, Severity, failed, warning
 from photo_pipeline.tools.check.report import CheckReport
 from photo_pipeline.tools.check.running import running_findings
@@ -106,7 +107,7 @@ def _api_checks(settings: Settings) -> Iterator[tuple[str, Check]]:
             yield "gate", partial(public_site.check_gate, settings)
             yield "caching", partial(public_site.check_caching, settings)
         yield "trash", partial(public_site.check_trash, settings.store)
-        yield "backup", partial(public_site.check_backup, settings)
+        yield "backup", partial(check_backup, settings)
 
 
 def _model_checks(settings: Settings) -> Iterator[tuple[str, Check]]:

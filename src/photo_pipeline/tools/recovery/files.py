@@ -129,16 +129,16 @@ async def _incomplete_keys(photo: Photo, blobs: Blobs) -> set[str]:
 
 async def _copy_original(photo: Photo, archive: Blobs, blobs: Blobs) -> bool:
     source = archived_original_key(photo)
-    return await copy_from_archive(archive, source, blobs, photo.original, photo.sha256)
+    return await copy_blob(archive, source, blobs, photo.original, photo.sha256)
 
 
-async def copy_from_archive(
-    archive: Blobs, source: str, blobs: Blobs, target: str, sha256: str | None
+async def copy_blob(
+    origin: Blobs, source: str, blobs: Blobs, target: str, sha256: str | None
 ) -> bool:
     """Copy a file; return False if it is missing, or has another checksum than *sha256*."""
     async with blobs.upload() as upload:
         try:
-            async with aclosing(archive.stream(source)) as chunks:
+            async with aclosing(origin.stream(source)) as chunks:
                 async for chunk in chunks:
                     await upload.write(chunk)
         except MissingBlobError:

@@ -15,7 +15,7 @@ from photo_pipeline.errors import BadInputError
 from photo_pipeline.storage.blobs import Blobs, archived_originals, photo_prefixes
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.storage.takedown_files import with_details
-from photo_pipeline.tools.recovery.files import copy_from_archive, read_original
+from photo_pipeline.tools.recovery.files import copy_blob, read_original
 
 _ABOUT_ONE_FILE: Final = (TakedownKind.REPLACED, TakedownKind.EDITED, TakedownKind.APPROVED)
 
@@ -36,7 +36,7 @@ class ReplacementFiles:
         if self.archive and not await blobs.keys_under(folder):
             for source in await self.archive.keys_under(archived_originals(photo, subfolder)):
                 target = f"{folder}/{PurePosixPath(source).name}"
-                await copy_from_archive(self.archive, source, blobs, target, sha256=None)
+                await copy_blob(self.archive, source, blobs, target, sha256=None)
         return await self._read_file(folder)
 
     async def files_before(self, photo: Photo, last: Takedown) -> list[OriginalFile]:

@@ -54,6 +54,7 @@ _PASSWORD_BYTES: Final = 24
 _HEARTBEAT_COMMENT: Final = "Each successful backup requests this URL."
 _REPORT: Final = UNFINISHED / "install"
 _RESTORE: Final = UNFINISHED / "restore"
+_LOST_STORAGE: Final = UNFINISHED / "lost-storage"  # the storage lacked its marker before a restore
 
 
 def install(
@@ -269,12 +270,16 @@ def steps_after_restore() -> str:
     settings = EnvFile.read(SETTINGS)
     options = chosen_files(settings)
     steps = [f"Delete the keys from {SITE}/keys that you have revoked since the backup."]
-    if not is_elsewhere(settings.get(STORAGE_URL)):
+    if _LOST_STORAGE.exists() or not is_elsewhere(settings.get(STORAGE_URL)):
         steps.append("Ban, reject, hide, cover and delete again whatever you did after the backup.")
     if CADDY not in options:
         steps.append(f"Set up your proxy again, or add caddy to {OPTIONS} in {SETTINGS}.")
     if NIGHTLY not in options:
         steps.append(f"Add nightly to {OPTIONS} in {SETTINGS}, or this server makes no backups.")
+    steps.append(
+        "Stop here if you have only tried the restore, because this server's backups would "
+        "supersede those of the live site."
+    )
     steps.append("Publish the site with: ./photo-pipeline up")
     steps.append("Back it up with: ./photo-pipeline backup")
     numbered = (f"  {number}. {step}" for number, step in enumerate(steps, start=1))

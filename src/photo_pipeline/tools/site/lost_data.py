@@ -9,7 +9,9 @@ from photo_pipeline.storage.identity.notes import key_of
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
 from photo_pipeline.tools.backup.repository import Repository, latest_snapshot
-from photo_pipeline.tools.site.clone import BACKUP_SETTINGS, note
+from photo_pipeline.tools.backup.restore import describe_two_servers
+from photo_pipeline.tools.site.clone import BACKUP_SETTINGS, SETTINGS, SITE, note
+from photo_pipeline.tools.site.compose_files import STORAGE_URL
 
 
 async def is_database_unused(store: StoreSettings) -> bool:
@@ -25,6 +27,16 @@ async def is_storage_lost(storage_url: str, repository: Repository) -> bool:
     if storage_id is None:
         return False
     return await open_blobs(storage_url).size(key_of(storage_id)) is None
+
+
+async def refuse_two_servers(repository: Repository) -> None:
+    """Raise BackupError if only the operator can know which server was the live site."""
+    if two_servers := describe_two_servers(await repository.snapshots()):
+        raise BackupError(
+            f"{two_servers}\nNo data was restored. Repeat the command with --snapshot and the id "
+            f"of the live site's snapshot. The files in {SITE} are those of the later server, so "
+            f"for the earlier one, first correct {SETTINGS}, above all {STORAGE_URL}"
+        )
 
 
 async def refuse_if_backed_up(environment: Mapping[str, str]) -> None:

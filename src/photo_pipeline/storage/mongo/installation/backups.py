@@ -1,7 +1,7 @@
 """Record the latest backup, and prepare the database for a restore."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -13,15 +13,13 @@ from photo_pipeline.storage.mongo.client import Database, find_one, mongo_errors
 OVERDUE: Final = timedelta(hours=48)  # a daily backup may fail once
 COLLECTION_TIMEOUT_S: Final = 600.0  # to drop or count a collection with millions of photos
 
-WITHOUT_PHOTOS: Final = (
-    "the photos are in S3, and not in this snapshot; "
-    "to copy the bucket, see docs/operations/backup-tools.md#back-up"
-)
+WITHOUT_PHOTOS: Final = "the photos are in S3, and not in this snapshot"
 
 RESTORE_COLLECTION: Final = "unfinished_restore"
 """The only collection that a restore neither drops nor loads."""
 
 _ID: Final = "backup"
+_COPIES_ID: Final = "bucket copies"
 _RESTORE_ID: Final = "restore"
 
 
@@ -33,6 +31,7 @@ class LatestBackup:
     repositories: Sequence[str]
     has_photos: bool = True
     problem: str | None = None  # why it may not restore the whole site
+    rival_snapshot: str | None = None  # of a superseded server that still runs
 
     @property
     def is_overdue(self) -> bool:
@@ -51,6 +50,15 @@ class LatestBackup:
         return text
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BucketCopies:
+    """The copies of the bucket that the latest backup has found. No role can see their folders."""
+
+    current: str | None = None
+    outdated: Sequence[str] = ()  # no backup updates these folders, so no erasure reaches them
+    is_elsewhere: bool = False  # the operator copies the bucket
+
+
 async def latest_backup(database: Database) -> LatestBackup | None:
     found = await find_one(database["installation"], {"_id": _ID})
     if found is None:
@@ -60,16 +68,20 @@ async def latest_backup(database: Database) -> LatestBackup | None:
         repositories=found["repositories"],
         has_photos=found.get("has_photos", True),
         problem=found.get("problem"),
+        rival_snapshot=found.get("rival_snapshot"),
     )
 
 
 async def record_backup(
-    database: Database, at: datetime, repository_hash: str, *, has_photos: bool = True
+    database: Database,
+    at: datetime,
+    repository_hash: str,
+    *,
+    has_photos: bool = True,
+    rival_snapshot: str | None = None,
 ) -> None:
-    update = {
-        "$set": {"at": at, "has_photos": has_photos, "problem": None},
-        "$addToSet": {"repositories": repository_hash},
-    }
+    fields = {"at": at, "has_photos": has_photos, "problem": None, "rival_snapshot": rival_snapshot}
+    update = {"$set": fields, "$addToSet": {"repositories": repository_hash}}
     await upsert(database["installation"], _ID, update)
 
 
@@ -77,6 +89,19 @@ async def record_problem(database: Database, problem: str) -> None:
     """Note a *problem* of the latest backup, if there is one, until the next backup succeeds."""
     with mongo_errors():
         await database["installation"].update_one({"_id": _ID}, {"$set": {"problem": problem}})
+
+
+async def bucket_copies(database: Database) -> BucketCopies:
+    found = await find_one(database["installation"], {"_id": _COPIES_ID})
+    if found is None:
+        return BucketCopies()
+    return BucketCopies(
+        current=found["current"], outdated=found["outdated"], is_elsewhere=found["is_elsewhere"]
+    )
+
+
+async def record_bucket_copies(database: Database, copies: BucketCopies) -> None:
+    await upsert(database["installation"], _COPIES_ID, {"$set": asdict(copies)})
 
 
 async def data_bytes(database: Database) -> int:
