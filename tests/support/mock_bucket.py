@@ -33,6 +33,8 @@ class MockBucket:
         self._objects: dict[str, _Object] = {}
         self.requests: Counter[str] = Counter()
         self.before_write: Callable[[], object] = lambda: None
+        self.before_read: Callable[[str], object] = lambda _key: None
+        self.fetched: list[str] = []
         self.app = web.Application()
         self.app.router.add_route("*", f"/{BUCKET}{{key:.*}}", self._respond)
 
@@ -42,6 +44,10 @@ class MockBucket:
 
     def put(self, key: str, data: bytes) -> None:
         self._objects[key] = _Object(data)
+
+    def remove(self, *keys: str) -> None:
+        for key in keys:
+            del self._objects[key]
 
     async def _respond(self, request: web.Request) -> web.Response:
         key = request.match_info["key"].lstrip("/")
@@ -56,6 +62,9 @@ class MockBucket:
         if request.method == "DELETE":
             self._objects.pop(key, None)
             return web.Response(status=204)
+        if request.method == "GET":
+            self.before_read(key)
+            self.fetched.append(key)
         if found := self._objects.get(key):
             modified = format_datetime(found.written_at, usegmt=True)
             headers = {**found.headers, "ETag": found.etag, "Last-Modified": modified}

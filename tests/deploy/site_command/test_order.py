@@ -12,6 +12,7 @@ from photo_pipeline.api.access.api_keys.key_file import read_keys
 from photo_pipeline.api.access.api_keys.keys import digest_of
 from photo_pipeline.cli import site_steps
 from photo_pipeline.tools.site.clone import DOT_ENV, KEYS, SETTINGS, DotEnv
+from photo_pipeline.tools.site_folder import BUCKET_COPY_VOLUME
 from support.deployment.containers import read_compose
 from support.deployment.recorded_clone import (
     ANSWERS,
@@ -212,6 +213,52 @@ def test_restore_publishes_nothing_before_up(clone: RecordedClone, tmp_path: Pat
     assert digest_of(lost_key) not in {key.digest for key in read_keys(new.folder / KEYS)}
 
 
+def test_restore_waits_for_a_choice_between_two_servers(clone: RecordedClone, tmp_path: Path):
+    new = new_clone(tmp_path / "new")
+    restore = f"./photo-pipeline install --from-backup '{clone.folder}/site/backup.env'"
+    variables = {"BACKED_UP_SITE": str(clone.folder / "site"), "FAIL_AT": "*refuse-two-servers"}
+
+    refused = new.run(restore, **variables)
+    assert refused.status
+    assert "refuse-two-servers" in refused.calls[-1]
+    assert new.run(f"{restore} --snapshot").status == 2
+
+    assert new.succeed(f"{restore} --snapshot 1a", **variables).position("--from-backup 1a")
+    new.succeed(f"{restore} --snapshot=1a")
+    assert "recover --from-backup 2b --yes" in new.run(f"{restore} --snapshot 2b").output
+
+
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_takedowns_must_be_repeated_only_if_the_bucket_was_lost(
+    clone: RecordedClone, tmp_path: Path, is_lost: bool
+) -> None:
+    clone.add_settings("PHOTO_STORAGE_URL=s3://photos")
+    new = new_clone(tmp_path / "new")
+    restore = f"./photo-pipeline install --from-backup '{clone.folder}/site/backup.env'"
+    site = str(clone.folder / "site")
+    if is_lost:  # the first attempt fails after it has filled the bucket
+        failed = new.run(restore, BACKED_UP_SITE=site, FAIL_AT="*site_steps backup [hr][ae][sc]*")
+        assert "name another in site/settings.env" in failed.output
+
+    output = new.succeed(restore, BACKED_UP_SITE=site).output
+
+    assert ("Ban, reject, hide, cover and delete again" in output) is is_lost
+    assert "Stop here if you have only tried the restore" in output
+
+
+def test_only_the_backups_mount_the_copy_of_the_bucket(clone: RecordedClone) -> None:
+    services = read_compose(folder=clone.folder, COMPOSE_PROFILES="tools")["services"]
+    mounts = {
+        name: volume["target"]
+        for name, service in services.items()
+        for volume in service.get("volumes", ())
+        if volume["source"] == "bucket-copy"
+    }
+    assert mounts == dict.fromkeys(("backup", "nightly"), str(BUCKET_COPY_VOLUME))
+    for name in ("start/going-live", "operations/growing", "operations/backup"):
+        assert f"\nBACKUP_PHOTOS={BUCKET_COPY_VOLUME}\n" in page(name)
+
+
 def test_failed_move_resumes_the_site_with_its_volume(clone: RecordedClone) -> None:
     failed = clone.run(MOVE, BUCKET_KEY, FAIL_AT="* finish *")
     assert failed.has_order(
@@ -228,7 +275,7 @@ def test_move_never_copies_again_once_the_site_has_the_bucket(clone: RecordedClo
 
     result = clone.succeed(MOVE)
 
-    assert result.has_order("backup move retire", "compose up", "T backup", "backup move clear")
+    assert result.has_order("backup move retire", "compose up", "backup move clear", "T backup")
     assert not any("backup move copy" in call for call in result.calls)
     assert clone.services()["api"]["environment"]["PHOTO_STORAGE_URL"].startswith("s3://photos?")
 
@@ -276,7 +323,15 @@ def test_only_a_refused_recovery_starts_the_roles_again(
 
 
 @pytest.mark.parametrize(
-    "arguments", ["recover --dry-run", "recover --help", "backup", "restic ls"]
+    "arguments",
+    [
+        "recover --dry-run",
+        "recover --help",
+        "recover --take-over",
+        "recover --missing-files",
+        "backup",
+        "restic ls",
+    ],
 )
 def test_other_commands_stop_nothing(clone: RecordedClone, arguments: str) -> None:
     assert not clone.succeed(f"./photo-pipeline {arguments}").touched_containers

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from photo_pipeline.cli.site_steps import UNUSED_DATABASE
+from photo_pipeline.cli.site_steps import UNUSED_DATABASE, WITH_PROBLEMS
 from support.deployment.recorded_clone import ANSWERS, INSTALL, RecordedClone, new_clone
 from support.paths import ROOT
 
@@ -67,6 +67,7 @@ def test_restore_of_a_lost_storage_publishes_nothing_before_up(clone: RecordedCl
         assert (clone.state / "address").read_text() == "127.0.0.2\n"
         assert "Ban, reject, hide, cover and delete again" in result.output
 
+    assert clone.run(restore, FAIL_AT="*backup recover *", FAIL_WITH=str(WITH_PROBLEMS)).status == 1
     assert "Repeat the takedowns" in clone.succeed("./photo-pipeline status").output
     assert "finish the restore first" in clone.run(UPGRADE).output
     clone.succeed(UP)

@@ -94,7 +94,7 @@ async def test_lost_server_costs_no_upload_and_no_takedown(
         photos = Library(Caller(http, (await fleet.start_api(ROLES)).url, key), {})
         await photos.upload("kept", "hidden", "rejected", "erased", owner="ada")
         assert "the photos are in S3, and not in this snapshot" in (await old.run("backup")).output
-        assert "backup-tools.md#back-up" in str(await old.backup_finding())
+        assert "BACKUP_PHOTOS=elsewhere" in str(await old.backup_finding())
         await photos.upload("late", owner="bob")
         await photos.upload("draft", private="true")
         await upload_under_user_name(photos, "named")

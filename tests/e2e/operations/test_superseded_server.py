@@ -143,7 +143,7 @@ async def test_servers_with_folders_of_their_own_share_only_the_backups(
         await old.run(*TAKE_OVER, "--yes")
         await new.run("backup", status=1)
         await old.run("backup")
-        assert "backups are refused" not in str(await old.backup_finding())
+        assert "--take-over" not in str(await old.backup_finding())
 
         await new.run("backup", "--take-over")
         await old.run("backup", status=1)

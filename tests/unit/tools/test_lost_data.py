@@ -1,5 +1,6 @@
 """A site notices that it has lost its database or its photo storage."""
 
+from datetime import timedelta
 from pathlib import Path
 from unittest.mock import AsyncMock, Mock
 
@@ -17,6 +18,7 @@ from photo_pipeline.tools.site.lost_data import (
     is_database_unused,
     is_storage_lost,
     refuse_if_backed_up,
+    refuse_two_servers,
 )
 from support.servers.shared_database import separate_database
 
@@ -56,6 +58,16 @@ async def test_storage_is_lost_also_after_an_empty_site_has_used_it(tmp_path: Pa
     assert await is_storage_lost(new.as_uri(), repository)
     await claim(new)
     assert await is_storage_lost(new.as_uri(), repository)
+
+
+async def test_restore_names_the_snapshots_of_two_living_servers() -> None:
+    snapshots = [
+        BackupSnapshot(id=name, short_id=name, time=utc_now() + timedelta(day), tags=(tag,))
+        for name, day, tag in (("trial", 0, "generation=1-a"), ("live", 2, "generation=0-0"))
+    ]
+    await refuse_two_servers(Mock(snapshots=AsyncMock(return_value=snapshots[:1])))
+    with pytest.raises(BackupError, match=r"(?s)snapshot live .*snapshot trial .*--snapshot"):
+        await refuse_two_servers(Mock(snapshots=AsyncMock(return_value=snapshots)))
 
 
 async def test_snapshot_leads_to_the_restore(monkeypatch: pytest.MonkeyPatch) -> None:

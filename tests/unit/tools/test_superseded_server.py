@@ -28,10 +28,15 @@ from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import mark_deleted
 from photo_pipeline.tools.backup import restore, take_over
 from photo_pipeline.tools.backup.folder import DUMP
-from photo_pipeline.tools.backup.repository import BackupSnapshot, Repository, latest_snapshot
-from photo_pipeline.tools.backup.run import choose_generation
+from photo_pipeline.tools.backup.repository import (
+    BackupSnapshot,
+    Repository,
+    latest_snapshot,
+    rival_snapshot,
+    superseding_snapshot,
+)
+from photo_pipeline.tools.check.backups import check_backup
 from photo_pipeline.tools.check.finding import Severity
-from photo_pipeline.tools.check.public_site import check_backup
 from photo_pipeline.tools.check.storages import check_storage
 from photo_pipeline.tools.recovery.run import recover
 from photo_pipeline.workflows.file_removal import empty_trash
@@ -349,30 +354,29 @@ def test_latest_snapshot_is_never_from_a_superseded_server(generations, latest: 
         (("2-b", None), False),
     ],
 )
-async def test_backup_refuses_only_after_a_later_restore(generations, is_refused) -> None:
-    own = Generation(1, "a")
-    snapshots = snapshots_of(*generations)
-    choose = partial(choose_generation, own, snapshots, {"installation": AsyncMock()})
-
-    if is_refused:
-        with pytest.raises(BackupError, match="backup --take-over"):
-            await choose(take_over=False)
-        resumed = await choose(take_over=True)
-        assert all(resumed.number > each.generation.number for each in snapshots)
-    else:
-        assert await choose(take_over=False) == await choose(take_over=True) == own
+def test_backup_fails_only_after_a_later_restore(generations, is_refused) -> None:
+    later = superseding_snapshot(snapshots_of(*generations), Generation(1, "a"))
+    assert bool(later) is is_refused
 
 
-async def test_refused_backup_is_a_warning_and_stops_no_role(old: Server) -> None:
-    await record_backup(old.database, utc_now(), "hash")
-    with pytest.raises(BackupError):
-        await choose_generation(FIRST, snapshots_of("1-a"), old.database, take_over=False)
-
-    finding = await check_backup(old.settings)
-
-    assert finding.verdict is Severity.WARNING
-    assert "backup --take-over" in finding.text
-    assert not await old.has_moved()
+@pytest.mark.parametrize(
+    ("generations", "rival"),
+    [
+        ((), None),
+        (("0-0", "0-0", "1-a", "1-a", "1-a"), None),
+        (("0-0", "1-a", "0-0", "1-a"), None),  # the old server's last night
+        (("0-0", "1-a", "0-0", "0-0", "1-a"), "3"),
+        (("1-a", "0-0", "0-0", "2-b", "2-b"), None),
+        (("1-a", "0-0", None), None),  # after a rollback
+    ],
+)
+def test_earlier_server_is_a_rival_after_a_day(generations, rival: str | None) -> None:
+    snapshots = [
+        each.model_copy(update={"time": each.time + number * timedelta(hours=23)})
+        for number, each in enumerate(snapshots_of(*generations))
+    ]
+    found = rival_snapshot(snapshots)
+    assert (found and found.id) == rival
 
 
 @pytest.mark.parametrize(
