@@ -20,6 +20,7 @@ import pytest
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.storage.blobs import photo_prefixes
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from released.releases import source_of
 from support.backups import NO_MIN_AGE, ROLES, Library
@@ -159,14 +160,11 @@ async def test_half_emptied_bucket_is_refilled_without_a_restore(live, photos) -
     await live.run("backup")
     await change("before")
     unsaved = photos.ids["uploaded before"]
-    # A caption needs the original, to write it into the pictures.
-    spared = photos.ids["captioned after"]
-    lost = [key for key in keys_in(live) if spared not in key][::2]
-    originals = [key for key in keys_in(live) if key.startswith("originals/")]
-    lost += [key for key in originals if unsaved in key or photos.ids["untouched"] in key]
-    await lose(live, sorted(set(lost)))
+    keys = keys_in(live)
+    ids = [photos.ids[name] for name in ("uploaded before", "untouched", "captioned after")]
+    originals = tuple(photo_prefixes(photo_id)[0] for photo_id in ids)
+    await lose(live, sorted({*keys[::2], *(key for key in keys if key.startswith(originals))}))
     await change("after")
-    documents = {name: await photos.status(name) for name in photos.ids}
 
     async with receiving() as monitor:
         failed = await live.run("backup", status=1, BACKUP_HEARTBEAT_URL=monitor.url)
@@ -186,10 +184,11 @@ async def test_half_emptied_bucket_is_refilled_without_a_restore(live, photos) -
     del photos.ids["uploaded before"]
     for name, (status, _) in (await photos.seen_by_visitors()).items():
         assert (status == 200) is not name.startswith(("hidden", "erased")), name
-        assert (await photos.status(name)).get("caption") == documents[name].get("caption")
     assert await pictures_of(photos, "untouched", "hidden early") == pictures
     stored = f"{keys_in(live)} {list((live.folder / 'copy').rglob('*'))}"
     for moment in ("before", "after"):
+        captioned = await photos.status(f"captioned {moment}")
+        assert (captioned["status"], captioned["caption"]) == ("done", moment)
         assert f"{photos.ids[f'erased {moment}']}/" not in stored
     await photos.remove(f"/photos/{unsaved}?erase=true")
     await live.run("verify", **NO_MIN_AGE)

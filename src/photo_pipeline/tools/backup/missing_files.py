@@ -1,6 +1,6 @@
 """Put back the files that the photo storage has lost: ``photo-pipeline recover --missing-files``.
 
-The database stays as it is, and decides which files return. So the roles may keep running.
+The database is not replaced, and decides which files return. So the roles may keep running.
 """
 
 import asyncio
@@ -11,11 +11,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.removal.takedowns import Takedown, takedowns_of
 from photo_pipeline.domain.removal.trash import undeleted
+from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.errors import BackupError
+from photo_pipeline.errors import BackupError, MissingBlobError
 from photo_pipeline.reconcile.takedowns import BOOKMARK
 from photo_pipeline.roles.resources import mongo_stores
 from photo_pipeline.roles.storages import open_verified, storage_identity
@@ -71,7 +72,8 @@ async def restore_missing_files(settings: Settings, *, dry_run: bool = False) ->
             await MongoBookmark(database, BOOKMARK).reset()  # reconcile adds the owners' erasures
             show("looking for files that are still missing")
             replaced = await _replace_rest(settings, database, stores.photos, blobs)
-    return _report(refill.copied, replaced)
+            retried = await _retry_failed(stores.photos, blobs)
+    return _report(refill.copied, replaced, retried)
 
 
 async def _storage_id(url: str, database: Database) -> str:
@@ -211,7 +213,24 @@ async def _replace_rest(
     return await replace_files(photos, blobs, archive, reviews_uncovering=reviews_uncovering)
 
 
-def _report(copied: int, replaced: ReplacedFiles) -> int:
+async def _retry_failed(photos: Photos, blobs: Blobs) -> int:
+    """Start a run for each photo that has failed only for a missing file; return how many."""
+    runs = 0
+    async for page in all_photos(photos, (PhotoStatus.FAILED,)):
+        for photo in page:
+            has_missed_file = photo.error and photo.error.code == MissingBlobError.code
+            if not has_missed_file or await has_lost_original(photo, photos, blobs):
+                continue
+            change = rerun(
+                photo, preset=photo.preset, pipeline=photo.pipeline, from_stage=None, at=utc_now()
+            )
+            result = await photos.apply(photo.id, photo.run, change)
+            if result.applied:
+                runs += 1
+    return runs
+
+
+def _report(copied: int, replaced: ReplacedFiles, retried: int) -> int:
     """Print the result, and return the exit status."""
     lost = [photo for photo in replaced.lost if photo.status is not PhotoStatus.DELETED]
     for photo in lost:
@@ -220,6 +239,7 @@ def _report(copied: int, replaced: ReplacedFiles) -> int:
         "files copied from the backup": copied,
         "originals copied from the archive": replaced.originals,
         "photos to reprocess because renditions were missing": replaced.runs,
+        "photos to reprocess because they have failed without their files": retried,
         "photos whose original is lost": len(lost),
         "deleted photos whose original is lost": len(replaced.lost) - len(lost),
     }

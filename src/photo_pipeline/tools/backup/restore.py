@@ -88,7 +88,7 @@ def describe_two_servers(snapshots: Sequence[BackupSnapshot]) -> str | None:
         return None
     return (
         f"two servers have kept backing up this site. The earlier one has made snapshot {rival}. "
-        f"The later one has restored the site, and has made snapshot {latest_snapshot(snapshots)}, "
+        f"The later one, which has superseded it, has made snapshot {latest_snapshot(snapshots)}, "
         f"which counts as {LATEST}"
     )
 
@@ -110,7 +110,7 @@ async def restore(
     snapshot = _choose(snapshots, snapshot_id)
     two_servers = describe_two_servers(snapshots)
     if two_servers and snapshot_id.strip().lower() == LATEST:
-        show(f"warning: {two_servers}. If that was only a rehearsal, restore the other snapshot")
+        show(f"warning: {two_servers}. If the earlier one was the live site, restore its snapshot")
     has_problems = await restore_snapshot(
         settings,
         repository,
