@@ -109,6 +109,18 @@ async def test_missed_original_needs_another_pass(tmp_path, monkeypatch, vanishe
     assert summary.snapshot_id == snapshot_id
 
 
+@pytest.mark.parametrize(("lock_timeout_s", "message"), [(0, "already locked"), (3600, "is full")])
+async def test_snapshot_waits_for_a_lock_only_on_request(monkeypatch, lock_timeout_s, message):
+    locked = "unable to create lock in backend: repository is already locked exclusively by PID 7"
+    results = [ProgramResult(1, [locked]), ProgramResult(1, ["the disk is full"])]
+    monkeypatch.setattr(repository, "run_program", AsyncMock(side_effect=results))
+    monkeypatch.setattr(repository, "LOCK_RETRY_INTERVAL_S", 0)
+
+    restic = Repository("restic", {}, lock_timeout_s=lock_timeout_s)
+    with pytest.raises(BackupError, match=message):
+        await restic.back_up(Path("/"), excluded=(), database="photos", storage_id="own")
+
+
 def test_dump_for_a_bucket_goes_only_into_a_private_folder(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     folder = working_folder("s3://photos")

@@ -12,7 +12,7 @@ from photo_pipeline.workflows.file_removal import needed_keys
 async def needed_among(keys: Collection[str], photos: Photos) -> dict[str, Photo]:
     """Return those *keys* of originals and renditions that a photo needs, each with that photo."""
     photo_ids = sorted(set(map(_photo_id_in, keys)))
-    needed = {}
+    needed: dict[str, Photo] = {}
     for start in range(0, len(photo_ids), PAGE):
         for photo in await photos.get_all(photo_ids[start : start + PAGE]):
             if with_files(photo):
