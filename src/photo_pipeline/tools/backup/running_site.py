@@ -35,8 +35,9 @@ that is wrong by 15 minutes."""
 CONCURRENT_LISTINGS: Final = 16
 
 _REHEARSAL: Final = (
-    "Nothing was changed. To test the backup, set PHOTO_STORAGE_URL to a copy of the storage: "
-    "see docs/operations/backup.md#rehearse-a-restore. To replace that site, stop all its roles"
+    "Nothing was changed. To test the backup, set PHOTO_STORAGE_URL to an empty storage, or to a "
+    "copy if the snapshot has no photos: see docs/operations/backup.md#rehearse-a-restore. "
+    "To replace that site, stop all its roles"
 )
 
 
