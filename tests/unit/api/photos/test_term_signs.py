@@ -15,6 +15,8 @@ pytestmark = pytest.mark.mongodb
 
 NEGATIONS = [
     *({"preset": sign + "default"} for sign in ("-", "!", "!=", "<>", "\u2013", "\uff01")),
+    {"preset": "^default"},
+    {"preset": "~default"},
     {"preset": "web,-default"},
     {"preset": "web; !default"},
     {"preset": ["web", '"-default"']},

@@ -17,7 +17,8 @@ _LENIENT_TERMS: Final = ("preset", "status", "stage", "color", "source", "alt_te
 sign, or compare it exactly: the id of an owner may begin with a dash."""
 
 _SIGNS: Final = f"{DASHES}!¬≠"
-_LEADING_SIGN: Final = re.compile(rf"(?<![\w{_SIGNS}])[{_SIGNS}]|<>")
+_LEADING_SIGN: Final = re.compile(rf"(?<![\w{_SIGNS}])(?:[{_SIGNS}~]|\^(?!.*\$))|<>")
+"""Some shells and tools negate with ``~`` or ``^``. But ``^lease$`` means lease."""
 _TRAILING_SIGN: Final = re.compile(rf"[{_SIGNS}](?![\w{_SIGNS}])")
 _TERMS: Final = tuple(field.alias or name for name, field in PhotoTerms.model_fields.items())
 
@@ -29,7 +30,7 @@ def sign_problem(name: str, value: str) -> str | None:
         return None
     name = unicodedata.normalize("NFKC", name)
     value = unicodedata.normalize("NFKC", value)
-    remedy = "name the values that the job should select"
+    remedy = "name the values that the job should select, separated by commas"
     if _LEADING_SIGN.search(name) or _TRAILING_SIGN.search(name):
         return f"{term}: cannot exclude, as in {name!r}; {remedy}"
     if _has_contrary_comparison(term, name):
