@@ -13,6 +13,7 @@ from photo_pipeline.domain.messages import StatusEvent, StatusHint, status_hint
 from photo_pipeline.domain.trace_context import Trace
 
 PROGRESS_INTERVAL_S: Final = 0.25  # short enough that users notice no delay
+MAX_CHANGES: Final = 64  # the header CC names their photos, and RabbitMQ 4.4 allows 64 entries
 
 Publish = Callable[[StatusHint, Trace], Coroutine[None, None, None]]
 """Publish a hint; never raises."""
@@ -31,9 +32,13 @@ class StatusHints:
     def add(self, *events: StatusEvent, trace: Trace) -> None:
         """Add *events* to the next hint.
 
-        That hint is due PROGRESS_INTERVAL_S after the previous hint, or at once for a final event.
+        That hint is due PROGRESS_INTERVAL_S after the previous hint. It is published at once for a
+        final event, or when it is full.
         """
-        self._pending_changes += ((event, trace) for event in events)
+        for event in events:
+            self._pending_changes.append((event, trace))
+            if len(self._pending_changes) == MAX_CHANGES:
+                self._publish_all()
         loop = asyncio.get_running_loop()
         due = self._published_at + PROGRESS_INTERVAL_S
         if loop.time() >= due or any(event.ends_photo for event in events):

@@ -40,6 +40,20 @@ async def test_final_event_flushes_all_pending_hints(
     assert published == [("a",), ("b", "c", "a"), ("d", "b")]
 
 
+async def test_full_hint_is_published_early(monkeypatch: pytest.MonkeyPatch) -> None:
+    """RabbitMQ 4.4 closes the connection if the header CC has more than 64 entries."""
+    monkeypatch.setattr(status_hints, "PROGRESS_INTERVAL_S", 600)
+    published = Published()
+    hints = StatusHints(published.publish)
+    photo_ids = [str(number) for number in range(200)]
+    for photo_id in photo_ids[:100]:
+        hints.add(progress(photo_id), trace=Trace(TRACE))
+    hints.add(*map(progress, photo_ids[100:]), trace=Trace(TRACE))
+    await hints.flush()
+    assert list(map(len, published)) == [1, 64, 64, 64, 7]
+    assert [photo_id for hint in published for photo_id in hint] == photo_ids
+
+
 async def test_progress_is_published_after_the_interval(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(status_hints, "PROGRESS_INTERVAL_S", 0.05)
     published = Published()
