@@ -226,14 +226,18 @@ async def wait_until_refused(request: web.Request) -> bool:
     """
     accepted_scopes = rule_of(request).scopes
     owner = current_owner()
-    loop = asyncio.get_running_loop()
-    ends_at = loop.time() + MAX_PROXY_STREAM_S
+    ends_at = asyncio.get_running_loop().time() + MAX_PROXY_STREAM_S
     polls = request.app[CREDENTIAL_POLLS]
     polled_values: dict[Record, object] = {}
     timeout_s = RECHECK_INTERVAL_S
+    caller = caller_of(request)
     while True:
         polled_values = polls.expected_values(_credentials(request)) | polled_values
-        await wait_for_change(polled_values, timeout_s)
+        try:
+            async with asyncio.timeout_at(ends_at if _is_proxy_user(caller) else None):
+                await wait_for_change(polled_values, timeout_s)
+        except TimeoutError:
+            return True
         timeout_s = RECHECK_INTERVAL_S
         try:
             caller = await identify(request)
@@ -241,14 +245,16 @@ async def wait_until_refused(request: web.Request) -> bool:
             is_allowed &= not caller.is_visitor  # the key may have got this limit meanwhile
             if not (is_allowed or await upload_url_user(request)):
                 return False
-            signed_in_at_proxy = caller.person and not owner
-            if signed_in_at_proxy and loop.time() > ends_at:
-                return True
         except NotAuthenticatedError:
             return False
         except StoreUnavailableError:
             log.debug("access.unchecked")
             timeout_s = POLL_INTERVAL_S  # no poll reports the same change again
+
+
+def _is_proxy_user(caller: Caller) -> bool:
+    """Return whether only the proxy can end the access of *caller*; a token expires by itself."""
+    return caller.person and not caller.owner
 
 
 def _credentials(request: web.Request) -> StreamCredentials:

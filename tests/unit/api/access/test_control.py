@@ -10,7 +10,7 @@ from unittest.mock import AsyncMock
 import pytest
 import structlog
 from aiohttp import WSCloseCode, WSMsgType, web
-from aiohttp.test_utils import TestClient, TestServer
+from aiohttp.test_utils import TestClient, TestServer, make_mocked_request
 from multidict import CIMultiDict
 
 from photo_pipeline.api.access import control
@@ -28,6 +28,7 @@ from support.photo_lifecycle import PhotoLifecycle
 from support.pipeline import World
 from support.polling import poll_quickly
 from support.readiness import until_readiness
+from support.simulated_time import in_simulated_time
 from support.waiting import DEADLINE_S
 
 READER, OPERATOR = make_key(), make_key()
@@ -283,6 +284,24 @@ async def test_stream_of_a_proxy_user_ends_for_reauthentication(
             has_snapshot.set()
             with pytest.raises(TimeoutError):  # a key is compared with the list itself
                 await socket.receive(timeout=0.2)
+
+
+@pytest.mark.parametrize("change_at_s", [240, 890])
+@in_simulated_time
+async def test_stream_of_a_proxy_user_ends_after_15_minutes_whatever_changes(
+    change_at_s: float,
+) -> None:
+    allowed = access("127.0.0.1", groups=STAFF)
+    app = api_over(World(), access=allowed)
+    request = make_mocked_request("GET", "/ws", {USER: "ada"}, app=app).clone(remote="127.0.0.1")
+    request._match_info = await app.router.resolve(request)
+    request.match_info.add_app(app)
+    loop = asyncio.get_running_loop()
+    more_keys = parse_keys(f"{KEYS}\n{key_line('other', Scope, make_key())}")
+    loop.call_later(change_at_s, setattr, allowed.keyring, "keys", more_keys)
+    may_reconnect = await control.authorize(request, control.wait_until_refused)
+    assert may_reconnect is True
+    assert loop.time() == pytest.approx(900)
 
 
 async def test_stream_outlasts_an_outage_of_the_session_store(
