@@ -20,11 +20,13 @@ from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.endpoints.uploads.tus import set_tus_headers
 from photo_pipeline.api.http.origins import CrossOriginRules
 from photo_pipeline.api.server.connections import Connections, RequestTracker
+from photo_pipeline.api.server.listener_middleware import queue_listeners
 from photo_pipeline.api.server.picture_middlewares import bypass_lookups, prefer_renditions
 from photo_pipeline.api.server.recovery_guard import require_recovery
 from photo_pipeline.api.server.routes import routes, rules
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.owner_limits import is_restricted_by_ban
+from photo_pipeline.api.streaming.opening_queue import OPENING_QUEUE, OpeningQueue
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER, UploadLimiter
 from photo_pipeline.http.addresses import local_url
 from photo_pipeline.http.cache_policy import make_private_by_default, set_tag_headers
@@ -57,6 +59,7 @@ def make_app(
         middlewares=[
             observe,
             origins.check,  # before authorize, because CORS preflights have no key
+            queue_listeners,
             require_recovery,
             prefer_renditions,
             bypass_lookups,
@@ -78,6 +81,7 @@ def make_app(
     services.all_stores.photos.on_change(services.served.note_change)
     app[UPLOAD_LIMITER] = UploadLimiter(services.settings.http, services.blobs)
     app[OWNER_SLOTS] = OwnerSlots()
+    app[OPENING_QUEUE] = OpeningQueue()
     app[HEALTH] = services.health
     app[METRICS] = services.metrics
     endpoints = all_endpoints()

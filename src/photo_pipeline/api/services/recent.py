@@ -5,6 +5,7 @@ import time
 from collections.abc import Awaitable, Callable, Hashable
 from dataclasses import dataclass, field
 from typing import Any, Final, TypeVar
+from weakref import WeakValueDictionary
 
 from cachetools import LRUCache
 
@@ -20,7 +21,7 @@ _MAX_ENTRIES: Final = 200  # results are small
 T = TypeVar("T")
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, weakref_slot=True)
 class _Entry:
     value: Any = None
     error: RetryableError | None = None
@@ -35,6 +36,8 @@ class RecentResponses:
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
         self._clock = clock
         self._entries: LRUCache[Hashable, _Entry] = LRUCache(_MAX_ENTRIES)
+        # No later request can use a shared result, so it is kept only while requests wait for it.
+        self._shared = WeakValueDictionary[Hashable, _Entry]()
 
     async def get(self, key: Hashable, find: Callable[[], Awaitable[T]]) -> T:
         """Return what *find* has returned for *key* recently, or call it.
@@ -42,7 +45,7 @@ class RecentResponses:
         Concurrent requests wait for the same call. A RetryableError is cached for as long as the
         call took, so that an overloaded server gets a pause.
         """
-        entry = self._entry(key)
+        entry = self._entries.setdefault((current_owner(), key), _Entry())
         async with entry.lock:
             if self._clock() >= entry.valid_until:
                 await self._refresh(entry, find)
@@ -58,7 +61,7 @@ class RecentResponses:
         stale.
         """
         requested_at = self._clock()
-        entry = self._entry(key)
+        entry = self._shared.setdefault((current_owner(), key), _Entry())
         async with entry.lock:
             if entry.began_at < requested_at:
                 began_at = self._clock()
@@ -79,6 +82,3 @@ class RecentResponses:
         factor = 1 if entry.error else TTL_FACTOR
         ttl_s = max(MIN_TTL_S, factor * (ended_at - began_at))
         entry.valid_until = ended_at + ttl_s
-
-    def _entry(self, key: Hashable) -> _Entry:
-        return self._entries.setdefault((current_owner(), key), _Entry())

@@ -9,6 +9,7 @@ from typing import Final
 from photo_pipeline.api.access.end_users.owner_scope import shown
 from photo_pipeline.api.streaming.change_feed import OVERLAP, SWEEP_INTERVAL_S, ClientTooSlow, Inbox
 from photo_pipeline.api.streaming.frames import Frame, SnapshotOfAll, change_frame
+from photo_pipeline.api.streaming.opening_queue import end_turn
 from photo_pipeline.api.streaming.summaries import RecentSummaries
 from photo_pipeline.domain.messages import StatusEvent, status_events
 from photo_pipeline.domain.photo import Photo, utc_now
@@ -30,7 +31,7 @@ _MAX_BATCH: Final = 50  # changes turned into frames in one step; more would del
 
 @dataclass(frozen=True, slots=True)
 class FirstFrame:
-    """The frame of a snapshot, and the revision of each photo in it."""
+    """The frame of a snapshot, and the revisions of its photos and of all recently changed ones."""
 
     frame: Frame
     revisions: dict[str, int]
@@ -84,32 +85,37 @@ async def stream_all_photos(
     overflows.
     """
 
-    async def frames(changes: Sequence[StatusEvent], *loaded_photos: Photo) -> Sequence[Frame]:
+    async def frames(changes: Sequence[StatusEvent], *loaded_photos: Photo) -> list[Frame]:
         if summaries is None:
             return [change_frame(change) for change in changes]
         return await summaries.frames(changes, *loaded_photos)
 
-    sent_revisions: dict[str, int] = {}  # by photo id, what the snapshot or replay has sent
+    known_revisions: dict[str, int] = {}  # by photo id, what the snapshot or replay has covered
     if since is None:
         first = await snapshot() if snapshot else await read_snapshot(photos, public_url)
-        sent_revisions = first.revisions
+        known_revisions = first.revisions
         yield first.frame
+        del first  # a stream lasts for hours, so it must keep no frame and no document
     else:
         async for photo in photos.changed_since(since - RESUME_OVERLAP):
-            replayed = status_events(photo, sent_revisions.get(photo.id, 0))
-            for frame in await frames(replayed, photo):
-                yield frame
-            sent_revisions[photo.id] = photo.revision
+            replayed = status_events(photo, known_revisions.get(photo.id, 0))
+            known_revisions[photo.id] = photo.revision
+            unsent_frames = await frames(replayed, photo)
+            del photo, replayed
+            while unsent_frames:
+                yield unsent_frames.pop(0)
             # Let other tasks run: MongoDB returns thousands of photos at once, and writing to a
             # fast client never blocks.
             await asyncio.sleep(0)
+    end_turn()
     while True:
         changes, overflowed = await _waiting_changes(inbox)
-        unsent_changes = [
-            change for change in changes if change.revision > sent_revisions.get(change.photo_id, 0)
+        new_changes = [
+            each for each in changes if each.revision > known_revisions.get(each.photo_id, 0)
         ]
-        for frame in await frames(unsent_changes):
-            yield frame
+        unsent_frames = await frames(new_changes)
+        while unsent_frames:
+            yield unsent_frames.pop(0)
         if overflowed:
             raise ClientTooSlow
 
@@ -127,10 +133,17 @@ async def _waiting_changes(inbox: Inbox) -> tuple[list[StatusEvent], bool]:
 
 
 async def read_snapshot(photos: ScopedPhotos, public_url: PublicUrl) -> FirstFrame:
-    """Read the newest photos, and return their snapshot."""
+    """Read the newest photos, and return their snapshot.
+
+    The feed may still deliver recent changes of any photo, such as one that is deleted or not among
+    the newest. Their revisions are read first: read later, they would hide a change that the
+    snapshot lacks.
+    """
+    recent = photos.revisions_since(utc_now() - RESUME_OVERLAP)
+    revisions = {photo_id: revision async for photo_id, revision in recent}
     at = utc_now()
     newest = await photos.page(Selection(statuses=NOT_DELETED), SNAPSHOT_PHOTOS)
     snapshot = SnapshotOfAll(at=at, photos=[summary(photo, public_url) for photo in newest])
-    revisions = {photo.id: photo.revision for photo in newest}
+    revisions |= {photo.id: photo.revision for photo in newest}
     frame = Frame(revision=0, text=shown(snapshot).model_dump_json())
     return FirstFrame(frame, revisions)

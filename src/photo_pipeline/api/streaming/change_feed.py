@@ -10,7 +10,7 @@ keep up is disconnected, and can resume.
 import asyncio
 from collections.abc import AsyncIterator, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager, suppress
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Final
 
 import structlog
@@ -55,20 +55,24 @@ class ChangeFeed:
     def __init__(self, photos: Photos) -> None:
         self._photos = photos
         self._hints: asyncio.Queue[StatusEvent] = asyncio.Queue(_MAX_HINTS)
-        self._inboxes: dict[str | None, set[Inbox]] = {}  # by the token's owner; None sees all
+        # The inboxes by the token's owner, where None sees all, each with the time of subscription.
+        self._inboxes: dict[str | None, dict[Inbox, datetime]] = {}
         self._lagging: dict[Inbox, str | None] = {}  # the inboxes with a long backlog, with owner
         self._delivered: FIFOCache[str, int] = FIFOCache(_MAX_CACHED)  # revision by photo id
         self._complete_until = utc_now()  # all changes in MongoDB by then have been delivered
 
     @contextmanager
     def subscribe(self) -> Iterator[Inbox]:
-        """Yield the inbox of a new client. A client with a token gets only its owner's changes."""
+        """Yield the inbox of a new client. A client with a token gets only its owner's changes.
+
+        The inbox may also get changes from up to OVERLAP ago, which the client's snapshot covers.
+        """
         if not self._inboxes:  # without clients nothing was delivered, so start afresh
             self._delivered.clear()
             self._complete_until = utc_now()
         inbox: Inbox = asyncio.Queue()  # ``_drop_slow_clients`` limits its size
         owner = current_owner()
-        self._inboxes.setdefault(owner, set()).add(inbox)
+        self._inboxes.setdefault(owner, {})[inbox] = utc_now()
         try:
             yield inbox
         finally:
@@ -123,7 +127,7 @@ class ChangeFeed:
         if delivered_revision is not None and hint.revision <= delivered_revision:
             return
         if delivered_revision is not None and hint.revision == delivered_revision + 1:
-            self._deliver([hint])
+            self._deliver([hint], hint.revision)
         else:
             # Earlier changes may be missing, so read them from the status document.
             await self._catch_up([hint.photo_id], hint.revision)
@@ -150,7 +154,7 @@ class ChangeFeed:
         # Keep the order of the changes, because a client resumes from the latest that it has seen.
         for photo in sorted(photos, key=lambda photo: photo_ids.index(photo.id)):
             delivered_revision = self._delivered_revision(photo, hinted_revision)
-            self._deliver(status_events(photo, delivered_revision))
+            self._deliver(status_events(photo, delivered_revision), hinted_revision)
             self._remember(photo.id, photo.revision)
 
     def _delivered_revision(self, photo: Photo, hinted_revision: int | None) -> int:
@@ -170,11 +174,21 @@ class ChangeFeed:
             first_needed = min(first_needed, hinted_revision)
         return first_needed - 1
 
-    def _deliver(self, changes: list[StatusEvent]) -> None:
+    def _deliver(self, changes: list[StatusEvent], hinted_revision: int | None = None) -> None:
+        """Put *changes* into the inboxes, except those that are old for a client.
+
+        A photo's delivered revision falls behind while no client follows that photo, so *changes*
+        can reach far back. Only a change with a hint is new whatever its time, because a worker may
+        have needed long to store it.
+        """
         for change in changes:
             self._remember(change.photo_id, change.revision)
+            is_hinted = hinted_revision is not None and change.revision >= hinted_revision
+            visible_by = change.at + OVERLAP
             for owner in {None, change.owner}:  # clients without a token, and the photo's owner
-                for inbox in self._inboxes.get(owner, ()):
+                for inbox, subscribed_at in self._inboxes.get(owner, {}).items():
+                    if visible_by < subscribed_at and not is_hinted:
+                        continue
                     inbox.put_nowait(change)
                     if inbox.qsize() > _SHORT_BACKLOG:
                         self._lagging[inbox] = owner
@@ -198,8 +212,8 @@ class ChangeFeed:
 
     def _remove(self, inbox: Inbox, owner: str | None) -> None:
         self._lagging.pop(inbox, None)
-        inboxes = self._inboxes.get(owner, set())
-        inboxes.discard(inbox)
+        inboxes = self._inboxes.get(owner, {})
+        inboxes.pop(inbox, None)
         if not inboxes:
             self._inboxes.pop(owner, None)
 

@@ -16,6 +16,7 @@ import structlog
 from pydantic import TypeAdapter, ValidationError
 
 from photo_pipeline.api.streaming.change_feed import ChangeFeed
+from photo_pipeline.api.streaming.opening_queue import end_turn
 from photo_pipeline.domain.messages import StatusEvent, StatusHint
 from photo_pipeline.domain.status import EventType
 from photo_pipeline.errors import MalformedMessageError
@@ -76,6 +77,7 @@ class Hints:
         Return None if a poll finds that the photo differs from *known*, that its run has ended, or
         that *closed* is true.
         """
+        end_turn()  # a client that asks for a hint has finished opening
         if not self._hints:
             await self._wait(known, closed)
         return self._hints.popleft() if self._hints else None

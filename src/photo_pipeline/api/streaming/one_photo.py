@@ -6,11 +6,12 @@ revision is missing. So lost hints do no harm, and a client can resume at any re
 """
 
 from collections.abc import AsyncIterator, Callable
+from dataclasses import dataclass
 from typing import Final
 
 from photo_pipeline.api.streaming.frames import Frame, change_frame, snapshot_frame
 from photo_pipeline.api.streaming.hints import Hints
-from photo_pipeline.domain.messages import status_events
+from photo_pipeline.domain.messages import StatusEvent, status_events
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.status import TERMINAL, WITHOUT_STATUS
 from photo_pipeline.errors import InvalidRequestError
@@ -21,6 +22,15 @@ from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 HEARTBEAT_S: Final = 20.0
 SEND_TIMEOUT_S: Final = 10.0  # a client that accepts no data for this long is dropped
 _MAX_REVISION_DIGITS: Final = 9
+
+
+@dataclass(frozen=True, slots=True)
+class _Update:
+    """The frames to send, and all that a stream keeps of its photo while it waits."""
+
+    frames: list[Frame]
+    known: RevisionAndOwner  # what the client has after these frames
+    run_has_ended: bool
 
 
 def read_revision(text: str | None, name: str) -> int | None:
@@ -46,35 +56,46 @@ async def stream_photo(
     closed: Callable[[], bool] = lambda: False,
     *,
     public_url: PublicUrl = UNKNOWN,
+    loaded: Photo | None = None,
 ) -> AsyncIterator[Frame]:
     """Yield a snapshot, or the changes after revision *since*, then each further change.
 
     Ends when the run has ended, or when *closed* reports that the client has left or lost its key.
+    To save a query, pass the photo if it was *loaded* after the subscription of *inbox*.
     """
-    photo = await photos.get(photo_id)
-    if since is None:
-        yield snapshot_frame(photo, public_url)
-        since = photo.revision
-    client_revision = since  # the last revision that the client has
-    changes = status_events(photo, since)
-    run_has_ended = photo.status in TERMINAL
+    update = _stored_update(loaded or await photos.get(photo_id), since, public_url)
+    del loaded  # a stream lasts for hours, so it must keep no document and no frame
     while True:
-        for change in changes:
-            yield change_frame(change)
-            client_revision = change.revision
-        if run_has_ended or closed():
+        while update.frames:
+            yield update.frames.pop(0)
+        if update.run_has_ended or closed():
             return
-        hint = await inbox.next(RevisionAndOwner(client_revision, photo.owner), closed)
+        known = update.known
+        hint = await inbox.next(known, closed)
         if closed():
             return
         # Use the hint only if it leaves no gap and the owner is the same. After a change of owner,
         # only the store knows whether the client may still follow.
-        if hint is not None and hint.revision <= client_revision + 1 and hint.owner == photo.owner:
-            is_new = hint.revision > client_revision
-            changes = [hint] if is_new else []
-            # ends_photo is also true for a moderator's verdict, which does not end the run.
-            run_has_ended = is_new and hint.ends_photo and hint.type not in WITHOUT_STATUS
-        else:
-            photo = await photos.get(photo_id)
-            changes = status_events(photo, client_revision)
-            run_has_ended = photo.status in TERMINAL
+        if hint is None or hint.revision > known.revision + 1 or hint.owner != known.owner:
+            update = _stored_update(await photos.get(photo_id), known.revision, public_url)
+        elif hint.revision > known.revision:
+            update = _hinted_update(hint)
+
+
+def _stored_update(photo: Photo, since: int | None, public_url: PublicUrl) -> _Update:
+    """Return the snapshot of *photo*, or its changes after revision *since*."""
+    if since is None:
+        frames = [snapshot_frame(photo, public_url)]
+        revision = photo.revision
+    else:
+        frames = [change_frame(change) for change in status_events(photo, since)]
+        revision = frames[-1].revision if frames else since
+    known = RevisionAndOwner(revision, photo.owner)
+    return _Update(frames, known, run_has_ended=photo.status in TERMINAL)
+
+
+def _hinted_update(hint: StatusEvent) -> _Update:
+    known = RevisionAndOwner(hint.revision, hint.owner)
+    # ends_photo is also true for a moderator's verdict, which does not end the run.
+    run_has_ended = hint.ends_photo and hint.type not in WITHOUT_STATUS
+    return _Update([change_frame(hint)], known, run_has_ended)

@@ -1,31 +1,18 @@
 """Reserve file descriptors for ordinary requests, because streams keep theirs for hours."""
 
 import resource
-from functools import wraps
 
 from aiohttp import web
-from aiohttp.typedefs import Handler
 
 from photo_pipeline.errors import OverloadedError
 from photo_pipeline.http.problems import problem_of
 
 
-def refuse_near_fd_limit(handler: Handler) -> Handler:
-    """Refuse new streams once three quarters of the file descriptor limit are in use."""
+def is_near_fd_limit(request: web.Request) -> bool:
+    """Return whether three quarters of the file descriptor limit are in use.
 
-    @wraps(handler)
-    async def serve(request: web.Request) -> web.StreamResponse:
-        if not _near_fd_limit(request):
-            return await handler(request)
-        response = problem_of(request, OverloadedError("too many open streams"))
-        response.force_close()  # to get the descriptor back
-        return response
-
-    return serve
-
-
-def _near_fd_limit(request: web.Request) -> bool:
-    """Estimate the usage from this socket's number: the kernel assigns the lowest free one."""
+    The number of this socket shows the usage, because the kernel assigns the lowest free one.
+    """
     limit, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
     connection = request.get_extra_info("socket")
     return (
@@ -33,3 +20,9 @@ def _near_fd_limit(request: web.Request) -> bool:
         and limit != resource.RLIM_INFINITY
         and connection.fileno() >= limit * 3 // 4
     )
+
+
+def refuse_stream(request: web.Request) -> web.Response:
+    response = problem_of(request, OverloadedError("too many open streams"))
+    response.force_close()  # to get the descriptor back
+    return response

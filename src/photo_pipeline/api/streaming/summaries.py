@@ -34,9 +34,12 @@ class _CachedSummary:
 class RecentSummaries:
     """Reads each changed photo once for all clients of this process."""
 
-    def __init__(self, photos: ScopedPhotos, public_url: PublicUrl = UNKNOWN) -> None:
+    def __init__(
+        self, photos: ScopedPhotos, public_url: PublicUrl = UNKNOWN, max_cached: int = _MAX_CACHED
+    ) -> None:
         self._photos = photos
         self._public_url = public_url
+        self._max_cached = max_cached
         # Not cachetools: it evicts on insertion, and could drop a summary that _read still needs.
         self._summaries: OrderedDict[str, _CachedSummary] = OrderedDict()
         self._expiry = 0  # when the signed URLs in the summaries expire
@@ -84,7 +87,7 @@ class RecentSummaries:
                 for id_, min_revision in min_revisions.items()
                 if self._cached_revision(id_) >= min_revision  # skips unreadable documents
             }
-            while len(self._summaries) > _MAX_CACHED:
+            while len(self._summaries) > self._max_cached:
                 self._summaries.popitem(last=False)
             return json_by_id
 

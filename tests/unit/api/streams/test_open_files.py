@@ -4,31 +4,27 @@ import errno
 import resource
 
 import pytest
-from aiohttp import web
 from aiohttp.test_utils import TestClient, TestServer
 
-from photo_pipeline.api.streaming.open_files import refuse_near_fd_limit
 from photo_pipeline.errors import StorageDownError
-from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.storage.local.os_errors import os_errors
-from photo_pipeline.urls.public_url import PublicUrl
+from support.api import api_over
+from support.pipeline import World
 
 
-async def _stream(_: web.Request) -> web.Response:
-    return web.Response(text="streamed")
-
-
-@pytest.mark.parametrize(("limit", "status"), [(4, 503), (resource.RLIM_INFINITY, 200)])
+@pytest.mark.parametrize("path", ["/ws", "/ws/unknown", "/events/unknown"])
+@pytest.mark.parametrize("limit", [4, resource.RLIM_INFINITY])
 async def test_stream_is_refused_near_the_fd_limit(
-    limit: int, status: int, monkeypatch: pytest.MonkeyPatch
+    path: str, limit: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(resource, "getrlimit", lambda _: (limit, limit))
-    app = web.Application()
-    app[PUBLIC_URL] = PublicUrl()
-    app.router.add_get("/ws", refuse_near_fd_limit(_stream))
-    async with TestClient(TestServer(app)) as client, client.get("/ws") as response:
-        assert response.status == status
-        assert (response.headers.get("Connection") == "close") is (status == 503)
+    is_refused = limit == 4
+    async with TestClient(TestServer(api_over(World()))) as client:
+        async with client.get(f"{path}?since=never") as response:
+            assert response.status == (503 if is_refused else 400)
+            assert (response.headers.get("Connection") == "close") is is_refused
+        async with client.get("/status/unknown?wait=1") as response:
+            assert response.status == 404
 
 
 def test_emfile_costs_no_attempt() -> None:

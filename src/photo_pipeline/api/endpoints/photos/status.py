@@ -37,6 +37,8 @@ MAX_POLL_S: Final = 45.0
 """A long poll returns within this time. Otherwise a client gets 504 from its proxy: nginx and the
 load balancers of AWS give up after 60 s, HAProxy on Debian after 50 s."""
 
+_DEADLINE: Final = web.RequestKey("long_poll_deadline", float)
+
 
 class StatusQuery(ViewQuery):
     """The query parameters of a status document."""
@@ -57,7 +59,7 @@ async def get_status(request: web.Request) -> web.Response:
     query = read_query(request, StatusQuery)
     if query.view or caller_of(request).is_visitor:
         return await _respond_to_visitor(request)
-    photo = await _wait_for_outcome(request, request.match_info["id"], query.wait)
+    photo = await _wait_for_outcome(request, request.match_info["id"])
     public_url = public_url_for(request)
     etag = _etag(photo, public_url)
     if (user := current_end_user()) and user.owner is None:
@@ -114,10 +116,25 @@ def _etag(photo: Photo, public_url: PublicUrl) -> str:
     return etag
 
 
-async def _wait_for_outcome(request: web.Request, photo_id: str, wait_s: float) -> Photo:
+def long_poll_deadline(request: web.Request) -> float | None:
+    """Return the event loop's time at which a long poll must end; None for another request.
+
+    The first call sets the deadline, so that the wait for a turn to open counts too.
+    """
+    try:
+        wait_s = read_query(request, StatusQuery).wait if request.query else 0
+    except errors.InvalidRequestError:  # the endpoint reports it, after the access check
+        return None
+    if not wait_s:
+        return None
+    deadline = asyncio.get_running_loop().time() + min(wait_s, MAX_POLL_S)
+    return request.setdefault(_DEADLINE, deadline)
+
+
+async def _wait_for_outcome(request: web.Request, photo_id: str) -> Photo:
     services = request.app[SERVICES]
     loop = asyncio.get_running_loop()
-    deadline = loop.time() + min(wait_s, MAX_POLL_S)
+    deadline = long_poll_deadline(request) or loop.time()
 
     def interrupted() -> bool:
         client_disconnected = request.transport is None
@@ -127,12 +144,13 @@ async def _wait_for_outcome(request: web.Request, photo_id: str, wait_s: float) 
     with services.hint_router.subscribe(photo_id) as inbox:
         while True:
             photo = await services.stores.photos.get(photo_id)
-            left = deadline - loop.time()
-            if photo.status in TERMINAL or left <= 0 or interrupted():
+            if photo.status in TERMINAL or loop.time() >= deadline or interrupted():
                 return photo
+            known = RevisionAndOwner(photo.revision, photo.owner)
+            del photo  # it would triple the memory of a waiting listener
             with suppress(TimeoutError):
-                async with asyncio.timeout(left):
-                    await inbox.next(RevisionAndOwner(photo.revision, photo.owner), interrupted)
+                async with asyncio.timeout_at(deadline):
+                    await inbox.next(known, interrupted)
 
 
 @Endpoint("GET /photos/{id}", get_status.access, PHOTOS)

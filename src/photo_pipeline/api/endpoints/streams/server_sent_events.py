@@ -5,6 +5,7 @@ itself and sends the revision of the last event in ``Last-Event-ID``.
 """
 
 import asyncio
+from collections.abc import AsyncIterator
 from typing import Final
 
 import structlog
@@ -19,6 +20,7 @@ from photo_pipeline.api.contract.parts import ID, STREAM, in_header
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.streams.frames import SINCE
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.streaming.frames import Frame
 from photo_pipeline.api.streaming.one_photo import (
     HEARTBEAT_S,
     SEND_TIMEOUT_S,
@@ -26,7 +28,6 @@ from photo_pipeline.api.streaming.one_photo import (
     read_revision,
     stream_photo,
 )
-from photo_pipeline.api.streaming.open_files import refuse_near_fd_limit
 from photo_pipeline.domain.status import TERMINAL
 
 log = structlog.get_logger()
@@ -45,7 +46,6 @@ class _EventStream(EventSourceResponse):
 
 
 @Endpoint("GET /events/{id}", for_owners(FOLLOW), STREAM, allow_head=False)
-@refuse_near_fd_limit
 async def stream_events(request: web.Request) -> web.StreamResponse:
     """Follow a photo by Server-Sent Events.
 
@@ -59,50 +59,56 @@ async def stream_events(request: web.Request) -> web.StreamResponse:
     since = read_revision(last_event_id, LAST_EVENT_ID)
     if since is None:
         since = read_revision(request.query.get("since"), "since")
-    try:
-        photo = await request.app[SERVICES].stores.photos.get(photo_id)
-    except errors.RetryableError:
-        if last_event_id is None:  # not a reconnect
-            raise
-    else:
-        check_since(photo, since)
-        if since == photo.revision and photo.status in TERMINAL:
-            return web.Response(status=204)
-    async with sse_response(
-        request,
-        sep="\n",
-        ping_interval=HEARTBEAT_S,
-        send_timeout=SEND_TIMEOUT_S,
-        response_cls=_EventStream,
-    ) as response:
-        # No empty line follows, so that this field becomes part of the first event.
-        await response.write(f"retry: {RECONNECT_MS}\n".encode())
-        await _send(request, response, photo_id, since)
+    services = request.app[SERVICES]
+    photos = services.stores.photos
+    is_refused = asyncio.Event()
+
+    def ended() -> bool:
+        return services.stopping.is_set() or request.transport is None or is_refused.is_set()
+
+    with services.hint_router.subscribe(photo_id) as inbox:
+        try:
+            photo = await photos.get(photo_id)
+        except errors.RetryableError:
+            if last_event_id is None:  # not a reconnect
+                raise
+            photo = None
+        else:
+            check_since(photo, since)
+            if since == photo.revision and photo.status in TERMINAL:
+                return web.Response(status=204)
+        frames = stream_photo(
+            photos, inbox, photo_id, since, ended, public_url=public_url_for(request), loaded=photo
+        )
+        del photo  # this function runs for as long as the stream
+        async with sse_response(
+            request,
+            sep="\n",
+            ping_interval=HEARTBEAT_S,
+            send_timeout=SEND_TIMEOUT_S,
+            response_cls=_EventStream,
+        ) as response:
+            # No empty line follows, so that this field becomes part of the first event.
+            await response.write(f"retry: {RECONNECT_MS}\n".encode())
+            await _send(request, response, frames, is_refused)
     return response
 
 
 async def _send(
-    request: web.Request, response: EventSourceResponse, photo_id: str, since: int | None
+    request: web.Request,
+    response: EventSourceResponse,
+    frames: AsyncIterator[Frame],
+    is_refused: asyncio.Event,
 ) -> None:
-    services = request.app[SERVICES]
+    """Send *frames*; set *is_refused* and stop when the caller loses access."""
     refused = asyncio.create_task(wait_until_refused(request))
-
-    def ended() -> bool:
-        return services.stopping.is_set() or request.transport is None or refused.done()
-
+    refused.add_done_callback(lambda _: is_refused.set())
     try:
-        with services.hint_router.subscribe(photo_id) as inbox:
-            async for frame in stream_photo(
-                services.stores.photos,
-                inbox,
-                photo_id,
-                since,
-                ended,
-                public_url=public_url_for(request),
-            ):
-                if refused.done():
-                    break
-                await response.send(frame.text, id=str(frame.revision))
+        async for frame in frames:
+            if refused.done():
+                break
+            await response.send(frame.text, id=str(frame.revision))
+            del frame  # a snapshot would stay in memory until the next change
     except (TimeoutError, ConnectionError, errors.UnknownPhotoError) as error:
         log.debug("stream.gone", error=str(error) or type(error).__name__)
     except errors.RetryableError as error:

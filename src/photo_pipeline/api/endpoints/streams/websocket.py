@@ -27,7 +27,7 @@ from photo_pipeline.api.streaming.one_photo import (
     read_revision,
     stream_photo,
 )
-from photo_pipeline.api.streaming.open_files import refuse_near_fd_limit
+from photo_pipeline.api.streaming.opening_queue import end_turn
 from photo_pipeline.api.streaming.summaries import RecentSummaries
 from photo_pipeline.running.lifecycle import cancel_all
 
@@ -38,24 +38,23 @@ MAX_MESSAGE_BYTES: Final = 4096  # the API ignores messages, but some client lib
 
 
 @Endpoint("GET /ws/{id}", for_owners(FOLLOW), STREAM, allow_head=False)
-@refuse_near_fd_limit
 async def stream_status(request: web.Request) -> web.WebSocketResponse:
     """Follow a photo."""
     services = request.app[SERVICES]
     photo_id = request.match_info["id"]
     since = read_revision(request.query.get("since"), "since")
-    # Check before the WebSocket handshake, so that an unknown photo gives a plain 404.
-    photo = await services.stores.photos.get(photo_id)
-    check_since(photo, since)
+    photos = services.stores.photos
     with services.hint_router.subscribe(photo_id) as inbox:
-        frames = stream_photo(
-            services.stores.photos, inbox, photo_id, since, public_url=public_url_for(request)
-        )
+        # Check before the WebSocket handshake, so that an unknown photo gives a plain 404.
+        photo = await photos.get(photo_id)
+        check_since(photo, since)
+        public_url = public_url_for(request)
+        frames = stream_photo(photos, inbox, photo_id, since, public_url=public_url, loaded=photo)
+        del photo  # this function runs for as long as the stream
         return await _serve(request, frames)
 
 
 @Endpoint("GET /ws", for_owners(READ), STREAM, allow_head=False)
-@refuse_near_fd_limit
 async def stream_all(request: web.Request) -> web.WebSocketResponse:
     """Follow all photos."""
     services = request.app[SERVICES]
@@ -64,11 +63,14 @@ async def stream_all(request: web.Request) -> web.WebSocketResponse:
     with_photos = all_photos.read_flag(request.query.get("photos"), "photos")
     summaries = services.summaries(public_url) if with_photos else None
     # The shared summaries cover all owners' photos, so an owner's stream gets its own instance.
+    # That instance has no other client, and so it needs no cache.
     if with_photos and current_owner():
-        summaries = RecentSummaries(services.stores.photos, public_url)
+        summaries = RecentSummaries(services.stores.photos, public_url, max_cached=0)
 
     async def shared_snapshot() -> all_photos.FirstFrame:
         # A hundred tabs that reconnect after a restart need one snapshot, not a hundred.
+        if not current_owner():
+            end_turn()  # so that further tabs can join; ``share`` reads one snapshot at a time
         read = partial(all_photos.read_snapshot, services.stores.photos, public_url)
         return await services.recent.share(("newest photos", public_url), read)
 
@@ -110,6 +112,7 @@ async def _send(
         async for frame in frames:
             async with asyncio.timeout(SEND_TIMEOUT_S):
                 await socket.send_str(frame.text)
+            del frame  # a snapshot would stay in memory until the next change
     except (TimeoutError, ClientTooSlow):
         code, reason = WSCloseCode.TRY_AGAIN_LATER, "too slow; resume with since"
     except errors.UnknownPhotoError:

@@ -1,0 +1,250 @@
+"""Listeners take turns to open, and keep no document afterwards."""
+
+import asyncio
+import gc
+from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack
+from dataclasses import dataclass, field
+
+import aiohttp
+import pytest
+from aiohttp import web
+from aiohttp.test_utils import TestServer
+
+from photo_pipeline.api.access.api_keys.keys import Keyring, key_line, make_key, parse_keys
+from photo_pipeline.api.access.caller import Scope
+from photo_pipeline.api.access.control import ACCESS, AccessControl
+from photo_pipeline.api.endpoints.photos import status
+from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.streaming import opening_queue
+from photo_pipeline.api.streaming.frames import Frame
+from photo_pipeline.api.streaming.opening_queue import (
+    MAX_OPENINGS,
+    MAX_TURN_S,
+    OPENING_QUEUE,
+    OpeningQueue,
+    end_turn,
+)
+from photo_pipeline.api.streaming.summaries import _CachedSummary
+from photo_pipeline.domain.photo import Photo, utc_now
+from support.api import PHOTO, api_over
+from support.fakes.stores import FakeSessions
+from support.owners import KEYS, OPERATOR, Caller
+from support.photo_lifecycle import PhotoLifecycle
+from support.pipeline import World, make_photo
+from support.simulated_time import in_simulated_time
+from support.waiting import DEADLINE_S, until
+
+LISTENERS = (
+    "/ws/{id}",
+    "/ws/{id}?since=0",
+    "/events/{id}",
+    "/ws?photos=true",
+    "/ws?photos=true&since={now:%Y-%m-%dT%H:%M:%SZ}",
+    "/status/{id}?wait=60",
+    "/photos/{id}?wait=60",
+)
+
+
+async def opening_times(callers: list[tuple[str, str]], opening_s: float) -> list[float]:
+    """Return when each of *callers*, who all arrive at once, gets its turn."""
+    queue = OpeningQueue()
+
+    async def open_stream(group: str, caller: str) -> float:
+        await queue.acquire(group, caller)
+        with queue.turn():
+            began_at = asyncio.get_running_loop().time()
+            await asyncio.sleep(opening_s)
+            end_turn()
+            await asyncio.sleep(3600)
+        return began_at
+
+    times = await asyncio.gather(*(open_stream(*each) for each in callers))
+    assert not queue._locks
+    assert queue._turns._value == MAX_OPENINGS
+    return times
+
+
+@pytest.mark.parametrize(("opening_s", "turn_s"), [(0.01, 0.01), (60, MAX_TURN_S)])
+@in_simulated_time
+async def test_few_open_at_a_time_and_a_slow_one_loses_its_turn(opening_s, turn_s) -> None:
+    times = await opening_times([("key", "a")] * 5 * MAX_OPENINGS, opening_s)
+    assert times == pytest.approx([n // MAX_OPENINGS * turn_s for n in range(len(times))])
+
+
+@pytest.mark.parametrize(
+    "crowd",
+    [[("key", "a")] * 200, [("token", str(number)) for number in range(200)]],
+    ids=["one key", "many tokens"],
+)
+@in_simulated_time
+async def test_another_caller_passes_a_crowd(crowd) -> None:
+    *_, last_of_crowd, other = await opening_times([*crowd, ("key", "b")], 0.01)
+    assert other <= 0.02
+    assert last_of_crowd > 0.4
+
+
+@dataclass
+class Site:
+    app: web.Application
+    operator: Caller
+    ada: Caller
+    photo: PhotoLifecycle
+    stack: AsyncExitStack
+    arrived: list[web.Request] = field(default_factory=list)
+    turns: list[str] = field(default_factory=list)  # the secret of each request that got a turn
+
+    async def take_all_turns(self) -> None:
+        for _ in range(MAX_OPENINGS):
+            await self.app[OPENING_QUEUE].acquire("test", "test")
+
+    def free_a_turn(self) -> None:
+        self.app[OPENING_QUEUE]._turns.release()
+
+    async def listen(self, caller: Caller, path: str) -> asyncio.Task:
+        """Send a request, and wait until it has arrived; the task returns its response."""
+        path = path.format(id=self.photo.id, now=utc_now())
+        request = caller.stream(path) if path.startswith("/ws") else caller.request("GET", path)
+        arrived = len(self.arrived)
+        task = asyncio.create_task(self.stack.enter_async_context(request))
+        self.stack.callback(task.cancel)
+        await until(lambda: len(self.arrived) > arrived, interval_s=0.001)
+        return task
+
+    def is_idle(self) -> bool:
+        return self.app[OPENING_QUEUE]._turns._value == MAX_OPENINGS
+
+
+@pytest.fixture
+async def site(world: World, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Site]:
+    monkeypatch.setattr(opening_queue, "MAX_TURN_S", 3600)
+    access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(KEYS)))
+    app = api_over(world, access=access)
+    arrived, turns = [], []
+
+    @web.middleware
+    async def note_arrival(request, handler):
+        arrived.append(request)
+        return await handler(request)
+
+    @web.middleware
+    async def note_turn(request, handler):
+        turns.append(request.headers["Authorization"].removeprefix("Bearer "))
+        return await handler(request)
+
+    app.middlewares.insert(0, note_arrival)
+    app.middlewares.append(note_turn)
+    photo = await PhotoLifecycle.begin(world.photos, make_photo(owner="ada"))
+    async with (
+        asyncio.timeout(DEADLINE_S),
+        TestServer(app) as server,
+        aiohttp.ClientSession() as http,
+        AsyncExitStack() as stack,
+    ):
+        operator = Caller(http, str(server.make_url("")), OPERATOR)
+        ada = await operator.token("ada")
+        turns.clear()
+        yield Site(app, operator, ada, photo, stack, arrived, turns)
+
+
+@pytest.mark.mongodb
+async def test_listeners_wait_for_one_turn_and_other_requests_pass(site: Site) -> None:
+    await site.take_all_turns()
+    for path in LISTENERS:
+        await site.listen(site.ada, path)
+    assert await site.operator.status(f"/status/{site.photo.id}") == 200
+    assert await site.operator.status(f"/status/{site.photo.id}?wait=0") == 200
+    assert await site.operator.status(f"/status/{site.photo.id}?wait=soon") == 400
+    assert (await site.operator.upload(PHOTO))[0] == 202
+    assert site.ada.secret not in site.turns
+    for _ in range(MAX_OPENINGS):
+        site.free_a_turn()
+    await until(lambda: site.turns.count(site.ada.secret) == len(LISTENERS) and site.is_idle())
+
+
+@pytest.mark.mongodb
+async def test_key_and_another_owner_pass_the_streams_of_one_owner(site: Site) -> None:
+    ben = await site.operator.token("ben")
+    await site.take_all_turns()
+    site.turns.clear()
+    streams = [await site.listen(each, "/ws") for each in (*[site.ada] * 6, ben, site.operator)]
+    site.free_a_turn()
+    await asyncio.gather(*streams)
+    assert site.turns[:4] == [site.ada.secret, OPERATOR, ben.secret, site.ada.secret]
+
+
+@pytest.mark.mongodb
+async def test_key_that_is_removed_during_the_wait_gets_no_snapshot(site: Site) -> None:
+    await site.take_all_turns()
+    stream = await site.listen(site.operator, "/events/{id}")
+    site.app[ACCESS].keyring.keys = parse_keys(key_line("other", Scope, make_key()))
+    site.free_a_turn()
+    assert (await stream).status == 401
+
+
+@pytest.mark.mongodb
+async def test_client_that_has_left_is_skipped(site: Site) -> None:
+    await site.take_all_turns()
+    (await site.listen(site.ada, "/events/{id}")).cancel()
+    await until(lambda: site.arrived[-1].transport is None)
+    stream = await site.listen(site.operator, "/events/{id}")
+    site.free_a_turn()
+    assert (await stream).status == 200
+    assert site.turns == [OPERATOR]
+
+
+@pytest.mark.mongodb
+async def test_long_poll_responds_in_time_without_a_turn(site: Site, monkeypatch) -> None:
+    await site.take_all_turns()
+    monkeypatch.setattr(status, "MAX_POLL_S", 0.05)
+    poll = await site.listen(site.ada, "/status/{id}?wait=60")
+    monkeypatch.setattr(status, "MAX_POLL_S", 3600)  # the wait must not begin again
+    monkeypatch.setattr(site.app[SERVICES].hint_router._poller, "watching", None)
+    assert (await poll).status == 200
+
+
+@pytest.mark.mongodb
+async def test_tabs_of_a_key_share_their_snapshots(site: Site, monkeypatch) -> None:
+    photos = site.app[SERVICES].all_stores.photos
+    may_read = asyncio.Event()
+    reads = []
+
+    async def page(*arguments) -> list[Photo]:
+        reads.append(arguments)
+        await may_read.wait()
+        return []
+
+    monkeypatch.setattr(photos, "page", page)
+    tabs = [await (await site.listen(site.operator, "/ws")) for _ in range(3 * MAX_OPENINGS)]
+    may_read.set()
+    for tab in tabs:
+        assert (await tab.receive_json())["type"] == "snapshot"
+    assert len(reads) == 2
+
+
+def documents() -> int:
+    return sum(type(each) in (Photo, Frame, _CachedSummary) for each in gc.get_objects())
+
+
+@pytest.mark.mongodb
+async def test_waiting_listeners_keep_no_document(site: Site) -> None:
+    gc.collect()
+    before = documents()
+    for path in LISTENERS:
+        await site.listen(site.ada, path)
+    await until(lambda: len(site.turns) == len(LISTENERS) and site.is_idle())
+    assert documents() <= before
+    await site.photo.turn()  # without a hint, so that the listeners read the photo again
+    hint = await site.photo.turn()
+    router = site.app[SERVICES].hint_router
+    router.on_body(hint.encode())
+    await site.app[SERVICES].change_feed._catch_up([site.photo.id])
+    inboxes = site.app[SERVICES].change_feed._inboxes["ada"]
+
+    def all_wait_again() -> bool:
+        followers = router._followers[site.photo.id]
+        has_read_hints = all(each._woken._waiters and not each._hints for each in followers)
+        return has_read_hints and all(each._getters and each.empty() for each in inboxes)
+
+    await until(all_wait_again)
+    assert documents() <= before
