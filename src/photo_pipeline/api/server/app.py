@@ -18,6 +18,7 @@ from photo_pipeline.api.access.end_users.upload_tokens import KEYRING, UPLOAD_UR
 from photo_pipeline.api.access.rules import RULES
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.endpoints.uploads.tus import set_tus_headers
+from photo_pipeline.api.http.opening_queue import OPENING_QUEUE, OpeningQueue
 from photo_pipeline.api.http.origins import CrossOriginRules
 from photo_pipeline.api.server.connections import Connections, RequestTracker
 from photo_pipeline.api.server.listener_middleware import queue_listeners
@@ -26,7 +27,6 @@ from photo_pipeline.api.server.recovery_guard import require_recovery
 from photo_pipeline.api.server.routes import routes, rules
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.owner_limits import is_restricted_by_ban
-from photo_pipeline.api.streaming.opening_queue import OPENING_QUEUE, OpeningQueue
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER, UploadLimiter
 from photo_pipeline.http.addresses import local_url
 from photo_pipeline.http.cache_policy import make_private_by_default, set_tag_headers

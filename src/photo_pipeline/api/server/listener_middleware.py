@@ -14,8 +14,8 @@ from photo_pipeline.api.access.end_users.upload_tokens import TOKEN
 from photo_pipeline.api.endpoints.photos.status import get_photo, get_status, long_poll_deadline
 from photo_pipeline.api.endpoints.streams.server_sent_events import stream_events
 from photo_pipeline.api.endpoints.streams.websocket import stream_all, stream_status
+from photo_pipeline.api.http.opening_queue import OPENING_QUEUE, Turn
 from photo_pipeline.api.streaming.open_files import is_near_fd_limit, refuse_stream
-from photo_pipeline.api.streaming.opening_queue import OPENING_QUEUE
 
 _STREAMS: Final = frozenset(each.handler for each in (stream_all, stream_status, stream_events))
 _STATUS_REQUESTS: Final = frozenset(each.handler for each in (get_status, get_photo))
@@ -54,25 +54,19 @@ async def queue_listeners(request: web.Request, handler: Handler) -> web.StreamR
 async def _call_in_turn(
     request: web.Request, handler: Handler, deadline: float | None
 ) -> web.StreamResponse:
-    """Call *handler* when *request* has its turn, or at the *deadline* without one."""
+    """Call *handler* when *request* has its turn, or at the *deadline* without a slot."""
     queue = request.app[OPENING_QUEUE]
     credential = _credential(request)
     try:
         async with asyncio.timeout_at(deadline):
-            await queue.acquire(group=credential.kind, caller=credential.value)
+            turn = await queue.wait_for_turn(group=credential.kind, caller=credential)
     except TimeoutError:
-        pass
-    else:
-        with queue.turn():
-            return await _call_if_connected(request, handler)
-    return await _call_if_connected(request, handler)
-
-
-async def _call_if_connected(request: web.Request, handler: Handler) -> web.StreamResponse:
-    """Skip a client that has given up, or its retries would keep the queue from shrinking."""
-    if request.transport is None:
-        raise ConnectionResetError
-    return await handler(request)
+        turn = Turn()
+    with turn:
+        # Skip a client that has given up, or its retries would keep the queue from shrinking.
+        if request.transport is None:
+            raise ConnectionResetError
+        return await handler(request)
 
 
 def _credential(request: web.Request) -> _Credential:

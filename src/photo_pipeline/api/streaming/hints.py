@@ -15,8 +15,8 @@ from typing import Final
 import structlog
 from pydantic import TypeAdapter, ValidationError
 
+from photo_pipeline.api.http.opening_queue import end_turn
 from photo_pipeline.api.streaming.change_feed import ChangeFeed
-from photo_pipeline.api.streaming.opening_queue import end_turn
 from photo_pipeline.domain.messages import StatusEvent, StatusHint
 from photo_pipeline.domain.status import EventType
 from photo_pipeline.errors import MalformedMessageError

@@ -14,17 +14,20 @@ from aiohttp.test_utils import TestServer
 from photo_pipeline.api.access.api_keys.keys import Keyring, key_line, make_key, parse_keys
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import ACCESS, AccessControl
+from photo_pipeline.api.access.end_users.owner_slots import LIMITS, Limit
 from photo_pipeline.api.endpoints.photos import status
-from photo_pipeline.api.services import SERVICES
-from photo_pipeline.api.streaming import opening_queue
-from photo_pipeline.api.streaming.frames import Frame
-from photo_pipeline.api.streaming.opening_queue import (
+from photo_pipeline.api.http import opening_queue
+from photo_pipeline.api.http.opening_queue import (
+    MAX_CALLER_TURN_S,
     MAX_OPENINGS,
     MAX_TURN_S,
     OPENING_QUEUE,
     OpeningQueue,
+    Turn,
     end_turn,
 )
+from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.streaming.frames import Frame
 from photo_pipeline.api.streaming.summaries import _CachedSummary
 from photo_pipeline.domain.photo import Photo, utc_now
 from support.api import PHOTO, api_over
@@ -51,8 +54,7 @@ async def opening_times(callers: list[tuple[str, str]], opening_s: float) -> lis
     queue = OpeningQueue()
 
     async def open_stream(group: str, caller: str) -> float:
-        await queue.acquire(group, caller)
-        with queue.turn():
+        with await queue.wait_for_turn(group, caller):
             began_at = asyncio.get_running_loop().time()
             await asyncio.sleep(opening_s)
             end_turn()
@@ -60,15 +62,23 @@ async def opening_times(callers: list[tuple[str, str]], opening_s: float) -> lis
         return began_at
 
     times = await asyncio.gather(*(open_stream(*each) for each in callers))
-    assert not queue._locks
-    assert queue._turns._value == MAX_OPENINGS
+    assert not queue._caller_slots
+    assert queue._slots._value == MAX_OPENINGS
     return times
 
 
-@pytest.mark.parametrize(("opening_s", "turn_s"), [(0.01, 0.01), (60, MAX_TURN_S)])
+@pytest.mark.parametrize(
+    ("callers", "opening_s", "turn_s"),
+    [
+        ("abcdefghijkl", 0.01, 0.01),
+        ("abcdefghijkl", 60, MAX_TURN_S),
+        ("aaaaaaaaaaaa", 1, 1),
+        ("aaaaaaaaaaaa", 60, MAX_CALLER_TURN_S),
+    ],
+)
 @in_simulated_time
-async def test_few_open_at_a_time_and_a_slow_one_loses_its_turn(opening_s, turn_s) -> None:
-    times = await opening_times([("key", "a")] * 5 * MAX_OPENINGS, opening_s)
+async def test_few_open_at_a_time_and_slow_ones_lose_their_turn(callers, opening_s, turn_s) -> None:
+    times = await opening_times([("key", caller) for caller in callers], opening_s)
     assert times == pytest.approx([n // MAX_OPENINGS * turn_s for n in range(len(times))])
 
 
@@ -93,13 +103,14 @@ class Site:
     stack: AsyncExitStack
     arrived: list[web.Request] = field(default_factory=list)
     turns: list[str] = field(default_factory=list)  # the secret of each request that got a turn
+    taken_turns: list[Turn] = field(default_factory=list)
 
     async def take_all_turns(self) -> None:
         for _ in range(MAX_OPENINGS):
-            await self.app[OPENING_QUEUE].acquire("test", "test")
+            self.taken_turns.append(await self.app[OPENING_QUEUE].wait_for_turn("test", "test"))
 
     def free_a_turn(self) -> None:
-        self.app[OPENING_QUEUE]._turns.release()
+        self.taken_turns.pop().end()
 
     async def listen(self, caller: Caller, path: str) -> asyncio.Task:
         """Send a request, and wait until it has arrived; the task returns its response."""
@@ -112,12 +123,13 @@ class Site:
         return task
 
     def is_idle(self) -> bool:
-        return self.app[OPENING_QUEUE]._turns._value == MAX_OPENINGS
+        return self.app[OPENING_QUEUE]._slots._value == MAX_OPENINGS
 
 
 @pytest.fixture
 async def site(world: World, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Site]:
     monkeypatch.setattr(opening_queue, "MAX_TURN_S", 3600)
+    monkeypatch.setattr(opening_queue, "MAX_CALLER_TURN_S", 3600)
     access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(KEYS)))
     app = api_over(world, access=access)
     arrived, turns = [], []
@@ -167,10 +179,21 @@ async def test_key_and_another_owner_pass_the_streams_of_one_owner(site: Site) -
     ben = await site.operator.token("ben")
     await site.take_all_turns()
     site.turns.clear()
-    streams = [await site.listen(each, "/ws") for each in (*[site.ada] * 6, ben, site.operator)]
+    streams = [await site.listen(each, "/ws") for each in (*[site.ada] * 10, ben, site.operator)]
     site.free_a_turn()
     await asyncio.gather(*streams)
-    assert site.turns[:4] == [site.ada.secret, OPERATOR, ben.secret, site.ada.secret]
+    assert site.turns.index(OPERATOR) == 1
+    assert site.turns.index(ben.secret) == 1 + MAX_OPENINGS
+
+
+@pytest.mark.mongodb
+async def test_long_polls_above_an_owners_limit_hold_no_turn(site: Site, monkeypatch) -> None:
+    monkeypatch.setitem(LIMITS, "GET /status/{id}", Limit("polls", running=1, waiting=100))
+    for _ in range(2 * MAX_OPENINGS):
+        await site.listen(site.ada, "/status/{id}?wait=60")
+    stream = await site.listen(site.ada, "/events/{id}")
+    assert (await stream).status == 200
+    assert len(site.turns) == 2  # the other long polls still wait
 
 
 @pytest.mark.mongodb
@@ -201,6 +224,10 @@ async def test_long_poll_responds_in_time_without_a_turn(site: Site, monkeypatch
     monkeypatch.setattr(status, "MAX_POLL_S", 3600)  # the wait must not begin again
     monkeypatch.setattr(site.app[SERVICES].hint_router._poller, "watching", None)
     assert (await poll).status == 200
+    for _ in range(MAX_OPENINGS):  # the caller has lost no slot
+        await site.ada.status("/status/unknown?wait=0.001")
+    site.free_a_turn()
+    assert await site.ada.status("/events/unknown") == 404
 
 
 @pytest.mark.mongodb

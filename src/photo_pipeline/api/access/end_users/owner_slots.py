@@ -12,6 +12,7 @@ from aiohttp.typedefs import Handler
 
 from photo_pipeline.api.access.end_users.owner_scope import current_end_user
 from photo_pipeline.api.access.rules import call_of
+from photo_pipeline.api.http.opening_queue import end_turn
 from photo_pipeline.errors import OverloadedError
 
 
@@ -61,6 +62,8 @@ class OwnerSlots:
         self._request_counts[key] += 1
         try:
             semaphore = self._semaphores.setdefault(key, asyncio.Semaphore(limit.running))
+            if semaphore.locked():
+                end_turn()  # a long poll that waits here must not hold up the user's streams
             async with semaphore:
                 yield
         finally:

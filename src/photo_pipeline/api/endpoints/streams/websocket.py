@@ -16,6 +16,7 @@ from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, STREAM, in_query
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.streams.frames import ALL_PHOTOS, ONE_PHOTO, SINCE
+from photo_pipeline.api.http.opening_queue import end_turn
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.streaming import all_photos
 from photo_pipeline.api.streaming.change_feed import ClientTooSlow
@@ -27,7 +28,6 @@ from photo_pipeline.api.streaming.one_photo import (
     read_revision,
     stream_photo,
 )
-from photo_pipeline.api.streaming.opening_queue import end_turn
 from photo_pipeline.api.streaming.summaries import RecentSummaries
 from photo_pipeline.running.lifecycle import cancel_all
 
