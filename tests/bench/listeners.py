@@ -1,14 +1,20 @@
 """Measure what listeners and status hints cost one API process. Run by ``make bench``.
 
-Each listener has an owner, a token and a queued photo of its own. All connect on 127.0.0.1.
+Each listener has an owner, a token and a photo that waits for ``detect``. All connect on 127.0.0.1.
 
-- Idle: queries and CPU time for each listener of a kind, less those of the API at rest. A long poll
-  also costs a new request every 45 s, which is left out.
-- Examined: the documents that MongoDB examines for an owner of 3 photos, while 900 others have just
-  changed. The stream stays open for one sweep.
-- Hints: CPU time for hints without a listener, against an aio-pika consumer that drops them.
-- Crowds: memory and CPU time with many streams, and the delay from publishing a hint to its frame.
+- hints: CPU time for hints without a listener, against an aio-pika consumer that drops them. Then
+  the CPU time for all hints of a photo, without a listener and with a key's stream of all photos.
+- idle: queries and CPU time for each listener of a kind, less those of the API at rest. A long poll
+  also costs a new request every 45 s, which is left out. Then the documents that MongoDB examines
+  for an owner of 3 photos, while 900 others have just changed. The stream stays open for one sweep.
+- opening: the time until the first frame of a single stream.
+- memory: the growth of a new process for the smallest crowd, for each kind of listener.
+- rush: twice the smallest crowd opens ``/ws`` at once; see ``listener_rush.py``.
+- restart: the API is killed under the largest crowd; see ``listener_rush.py``.
+- crowds: memory and CPU time with many streams, and the delay from publishing a hint to its frame.
   Then a real upload must reach its listener with every revision, and its picture must be served.
+
+The last two cases leave out the checkout of ``--before``.
 """
 
 import argparse
@@ -17,52 +23,42 @@ import resource
 import statistics
 import sys
 import time
-from collections.abc import AsyncIterable, AsyncIterator, Sequence
+from collections import defaultdict
+from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager
-from dataclasses import dataclass
-from datetime import timedelta
 from pathlib import Path
 from typing import Any, Final
 
-import aio_pika
-import aiohttp
-import psutil
-import pymongo
-
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
-from bench import ours
 from bench.command import run_command
-from bench.processes import SOURCE, Role, cpu_ms, load_of_others, running, started
-from photo_pipeline.api.access.api_keys.keys import digest_of
-from photo_pipeline.api.access.end_users.owner_tokens import TOKEN_PREFIX
+from bench.listener_rush import restart, rush
+from bench.listener_site import PATHS, PHOTO, SETTLE_S, STREAMS, Site, open_site
+from bench.processes import SOURCE, cpu_ms, load_of_others, running, started
 from photo_pipeline.api.streaming.change_feed import SWEEP_INTERVAL_S
-from photo_pipeline.broker.topology import Names
-from photo_pipeline.domain.messages import StatusEvent, status_hint
+from photo_pipeline.domain.messages import StatusEvent
 from photo_pipeline.domain.photo import new_photo_id, utc_now
 from photo_pipeline.domain.status import EventType
-from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
-from support.owners import KEYS, OPERATOR, Caller
-from support.paths import SAMPLES
+from photo_pipeline.tools.embedded.servers import embedded_servers
+from support.owners import Caller
 from support.photo_lifecycle import REVISIONS, PhotoLifecycle
 from support.waiting import until
 
-PATHS: Final = {
-    "websocket": "/ws/{id}?since=1",
-    "events": "/events/{id}?since=1",
-    "owner": "/ws?since={now:%Y-%m-%dT%H:%M:%SZ}",
-    "wait": "/status/{id}?wait=45",
-}
-STREAMS: Final = ("websocket", "events", "owner")
-PHOTO: Final = SAMPLES / "cat-small.jpg"
+CASES: Final = ("hints", "idle", "opening", "memory", "rush", "restart", "crowds")
 CHANGED: Final = 900
-LANES: Final = 16  # listeners that connect at the same time
-FILL_WITHIN_S: Final = 300
-SETTLE_S: Final = 3.0
 PROBED_PHOTOS: Final = 10
 HINT_BURST: Final = 10
+WORKER: Final = "resize-7d4b9c6f5-x2x7k-7"
+
+HINTS_OF_A_PHOTO: Final = (
+    [(EventType.PHOTO_QUEUED, None)],
+    [(EventType.STAGE_STARTED, "resize"), (EventType.STAGE_DONE, "resize")],
+    [(EventType.STAGE_STARTED, "watermark"), (EventType.STAGE_DONE, "watermark")],
+    [(EventType.STAGE_STARTED, "detect")],
+    [(EventType.STAGE_DONE, "detect"), (EventType.PHOTO_DONE, None)],
+)
+"""The changes in each hint of separate stages. Only ``detect`` is slow enough to send two hints."""
 
 DROPPING_CONSUMER: Final = """
 import asyncio, sys, aio_pika, uvloop
@@ -81,160 +77,6 @@ async def main(url, exchange):
 
 uvloop.run(main(*sys.argv[1:3]))
 """
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Site:
-    """An API with a database of its own. Owner number N has the photo ``photo_ids[N]``."""
-
-    api: Role
-    environment: dict[str, str]
-    database: Database
-    exchange: aio_pika.abc.AbstractExchange
-    operator: Caller
-    photo_ids: list[str]
-
-    def owner(self, number: int) -> Caller:
-        return Caller(self.operator.http, self.api.url, f"{TOKEN_PREFIX}{number}")
-
-    async def fill(self, owners: int) -> None:
-        """Copy a real upload, its owner and its token; the requests would take minutes."""
-        await self.operator.upload(PHOTO.read_bytes(), owner="example")
-        await self.operator.token("example")
-        photo = await self.database["photos"].find_one()
-        token = await self.database["tokens"].find_one()
-        profile = await self.database["owners"].find_one()
-        photo["updated_at"] -= timedelta(hours=2)
-        self.photo_ids.extend(new_photo_id() for _ in range(owners))
-        photos, tokens, profiles = [], [], []
-        for number, photo_id in enumerate(self.photo_ids):
-            owner = f"owner-{number}"
-            digest = digest_of(self.owner(number).secret).hex()
-            photos.append(photo | {"_id": photo_id, "owner": owner})
-            tokens.append(token | {"_id": digest, "owner": owner})
-            profiles.append(profile | {"_id": owner})
-        with pymongo.timeout(FILL_WITHIN_S):
-            await self.database["photos"].insert_many(photos)
-            await self.database["tokens"].insert_many(tokens)
-            await self.database["owners"].insert_many(profiles)
-
-    @asynccontextmanager
-    async def listening(self, kinds: Sequence[str], count: int) -> AsyncIterator[None]:
-        """Keep *count* listeners connected; raise if one ends."""
-        lanes = asyncio.Semaphore(LANES)
-        connected = asyncio.Barrier(count + 1)
-
-        async def listen(number: int) -> None:
-            kind = kinds[number % len(kinds)]
-            path = PATHS[kind].format(id=self.photo_ids[number], now=utc_now())
-            owner = self.owner(number)
-            if kind == "wait":
-                await connected.wait()
-                while await owner.status(path) == 200:
-                    pass
-                raise RuntimeError("a long poll has failed")
-            async with AsyncExitStack() as stack:
-                async with lanes:
-                    messages = await _connect(stack, owner, path)
-                tasks.create_task(connected.wait())
-                async for _ in messages:  # a WebSocket replies to pings only while it reads
-                    pass
-            raise RuntimeError(f"the stream {path} has ended")
-
-        async with asyncio.TaskGroup() as tasks:
-            listeners = [tasks.create_task(listen(number)) for number in range(count)]
-            await connected.wait()
-            await asyncio.sleep(SETTLE_S)
-            # Nothing shows that a long poll has begun to wait, except the end of a later request.
-            await self.owner(0).json(f"/status/{self.photo_ids[0]}")
-            await asyncio.sleep(SETTLE_S)
-            yield
-            for listener in listeners:
-                listener.cancel()
-        await asyncio.sleep(SETTLE_S)  # until the API has noticed that they have left
-
-    async def usage(self, seconds: float) -> tuple[float, float]:
-        """Return the queries and the API's CPU milliseconds for each second."""
-        queries = await self._queries()
-        cpu = cpu_ms(self.api.pids)
-        start = time.monotonic()
-        await asyncio.sleep(seconds)
-        seconds = time.monotonic() - start
-        return (await self._queries() - queries) / seconds, (cpu_ms(self.api.pids) - cpu) / seconds
-
-    async def usage_at_rest(self) -> tuple[float, float]:
-        """Return the ``usage`` of the quietest of some periods; others have leftover work."""
-        periods = [await self.usage(SETTLE_S) for _ in range(3)]
-        return min(periods, key=lambda usage: usage[1])
-
-    async def _queries(self) -> int:
-        totals = (await self.database.client.admin.command("top"))["totals"]
-        prefix = f"{self.database.name}."
-        return sum(
-            each["total"]["count"] for name, each in totals.items() if name.startswith(prefix)
-        )
-
-    async def publish(self, *changes: StatusEvent) -> None:
-        """Publish a hint with the properties that a worker gives it."""
-        photo_id = changes[-1].photo_id
-        message = aio_pika.Message(
-            status_hint(changes).encode(),
-            headers={"traceparent": f"00-{'a' * 32}-{'b' * 16}-01"},
-            content_type="application/json",
-            correlation_id=photo_id,
-            message_id=f"{photo_id}:{changes[-1].revision}",
-            app_id="photo-pipeline",
-        )
-        await self.exchange.publish(message, photo_id, mandatory=False)
-
-
-async def _connect(stack: AsyncExitStack, caller: Caller, path: str) -> AsyncIterable[object]:
-    """Open a stream, and return its messages. Retry if a busy machine makes MongoDB time out."""
-    while True:
-        try:
-            if path.startswith("/ws"):
-                return await stack.enter_async_context(caller.stream(path))
-            request = caller.request("GET", path, raise_for_status=True)
-            return (await stack.enter_async_context(request)).content
-        except aiohttp.ClientResponseError as error:
-            if error.status != 503:
-                raise
-            print(f"{path}: 503", flush=True)
-            await asyncio.sleep(SETTLE_S)
-
-
-@asynccontextmanager
-async def open_site(
-    name: str, source: Path, servers: EmbeddedServers, folder: Path
-) -> AsyncIterator[Site]:
-    """Run the API of the checkout *source*."""
-    environment = ours.in_space(servers, folder, name)
-    keys_file = folder / name / "keys"
-    keys_file.write_text(KEYS, encoding="utf-8")
-    environment |= {
-        "PYTHONPATH": str(source),
-        "PHOTO_API_KEYS_FILE": str(keys_file),
-        "PHOTO_SAFEGUARDS": "0.9",
-        "PHOTO_UNDERSTANDING": "off",
-    }
-    await ours.create_indexes(environment)
-    async with (
-        aiohttp.ClientSession(
-            connector=aiohttp.TCPConnector(limit=0), timeout=aiohttp.ClientTimeout()
-        ) as http,
-        open_database(environment["PHOTO_MONGO_URL"]) as database,
-        running("api", environment, http) as api,
-        await aio_pika.connect(servers.amqp_url) as connection,
-    ):
-        channel = await connection.channel(publisher_confirms=False)
-        yield Site(
-            api=api,
-            environment=environment,
-            database=database,
-            exchange=await channel.get_exchange(Names(f"{name}.").status),
-            operator=Caller(http, api.url, OPERATOR),
-            photo_ids=[],
-        )
 
 
 async def idle(site: Site, count: int, seconds: float) -> dict[str, Any]:
@@ -280,14 +122,7 @@ async def examined(site: Site) -> dict[str, int]:
 async def hints(site: Site, count: int, log: Path) -> dict[str, float]:
     """Return the API's CPU time for a hint with two changes, also relative to dropping it."""
     command = ("-c", DROPPING_CONSUMER, site.environment["PHOTO_AMQP_URL"], site.exchange.name)
-    last = StatusEvent(
-        type=EventType.STAGE_STARTED,
-        photo_id=site.photo_ids[0],
-        revision=2,
-        at=utc_now(),
-        owner="owner-0",
-    )
-    async with started((*command, last.photo_id), {}, log) as consumer:
+    async with started((*command, site.photo_ids[0]), {}, log) as consumer:
         await until(lambda: "ready" in log.read_text())
         _, cpu_at_rest = await site.usage_at_rest()
         start = time.monotonic()
@@ -295,22 +130,112 @@ async def hints(site: Site, count: int, log: Path) -> dict[str, float]:
         consumer_before = cpu_ms([consumer.pid])
         for number in range(count):
             fields = {"photo_id": new_photo_id(), "at": utc_now(), "owner": f"other-{number}"}
-            fields |= {"stage": "resize", "attempt": 1, "worker": "resize-7d4b9c6f5-x2x7k-7"}
+            fields |= {"stage": "resize", "attempt": 1, "worker": WORKER}
             await site.publish(
                 StatusEvent(type=EventType.STAGE_STARTED, revision=2, **fields),
                 StatusEvent(type=EventType.STAGE_DONE, revision=3, **fields),
             )
             if number % HINT_BURST == 0:
                 await asyncio.sleep(0.01)
-        # Hints arrive in order, so both processes have handled all when they report the last one.
-        async with site.operator.stream(f"/ws/{last.photo_id}") as socket:
-            await socket.receive_json()
-            await site.publish(last)
-            await socket.receive_json()
+        await _until_hints_are_handled(site)
         await until(lambda: "done" in log.read_text())
         api_ms = cpu_ms(site.api.pids) - api_before - cpu_at_rest * (time.monotonic() - start)
         consumer_ms = cpu_ms([consumer.pid]) - consumer_before
     return {"cpu_ms": round(api_ms / count, 4), "times_dropping": round(api_ms / consumer_ms, 2)}
+
+
+async def hints_per_photo(site: Site, photos: int) -> dict[str, float]:
+    """Return the API's CPU milliseconds for the hints of a photo."""
+
+    async def measure_ms() -> float:
+        _, cpu_at_rest = await site.usage_at_rest()
+        start = time.monotonic()
+        before = cpu_ms(site.api.pids)
+        for number in range(photos):
+            await _publish_hints_of_a_photo(site, f"other-{number}")
+            if number * len(HINTS_OF_A_PHOTO) % HINT_BURST == 0:
+                await asyncio.sleep(0.01)
+        await _until_hints_are_handled(site)
+        used_ms = cpu_ms(site.api.pids) - before - cpu_at_rest * (time.monotonic() - start)
+        return round(used_ms / photos, 2)
+
+    async def read_all(socket: Any) -> None:
+        done = 0
+        while done < photos:
+            frame = await socket.receive_json()
+            done += frame["type"] == EventType.PHOTO_DONE
+
+    unfollowed_ms = await measure_ms()
+    async with site.operator.stream("/ws") as socket:
+        followed_ms, _ = await asyncio.gather(measure_ms(), read_all(socket))
+    return {"unfollowed_ms": unfollowed_ms, "followed_ms": followed_ms}
+
+
+async def _publish_hints_of_a_photo(site: Site, owner: str) -> None:
+    photo = {"photo_id": new_photo_id(), "owner": owner, "at": utc_now()}
+    revision = 0
+    for hint in HINTS_OF_A_PHOTO:
+        changes = []
+        for type_, stage in hint:
+            revision += 1
+            work = {"stage": stage, "attempt": 1, "worker": WORKER} if stage else {}
+            changes.append(StatusEvent(type=type_, revision=revision, **photo, **work))
+        await site.publish(*changes)
+
+
+async def _until_hints_are_handled(site: Site) -> None:
+    """Publish one more hint, and wait for its frame; hints arrive in order."""
+    photo_id = site.photo_ids[0]
+    async with site.operator.stream(f"/ws/{photo_id}") as socket:
+        snapshot = await socket.receive_json()
+        change = StatusEvent(
+            type=EventType.STAGE_STARTED,
+            photo_id=photo_id,
+            revision=snapshot["revision"] + 1,
+            at=utc_now(),
+            owner="owner-0",
+        )
+        await site.publish(change)
+        await socket.receive_json()
+
+
+async def openings(sites: Mapping[str, Site], rounds: int) -> dict[str, dict[str, float]]:
+    """Return for each site the median milliseconds until a snapshot; the sites take turns."""
+    times: dict[str, dict[str, list[float]]] = {name: defaultdict(list) for name in sites}
+    for _ in range(rounds):
+        for kind in (*STREAMS, "key"):
+            for name, site in sites.items():
+                caller = site.operator if kind == "key" else site.owner(0)
+                path = PATHS.get(kind, "/ws").format(id=site.photo_ids[0])
+                times[name][kind].append(await _snapshot_ms(caller, path))
+    return {
+        name: {kind: round(statistics.median(each), 1) for kind, each in by_kind.items()}
+        for name, by_kind in times.items()
+    }
+
+
+async def _snapshot_ms(caller: Caller, path: str) -> float:
+    start = time.perf_counter()
+    if path.startswith("/ws"):
+        async with caller.stream(path) as socket:
+            await socket.receive_str()
+            return (time.perf_counter() - start) * 1000
+    async with caller.request("GET", path, raise_for_status=True) as response:
+        await response.content.readuntil(b"data: ")
+        return (time.perf_counter() - start) * 1000
+
+
+async def memory(site: Site, count: int) -> dict[str, float]:
+    """Return the megabytes of an API without listeners, and those for 1,000 of each kind."""
+    found = {}
+    for kind in PATHS:
+        async with site.new_api():
+            await _snapshot_ms(site.owner(0), "/ws")  # the first request loads more code
+            found["at_rest"] = round(site.memory_mb())
+            async with site.listening([kind], count):
+                growth_mb = site.memory_mb() - found["at_rest"]
+        found[kind] = round(growth_mb / count * 1000)
+    return found
 
 
 async def frame_delays_ms(site: Site) -> list[float]:
@@ -355,54 +280,90 @@ async def crowd(site: Site, count: int, seconds: float, mongod_pid: int) -> dict
             "cpu_ms_per_s": round(cpu, 1),
             "mongodb_ms_per_s": round(mongodb_ms / seconds, 1),
             "queries_per_s": round(queries, 1),
-            "rss_mb": round(psutil.Process(site.api.process.pid).memory_info().rss / 1e6),
+            "rss_mb": round(site.memory_mb()),
             "median_delay_ms": round(statistics.median(delays), 1),
             "max_delay_ms": round(max(delays), 1),
         }
+
+
+@asynccontextmanager
+async def _new_apis(sites: Mapping[str, Site]) -> AsyncIterator[None]:
+    async with AsyncExitStack() as stack:
+        for site in sites.values():
+            await stack.enter_async_context(site.new_api())
+        await asyncio.sleep(2 * SETTLE_S)  # a new process still has work to do
+        yield
 
 
 async def measure(arguments: argparse.Namespace, folder: Path) -> dict[str, Any]:
     sources = {"ours": SOURCE}
     if arguments.before:
         sources["before"] = arguments.before.resolve()
+    cases = arguments.cases
+    smallest, largest = min(arguments.crowds), max(arguments.crowds)
     found: dict[str, Any] = {name: {} for name in sources}
     found |= {"idle_listeners": arguments.idle, "crowds": {}}
 
-    def record(part: dict[str, Any], name: str, result: object) -> None:
-        part[name] = result
-        print(name, result, flush=True)
+    def record(name: str, case: str, result: object) -> None:
+        found[name][case] = result
+        print(name, case, result, flush=True)
 
     async with embedded_servers(folder / "servers") as servers, AsyncExitStack() as stack:
         sites = {}
         for name, source in sources.items():
-            sites[name] = await stack.enter_async_context(open_site(name, source, servers, folder))
-            crowds = arguments.crowds if name == "ours" else ()
-            await sites[name].fill(max(CHANGED + 1, arguments.idle, *crowds))
-        await asyncio.sleep(2 * SETTLE_S)  # a new process still has work to do
+            site = await stack.enter_async_context(open_site(name, source, servers, folder))
+            async with site.new_api():
+                # Crowds that connect at once leave out owner 0, who gets further photos.
+                await site.fill(1 + max(CHANGED, arguments.idle, 2 * smallest, largest))
+            sites[name] = site
+        if {"hints", "idle", "opening"} & set(cases):
+            async with _new_apis(sites):
+                await _measure_quiet_site(sites, arguments, record)
         for name, site in sites.items():
-            record(found[name], "hints", await hints(site, arguments.hints, folder / f"{name}.log"))
+            if "memory" in cases:
+                record(name, "memory_mb", await memory(site, smallest))
+            if "rush" in cases:
+                record(name, "rush", await rush(site, 2 * smallest))
+        site = sites["ours"]
+        if "restart" in cases:
+            record("ours", "restart", await restart(site, largest))
+        for count in arguments.crowds if "crowds" in cases else ():
+            async with site.new_api(), running("workers", site.environment, site.http):
+                result = await crowd(site, count, arguments.seconds, servers.mongod.pid)
+            record("crowds", str(count), result)
+        found["load_of_others"] = round(await load_of_others(), 2)
+    return found
+
+
+async def _measure_quiet_site(
+    sites: Mapping[str, Site],
+    arguments: argparse.Namespace,
+    record: Callable[[str, str, object], None],
+) -> None:
+    if "opening" in arguments.cases:
+        for name, medians in (await openings(sites, arguments.idle)).items():
+            record(name, "opening_ms", medians)
+    if "hints" in arguments.cases:
+        photos = arguments.hints // len(HINTS_OF_A_PHOTO)
+        for name, site in sites.items():
+            record(name, "hints", await hints(site, arguments.hints, site.folder / "dropping.log"))
+            record(name, "hints_per_photo", await hints_per_photo(site, photos))
+    if "idle" in arguments.cases:
         idling = (idle(site, arguments.idle, arguments.seconds) for site in sites.values())
         for (name, site), costs in zip(sites.items(), await asyncio.gather(*idling), strict=True):
-            print(f"== {name}")
-            record(found[name], "idle", costs)
-            record(found[name], "examined", await examined(site))
+            record(name, "idle", costs)
+            record(name, "examined", await examined(site))
         delays = await asyncio.gather(*map(frame_delays_ms, sites.values()))
         for name, each in zip(sites, delays, strict=True):
-            record(found[name], "quiet_delay_ms", round(statistics.median(each), 1))
-        site = sites["ours"]
-        for count in arguments.crowds:
-            async with running("workers", site.environment, site.operator.http):
-                result = await crowd(site, count, arguments.seconds, servers.mongod.pid)
-            record(found["crowds"], str(count), result)
-        record(found, "load_of_others", round(await load_of_others(), 2))
-    return found
+            record(name, "quiet_delay_ms", round(statistics.median(each), 1))
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--before", type=Path, help="src of another checkout, measured too")
+    parser.add_argument("--cases", nargs="+", choices=CASES, default=CASES)
     parser.add_argument("--idle", type=int, default=200, help="idle listeners of each kind")
-    parser.add_argument("--crowds", type=int, nargs="*", default=[1000, 10_000])
+    parser.add_argument("--crowds", type=int, nargs="+", default=[1000, 10_000])
     parser.add_argument("--hints", type=int, default=8000)
     parser.add_argument("--seconds", type=float, default=20, help="20 s have one heartbeat")
     _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
