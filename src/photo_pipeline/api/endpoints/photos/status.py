@@ -147,7 +147,7 @@ async def _wait_for_outcome(request: web.Request, photo_id: str) -> Photo:
             if photo.status in TERMINAL or loop.time() >= deadline or interrupted():
                 return photo
             known = RevisionAndOwner(photo.revision, photo.owner)
-            del photo  # it would triple the memory of a waiting listener
+            del photo  # a waiting listener must keep no document
             with suppress(TimeoutError):
                 async with asyncio.timeout_at(deadline):
                     await inbox.next(known, interrupted)
