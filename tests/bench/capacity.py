@@ -1,6 +1,6 @@
 """Compute the table of docs/operations/capacity.md from the inputs on that page.
 
-Without arguments, this copies the CPU times from results.json into the page, computes the table
+Without arguments, this copies the measurements from results.json into the page, computes the table
 again, and adjusts the queue lengths of the autoscaler. With ``--uploads``, it only prints a plan.
 """
 
@@ -43,6 +43,9 @@ WITH_VNNI: Final = "with VNNI"
 WITHOUT_VNNI: Final = "without VNNI"
 DETECT_FACTORS: Final = {WITH_VNNI: 1, WITHOUT_VNNI: 2}
 """The relative CPU time of ``detect`` on each kind of processor; the page gives the method."""
+API_LIMITS: Final = {"Compose": (512, 1), "Kubernetes manifests": (1024, 2)}
+"""The memory limit of ``api`` in MiB, and the processes that share it."""
+LISTENERS_SHARE: Final = 0.8  # of that limit; uploads, pictures and sockets need the rest
 
 Figures = dict[str, float]
 
@@ -85,12 +88,37 @@ def measured(results: Mapping[str, Any]) -> dict[str, str]:
         "MongoDB per picture request": round(view["database_ms"], 2),
     }
     cells = {name: f"{ms:g} ms" for name, ms in times.items()}
+    cells |= _listener_cells(results["listeners"]["ours"])
     cells["RabbitMQ per photo"] = _server_cell(photo, "broker_ms")
     cells["MongoDB per photo"] = _server_cell(photo, "database_ms")
     for kind, factor in DETECT_FACTORS.items():
         note = "" if kind == own_kind else ", estimated"
         cells[f"`detect` per photo, {kind}"] = f"{detect * factor + messages:.0f} ms{note}"
     return cells | {"HDR photos": f"{HDR_SHARE:.0%}"}
+
+
+def _listener_cells(ours: Mapping[str, Any]) -> dict[str, str]:
+    """Return the cost of hints, the rate that they allow, and the listeners that fit in memory."""
+    hints = ours["hints_per_photo"]
+    followed_rate = round(1000 / hints["followed_ms"], -1)
+    unfollowed_rate = round(1000 / hints["unfollowed_ms"], -1)
+    cells = {
+        "Hints in each `api` per photo": f"{hints['followed_ms']:.1f} ms",
+        "status hints, which then take all the time of every `api` process": (
+            f"{followed_rate:,.0f} photos a second, or {unfollowed_rate:,.0f} if no key follows "
+            "`/ws` | [Fused stages](running.md#fused-stages) send fewer hints."
+        ),
+    }
+    memory = ours["memory_mb"]
+    restart_mb = ours["restart"]["peak_growth_mb"] / ours["restart"]["listeners"] * 1000
+    thousand_mb = max(restart_mb, *(memory[kind] for kind in ours["idle"]))
+    cells["An `api` process without listeners"] = f"{memory['at_rest']} MB"
+    cells["1,000 listeners, also while they all reconnect"] = f"{thousand_mb:.0f} MB"
+    for name, (limit_mib, processes) in API_LIMITS.items():
+        free_mb = LISTENERS_SHARE * limit_mib * 2**20 / 1e6 - processes * memory["at_rest"]
+        listeners = int(free_mb / thousand_mb * 2) * 500  # rounded down
+        cells[name] = f"{limit_mib:,} MiB | {processes} | {listeners:,}"
+    return cells
 
 
 def _server_cell(photo: Figures, figure: str) -> str:

@@ -303,8 +303,14 @@ def _listeners(results: Results) -> str:
     part = results["listeners"]
     ours = part["ours"]
     idle_heads = (f"One of {part['idle_listeners']} idle listeners", "Queries/s", "CPU, ms/s")
+    idle_heads += ("Memory, kB",)
     idle_rows = (
-        (LISTENERS[kind], f"{cost['queries_per_s']:.3f}", f"{cost['cpu_ms_per_s']:.3f}")
+        (
+            LISTENERS[kind],
+            f"{cost['queries_per_s']:.3f}",
+            f"{cost['cpu_ms_per_s']:.3f}",
+            str(ours["memory_mb"][kind]),  # megabytes for 1,000
+        )
         for kind, cost in ours["idle"].items()
     )
     figures = {
@@ -320,17 +326,34 @@ def _listeners(results: Results) -> str:
     )
     examined = ours["examined"]
     hints = ours["hints"]
+    per_photo = ours["hints_per_photo"]
     sentences = [
         f"Without other listeners, the median delay is {ours['quiet_delay_ms']:.0f} ms.",
         f"A hint with two changes that no client wants takes {hints['cpu_ms']:.2f} ms.",
         f"That is {hints['times_dropping']:.1f} times the CPU time of dropping it with aio-pika.",
+        f"The five hints of a photo with separate stages take {per_photo['unfollowed_ms']:.1f} ms,",
+        f"or {per_photo['followed_ms']:.1f} ms while a key follows `/ws` without `photos=true`.",
         "For an owner of 3 photos, beside 900 photos that have just changed, MongoDB examines",
         f"{examined['stream']} documents for the stream and {examined['list']} for the list.",
     ]
     if part["load_of_others"] > QUIET:
         sentences.append("The machine was busy, which lengthens the delays.")
     crowds = _table(("Streams", *figures.values()), crowd_rows)
-    return "\n\n".join((_table(idle_heads, idle_rows), crowds, _paragraph(*sentences)))
+    tables = (_table(idle_heads, idle_rows), crowds, _rushes(ours))
+    return "\n\n".join((*tables, _paragraph(*sentences)))
+
+
+def _rushes(ours: Results) -> str:
+    heads = ("Connecting at once", "All open, s", "API CPU, s", "Peak memory, MB")
+    heads += ("Longest status request, s", "Longest upload, s", "Load average")
+    rows = []
+    for case, listeners in {"rush": "owners", "restart": "streams, after a kill"}.items():
+        found = ours[case]
+        waits = found["longest_wait_s"]
+        costs = (f"{found[name]:,.0f}" for name in ("seconds", "cpu_s", "peak_mb"))
+        others = (f"{waits['status']:.1f}", f"{waits['upload']:.1f}", str(found["load_average"]))
+        rows.append((f"{found['listeners']:,} {listeners}", *costs, *others))
+    return _table(heads, rows)
 
 
 def _owners(results: Results) -> str:

@@ -124,6 +124,17 @@ def test_queue_length_per_replica_is_ten_seconds_of_work(stage: str) -> None:
     assert 0.75 * capacity.TARGET_WAIT_S <= seconds <= capacity.TARGET_WAIT_S
 
 
+def test_listeners_are_planned_for_the_deployed_limits() -> None:
+    compose = (ROOT / "compose.yml").read_text()
+    compose_mib, compose_processes = capacity.API_LIMITS["Compose"]
+    assert f"${{API_MEMORY:-{compose_mib}m}}" in compose
+    assert f"${{PHOTO_API_PROCESSES:-{compose_processes}}}" in compose
+    api = roles("base")["api"].main
+    mib, processes = capacity.API_LIMITS["Kubernetes manifests"]
+    assert api["resources"]["limits"]["memory"] == f"{mib / 1024:g}Gi"
+    assert {"name": "PHOTO_API_PROCESSES", "value": str(processes)} in api["env"]
+
+
 def test_usual_photos_fit_the_requests() -> None:
     for name, workload in roles("base").items():
         used = capacity.MEMORY_MIB.get(name, capacity.MEMORY_MIB["others"])
