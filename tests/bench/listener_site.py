@@ -15,7 +15,7 @@ import psutil
 import pymongo
 
 from bench import ours
-from bench.processes import Role, cpu_ms, running
+from bench.processes import SOURCE, Role, cpu_ms, running
 from photo_pipeline.api.access.api_keys.keys import digest_of
 from photo_pipeline.api.access.end_users.owner_tokens import TOKEN_PREFIX
 from photo_pipeline.broker.topology import Names
@@ -83,7 +83,9 @@ class Site:
         self.example_id = accepted["id"]
         await self.operator.token("example")
         waiting = {"position.stage": "detect"}
-        async with running("resize,watermark", self.environment, self.http):
+        # Always use our workers: those of another checkout may need another Pillow.
+        environment = self.environment | {"PYTHONPATH": str(SOURCE)}
+        async with running("resize,watermark", environment, self.http):
             await until(lambda: self.database["photos"].count_documents(waiting))
         photo = await self.database["photos"].find_one()
         token = await self.database["tokens"].find_one()
