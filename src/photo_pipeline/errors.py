@@ -600,7 +600,8 @@ class UnknownRenditionError(PermanentError, http_status=404):
 class MissingBlobError(PermanentError, http_status=404):
     """The stored file is missing.
 
-    Remedy: Check the storage, then run `photo-pipeline recover`.
+    Remedy: Check the storage, then run `photo-pipeline recover`; add `--missing-files` if the
+    backup has photos.
     """
 
 

@@ -234,7 +234,10 @@ def _report(copied: int, replaced: ReplacedFiles, retried: int) -> int:
     """Print the result, and return the exit status."""
     lost = [photo for photo in replaced.lost if photo.status is not PhotoStatus.DELETED]
     for photo in lost:
-        show(f"{photo.id}: no backup has {photo.original}; copy it there, or delete the photo")
+        show(
+            f"{photo.id}: no backup has {photo.original}; copy it there, or delete the photo "
+            f"and run photo-pipeline empty-trash --id {photo.id}"
+        )
     results = {
         "files copied from the backup": copied,
         "originals copied from the archive": replaced.originals,

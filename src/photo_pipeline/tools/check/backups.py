@@ -61,7 +61,8 @@ def how_to_copy_bucket(disk: str = "a disk as large as the bucket") -> str:
     return (
         f"add {BACKUP_PHOTOS}={copy_folder_example()} to {BACKUP_FILE}, which needs {disk}, and as "
         f"much again during a rehearsal; or, if you copy the bucket yourself, add "
-        f"{BACKUP_PHOTOS}={ELSEWHERE}. See docs/operations/backup.md#photos-in-s3"
+        f"{BACKUP_PHOTOS}={ELSEWHERE}. The next backup then ends this warning: "
+        "docs/operations/backup.md#photos-in-s3"
     )
 
 

@@ -100,8 +100,13 @@ def _advice(report: VerificationReport, database: str, others: Sequence[str]) ->
             f"the photos without a status document may belong to another database: "
             f"{'; '.join(others)}; PHOTO_MONGO_URL names {database}"
         )
-    elif report.unknown or any(each.what == "missing_blob" for each in report.violations):
+    elif report.unknown:
         yield "run photo-pipeline recover to restore what is missing"
+    elif any(each.what == "missing_blob" for each in report.violations):
+        yield (
+            "run photo-pipeline recover to restore what is missing, with --missing-files if the "
+            "backup has photos; to give up a deleted photo, run photo-pipeline empty-trash --id ID"
+        )
     if not report.photos and not report.violations:
         yield "nothing was checked: there are no finished photos"
 
