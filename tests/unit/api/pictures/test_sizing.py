@@ -353,3 +353,11 @@ async def test_flood_is_refused_at_once_and_large_sizes_first(
             )
     requested = [SizeMessage.decode(body).size for body in world.publisher.queues["sizes"]]
     assert requested == ["w960", "w160"]
+
+
+@pytest.mark.parametrize("name", ["1280.jpg", "800", "large"])
+async def test_unknown_rendition_names_what_works(photo: Photo, client: Client, name: str) -> None:
+    async with client.get(f"/photos/{photo.id}/{name}") as response:
+        problem = await response.json()
+    assert (response.status, problem["code"]) == (404, "unknown_rendition")
+    assert problem["detail"].endswith("in its status document, or a width such as w1280.jpg")

@@ -164,7 +164,10 @@ async def _missing_rendition(
         may_come = is_size or wanted.stale
         if may_come or await will_have_rendition(wanted.request, photo.id, name):
             return errors.NotReadyError(f"rendition {name!r} is not ready yet")
-    return errors.UnknownRenditionError(f"photo {photo.id} has no rendition {name!r}")
+    hint = "use a name from `renditions` in its status document"
+    if photo.preset.on_demand:
+        hint += ", or a width such as w1280.jpg"
+    return errors.UnknownRenditionError(f"photo {photo.id} has no rendition {name!r}; {hint}")
 
 
 async def _authorize(wanted: PictureRequest, photo: Photo, name: str, stage: str | None) -> Grant:
