@@ -191,6 +191,7 @@ def _write_env_file(settings: Settings, data: Path, url: str | None) -> None:
         "PHOTO_STORAGE_URL": settings.store.storage_url,
         "PHOTO_TOPOLOGY_PREFIX": settings.broker.topology_prefix,
         "PHOTO_URL": url,
+        "PHOTO_UNDERSTANDING": settings.work.understanding,  # `make run` chooses it
         **folder_variables(settings),  # without them, a second API would delete for good
     }
     file = data / ENV_FILE

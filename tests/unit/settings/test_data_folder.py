@@ -105,3 +105,21 @@ def test_invalid_file_is_named(data):
     (data / "trash-seconds").write_text("a week")
     with pytest.raises(SettingsError, match="trash-seconds: PHOTO_TRASH_S: "):
         environment.set_up(data=data)
+
+
+def test_second_process_gets_the_understanding_of_the_service(data, monkeypatch):
+    monkeypatch.setenv("PHOTO_UNDERSTANDING", "search")
+    demo._write_env_file(environment.set_up(data=data), data, None)
+    assert "export PHOTO_UNDERSTANDING=search\n" in (data / demo.ENV_FILE).read_text()
+
+
+@pytest.mark.parametrize("is_under_make", [False, True])
+def test_demo_leaves_the_next_step_to_make(data, monkeypatch, capsys, is_under_make):
+    for name in ("check_start", "run_async"):
+        monkeypatch.setattr(commands, name, Mock())
+    monkeypatch.setattr(demo, "run_demo", Mock())
+    monkeypatch.delenv("MAKELEVEL", raising=False)
+    if is_under_make:
+        monkeypatch.setenv("MAKELEVEL", "1")
+    commands.demo(data=data)
+    assert ("--role all --embedded" in capsys.readouterr().out) is not is_under_make
