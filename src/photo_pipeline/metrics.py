@@ -42,6 +42,11 @@ class Metrics:
             "Uploads by result: accepted, replayed, or the code of the error.",
             ["result"],
         )
+        self.upload_store_seconds = histogram(
+            "photo_upload_store_seconds",
+            "Seconds from the last byte of an accepted upload until it is stored durably.",
+            buckets=_STAGE_BUCKETS,
+        )
         self.stage_attempts = counter(
             "photo_stage_attempts",
             "Attempts of a stage by result: done, reused, repeated, obsolete, retrying, postponed, "
@@ -135,6 +140,12 @@ class Metrics:
             "photo_dead_letters",
             "Dead letters by stage (or queue of a subscriber) and error code.",
             ["stage", "code"],
+        )
+        self.open_dead_letters = gauge(
+            "photo_open_dead_letters",
+            "Dead letters that need an operator, as seen by the reconcile role. Those of damaged "
+            "uploads and deleted photos do not count.",
+            ["queue"],
         )
         self.reconciled = counter(
             "photo_reconciled",

@@ -15,6 +15,7 @@ times at once. Each attempt writes the same bytes to the same name. Only one ins
 """
 
 import asyncio
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
@@ -133,6 +134,7 @@ async def accept_assembled(request: web.Request, photo_id: str, form: Form, uplo
     """Accept the file of a resumable upload as the photo *photo_id*, unless that photo exists."""
     services = request.app[SERVICES]
     sender = Sender.of_caller(caller_of(request))
+    complete_at = time.perf_counter()
     file = await accept_file(services, sender, form, upload)
     photo = await _new_photo(request, photo_id, file, sender)
     # As with an upload URL, the id was created when the upload began, and concurrent requests may
@@ -142,6 +144,7 @@ async def accept_assembled(request: web.Request, photo_id: str, form: Form, uplo
         await daily_run.count()
         daily_run.started = await _store(request, photo, upload, sender, repeatable=True)
     if daily_run.started:
+        _measure_storing(request, complete_at)
         _announce(request, photo)
     else:
         earlier = await _resolve_duplicate_id(services, photo, repeatable=True)
@@ -157,6 +160,11 @@ def counting_refusals(request: web.Request) -> Iterator[None]:
         label = error.code if isinstance(error, errors.PhotoPipelineError) else "refused"
         request.app[METRICS].uploads.labels(label).inc()
         raise
+
+
+def _measure_storing(request: web.Request, complete_at: float) -> None:
+    """Record the time since the file was complete, which leaves out the client's transfer."""
+    request.app[METRICS].upload_store_seconds.observe(time.perf_counter() - complete_at)
 
 
 def _announce(request: web.Request, received: Photo | AlreadyAccepted) -> Photo:
@@ -200,6 +208,7 @@ async def receive(
     )
     async with daily_run, admission as body, services.blobs.upload() as upload:
         await _read_upload(request, body, form, upload, url)
+        complete_at = time.perf_counter()
         fingerprint = ""
         if key:  # look for the photo before validation, because presets and limits may change
             apply_fixed_fields(form, services)  # ignored values may differ in a retry
@@ -221,6 +230,7 @@ async def receive(
             repeatable = bool(key or url)
             daily_run.started = await _store(request, photo, upload, sender, repeatable=repeatable)
             if daily_run.started:
+                _measure_storing(request, complete_at)
                 return photo
         except (errors.QuotaExceededError, errors.DailyLimitError):
             if not key:

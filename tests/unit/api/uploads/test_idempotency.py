@@ -132,6 +132,7 @@ async def test_retry_gets_the_same_response_with_the_replayed_header(
     await world.photos.apply(photo.id, photo.run, photo_deleted(photo, at=utc_now()))
     assert (await _post(client, _form(fields=again)))[1] == first
     assert world.metrics.uploads.labels("replayed")._value.get() == 3
+    assert world.metrics.registry.get_sample_value("photo_upload_store_seconds_count") == 1
     assert len(world.publisher.outcomes) == 1
 
 
