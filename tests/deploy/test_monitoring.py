@@ -110,7 +110,7 @@ def test_metrics_and_labels_exist() -> None:
     assert len(used) > 15
 
 
-@pytest.mark.parametrize("label", ["queue", "stage", "route", "result", "status", "role", "method"])
+@pytest.mark.parametrize("label", ["queue", "stage", "route", "result", "status", "role"])
 def test_selected_label_values_exist(label: str) -> None:
     topology = build_topology(Names(), retry_delays_s=(5, 30, 120, 600))
     metrics = Metrics()
@@ -121,7 +121,6 @@ def test_selected_label_values_exist(label: str) -> None:
         "route": {route.path for route in routes(all_endpoints())},
         "status": {"done", "failed", "200", "404", "500", "503"},
         "role": set(ROLES),
-        "method": {"GET", "POST"},
         "result": {"accepted", *(each.code for each in UPLOADS_REFUSED)}
         | set(re.findall(r"\w+", help_text.partition(": ")[2])),
     }[label]
@@ -151,9 +150,10 @@ def test_alerts_on_work_queues_see_every_stage_and_no_dead_letters() -> None:
 
 def test_alerts_on_503_match_the_upload_refusals() -> None:
     (rule,) = (rule for rule in _rules() if rule["alert"] == "PhotoUploadsRefused")
-    (selector,) = selectors(rule["expr"])
-    (matcher,) = selector.matchers
-    for code in matcher.value.split("|"):
+    matchers = [matcher for selector in selectors(rule["expr"]) for matcher in selector.matchers]
+    codes = {code for matcher in matchers for code in matcher.value.split("|")}
+    assert codes == {each.code for each in UPLOADS_REFUSED}
+    for code in codes:
         cls = error_class(code)
         assert cls is not None
         assert cls.http_status == 503

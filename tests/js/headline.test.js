@@ -30,7 +30,7 @@ for (const [checks, waiting, expected] of [
   [["models"], ["resize"], "A detection model is missing. No worker is running for Resize."],
 ]) {
   test(`headline with the failed checks [${checks}] and messages for [${waiting}]`, () => {
-    assert.equal(headline(queues(checks, waiting), { photos: [], events: [] }), expected);
+    assert.equal(headline(queues(checks, waiting), { n: 0 }), expected);
   });
 }
 
@@ -42,14 +42,14 @@ for (const [late, expected] of [
   test(`headline with old messages for [${late}]`, () => {
     const response = queues([], late);
     for (const stage of response.stages) Object.assign(stage, { consumers: 1, oldest_s: stage.ready * 90 });
-    assert.equal(headline(response, { photos: [], events: [] }), expected);
+    assert.equal(headline(response, { n: 0 }), expected);
   });
 }
 
 test("missing roles are named beside a missing worker", () => {
   const response = { ...queues([], ["resize"]), missing_roles: ["reconcile"] };
   const expected = "No worker is running for Resize. No “reconcile” process is ready.";
-  assert.equal(headline(response, { photos: [], events: [] }), expected);
+  assert.equal(headline(response, { n: 0 }), expected);
   assert.deepEqual(rolesToStart(response), ["resize", "reconcile"]);
 });
 
@@ -57,15 +57,15 @@ test("a stage that is retrying is named, and its photos count as waiting", () =>
   const response = queues([], []);
   response.stages.push({ ...IDLE, stage: "caption", consumers: 1, retrying: 12 });
   const retries = "12 photos are waiting for a retry at Caption.";
-  assert.equal(headline(response, { photos: [], events: [] }), `${retries} Everything else is running.`);
+  assert.equal(headline(response, { n: 0 }), `${retries} Everything else is running.`);
   assert.equal(waitingText(response), "12 photos are waiting.");
   response.stages[0].paused = true;
-  assert.equal(headline(response, { photos: [], events: [] }), `Resize is paused. ${retries}`);
+  assert.equal(headline(response, { n: 0 }), `Resize is paused. ${retries}`);
 });
 
 test("background uploads count as waiting", () => {
   const response = { ...queues([], []), background: { photos: 11, oldest_s: 30 } };
-  assert.equal(headline(response, { photos: [], events: [] }), "Everything is running.");
+  assert.equal(headline(response, { n: 0 }), "Everything is running.");
   response.stages[0].ready = 2;
   assert.match(
     waitingText(response),
@@ -81,5 +81,16 @@ for (const [stage, expected] of [
 ]) {
   test(`${expected} workers are busy at ${JSON.stringify(stage)}`, () => {
     assert.equal(busyWorkers({ ...IDLE, ...stage }), expected);
+  });
+}
+
+for (const [failed, expected] of [
+  [{ n: 1, hasPhotos: true }, "1 photo failed."],
+  [{ n: 2, hasEvents: true }, "2 events failed."],
+  [{ n: 3, hasPhotos: true, hasEvents: true }, "3 photos and events failed."],
+]) {
+  test(`headline says "${expected}", also beside a stopped stage`, () => {
+    assert.equal(headline(queues([], []), failed), `${expected} Everything else is fine.`);
+    assert.equal(headline(queues([], ["resize"]), failed), `No worker is running for Resize. ${expected}`);
   });
 }

@@ -7,13 +7,28 @@ spec:
     - name: photo-pipeline.photos
       rules:
         - alert: PhotoDeadLetters
-          expr: max by (queue) (rabbitmq_detailed_queue_messages_ready{queue=~".+\\.dead"}) > 0
+          # RabbitMQ's figure includes damaged uploads, so it counts only while reconcile reports none.
+          expr: |
+            max by (queue) (photo_open_dead_letters{queue=~".+\\.dead"}) > 0
+              or (max by (queue) (rabbitmq_detailed_queue_messages_ready{queue=~".+\\.dead"}) > 0
+                unless on (queue) photo_open_dead_letters)
           for: 1m
           labels: {severity: warning}
           annotations:
             summary: "{{ $value }} dead letters in {{ $labels.queue }}"
             description: Photos or events have failed permanently; each message carries its reason.
             action: List their errors with photo-pipeline dead list; fix the cause, then replay or discard them.
+        - alert: PhotoManyDamaged
+          expr: |
+            sum(increase(photo_dead_letters_total{code=~"unreadable_image|too_many_pixels"}[1h])) > 20
+              and sum(increase(photo_dead_letters_total{code=~"unreadable_image|too_many_pixels"}[1h]))
+                > 0.2 * (sum(increase(photo_uploads_total{result="accepted"}[1h])) or vector(0))
+          for: 10m
+          labels: {severity: warning}
+          annotations:
+            summary: '{{ $value | printf "%.0f" }} photos of the last hour cannot be read'
+            description: That is over a fifth of the uploads, so the cause may be a client, a proxy, the storage or a decoder.
+            action: photo-pipeline dead list names the errors, and Operations in the web UI the uploaders. If the files open elsewhere, fix the cause and replay them.
         - alert: PhotoRetryStorm
           expr: |
             sum by (stage) (rate(photo_stage_attempts_total{result=~"retrying|postponed|returned"}[10m]))
@@ -45,7 +60,7 @@ spec:
         - alert: PhotoSlow
           expr: |
             histogram_quantile(0.95, sum by (le) (rate(photo_outcome_seconds_bucket{status="done"}[15m]))) > 60
-          for: 15m
+          for: 30m # longer than the window, in which one burst stays for 15 minutes
           labels: {severity: warning}
           annotations:
             summary: "The slowest 5 % of photos take more than {{ $value | humanizeDuration }}"
@@ -128,14 +143,16 @@ spec:
     - name: photo-pipeline.service
       rules:
         - alert: PhotoApiErrors
+          # PhotoUploadsRefused decides about the 503 of a burst of uploads.
           expr: |
-            sum(rate(photo_http_requests_total{role="api", status=~"5..", route!~"/healthz|/readyz|/metrics"}[5m]))
+            (sum(rate(photo_http_requests_total{role="api", status=~"5..", route!~"/healthz|/readyz|/metrics"}[5m]))
+              - (sum(rate(photo_uploads_total{result="overloaded"}[5m])) or vector(0)))
               / sum(rate(photo_http_requests_total{role="api", route!~"/healthz|/readyz|/metrics"}[5m])) > 0.02
           for: 5m
           labels: {severity: critical}
           annotations:
             summary: "{{ $value | humanizePercentage }} of the API's responses are server errors"
-            description: 5xx over the last five minutes, probes not counted.
+            description: 5xx over the last five minutes, without probes and uploads that were refused as overloaded.
             action: Each is a log line `http.request` with request_id and status; 503 names the unavailable server in its `code`.
         - alert: PhotoStorageLow
           expr: |
@@ -149,8 +166,11 @@ spec:
             description: That is less than 2 GiB, or lasts less than six hours at the rate of the last hour. Then uploads are refused, or archiving stops.
             action: Enlarge the volume, or free some space with photo-pipeline empty-trash, as in docs/operations/storage.md.
         - alert: PhotoUploadsRefused
+          # Clients retry after one burst, so overloaded counts only if it recurs after ten minutes.
           expr: |
-            sum by (result) (rate(photo_uploads_total{result=~"store_unavailable|storage_unavailable|storage_full|overloaded"}[5m])) > 0
+            sum by (result) (rate(photo_uploads_total{result=~"store_unavailable|storage_unavailable|storage_full"}[5m])) > 0
+              or (sum by (result) (rate(photo_uploads_total{result="overloaded"}[5m])) > 0
+                and sum by (result) (rate(photo_uploads_total{result="overloaded"}[5m] offset 10m)) > 0)
           for: 2m
           labels: {severity: critical}
           annotations:
@@ -159,12 +179,12 @@ spec:
             action: Look at MongoDB's members and primary, or at the free space of the claim `photos` (photo-pipeline empty-trash frees some); against overload, more replicas of api.
         - alert: PhotoUploadSlow
           expr: |
-            histogram_quantile(0.95, sum by (le) (rate(photo_http_request_seconds_bucket{role="api", method="POST", route="/upload"}[10m]))) > 5
-          for: 10m
+            histogram_quantile(0.95, sum by (le) (rate(photo_upload_store_seconds_bucket[10m]))) > 5
+          for: 15m # longer than the window, in which one burst stays for ten minutes
           labels: {severity: warning}
           annotations:
-            summary: "The slowest 5 % of uploads take more than {{ $value | humanizeDuration }}"
-            description: Measured until the response, including the client's transfer time.
+            summary: "The slowest 5 % of uploads take more than {{ $value | humanizeDuration }} to be stored"
+            description: Measured from the upload's last byte, so a client's slow connection does not count.
             action: If CPU of the API is not the limit, look at the latency of the volume (each upload is fsynced) and of MongoDB.
         - alert: PhotoEventLoopLate
           expr: |

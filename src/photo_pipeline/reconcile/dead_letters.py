@@ -5,9 +5,7 @@ Several replicas may run, and a copy may arrive twice. The duplicate has the sam
 ignored.
 """
 
-import asyncio
-from collections import defaultdict
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final
@@ -23,13 +21,11 @@ from photo_pipeline.domain.dead_letters.case_file import (
     open_case,
     photo_id_of,
 )
-from photo_pipeline.domain.dead_letters.replay import is_of_deletion, is_of_run_before, is_of_stage
+from photo_pipeline.domain.dead_letters.replay import is_of_deletion, is_of_stage
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.errors import BrokerUnavailableError, RetryableError
+from photo_pipeline.errors import RetryableError
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.reconcile.deleted_texts import erase_of_deleted
-from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection, MongoDeadLetters
 from photo_pipeline.storage.photos import Photos, find_photo
 from photo_pipeline.workflows.outbox import RemoveDeadMessages, try_to_remove
@@ -37,10 +33,6 @@ from photo_pipeline.workflows.outbox import RemoveDeadMessages, try_to_remove
 log = structlog.get_logger()
 
 PREFETCH: Final = 10  # an outage may cause thousands at once; each takes a few quick queries
-
-CLOSE_INTERVAL_S: Final = 5.0
-CLOSE_BATCH: Final = 200
-CLOSE_PAUSE_S: Final = 1.0  # between batches, because an outage may leave very many open cases
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -78,6 +70,8 @@ class DeadLetterRecorder:
             photo=photo,
             at=utc_now(),
         )
+        if photo is not None and is_of_deletion(case, photo):
+            case = case.model_copy(update={"is_deletion_event": True})
         is_new = await self.dead_letters.file(case)
         if photo is not None:
             # If the photo was deleted meanwhile, its deletion has missed the new case file.
@@ -118,56 +112,3 @@ class DeadLetterRecorder:
         for case_id in earlier_ids:
             await self.dead_letters.close(case_id, entry)
         await try_to_remove(case.stage, earlier_ids, self.remove_dead_messages)
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class SupersededCases:
-    """The periodic task that closes a stage's dead letters once a later run has succeeded.
-
-    It looks at the status documents, so it does not matter what has started the later run.
-    """
-
-    dead_letters: MongoDeadLetters
-    photos: Photos
-    remove_dead_messages: RemoveDeadMessages
-
-    async def __call__(self, stop: asyncio.Event) -> int:
-        """Return how many cases were closed."""
-        closed = 0
-        batch: list[CaseFile] = []
-        async for case in self.dead_letters.oldest(CaseSelection(state=CaseState.OPEN)):
-            batch.append(case)
-            if len(batch) == CLOSE_BATCH:
-                closed += await self._close_superseded(batch)
-                batch = []
-                if await wait_for_stop(stop, CLOSE_PAUSE_S):
-                    return closed
-        return closed + await self._close_superseded(batch)
-
-    async def _close_superseded(self, cases: Sequence[CaseFile]) -> int:
-        photo_ids = [case.photo_id for case in cases if case.photo_id and is_of_stage(case)]
-        if not photo_ids:
-            return 0
-        states = await self.photos.runs(photo_ids)
-        done_runs = {
-            id_: run for id_, (run, status) in states.items() if status is PhotoStatus.DONE
-        }
-        # For each stage, map the id of each superseded case to the run that has succeeded.
-        by_stage: defaultdict[str, dict[str, int]] = defaultdict(dict)
-        for case in cases:
-            run = done_runs.get(case.photo_id or "")
-            if run is not None and is_of_run_before(case, run):
-                by_stage[case.stage][case.id] = run
-        closed_count = 0
-        for stage, runs_by_case_id in by_stage.items():
-            # Remove the messages first: once a case is closed, nothing would retry their removal.
-            try:
-                await self.remove_dead_messages(stage, list(runs_by_case_id))
-            except BrokerUnavailableError as error:
-                log.warning("dead_letter.not_taken_out", stage=stage, error=error.message)
-                continue
-            for case_id, run in runs_by_case_id.items():
-                entry = CaseEntry(at=utc_now(), action=CaseState.REPLAYED, run=run)
-                await self.dead_letters.close(case_id, entry)
-            closed_count += len(runs_by_case_id)
-        return closed_count

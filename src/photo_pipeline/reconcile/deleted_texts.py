@@ -3,7 +3,7 @@
 import asyncio
 from collections import defaultdict
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
@@ -19,7 +19,10 @@ from photo_pipeline.workflows.outbox import RemoveDeadMessages, try_to_remove
 ERASE_INTERVAL_S: Final = 5.0
 OVERLAP: Final = timedelta(seconds=5)  # for clocks that differ, and updates that are under way
 FULL_SCAN_INTERVAL: Final = timedelta(hours=1)
-"""Full scans catch deletions by an earlier release, and messages that could not be removed."""
+"""Full scans catch deletions by an earlier release, and messages that could not be removed.
+
+A site may keep the cases of damaged uploads for years. So only the first scan of a process reads
+those, and a scan after a failed removal."""
 
 _NEVER: Final = datetime.fromtimestamp(0, UTC)
 
@@ -46,30 +49,38 @@ class DeletedTexts:
     photos: Photos
     remove_dead_messages: RemoveDeadMessages
     scanned_at: datetime = _NEVER  # the last full scan
-    since: datetime = _NEVER  # cases cleared since this time may still have their message
+    since: datetime | None = None  # cases cleared since this time may still have their message
+    damaged_uploads_are_due: bool = True  # for the next full scan
 
     async def __call__(self, stop: asyncio.Event) -> int:
         """Return how many case files still had texts."""
         now = utc_now()
-        changed = 0
-        if now - self.scanned_at > FULL_SCAN_INTERVAL:
-            async for photo_ids in self.dead_letters.photo_ids():
-                if stop.is_set():
-                    return changed
-                changed += await erase_of_deleted(photo_ids, self.dead_letters, self.photos)
-            self.scanned_at = now
-            self.since = _NEVER  # so that the messages of all cleared cases are removed below
-        await self._remove_messages(stop)
+        recent = CaseSelection(erased_since=self.since or now - OVERLAP)
+        if not await self._remove_messages(recent, stop):
+            self.damaged_uploads_are_due = True
         self.since = now - OVERLAP
+        if now - self.scanned_at <= FULL_SCAN_INTERVAL:
+            return 0
+        scanned = CaseSelection(with_damaged_uploads=self.damaged_uploads_are_due)
+        changed = 0
+        async for photo_ids in self.dead_letters.photo_ids(replace(scanned, with_erased=False)):
+            if stop.is_set():
+                return changed
+            changed += await erase_of_deleted(photo_ids, self.dead_letters, self.photos)
+        is_complete = await self._remove_messages(replace(scanned, erased_since=_NEVER), stop)
+        self.damaged_uploads_are_due = not is_complete
+        self.scanned_at = now
         return changed
 
-    async def _remove_messages(self, stop: asyncio.Event) -> None:
-        # Only open cases have a message, because closing a case removes it.
-        erased = CaseSelection(state=CaseState.OPEN, erased_since=self.since)
+    async def _remove_messages(self, erased: CaseSelection, stop: asyncio.Event) -> bool:
+        """Remove the messages of the *erased* cases; return whether no removal has failed."""
         by_stage: defaultdict[str, list[str]] = defaultdict(list)
-        async for case in self.dead_letters.oldest(erased):
+        # Only open cases have a message, because closing a case removes it.
+        async for case in self.dead_letters.oldest(replace(erased, state=CaseState.OPEN)):
             by_stage[case.stage].append(case.id)
+        is_complete = True
         for stage, case_ids in by_stage.items():
             if stop.is_set():
-                return
-            await try_to_remove(stage, case_ids, self.remove_dead_messages)
+                return False
+            is_complete &= await try_to_remove(stage, case_ids, self.remove_dead_messages)
+        return is_complete

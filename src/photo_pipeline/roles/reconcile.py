@@ -26,19 +26,16 @@ from photo_pipeline.jobs.stage_queues import StageQueues
 from photo_pipeline.migrations import search_keys, tombstones
 from photo_pipeline.reconcile import (
     lost_messages,
+    open_dead_letters,
     orphaned_files,
     outbox,
     retained_files,
     stranded_events,
+    superseded_cases,
     takedowns,
     waiting_photos,
 )
-from photo_pipeline.reconcile.dead_letters import (
-    CLOSE_INTERVAL_S,
-    PREFETCH,
-    DeadLetterRecorder,
-    SupersededCases,
-)
+from photo_pipeline.reconcile.dead_letters import PREFETCH, DeadLetterRecorder
 from photo_pipeline.reconcile.deleted_texts import ERASE_INTERVAL_S, DeletedTexts
 from photo_pipeline.reconcile.missing_subscribers import MissingSubscribers
 from photo_pipeline.reconcile.overdue_backup import OverdueBackup
@@ -55,6 +52,7 @@ from photo_pipeline.storage.mongo.installation.state import (
     MongoSubscriberUses,
     MongoTopologyPrefixes,
 )
+from photo_pipeline.storage.mongo.reruns import successful_reruns
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources, MongoTombstones
 from photo_pipeline.workflows import refused_events
@@ -269,10 +267,16 @@ def _periodic_tasks(
         photos,
         bookmark("tombstones"),
     )
-    close_cases = SupersededCases(
+    close_cases = superseded_cases.SupersededCases(
         dead_letters=dead_letters,
         photos=photos,
+        successful_reruns=partial(successful_reruns, resources.database),
         remove_dead_messages=dead_queues.remove_dead_messages,
+        bookmark=bookmark(superseded_cases.BOOKMARK),
+    )
+    subscriber_keys = map(resources.names.subscriber_key, resources.topology.subscribers)
+    measure_dead_letters = open_dead_letters.OpenDeadLetters(
+        dead_letters, resources.names, [*resources.topology.stages, *subscriber_keys], metrics
     )
     erase_texts = DeletedTexts(
         dead_letters=dead_letters,
@@ -307,7 +311,8 @@ def _periodic_tasks(
         PeriodicTask("expired uploads", EXPIRY_INTERVAL_S, discard_uploads),
         PeriodicTask("search keys", search_keys.INTERVAL_S, renew_keys),
         PeriodicTask("texts of deleted photos", ERASE_INTERVAL_S, erase_texts),
-        PeriodicTask("superseded dead letters", CLOSE_INTERVAL_S, close_cases),
+        PeriodicTask("superseded dead letters", superseded_cases.INTERVAL_S, close_cases),
+        PeriodicTask("open dead letters", open_dead_letters.INTERVAL_S, measure_dead_letters),
         PeriodicTask("tombstones", tombstones.INTERVAL_S, clean_tombstones),
         PeriodicTask("left events", stranded_events.INTERVAL_S, warn_of_stranded_events),
         PeriodicTask("takedowns", takedowns.INTERVAL_S, record_takedowns),

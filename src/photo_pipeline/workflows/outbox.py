@@ -118,13 +118,16 @@ async def remove_messages(cases: Sequence[CaseFile], remove: RemoveDeadMessages)
         await try_to_remove(stage, [case.id for case in cases if case.stage == stage], remove)
 
 
-async def try_to_remove(stage: str, case_ids: Collection[str], remove: RemoveDeadMessages) -> None:
+async def try_to_remove(stage: str, case_ids: Collection[str], remove: RemoveDeadMessages) -> bool:
+    """Return whether RabbitMQ could be asked to remove the messages."""
     try:
         await remove(stage, case_ids)
     except BrokerUnavailableError as error:
         # A removed subscriber has no queue any more, which must not block the other stages.
         # A leftover message does no harm, and a repeated discard or a full scan removes it.
         log.warning("dead_letter.not_taken_out", stage=stage, error=error.message)
+        return False
+    return True
 
 
 def is_running(photo: Photo) -> bool:

@@ -42,8 +42,8 @@ async def test_failure_group_gets_a_dry_run_and_a_replay(
     await fleet.outcomes(api, ids)
 
     await page.goto(f"{api.url}/#/operations")
-    await expect(page.get_by_role("heading", level=1)).to_have_text(
-        "3 photos failed. Everything else is fine.", timeout=DEADLINE_MS
+    await expect(page.locator(".operations > header")).to_contain_text(
+        "3 uploads were damaged or too large", timeout=DEADLINE_MS
     )
     failures = page.get_by_role("region", name="Failures by cause")
     await expect(failures.get_by_role("button", name="The file is damaged")).to_be_visible()
@@ -79,6 +79,45 @@ async def test_failure_group_is_discarded_after_confirmation(
     await expect(failures).to_contain_text("Nothing has failed.")
     await page.get_by_role("link", name="Photos", exact=True).click()
     await expect(page.locator(".tile.failed")).to_contain_text("damaged.jpg")
+
+
+async def test_only_failures_that_need_an_operator_raise_an_alarm(page: Page) -> None:
+    async with operations() as service:
+        for name in ("cut.jpg", "torn.jpg"):
+            await service.fail(name)
+        await page.goto(f"{service.url}/#/operations")
+        headline, badge = page.get_by_role("heading", level=1), page.locator("[data-count=dead]")
+        await expect(headline).to_have_text("All is well.")
+        await expect(page.locator(".operations > header")).to_contain_text("2 uploads were damaged")
+        await expect(badge).to_be_hidden()
+        await expect(page.locator(".operations .alarm, .open-failures")).to_have_count(0)
+
+        await service.fail("lost.jpg", "missing_blob")
+        await expect(headline).to_have_text(
+            "1 photo failed. Everything else is fine.", timeout=DEADLINE_MS
+        )
+        await expect(badge).to_have_text("1 failed", timeout=DEADLINE_MS)
+        await expect(page.locator(".cause .alarm")).to_have_text(["1"])
+
+        for number in range(20):
+            await service.fail(f"{number}.jpg")
+
+        async def warns_of_many() -> bool:
+            await page.reload()  # the hours are read only twice a minute
+            return "Over a fifth" in await headline.inner_text()
+
+        await until(warns_of_many)
+
+
+async def test_photo_says_that_the_nsfw_check_has_not_run(
+    fleet: Fleet, api: RoleProcess, page: Page
+) -> None:
+    photo_id = await fleet.upload(api, SAMPLES / "cat-small.jpg")
+    await fleet.outcome(api, photo_id)
+    await page.goto(f"{api.url}/#/photos/{photo_id}")
+    row = page.locator(".results li", has_text="Detect")
+    await expect(row).to_contain_text("NSFW not checked", timeout=DEADLINE_MS)
+    await expect(row.locator("use")).to_have_attribute("href", "#i-alert")
 
 
 async def test_job_resumes_and_shows_its_progress(

@@ -56,7 +56,8 @@ async def test_erased_case_loses_only_its_texts(store: MongoDeadLetters) -> None
     assert (await store.get(case.id)).model_dump() == expected
     assert (await store.get(without_photo.id)).photo is None
     assert await store.get(other.id) == other
-    assert [id_ async for ids in store.photo_ids() for id_ in ids] == [other.photo_id]
+    intact = CaseSelection(with_erased=False)
+    assert [id_ async for ids in store.photo_ids(intact) for id_ in ids] == [other.photo_id]
     for since, count in ((BEGIN, 2), (utc_now(), 0)):
         assert len(await store.page(CaseSelection(erased_since=since), 9)) == count
 
@@ -217,3 +218,25 @@ async def test_outage_raises_store_unavailable(monkeypatch: pytest.MonkeyPatch) 
             await store.get(case.id)
         with pytest.raises(StoreUnavailableError):
             await store.groups(ALL)
+
+
+async def test_old_damaged_uploads_are_not_examined(database: Database) -> None:
+    store, letters = MongoDeadLetters(database), database["dead_letters"]
+    await store.ensure_indexes()
+    await _filed(store, _case(1, code="unreadable_image"))
+    document = await letters.find_one() or {}
+    many = ({**document, "_id": f"{n:032}", "photo_id": f"other-{n}"} for n in range(2000))
+    with pymongo.timeout(120):  # bulk set-up may exceed the limit of the service
+        await letters.insert_many(many)
+    (lost,) = await _filed(store, _case(2, code="missing_blob"))
+    await database.command("profile", 2)
+    assert (await store.count_needing_operator()).total() == 1
+    for selection, expected in (
+        (CaseSelection(state=CaseState.OPEN, filed_since=lost.filed_at), [[lost.photo_id]]),
+        (CaseSelection(with_damaged_uploads=False, with_erased=False), [[lost.photo_id]]),
+    ):
+        assert [ids async for ids in store.photo_ids(selection)] == expected
+    await database.command("profile", 0)
+    plans = await database["system.profile"].find({"ns": letters.full_name}).to_list(9)
+    assert [plan["docsExamined"] for plan in plans] == [0, 1, 1], plans
+    assert max(plan["keysExamined"] for plan in plans) < 10

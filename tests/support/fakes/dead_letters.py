@@ -5,6 +5,11 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
+from photo_pipeline.domain.dead_letters.attention import (
+    DAMAGED_UPLOAD_CODES,
+    CaseKind,
+    needing_operator,
+)
 from photo_pipeline.domain.dead_letters.case_file import (
     ERASED,
     CaseEntry,
@@ -50,6 +55,9 @@ class FakeDeadLetters:
             and _matches(selection.fingerprint, case.fingerprint)
             and _matches(selection.photo_id, case.photo_id)
             and (since is None or (case.erased_at is not None and case.erased_at >= since))
+            and (selection.filed_since is None or case.filed_at >= selection.filed_since)
+            and (selection.with_erased or case.erased_at is None)
+            and (selection.with_damaged_uploads or case.error.code not in DAMAGED_UPLOAD_CODES)
             and (before is None or (case.filed_at, case.id) < before)
         ]
         return sorted(found, key=lambda case: (case.filed_at, case.id), reverse=True)
@@ -59,6 +67,18 @@ class FakeDeadLetters:
 
     async def count_open(self) -> int:
         return len(self._selected(CaseSelection(state=CaseState.OPEN)))
+
+    async def count_needing_operator(self) -> Counter[CaseKind]:
+        kinds = (
+            CaseKind(
+                stage=case.stage,
+                code=case.error.code,
+                is_erased=case.erased_at is not None,
+                is_deletion_event=case.is_deletion_event,
+            )
+            for case in self._selected(CaseSelection(state=CaseState.OPEN))
+        )
+        return needing_operator(Counter(kinds))
 
     async def groups(self, selection: CaseSelection) -> list[CaseGroup]:
         alike: defaultdict[str, list[CaseFile]] = defaultdict(list)
@@ -105,8 +125,8 @@ class FakeDeadLetters:
             self.cases[case.id] = case.model_copy(update=erased)
         return len(intact)
 
-    async def photo_ids(self) -> AsyncIterator[list[str]]:
-        yield [c.photo_id for c in self.cases.values() if c.photo_id and not c.erased_at]
+    async def photo_ids(self, selection: CaseSelection) -> AsyncIterator[list[str]]:
+        yield [case.photo_id for case in self._selected(selection) if case.photo_id]
 
 
 def died(code: str = "unexpected_error", **more: Any) -> dict[str, Any]:

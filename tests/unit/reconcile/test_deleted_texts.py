@@ -222,3 +222,18 @@ async def test_repeated_deletion_publishes_one_event(world: World) -> None:
                 assert (response.status, (await response.json())["status"]) == (202, "deleted")
         await app[SERVICES].background.drain(grace_s=DEADLINE_S)
     assert [event.type for event in world.publisher.outcomes] == ["photo.deleted"]
+
+
+@pytest.mark.parametrize("removal_fails", [False, True])
+async def test_damaged_uploads_are_scanned_again_only_after_a_failed_removal(
+    world: World, *, removal_fails: bool
+) -> None:
+    store, photo = FakeDeadLetters(), make_photo()
+    await store.file(make_case(photo, headers=died("unreadable_image")))
+    await store.erase([photo.id], utc_now() - FULL_SCAN_INTERVAL)
+    remove = AsyncMock(side_effect=[BrokerUnavailableError("down"), 1] if removal_fails else [1])
+    task = DeletedTexts(dead_letters=store, photos=world.photos, remove_dead_messages=remove)
+    for _ in range(3):
+        await task(asyncio.Event())
+        task.scanned_at -= 2 * FULL_SCAN_INTERVAL
+    assert remove.await_count == (2 if removal_fails else 1)

@@ -1,33 +1,54 @@
 """A later successful run closes the dead letters of a stage."""
 
 import asyncio
+from datetime import timedelta
+from functools import partial
 from unittest.mock import AsyncMock
 
 import pytest
 
 from photo_pipeline.domain.dead_letters.case_file import CaseFile, CaseState
+from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError
-from photo_pipeline.reconcile import dead_letters
-from photo_pipeline.reconcile.dead_letters import SupersededCases
-from support.fakes.dead_letters import FakeDeadLetters, make_case
-from support.pipeline import World, make_photo
+from photo_pipeline.reconcile.superseded_cases import BOOKMARK, SupersededCases
+from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
+from photo_pipeline.storage.mongo.events import dead_letters
+from photo_pipeline.storage.mongo.reruns import successful_reruns
+from support.fakes.dead_letters import died, make_case
+from support.mongo_stores import RealPhotos
+from support.pipeline import make_photo
+
+LONG_AGO = timedelta(days=60)
 
 
-@pytest.fixture
-def task(world: World) -> SupersededCases:
+def _new_task(photos: RealPhotos) -> SupersededCases:
     return SupersededCases(
-        dead_letters=FakeDeadLetters(), photos=world.photos, remove_dead_messages=AsyncMock()
+        dead_letters=dead_letters.MongoDeadLetters(photos.database),
+        photos=photos,
+        successful_reruns=partial(successful_reruns, photos.database),
+        remove_dead_messages=AsyncMock(),
+        bookmark=MongoBookmark(photos.database, BOOKMARK),
     )
 
 
+@pytest.fixture
+def task() -> SupersededCases:
+    return _new_task(RealPhotos())
+
+
 async def _file_case(
-    task: SupersededCases, status: str = "done", run: int = 2, stage: str = "first"
+    task: SupersededCases,
+    status: str = "done",
+    run: int = 2,
+    stage: str = "first",
+    age: timedelta = LONG_AGO,
 ) -> CaseFile:
-    """Record a dead letter of the first run of a photo that now has *status* and *run*."""
+    """Record a dead letter of the first run of a photo that has long had *status* and *run*."""
     photo = make_photo()
-    await task.photos.insert(photo.model_copy(update={"status": PhotoStatus(status), "run": run}))
-    case = make_case(photo, stage=stage)
+    state = {"status": PhotoStatus(status), "run": run, "finished_at": utc_now() - LONG_AGO}
+    await task.photos.insert(photo.model_copy(update=state))
+    case = make_case(photo, stage=stage, headers=died("unreadable_image"), at=utc_now() - age)
     await task.dead_letters.file(case)
     return case
 
@@ -62,11 +83,33 @@ async def test_case_stays_open_until_its_message_is_removed(task: SupersededCase
 async def test_scan_covers_all_batches_unless_it_is_stopped(
     task: SupersededCases, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(dead_letters, "CLOSE_BATCH", 2)
-    monkeypatch.setattr(dead_letters, "CLOSE_PAUSE_S", 0.001)
+    monkeypatch.setattr(dead_letters, "_BATCH", 2)
     for _ in range(7):
         await _file_case(task)
     stop = asyncio.Event()
     stop.set()
     assert await task(stop) == 2
     assert await task(asyncio.Event()) == 5
+
+
+async def test_old_case_is_read_again_only_after_a_success(
+    task: SupersededCases, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    case = await _file_case(task, "failed", run=1)
+    assert await task(asyncio.Event()) == 0
+    runs = AsyncMock(wraps=task.photos.runs)
+    monkeypatch.setattr(task.photos, "runs", runs)
+    restarted = _new_task(task.photos)
+
+    assert await restarted(asyncio.Event()) == 0
+    runs.assert_not_awaited()
+
+    with task.photos.editing(case.photo_id) as document:
+        document |= {"status": "done", "run": 2, "finished_at": utc_now()}
+    assert await restarted(asyncio.Event()) == 1
+
+
+async def test_case_that_is_filed_after_the_success_is_closed(task: SupersededCases) -> None:
+    assert await task(asyncio.Event()) == 0
+    await _file_case(task, age=timedelta(0))
+    assert await task(asyncio.Event()) == 1

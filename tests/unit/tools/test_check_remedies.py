@@ -7,10 +7,12 @@ import pytest
 from pymongo.errors import OperationFailure, WriteError, WTimeoutError
 
 from photo_pipeline.broker.connection import amqp_errors
+from photo_pipeline.broker.queue_counts import QueueCount
 from photo_pipeline.settings import BrokerSettings, StoreSettings, read_settings
 from photo_pipeline.storage.mongo.client import mongo_errors, open_database
 from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
-from photo_pipeline.tools.check import servers
+from photo_pipeline.storage.mongo.installation.state import MongoStagePauses
+from photo_pipeline.tools.check import running, servers
 from photo_pipeline.tools.check.finding import failed, ok
 from photo_pipeline.tools.check.running import running_findings
 from support.servers.shared_database import separate_database
@@ -126,3 +128,30 @@ async def test_error_of_rabbitmq_is_not_repeated_for_each_consumer() -> None:
             await MongoHealthReports(database).record("worker-1", reasons)
         findings = await running_findings(read_settings({"PHOTO_MONGO_URL": url}), own)
     assert list(findings) == ["running: webhooks"]
+
+
+@pytest.mark.parametrize(
+    ("ready", "is_paused", "failing", "expected"),
+    [
+        (3, False, {}, ["running: detect"]),
+        (0, False, {}, []),
+        (3, True, {}, []),
+        (3, False, {"models": "downloading"}, ["running: models"]),
+    ],
+)
+async def test_stage_without_a_worker_is_named_while_photos_wait(
+    monkeypatch: pytest.MonkeyPatch, ready: int, failing: dict, expected: list, *, is_paused: bool
+) -> None:
+    counts = {
+        "resize": QueueCount(ready=9, consumers=1),
+        "detect": QueueCount(ready=ready, consumers=0),
+    }
+    monkeypatch.setattr(running, "count_existing", AsyncMock(return_value=counts))
+    with separate_database() as url:
+        async with open_database(url) as database:
+            await MongoHealthReports(database).record("worker-1", failing)
+            if is_paused:
+                await MongoStagePauses(database).pause("detect")
+        own = {"MongoDB": ok(""), "RabbitMQ": ok("")}
+        findings = await running_findings(read_settings({"PHOTO_MONGO_URL": url}), own)
+    assert list(findings) == expected

@@ -108,6 +108,8 @@ class CaseFile(_Part):
     history: tuple[CaseEntry, ...] = ()
     # When the texts were removed because the photo was deleted.
     erased_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
+    # The message is the event ``photo.deleted``, which can be replayed although the case is erased.
+    is_deletion_event: bool = Field(default=False, exclude_if=lambda value: not value)
 
 
 def case_id(stage: str, message_id: str | None, body: bytes) -> str:

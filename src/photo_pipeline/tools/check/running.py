@@ -3,22 +3,25 @@
 Each is only a warning, because the problem of one process does not keep another from starting.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from photo_pipeline.broker.missing_roles import missing_roles
-from photo_pipeline.broker.queue_counts import count_existing
+from photo_pipeline.broker.queue_counts import QueueCount, count_existing
 from photo_pipeline.broker.topology import Names
+from photo_pipeline.domain.photo import DETECT
 from photo_pipeline.errors import BrokerUnavailableError, StoreUnavailableError
 from photo_pipeline.extensions import stage_names
 from photo_pipeline.running.health.checks import FailedCheck
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
+from photo_pipeline.storage.mongo.installation.state import MongoStagePauses
+from photo_pipeline.tools.check.dead_letters import dead_letter_findings
 from photo_pipeline.tools.check.finding import Finding, Severity, warning
 
 
 async def running_findings(settings: Settings, own: Mapping[str, Finding]) -> dict[str, Finding]:
-    """Return the failing health checks and the missing roles, by subject.
+    """Return the failing health checks, the missing roles and the dead letters, by subject.
 
     *own* has the findings of this command's own checks.
     """
@@ -27,6 +30,8 @@ async def running_findings(settings: Settings, own: Mapping[str, Finding]) -> di
     try:
         async with open_database(settings.store.mongo_url) as database:
             failures = await MongoHealthReports(database).failed_checks()
+            paused_stages = await MongoStagePauses(database).paused()
+            dead_letters = await dead_letter_findings(database)
     except StoreUnavailableError:
         return {}  # the check of MongoDB reports an outage
     findings = {}
@@ -38,11 +43,11 @@ async def running_findings(settings: Settings, own: Mapping[str, Finding]) -> di
             text = f"{failure.reason} (reported by {', '.join(failure.processes)})"
             findings[f"running: {failure.check}"] = warning(text, "")
     if own["RabbitMQ"].verdict is not Severity.FAILED:
-        for role in await _find_missing_roles(settings, failures):
+        for role in await _find_missing_roles(settings, failures, paused_stages):
             findings[f"running: {role}"] = warning(
                 "no process with this role is ready", f"run photo-pipeline --role {role}"
             )
-    return findings
+    return findings | dead_letters
 
 
 def _repeats_broker_problem(failure: FailedCheck, broker: Finding) -> bool:
@@ -61,7 +66,9 @@ def _repeats_postgres_problem(
     return False
 
 
-async def _find_missing_roles(settings: Settings, failures: Sequence[FailedCheck]) -> list[str]:
+async def _find_missing_roles(
+    settings: Settings, failures: Sequence[FailedCheck], paused_stages: Collection[str]
+) -> list[str]:
     names = Names(settings.broker.topology_prefix)
     queues = [names.dead_files, names.search, *map(names.stage_queue, stage_names())]
     try:
@@ -70,4 +77,20 @@ async def _find_missing_roles(settings: Settings, failures: Sequence[FailedCheck
         return []  # the check of RabbitMQ reports an outage
     if not any(count.consumers for count in counts.values()):
         return []  # the installation is stopped, which is normal before a start
-    return missing_roles(names, counts, failures, settings.work)
+    stopped = [
+        stage
+        for stage in stage_names()
+        if stage not in paused_stages
+        and _lacks_worker(stage, counts.get(names.stage_queue(stage)), failures)
+    ]
+    return [*stopped, *missing_roles(names, counts, failures, settings.work)]
+
+
+def _lacks_worker(stage: str, queue: QueueCount | None, failures: Sequence[FailedCheck]) -> bool:
+    """Return whether photos wait for *stage*, and no health check explains why they wait."""
+    if queue is None or queue.consumers or not queue.ready:
+        return False
+    explanations = {"start-up", f"{stage} consumer"}
+    if stage == DETECT:
+        explanations.add("models")
+    return not any(failure.check in explanations for failure in failures)

@@ -9,7 +9,7 @@ import { setAlarms, useTitle } from "./parts/title.js";
 import { button, count, emptyView, exactClock, icon, linkButton } from "./parts/ui.js";
 import { showDeletions } from "./parts/undo.js";
 import { onKeyNeeded } from "./service/api.js";
-import { counts, followCounts, onCounts } from "./service/counts.js";
+import { alarmCount, counts, followCounts, onCounts } from "./service/counts.js";
 import { listOf } from "./service/lists.js";
 import { readPresets } from "./service/presets.js";
 import { isOutdated, may, notice, readSession, tokenOwner } from "./service/session.js";
@@ -91,7 +91,8 @@ function MissingView() {
 }
 
 function showCounts() {
-  const { dead_letters: dead, review } = counts();
+  const { review } = counts();
+  const dead = alarmCount(counts());
   for (const [name, n, unit] of [
     ["dead", dead, "failed"],
     ["review", review, "waiting"],
@@ -101,7 +102,7 @@ function showCounts() {
     badge.hidden = !n;
     render([count(n ?? 0), h("span", { class: "unseen" }, ` ${t(`frame.${unit}`)}`)], badge);
   }
-  setAlarms(dead ?? 0);
+  setAlarms(dead);
 }
 
 /* A lost connection is shown as one line that moves and covers nothing. */

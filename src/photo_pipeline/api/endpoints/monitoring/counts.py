@@ -44,6 +44,10 @@ class Counts(BaseModel):
     photos: PhotoCounts | None = Field(description="The photos in each status.")
     review: int | None = Field(description="Photos that wait for a moderator.")
     dead_letters: int | None = Field(description="Open dead letters.")
+    needs_operator: int | None = Field(
+        description="The open dead letters that need an operator. Those of damaged uploads and "
+        "deleted photos do not."
+    )
     estimated: bool = optional_flag(
         f"Counts above {EXACT_UP_TO:,} are then estimates, and the count of dead letters is a "
         "lower bound."
@@ -59,10 +63,12 @@ async def get_counts(request: web.Request) -> web.Response:
     photos = counted.photos if Scope.READ in scopes else {}
     review = counted.review if Scope.REVIEW in scopes else None
     dead_letters = counted.dead_letters if Scope.OPERATE in scopes else None
+    needs_operator = counted.needs_operator if Scope.OPERATE in scopes else None
     visible = Counts(
         photos=PhotoCounts.model_validate(photos) if photos else None,
         review=review,
         dead_letters=dead_letters,
+        needs_operator=needs_operator,
         estimated=any_estimated([*photos.values(), review, dead_letters]),
     )
     return json_response(visible)
@@ -73,6 +79,7 @@ class _AllCounts:
     photos: Mapping[PhotoStatus, int]
     review: int | None = None
     dead_letters: int | None = None
+    needs_operator: int | None = None
 
 
 async def _count(services: Services) -> _AllCounts:
@@ -80,10 +87,14 @@ async def _count(services: Services) -> _AllCounts:
         photos = await services.stores.photos.counts.by_status()
         return _AllCounts(photos)
     counts = services.all_stores.photos.counts
-    photos, review, dead_letters = await asyncio.gather(
-        counts.by_status(), counts.under_review(), services.stores.dead_letters.count_open()
+    cases = services.stores.dead_letters
+    photos, review, dead_letters, needs_operator = await asyncio.gather(
+        counts.by_status(),
+        counts.under_review(),
+        cases.count_open(),
+        cases.count_needing_operator(),
     )
-    return _AllCounts(photos, review, dead_letters)
+    return _AllCounts(photos, review, dead_letters, needs_operator.total())
 
 
 class Hour(BaseModel):

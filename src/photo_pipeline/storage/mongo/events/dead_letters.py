@@ -13,6 +13,11 @@ from typing import Any, Final
 
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
+from photo_pipeline.domain.dead_letters.attention import (
+    DAMAGED_UPLOAD_CODES,
+    CaseKind,
+    needing_operator,
+)
 from photo_pipeline.domain.dead_letters.case_file import ERASED, CaseEntry, CaseFile, CaseState
 from photo_pipeline.errors import UnknownDeadLetterError
 from photo_pipeline.storage import estimates
@@ -32,6 +37,7 @@ _INDEXES: Final[Sequence[IndexModel]] = (
     IndexModel([("state", ASCENDING), ("filed_at", DESCENDING), ("_id", DESCENDING)]),
     IndexModel([("photo_id", ASCENDING), ("filed_at", DESCENDING), ("_id", DESCENDING)]),
     IndexModel("erased_at", sparse=True),
+    IndexModel(["error.code", "state", "stage", "erased_at", "is_deletion_event"]),  # CaseKind
     IndexModel("closed_at", expireAfterSeconds=int(KEPT.total_seconds())),
 )
 _BATCH: Final = 1000
@@ -47,7 +53,10 @@ class CaseSelection:
     stage: str | tuple[str, ...] | None = None
     fingerprint: str | tuple[str, ...] | None = None
     photo_id: str | tuple[str, ...] | None = None
+    filed_since: datetime | None = None
     erased_since: datetime | None = None
+    with_erased: bool = True
+    with_damaged_uploads: bool = True
     before: tuple[datetime, str] | None = None  # time and id of the previous page's last case
 
 
@@ -94,6 +103,26 @@ class MongoDeadLetters:
         with client.mongo_errors():
             count = await self._collection.count_documents(query, limit=estimates.EXACT_UP_TO + 1)
         return Estimate(count) if count > estimates.EXACT_UP_TO else count
+
+    async def count_needing_operator(self) -> Counter[CaseKind]:
+        """Count the open cases that need an operator, by kind.
+
+        MongoDB reads only an index, and skips the entries of damaged uploads in it.
+        """
+        selection = CaseSelection(state=CaseState.OPEN, with_damaged_uploads=False)
+        kind = {
+            "stage": "$stage",
+            "code": "$error.code",
+            "is_erased": {"$gt": ["$erased_at", None]},
+            "is_deletion_event": {"$eq": ["$is_deletion_event", True]},
+        }
+        pipeline: list[Document] = [
+            {"$match": _filter(selection)},
+            {"$group": {"_id": kind, "count": {"$sum": 1}}},
+        ]
+        with client.mongo_errors():
+            groups = await self._collection.aggregate(pipeline).to_list(None)
+        return needing_operator({CaseKind(**group["_id"]): group["count"] for group in groups})
 
     async def groups(self, selection: CaseSelection) -> list[CaseGroup]:
         """Group the cases by fingerprint; return at most MAX_GROUPS groups, largest first.
@@ -172,11 +201,11 @@ class MongoDeadLetters:
             result = await self._collection.update_many(intact, [{"$set": erased}])
         return result.modified_count
 
-    async def photo_ids(self) -> AsyncIterator[list[str]]:
-        """Yield the photo ids of the cases that are not cleared, in batches."""
+    async def photo_ids(self, selection: CaseSelection) -> AsyncIterator[list[str]]:
+        """Yield the photo ids of the selected cases, in batches."""
         any_id = {"$gt": ""}
-        intact = {"photo_id": any_id, "erased_at": None}
-        async for page in read_pages(self._collection, intact, _OLDEST, ["photo_id"], size=_BATCH):
+        query = {"photo_id": any_id, **_filter(selection)}
+        async for page in read_pages(self._collection, query, _OLDEST, ["photo_id"], size=_BATCH):
             yield [document["photo_id"] for document in page]
 
 
@@ -229,6 +258,12 @@ def _filter(selection: CaseSelection) -> Document:
     for name in ("state", "stage", "fingerprint", "photo_id"):
         if (value := getattr(selection, name)) is not None:
             matching[name] = client.one_or_any(value)
+    if not selection.with_damaged_uploads:
+        matching["error.code"] = {"$nin": list(DAMAGED_UPLOAD_CODES)}
+    if selection.filed_since is not None:
+        matching["filed_at"] = {"$gte": selection.filed_since}
+    if not selection.with_erased:
+        matching["erased_at"] = None
     if selection.erased_since is not None:
         matching["erased_at"] = {"$gte": selection.erased_since}
     if selection.before is not None:

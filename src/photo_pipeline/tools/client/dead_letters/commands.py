@@ -92,7 +92,10 @@ async def discard_dead(
     """Discard the dead letters *ids*, else those with *fingerprint*, else all that are open."""
     async with open_service(url, headers) as service:
         filters = {"fingerprint": fingerprint} if fingerprint else {}
-        ids = ids or [each["id"] for each in await read_pages(service, "dead", filters)]
+        if not ids:
+            newest_first = await read_pages(service, "dead", filters)
+            # The service looks for each message from the head of its queue, where the oldest is.
+            ids = [each["id"] for each in reversed(newest_first)]
         return await _call_each(service, ids, "discarded", "DELETE", as_json=as_json)
 
 

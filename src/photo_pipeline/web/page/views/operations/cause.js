@@ -32,7 +32,7 @@ export function Cause({ cause, isEvent, startsOpen, changed }) {
       h("b", {}, title),
       h("span", { class: "where" }, stageName(cause.stage)),
       h("span", { class: "when" }, when(cause.last_died_at)),
-      h("strong", {}, count(cause.count)),
+      h("strong", { class: cause.isAlarm ? "alarm" : null }, count(cause.count)),
     ),
     h(
       "div",

@@ -1,15 +1,39 @@
-// Failures by cause, the largest first.
+// Failures by cause: first those that need an operator, and among them the largest.
 
+import { DAMAGED_UPLOAD_CODES } from "../../parts/messages.js";
 import { h, useState } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { icon } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
+import { alarmCount, counts, recount } from "../../service/counts.js";
 import { Cause } from "./cause.js";
 
-/** The groups of open dead letters, largest first. */
-export async function readCauses() {
-  const { groups } = await fetchJson("/dead?limit=1");
-  return groups.sort((a, b) => b.count - a.count);
+// As in domain/dead_letters/attention.py.
+const MAX_DAMAGED_PER_HOUR = 20;
+const MAX_DAMAGED_SHARE = 0.2;
+
+/** Read the groups of open dead letters as `causes`, and as `alarms` how many dead letters need an operator. */
+export async function readFailures() {
+  const [{ groups }, latest] = await Promise.all([fetchJson("/dead?limit=1"), fetchJson("/counts")]);
+  if (alarmCount(latest) !== alarmCount(counts())) recount(0); // so that the badge agrees
+  const causes = groups.map((group) => {
+    const isDamaged = DAMAGED_UPLOAD_CODES.includes(group.error.code);
+    return { ...group, isDamaged, isAlarm: !isDamaged && alarmCount(latest) > 0 };
+  });
+  causes.sort((a, b) => b.isAlarm - a.isAlarm || b.count - a.count);
+  // The API caches the counts, so they may still include what has just been discarded.
+  const listed = causes.reduce((total, cause) => total + (cause.isAlarm ? cause.count : 0), 0);
+  return { causes, alarms: Math.min(alarmCount(latest), listed) };
+}
+
+/** Whether so many photos of the *latest* hour are damaged uploads that the fault may be in the service. */
+export function areManyDamaged(causes, latest) {
+  const recent = causes.filter((cause) => Date.parse(cause.last_died_at) >= Date.parse(latest.at));
+  const total = (some) => some.reduce((sum, cause) => sum + cause.count, 0);
+  // A cause also counts its older dead letters, so the hour's other failed photos give a second upper bound.
+  const others = total(recent.filter((cause) => !cause.isDamaged && !isEvent(cause)));
+  const damaged = Math.min(total(recent.filter((cause) => cause.isDamaged)), latest.failed - others);
+  return damaged > MAX_DAMAGED_PER_HOUR && damaged > MAX_DAMAGED_SHARE * (latest.done + latest.failed);
 }
 
 /** Subscribers get events, and may fail although the photo itself is fine. */
@@ -17,7 +41,7 @@ export const isEvent = (cause) => cause.stage.includes(".");
 
 /** The section with all causes; *changed* is called after a replay or a discard. */
 export function Failures({ causes, changed }) {
-  const [largest] = useState(causes[0]); // of the first response
+  const [first] = useState(causes[0]); // of the first response
   // A cause keeps its place while its count changes, so that no button moves under the pointer.
   const [order] = useState(new Set());
   const byFingerprint = new Map(causes.map((cause) => [cause.fingerprint, cause]));
@@ -25,7 +49,7 @@ export function Failures({ causes, changed }) {
   for (const fingerprint of byFingerprint.keys()) order.add(fingerprint);
   const ordered = [...order].map((fingerprint) => byFingerprint.get(fingerprint));
   const item = (cause) =>
-    h(Cause, { key: cause.fingerprint, cause, isEvent: isEvent(cause), startsOpen: cause === largest, changed });
+    h(Cause, { key: cause.fingerprint, cause, isEvent: isEvent(cause), startsOpen: cause === first, changed });
   return h(
     "section",
     { class: "failures", "aria-labelledby": "failures" },

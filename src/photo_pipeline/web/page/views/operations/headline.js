@@ -106,8 +106,15 @@ function retries(stages) {
   return n > 0 ? t("operations.photosRetrying", { ...names(retrying), n }) : null;
 }
 
-/** The headline for a response of /queues, and the causes of failed *photos* and *events*. */
-export function headline(queues, { photos, events }) {
+/** The sentence about the *n* dead letters that need an operator, or null. */
+function deadLetters({ n, hasPhotos, hasEvents }) {
+  if (!n) return null;
+  if (hasPhotos && hasEvents) return t("operations.photosAndEventsFailed", { n });
+  return t(hasPhotos ? "operations.photosFailed" : "operations.eventsFailed", { n });
+}
+
+/** The headline for a response of /queues, and for what has *failed* and needs an operator. */
+export function headline(queues, failed) {
   const { stages, subscribers } = queues;
   const missing = withoutProcess(subscribers, queues);
   const delayed = delay(queues);
@@ -116,13 +123,12 @@ export function headline(queues, { photos, events }) {
     delayed,
     missing.length > 0 && t("operations.noSubscriber", names(missing)),
     ...missingRoles(queues).map((role) => t("operations.noRole", { role })),
+    failed.manyDamaged && t("operations.manyDamaged"),
   ].filter(Boolean);
-  if (delayed) return [...urgent, retries(stages)].filter(Boolean).join(" ");
-  const failedPhotos = sum(photos, ({ count }) => count);
-  const failed = failedPhotos || sum(events, ({ count }) => count);
+  if (delayed) return [...urgent, deadLetters(failed), retries(stages)].filter(Boolean).join(" ");
   const retrying = sum(subscribers, (subscriber) => subscriber.retrying);
   const problems = [
-    failed > 0 && t(failedPhotos ? "operations.photosFailed" : "operations.eventsFailed", { n: failed }),
+    deadLetters(failed),
     retries(stages),
     retrying > 0 && t("operations.eventsRetrying", { n: retrying }),
   ].filter(Boolean);

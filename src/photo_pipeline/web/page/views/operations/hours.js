@@ -21,7 +21,7 @@ export function moment(at) {
   return t(days ? "operations.yesterdayAt" : "operations.atTime", { time: clock(at) });
 }
 
-/** A section that shows the last hours. Only open failures, the *causes*, are shown as an alarm. */
+/** A section that shows the last hours. Failures are shown as an alarm only while their *causes* need an operator. */
 export function hoursSection(hours, causes) {
   const isBusy = hours.items.some(({ done, failed }) => done + failed);
   return h(

@@ -9,7 +9,7 @@ import { useTitle } from "../../parts/title.js";
 import { duration } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { now } from "../../service/clock.js";
-import { Failures, isEvent, readCauses } from "./failures.js";
+import { areManyDamaged, Failures, isEvent, readFailures } from "./failures.js";
 import { arePurgesLate, headline, reasons, rolesToStart, waiting } from "./headline.js";
 import { hoursSection, readHours } from "./hours.js";
 import { jobsSection, readJobs } from "./jobs.js";
@@ -33,17 +33,26 @@ export function OperationsView() {
   );
 }
 
-function summary({ queues, causes, hours }) {
-  const failed = { photos: causes.filter((cause) => !isEvent(cause)), events: causes.filter(isEvent) };
+function summary({ queues, causes, alarms, hours }) {
+  const urgent = causes.filter((cause) => cause.isAlarm);
+  const damaged = causes.reduce((total, cause) => total + (cause.isDamaged ? cause.count : 0), 0);
+  const failed = {
+    n: alarms,
+    hasPhotos: !urgent.every(isEvent),
+    hasEvents: urgent.some(isEvent),
+    manyDamaged: hours && areManyDamaged(causes, hours.latest),
+  };
+  // Damaged uploads are named apart from the headline's problems, because they usually need no operator.
+  const damagedUploads = damaged > 0 && ` ${t("operations.damaged", { n: damaged })}`;
   return [
     h(
       "header",
       {},
       h("h1", {}, headline(queues, failed)),
       reasons(queues).map((reason) => h("p", {}, reason)),
-      h("p", {}, remedy(queues), waiting(queues), purgeStatus(queues)),
+      h("p", {}, remedy(queues), waiting(queues), purgeStatus(queues), damagedUploads),
     ),
-    hours && hoursSection(hours, causes),
+    hours && hoursSection(hours, urgent),
   ];
 }
 
@@ -67,14 +76,14 @@ function usePolledStatus() {
   async function readStatus() {
     if (now() - cached.at > HOURS_INTERVAL_MS) Object.assign(cached, { hours: readHours(), at: now() });
     try {
-      const [queues, causes, jobs, hours] = await Promise.all([
+      const [queues, failures, jobs, hours] = await Promise.all([
         fetchJson("/queues"),
-        readCauses(),
+        readFailures(),
         readJobs(),
         cached.hours,
       ]);
       remember(queues);
-      return { status: { queues, causes, jobs, hours } };
+      return { status: { queues, ...failures, jobs, hours } };
     } catch (error) {
       cached.at = -Infinity;
       return { status: result?.status, error };

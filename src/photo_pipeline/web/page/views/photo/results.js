@@ -32,6 +32,17 @@ function findings({ facts, detection }, stage, made) {
   ];
 }
 
+/**
+ * The checks that detection has not made. Of the detectors that did not run, only `unsafe` matters to everybody.
+ * @param {Api.StatusDocument} photo
+ */
+function missingChecks({ detection }) {
+  return Object.entries(detection?.detectors ?? {}).flatMap(([name, { status }]) => {
+    if (name === "unsafe" && status !== "run") return [t("photo.results.unsafeNotChecked")];
+    return status === "failed" ? [t("photo.results.detectorFailed", { name })] : [];
+  });
+}
+
 /** @param {import("./state.js").PhotoState} state */
 export function results(state) {
   return h(
@@ -54,12 +65,13 @@ export function results(state) {
 function row(state, { name, status }) {
   const photo = state.document;
   const made = photo.renditions.filter(({ stage }) => stage === name);
-  const result = status === "done" && findings(photo, name, made).filter(Boolean).join(" · ");
+  const missing = name === "detect" && status === "done" ? missingChecks(photo) : [];
+  const result = status === "done" && [...findings(photo, name, made), ...missing].filter(Boolean).join(" · ");
   const waitsForTurn = photo.waits_for && name === photo.stages[0].name;
   return h(
     "li",
     { key: name },
-    icon(ICONS[status] ?? "wait"),
+    icon(missing.length ? "alert" : (ICONS[status] ?? "wait")),
     h("b", {}, stageName(name)),
     h("span", {}, result || t(waitsForTurn ? "photo.results.waitsForTurn" : `photo.results.states.${status}`)),
     name !== "resize" && made.length > 0 && !held(photo) && !isLockedOut(photo) && showButton(state, name, made),
