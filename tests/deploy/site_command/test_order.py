@@ -380,6 +380,23 @@ def test_clone_without_a_site_uses_the_trial(tmp_path: Path) -> None:
     assert "has no site" in clone.run(UP).output
 
 
+def test_status_and_logs_know_the_trial(tmp_path: Path) -> None:
+    clone = new_clone(tmp_path)
+    assert "has no site" in clone.run("./photo-pipeline status").output
+    program = tmp_path / ".venv/bin/photo-pipeline"
+    program.parent.mkdir(parents=True)
+    program.write_text('#!/bin/sh\necho "$* with $PHOTO_UNDERSTANDING"\n')
+    program.chmod(0o755)
+    (tmp_path / "data").mkdir(exist_ok=True)
+    (tmp_path / "data/servers.env").write_text("export PHOTO_UNDERSTANDING=search\n")
+
+    status = clone.succeed("unset PHOTO_UNDERSTANDING; ./photo-pipeline status")
+    assert "check --brief with search" in status.output
+    assert "with off" in clone.succeed("PHOTO_UNDERSTANDING=off ./photo-pipeline check").output
+    assert "terminal" in clone.run("./photo-pipeline logs").output
+    assert "--role resize" in clone.succeed("./photo-pipeline --help").output
+
+
 def test_script_and_steps_agree_on_exit_statuses() -> None:
     script = (ROOT / "photo-pipeline").read_text()
     assert f"\nWITH_PROBLEMS={site_steps.WITH_PROBLEMS}" in script
