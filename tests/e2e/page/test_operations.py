@@ -171,6 +171,8 @@ async def test_files_of_a_cause_are_listed_by_uploader(browser: Browser) -> None
         await service.add(filename="fine.jpg")
         await page.goto(f"{service.url}/#/operations")
         failures = page.get_by_role("region", name="Failures by cause")
+        await page.get_by_role("button", name="Processing timed out", expanded=True).click()
+        await page.get_by_role("button", name="The file is damaged").click()
         await expect(failures).to_contain_text("5 files from ada and 2 files from shop.")
         names = failures.locator(".photos-of a")
         await expect(names).to_have_count(7)
@@ -195,6 +197,10 @@ async def test_discard_is_the_first_button_for_permanent_failures(page: Page) ->
         await service.fail("slow.jpg", "stage_timeout")
         await page.goto(f"{service.url}/#/operations")
         buttons = page.locator(".actions").get_by_role("button")
+        # The cause that needs an operator comes first, although it is the smaller one.
+        await expect(buttons).to_have_text(["Test one", "Replay it", "Discard"])
+        await page.get_by_role("button", name="Processing timed out").click()
+        await page.get_by_role("button", name="The file is damaged").click()
         await expect(buttons).to_have_text(["Discard", "Test one"])
         await buttons.first.click()
         await expect(buttons).to_have_text(["Discard 2", "Keep"])
@@ -203,9 +209,6 @@ async def test_discard_is_the_first_button_for_permanent_failures(page: Page) ->
         await expect(buttons.last).to_be_focused()
         await buttons.last.click()
         await expect(buttons.first).to_be_focused()
-        await page.get_by_role("button", name="The file is damaged").click()
-        await page.get_by_role("button", name="Processing timed out").click()
-        await expect(buttons).to_have_text(["Test one", "Replay it", "Discard"])
 
 
 async def test_hourly_chart_is_the_same_in_every_browser(
@@ -218,7 +221,7 @@ async def test_hourly_chart_is_the_same_in_every_browser(
         for ago in (0.1, 0.2, 5, 5):
             end = now - ago * hour
             await service.add(created_at=end - timedelta(seconds=12), finished_at=end)
-        await service.fail("first.jpg", at=now - 7 * hour)
+        await service.fail("first.jpg", "missing_blob", at=now - 7 * hour)
         for _ in range(2):  # viewers
             async with await browser.new_context(timezone_id=zone) as context:
                 page = await context.new_page()
