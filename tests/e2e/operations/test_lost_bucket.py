@@ -207,7 +207,7 @@ async def test_erased_photo_leaves_the_copy_and_then_the_repository(provider, li
 
     unchanged = await live.run("backup", **provider.on_day(15))
     assert not await live.shell(find)
-    assert any(f"fetched {markers} files" in unchanged.errors for markers in (0, 1))
+    assert any(f"fetched {markers}," in unchanged.errors for markers in ("0 files", "1 file"))
 
 
 @pytest.mark.long
@@ -220,7 +220,7 @@ async def test_lost_server_downloads_only_what_the_bucket_lacks(provider, live) 
 
     restored = await provider.new_server("new", bucket_of=live).run(*RESTORE)
 
-    assert restored.errors.count("fetching") == restored.errors.count("fetching 1 files") == 1
+    assert restored.errors.count("fetching") == restored.errors.count("fetching 1 file,") == 1
     assert lost in keys_in(live)
 
 

@@ -99,7 +99,7 @@ def test_a_redelivered_event_is_no_duplicate_outcome() -> None:
         ({"malformed": 1}, "1 outcomes that do not parse"),
         (
             {"files": FileDifferences(unreferenced=["renditions/x"])},
-            "1 files that no document names",
+            "1 file that no document names",
         ),
     ],
 )

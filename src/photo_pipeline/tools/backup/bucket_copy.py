@@ -33,6 +33,7 @@ from photo_pipeline.storage.local.durable import TEMPORARY
 from photo_pipeline.storage.local.files import FileBlobs
 from photo_pipeline.storage.photos import Photos
 from photo_pipeline.storage.takedown_files import BANS, OWNERS
+from photo_pipeline.text.plurals import counted
 from photo_pipeline.tools.backup.folder import require_space
 from photo_pipeline.tools.backup.needed_files import has_lost_original, needed_among
 from photo_pipeline.tools.backup.programs import PROGRESS_INTERVAL_S, format_size, show
@@ -182,7 +183,7 @@ class BucketCopy:
         result.fetched_files += 1
         result.fetched_bytes += fetched.size
         if time.monotonic() - self._shown_at >= PROGRESS_INTERVAL_S:
-            show(f"  {result.fetched_files:,} files, {format_size(result.fetched_bytes)}")
+            show(f"  {counted(result.fetched_files, 'file')}, {format_size(result.fetched_bytes)}")
             self._shown_at = time.monotonic()
 
     async def _check_original(self, photo: Photo) -> None:

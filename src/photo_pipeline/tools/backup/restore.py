@@ -123,7 +123,7 @@ async def restore(
     )
     show(_IF_STORAGE_WAS_LOST)  # always, because a repeated restore finds the files of the first
     ending = "with the problems above" if has_problems else "completely"
-    print(f"restored snapshot {snapshot} {ending}; you can start the roles")  # noqa: T201
+    print(f"restored snapshot {snapshot} {ending}")  # noqa: T201
     return 1 if has_problems else 0
 
 

@@ -30,6 +30,7 @@ from photo_pipeline.storage.mongo.installation.backups import (
     record_backup,
     record_problem,
 )
+from photo_pipeline.text.plurals import counted
 from photo_pipeline.text.user_input import parse_seconds
 from photo_pipeline.tools.backup.bucket_copy import LostOriginal
 from photo_pipeline.tools.backup.copy_folder import CopySetting, note_copies
@@ -213,7 +214,7 @@ def _print_result(
 ) -> None:
     total = format_size(summary.total_bytes)
     added = format_size(summary.added_bytes)
-    content = f"{summary.files:,} files, {total}, of which {added} are new"
+    content = f"{counted(summary.files, 'file')}, {total}, of which {added} are new"
     lines = [
         f"snapshot {summary.snapshot_id}: {content}",
         f"repository: {repository.name}",

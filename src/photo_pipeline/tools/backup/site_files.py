@@ -12,6 +12,7 @@ from photo_pipeline.errors import BackupError, MissingRepositoryError
 from photo_pipeline.settings import Settings
 from photo_pipeline.settings.restic import BACKUP_FILE, REPOSITORY
 from photo_pipeline.storage.backends import local_folder
+from photo_pipeline.text.plurals import counted
 from photo_pipeline.tools.backup.folder import working_folder
 from photo_pipeline.tools.backup.repository import SITE_HOST, Repository
 from photo_pipeline.tools.site_folder import SETTINGS_FILE
@@ -42,7 +43,7 @@ async def back_up_site(settings: Settings, repository: Repository) -> SiteBackup
         summary = await repository.back_up_site(site, excluded=[site / BACKUP_FILE, *inside])
     except BackupError as error:
         return SiteBackup(f"the backup of {site} has failed", error.message)
-    return SiteBackup(f"{summary.files:,} files of {site}, without {BACKUP_FILE}")
+    return SiteBackup(f"{counted(summary.files, 'file')} of {site}, without {BACKUP_FILE}")
 
 
 async def extract_site_files(backup_env: Mapping[str, str], target: Path) -> None:

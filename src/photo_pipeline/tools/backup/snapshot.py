@@ -15,6 +15,7 @@ from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.installation.backups import data_bytes
 from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.text.plurals import counted
 from photo_pipeline.tools.backup.bucket_copy import BucketCopy, LostOriginal
 from photo_pipeline.tools.backup.database_dump import dump_database
 from photo_pipeline.tools.backup.folder import (
@@ -101,7 +102,8 @@ class SnapshotSource:
         )
         result = await copy.update()
         await verified_storage_id(url, self.database)  # a restore may have begun
-        show(f"  fetched {result.fetched_files:,} files, {format_size(result.fetched_bytes)}")
+        fetched = counted(result.fetched_files, "file")
+        show(f"  fetched {fetched}, {format_size(result.fetched_bytes)}")
         for photo_id, key, has_copy in result.lost_originals:
             kept = "this snapshot has it" if has_copy else "this snapshot lacks it too"
             show(f"{photo_id}: the bucket has lost {key}; {kept}")

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from photo_pipeline.storage.blobs import ORIGINALS, RENDITIONS, SHARED_FOLDERS, TAKEDOWNS, Blobs
+from photo_pipeline.text.plurals import counted
 from photo_pipeline.tools.backup.folder import STAGING, require_space
 from photo_pipeline.tools.backup.programs import format_size, show
 from photo_pipeline.tools.backup.repository import BackupSnapshot, Repository
@@ -50,7 +51,8 @@ async def download(
     async for batch in _batches(files, max_bytes=shutil.disk_usage(folder).free // 2):
         batch_bytes = sum(file.size for file in batch)
         require_space(folder, batch_bytes, "the restore")
-        show(f"  fetching {len(batch):,} files, {format_size(batch_bytes)}, of snapshot {snapshot}")
+        amount = f"{counted(len(batch), 'file')}, {format_size(batch_bytes)}"
+        show(f"  fetching {amount}, of snapshot {snapshot}")
         staging.mkdir(mode=0o700)
         try:
             await repository.restore_files(snapshot, staging, [file.key for file in batch])

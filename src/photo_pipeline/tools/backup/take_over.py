@@ -71,7 +71,7 @@ async def take_over(
             status = await back_up(settings, keep_s=None, take_over=True)
             show("stop the other server yourself: its backups fail, but its roles still run")
     ending = ", with the problems above" if status else ""
-    print(f"this server has taken over the site{ending}; you can start the roles")  # noqa: T201
+    print(f"this server has taken over the site{ending}")  # noqa: T201
     return status
 
 

@@ -5,6 +5,7 @@ from typing import Final
 
 from photo_pipeline.domain.claims import KEY, OWNER
 from photo_pipeline.domain.runs.job import BAN
+from photo_pipeline.text.plurals import counted
 from photo_pipeline.tools.client.connection import Json
 
 MAX_PARTIES: Final = 10
@@ -14,7 +15,7 @@ _UNDO_COMMANDS: Final = {"unhide": "unhide --hidden-by-job", "restore": "restore
 
 
 def photo_count(number: int) -> str:
-    return f"{number:,} photo{'' if number == 1 else 's'}"
+    return counted(number, "photo")
 
 
 def describe_kept(job: Json) -> Iterator[str]:

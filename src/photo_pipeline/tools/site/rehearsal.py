@@ -9,6 +9,7 @@ from typing import Final
 from photo_pipeline.api.access.api_keys.key_file import read_keys
 from photo_pipeline.errors import reading_setting
 from photo_pipeline.settings import Settings, read_settings
+from photo_pipeline.text.plurals import counted
 from photo_pipeline.tools.backup.site_files import extract_site_files
 from photo_pipeline.tools.init import SECRET_BYTES
 from photo_pipeline.tools.site.clone import note
@@ -26,7 +27,8 @@ def rehearsal_settings(backup: EnvFile, folder: Path) -> Settings:
     with reading_setting("the backup's file keys"):
         keys = read_keys(folder / "keys")
     files = sum(path.is_file() for path in folder.rglob("*"))
-    note(f"restored {files:,} files of the site, with its settings and {len(keys):,} API keys")
+    api_keys = counted(len(keys), "API key")
+    note(f"restored {counted(files, 'file')} of the site, with its settings and {api_keys}")
     for name, value in backup.values.items():
         if not name.startswith("PHOTO_"):
             os.environ[name] = value

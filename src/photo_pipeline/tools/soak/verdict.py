@@ -9,6 +9,7 @@ from photo_pipeline.domain.messages import outcome_of_run
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.runs.job import StoredJob
 from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.text.plurals import counted
 from photo_pipeline.tools.soak.stored_files import ENDED, FileDifferences
 
 
@@ -92,7 +93,7 @@ class SoakResult:
         if self.failed:
             yield f"{len(self.failed)} failed"
         if self.unnamed_files:
-            yield f"{len(self.unnamed_files)} files that no document names"
+            yield f"{counted(len(self.unnamed_files), 'file')} that no document names"
         if self.messages_left:
             yield f"{sum(self.messages_left.values())} messages left"
         if self.repeated_runs != self.runs_of_jobs:
