@@ -174,7 +174,7 @@ async def test_files_of_a_cause_are_listed_by_uploader(browser: Browser) -> None
         await page.get_by_role("button", name="Processing timed out", expanded=True).click()
         await page.get_by_role("button", name="The file is damaged").click()
         await expect(failures).to_contain_text("5 files from ada and 2 files from shop.")
-        names = failures.locator(".photos-of a")
+        names = failures.locator(".open .photos-of a")
         await expect(names).to_have_count(7)
         await expect(names.first).to_have_attribute("href", f"#/photos/{last}")
         await failures.get_by_role("button", name="Copy the list").click()
