@@ -1,6 +1,7 @@
 """``photo-pipeline check`` finds the remedy for a server's error from the driver's error."""
 
 from contextlib import nullcontext
+from datetime import timedelta
 from unittest.mock import AsyncMock
 
 import pytest
@@ -8,8 +9,10 @@ from pymongo.errors import OperationFailure, WriteError, WTimeoutError
 
 from photo_pipeline.broker.connection import amqp_errors
 from photo_pipeline.broker.queue_counts import QueueCount
+from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.settings import BrokerSettings, StoreSettings, read_settings
 from photo_pipeline.storage.mongo.client import mongo_errors, open_database
+from photo_pipeline.storage.mongo.events.purges import MongoPurges, PurgeBacklog
 from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
 from photo_pipeline.storage.mongo.installation.state import MongoStagePauses
 from photo_pipeline.tools.check import running, servers
@@ -155,3 +158,17 @@ async def test_stage_without_a_worker_is_named_while_photos_wait(
         own = {"MongoDB": ok(""), "RabbitMQ": ok("")}
         findings = await running_findings(read_settings({"PHOTO_MONGO_URL": url}), own)
     assert list(findings) == expected
+
+
+@pytest.mark.parametrize(
+    ("minutes", "expected"), [(1, []), (6, ["a cache may still serve 1 photo: 403"])]
+)
+async def test_late_purges_are_named(
+    monkeypatch: pytest.MonkeyPatch, minutes: int, expected: list[str]
+) -> None:
+    backlog = PurgeBacklog(owed=1, oldest=utc_now() - timedelta(minutes=minutes), error="403")
+    monkeypatch.setattr(MongoPurges, "backlog", AsyncMock(return_value=backlog))
+    own = {"MongoDB": ok(""), "RabbitMQ": failed("not asked", "")}
+    with separate_database() as url:
+        findings = await running_findings(read_settings({"PHOTO_MONGO_URL": url}), own)
+    assert [finding.text for finding in findings.values()] == expected

@@ -4,24 +4,30 @@ Each is only a warning, because the problem of one process does not keep another
 """
 
 from collections.abc import Collection, Mapping, Sequence
+from datetime import timedelta
+from typing import Final
 
 from photo_pipeline.broker.missing_roles import missing_roles
 from photo_pipeline.broker.queue_counts import QueueCount, count_existing
 from photo_pipeline.broker.topology import Names
-from photo_pipeline.domain.photo import DETECT
+from photo_pipeline.domain.photo import DETECT, utc_now
 from photo_pipeline.errors import BrokerUnavailableError, StoreUnavailableError
 from photo_pipeline.extensions import stage_names
 from photo_pipeline.running.health.checks import FailedCheck
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.mongo.client import open_database
+from photo_pipeline.storage.mongo.events.purges import MongoPurges, PurgeBacklog
 from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
 from photo_pipeline.storage.mongo.installation.state import MongoStagePauses
+from photo_pipeline.text.plurals import counted
 from photo_pipeline.tools.check.dead_letters import dead_letter_findings
 from photo_pipeline.tools.check.finding import Finding, Severity, warning
 
+MAX_PURGE_WAIT: Final = timedelta(minutes=5)  # as in the alert PhotoPurgesOwed
+
 
 async def running_findings(settings: Settings, own: Mapping[str, Finding]) -> dict[str, Finding]:
-    """Return the failing health checks, the missing roles and the dead letters, by subject.
+    """Return the failing health checks, missing roles, late purges and dead letters, by subject.
 
     *own* has the findings of this command's own checks.
     """
@@ -31,6 +37,7 @@ async def running_findings(settings: Settings, own: Mapping[str, Finding]) -> di
         async with open_database(settings.store.mongo_url) as database:
             failures = await MongoHealthReports(database).failed_checks()
             paused_stages = await MongoStagePauses(database).paused()
+            purges = await MongoPurges(database).backlog()
             dead_letters = await dead_letter_findings(database)
     except StoreUnavailableError:
         return {}  # the check of MongoDB reports an outage
@@ -47,7 +54,16 @@ async def running_findings(settings: Settings, own: Mapping[str, Finding]) -> di
             findings[f"running: {role}"] = warning(
                 "no process with this role is ready", f"run photo-pipeline --role {role}"
             )
+    if purges.oldest and utc_now() - purges.oldest > MAX_PURGE_WAIT:
+        findings["running: purges"] = _late_purges(purges)
     return findings | dead_letters
+
+
+def _late_purges(purges: PurgeBacklog) -> Finding:
+    text = f"a cache may still serve {counted(purges.owed, 'photo')}"
+    if purges.error:
+        return warning(f"{text}: {purges.error}", "correct PHOTO_PURGE_URLS or PHOTO_PURGE_TOKEN")
+    return warning(text, "run photo-pipeline --role notify")
 
 
 def _repeats_broker_problem(failure: FailedCheck, broker: Finding) -> bool:
