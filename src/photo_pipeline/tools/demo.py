@@ -185,6 +185,8 @@ async def _raise_on_exit(server: Server, stop: asyncio.Event) -> None:
 
 def _write_env_file(settings: Settings, data: Path, url: str | None) -> None:
     """Write the settings with which other processes join this service, and print the path."""
+    # Not the path of a custom model, which may be relative and needs further settings.
+    uses_open_nsfw = settings.work.unsafe_model == "open-nsfw"
     values = {
         "PHOTO_AMQP_URL": settings.broker.amqp_url,
         "PHOTO_MONGO_URL": settings.store.mongo_url,
@@ -192,6 +194,7 @@ def _write_env_file(settings: Settings, data: Path, url: str | None) -> None:
         "PHOTO_TOPOLOGY_PREFIX": settings.broker.topology_prefix,
         "PHOTO_URL": url,
         "PHOTO_UNDERSTANDING": settings.work.understanding,  # `make run` chooses it
+        "PHOTO_UNSAFE_MODEL": settings.work.unsafe_model if uses_open_nsfw else None,
         **folder_variables(settings),  # without them, a second API would delete for good
     }
     file = data / ENV_FILE

@@ -107,9 +107,11 @@ def test_invalid_file_is_named(data):
         environment.set_up(data=data)
 
 
-def test_second_process_gets_the_understanding_of_the_service(data, monkeypatch):
+def test_second_process_gets_the_models_of_the_service(data, monkeypatch):
     monkeypatch.setenv("PHOTO_UNDERSTANDING", "search")
+    monkeypatch.setenv("PHOTO_UNSAFE_MODEL", "open-nsfw")
     demo._write_env_file(environment.set_up(data=data), data, None)
+    assert "export PHOTO_UNSAFE_MODEL=open-nsfw\n" in (data / demo.ENV_FILE).read_text()
     assert "export PHOTO_UNDERSTANDING=search\n" in (data / demo.ENV_FILE).read_text()
 
 

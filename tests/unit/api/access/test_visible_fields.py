@@ -44,7 +44,7 @@ HIDDEN = {
     "Replacement": "run",
     "PhotoEdit": "cover",
     "BatchDocument": "by",
-    "Counts": "review dead_letters",
+    "Counts": "review dead_letters needs_operator",
     "CallerDocument": "notice safeguards",
 }
 """Add a new field here, or to ``FIELDS`` if end users may see it."""
