@@ -128,7 +128,8 @@ def long_poll_deadline(request: web.Request) -> float | None:
     if not wait_s:
         return None
     deadline = asyncio.get_running_loop().time() + min(wait_s, MAX_POLL_S)
-    return request.setdefault(_DEADLINE, deadline)
+    first_deadline: float = request.setdefault(_DEADLINE, deadline)
+    return first_deadline
 
 
 async def _wait_for_outcome(request: web.Request, photo_id: str) -> Photo:

@@ -73,7 +73,7 @@ async def stream_events(request: web.Request) -> web.StreamResponse:
             if last_event_id is None:  # not a reconnect
                 raise
             photo = None
-        else:
+        if photo is not None:
             check_since(photo, since)
             if since == photo.revision and photo.status in TERMINAL:
                 return web.Response(status=204)
