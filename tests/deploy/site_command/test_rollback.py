@@ -15,11 +15,21 @@ from support.deployment.recorded_clone import RecordedClone
 
 KEPT = ("command", "volumes", "ports", "mem_limit", "networks")
 SERVERS = ("rabbitmq", "mongo")
+BUCKET_COPY = "bucket-copy"
 OF_THE_RELEASE = "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS"  # no site can set it
 
 
 def with_tools(clone: RecordedClone) -> dict[str, Any]:
     return read_compose(folder=clone.folder, COMPOSE_PROFILES="tools")
+
+
+def without_bucket_copy(config: dict[str, Any]) -> dict[str, Any]:
+    """Remove the volume whose content the page's steps delete."""
+    del config["volumes"][BUCKET_COPY]
+    for name in ("backup", "nightly"):
+        mounts = config["services"][name]["volumes"]
+        mounts.remove(next(each for each in mounts if each.get("source") == BUCKET_COPY))
+    return config
 
 
 def values(service: dict[str, Any]) -> dict[str, str]:
@@ -36,7 +46,7 @@ def test_last_release_gets_the_same_servers_volumes_and_settings(
     assert {"caddy", "nightly"} <= clone.services().keys()
     clone.add_settings(setting)
     clone.succeed("./photo-pipeline up")
-    before = with_tools(clone)
+    before = without_bucket_copy(with_tools(clone))
 
     released = source_of(ROLLBACK_RELEASE, tmp_path / "released").parent
     shutil.rmtree(clone.folder / "deploy")
