@@ -30,7 +30,7 @@ def end_turn() -> None:
         turn.end()
 
 
-class _Slot:
+class _TimedSlot:
     """An acquired unit of *semaphore*, which is released after *limit_s* at the latest."""
 
     __slots__ = ("_semaphore", "_timer")
@@ -51,7 +51,7 @@ class Turn:
 
     __slots__ = ("_previous", "_slots")
 
-    def __init__(self, *slots: _Slot) -> None:
+    def __init__(self, *slots: _TimedSlot) -> None:
         self._slots = slots
 
     def __enter__(self) -> None:
@@ -87,7 +87,9 @@ class OpeningQueue:
         except asyncio.CancelledError:
             caller_slots.release()
             raise
-        return Turn(_Slot(self._slots, MAX_TURN_S), _Slot(caller_slots, MAX_CALLER_TURN_S))
+        return Turn(
+            _TimedSlot(self._slots, MAX_TURN_S), _TimedSlot(caller_slots, MAX_CALLER_TURN_S)
+        )
 
 
 OPENING_QUEUE: Final = web.AppKey("opening_queue", OpeningQueue)
