@@ -70,8 +70,9 @@ def test_every_example_of_a_watermark_protects_the_clean_pictures() -> None:
     stages = {name: load(name) for name in PIPELINE}
     for table in watermarked:
         assert table["watermark"].get("unmarked") in ("signed", "withheld"), table
-        if table["watermark"].pop("image_file", None):  # only reading a file loads a logo
-            table["watermark"]["text"] = "a logo"
+        # Only reading a file loads a logo, and a text from right to left needs FriBiDi.
+        if table["watermark"].pop("image_file", None) or table["watermark"].get("text"):
+            table["watermark"]["text"] = "an own text"
         assert make_site_presets({}, {"a": table}, stages, inherit_gate=False).warnings == ()
 
 
