@@ -289,11 +289,15 @@ async def test_one_job_adds_tags_and_changes_no_size_or_verdict(
 ) -> None:
     environment = {**stored.settings, **stored.review_stage(), "PHOTO_UNDERSTANDING": "tags"}
     api = await fleet.start_api("api,workers,reconcile", environment=environment)
-    done = [photo["id"] for photo in stored.photos.values() if photo["detection"]]
+    # The rules of the preset "thresholds" need the text model, so a job without it must fail them.
+    photos = [photo for name, photo in stored.photos.items() if name != "with_thresholds"]
+    presets = ",".join({photo["preset"] for photo in photos if photo["status"] == "done"})
+    done = [photo["id"] for photo in photos if photo["detection"]]
     before = [await fleet.status(api, photo_id) for photo_id in done]
     had_tags = "tags" in stored.photos["done"]["detection"]  # since 0.3.0
     key = {"PHOTO_API_KEY": stored.responses["key"]} if stored.responses.get("key") else {}
-    command = ("reprocess", "--status", "done", "--from-stage", "detect", "--url", api.url)
+    terms = ("--status", "done", "--preset", presets)
+    command = ("reprocess", *terms, "--from-stage", "detect", "--url", api.url)
     job = await run_command(*command, environment=key)
     assert job.status == 0, job
     for old in before:
