@@ -7,13 +7,11 @@ from typing import Any, Final
 from PIL import ExifTags, Image
 from PIL.TiffImagePlugin import ImageFileDirectory_v2
 
+from photo_pipeline.imaging.containers.tiff import COUNT_BYTES, ENTRY_BYTES, OFFSET_BYTES
 from photo_pipeline.imaging.decode.headers.tiff import VALUE_BYTES
 from photo_pipeline.imaging.decode.orientation import orientation
 
 PREFIX: Final = b"Exif\0\0"
-COUNT_BYTES: Final = 2
-ENTRY_BYTES: Final = 12
-MAX_INLINE_BYTES: Final = 4  # a longer value is stored at an offset
 
 _read_value: Final = ImageFileDirectory_v2.__getitem__
 
@@ -64,7 +62,7 @@ def _shortened(exif: bytes) -> bytes | None:
             break
         _, type_, value_count, offset = struct.unpack_from(f"{order}HHII", exif, at)
         value_bytes = value_count * VALUE_BYTES[type_] if type_ < len(VALUE_BYTES) else 0
-        if value_bytes > MAX_INLINE_BYTES:
+        if value_bytes > OFFSET_BYTES:
             total_bytes += value_bytes
             is_skipped = total_bytes > len(exif)  # a wrong length, unlike a wrong offset
             if not is_skipped and offset + value_bytes > len(exif):

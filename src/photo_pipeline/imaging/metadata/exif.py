@@ -11,7 +11,14 @@ from PIL.TiffImagePlugin import SUBIFD, IFDRational, ImageFileDirectory_v2
 
 from photo_pipeline.domain.presets.metadata import Group
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind, BrokenContainerError
-from photo_pipeline.imaging.containers.tiff import BIG_TIFF, MAX_PREVIEWS, is_reduced
+from photo_pipeline.imaging.containers.tiff import (
+    BIG_TIFF,
+    COUNT_BYTES,
+    ENTRY_BYTES,
+    MAX_PREVIEWS,
+    OFFSET_BYTES,
+    is_reduced,
+)
 from photo_pipeline.imaging.metadata.iptc import flag_edited, read_digest
 from photo_pipeline.imaging.metadata.items import Item, as_field, decoded, one_line
 from photo_pipeline.imaging.metadata.xmp import LISTS
@@ -89,9 +96,6 @@ GROUPS: Final[dict[int, Group]] = {
 
 HEAD: Final = b"II*\0\x08\0\0\0"  # A little-endian TIFF header; the first directory is at byte 8.
 NUMBER_BYTES: Final = 8  # The size of the longest number, a RATIONAL.
-COUNT_BYTES: Final = 2  # A directory begins with the number of its entries.
-ENTRY_BYTES: Final = 12  # tag, type, count, and the value or its offset
-OFFSET_BYTES: Final = 4  # A value of up to this size is stored in its entry, instead of an offset.
 
 # Pillow skips tags of unknown types, so make it read UTF8 like ASCII.
 _LOADERS: Final = ImageFileDirectory_v2._load_dispatch  # noqa: SLF001
