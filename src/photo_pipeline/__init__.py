@@ -2,4 +2,4 @@
 
 import photo_pipeline.moved_names  # noqa: F401  # makes old module names importable
 
-__version__ = "0.10.0"
+__version__ = "0.11.0"
