@@ -44,6 +44,7 @@ patches:
   - path: patches/api-keys.yaml
     target: {kind: Deployment, name: api|commands}
   - path: patches/notify.yaml
+    target: {kind: Deployment, name: notify|commands}
   - path: patches/reconcile.yaml
   - path: patches/archive.yaml
     target: {kind: Deployment, name: archive|commands}

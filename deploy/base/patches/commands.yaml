@@ -1,4 +1,3 @@
-# A command has no health port.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -9,6 +8,12 @@ spec:
       terminationGracePeriodSeconds: 5
       containers:
         - name: photo-pipeline
+          # As for the API, so that `check` reports the site's settings.
+          envFrom:
+            - configMapRef: {name: photo-trash, optional: true}
+            - configMapRef: {name: photo-turns, optional: true}
+            - configMapRef: {name: photo-pipeline}
+          # A command has no health port.
           ports: null
           startupProbe: null
           livenessProbe: null

@@ -243,15 +243,13 @@ def test_volumes_can_be_provisioned(overlay: str) -> None:
 
 
 @pytest.mark.parametrize("folder", [*RENDERED, *VARIANTS])
-def test_commands_have_what_archive_has_and_the_api_keys(folder: str) -> None:
+def test_commands_have_the_settings_and_volumes_of_the_roles(folder: str) -> None:
     job, archive, api = commands(folder), roles(folder)["archive"], roles(folder)["api"]
     assert job.manifest["spec"]["replicas"] == 0
     assert job.main["image"] == api.main["image"]
-    trash = {"configMapRef": {"name": "photo-trash", "optional": True}}
-    turns = {"configMapRef": {"name": "photo-turns", "optional": True}}
-    assert [trash, turns, *job.main["envFrom"]] == api.main["envFrom"]
-    assert [turns, *job.main["envFrom"]] == roles(folder)["reconcile"].main["envFrom"]
-    assert all(variable in job.main["env"] for variable in archive.main["env"])
+    assert job.main["envFrom"] == api.main["envFrom"]  # so that `check` reports the site
+    for role in (archive, roles(folder)["notify"]):
+        assert all(variable in job.main["env"] for variable in role.main["env"])
     api_keys = {"api-keys": _volumes(api)["api-keys"]}
     assert _volumes(job) == _volumes(roles(folder)["search"]) | _volumes(archive) | api_keys
     assert not {"ports", "startupProbe", "livenessProbe", "readinessProbe"} & set(job.main)
