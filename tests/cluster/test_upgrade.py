@@ -2,14 +2,12 @@
 
 import os
 import re
-import subprocess
 from dataclasses import replace
 from pathlib import Path
 
-from support.deployment.installation import TRIAL, new_installation
+from support.deployment.installation import TRIAL, new_installation, released_manual
 from support.deployment.photos import assert_found, assert_whole, upload
 from support.manual import blocks, page, section
-from support.paths import ROOT
 
 RELEASE = "4f10142"
 OLD_IMAGE_VARIABLE = "CLUSTER_CHECK_OLD_IMAGE"
@@ -17,12 +15,9 @@ OLD_IMAGE_VARIABLE = "CLUSTER_CHECK_OLD_IMAGE"
 
 
 async def test_upgrade_and_removal_lose_nothing(tmp_path: Path) -> None:
-    archive = subprocess.check_output(["git", "archive", RELEASE, "deploy"], cwd=ROOT)
-    subprocess.run(["tar", "--extract"], input=archive, cwd=tmp_path, check=True)
-    (tmp_path / "checkout").mkdir()
-    with new_installation(tmp_path / "checkout") as cluster:
+    with new_installation(tmp_path, released_manual()) as cluster:
         old = replace(cluster, image=os.environ.get(OLD_IMAGE_VARIABLE, cluster.image))
-        old.check_out(tmp_path / "deploy")
+        old.check_out_release(RELEASE)
         name, _, tag = old.image.rpartition(":")
         base = cluster.folder / "deploy/base/kustomization.yaml"
         base.write_text(
@@ -61,7 +56,7 @@ async def test_upgrade_and_removal_lose_nothing(tmp_path: Path) -> None:
             r"`(kubectl .* patch secret .*)`", page("operations/upgrade-older")
         )
         cluster.run(cluster.localize(give_key).replace("KEY", key))
-        cluster.run(f"deploy/run-job -n {cluster.namespace} dead list")
-        cluster.run(f"deploy/run-job -n {cluster.namespace} verify")
+        cluster.run_job("dead list")
+        cluster.run_job("verify")
         cluster.run(cluster.commands("Remove").replace("my-photos", TRIAL))
         assert data() == before

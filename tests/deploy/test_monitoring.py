@@ -23,7 +23,15 @@ from photo_pipeline.errors import (
 )
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.roles import ROLES
-from support.deployment.manifests import COMPONENT, NAME, PIPELINE_POD, PRODUCTION, named, roles
+from support.deployment.manifests import (
+    COMPONENT,
+    NAME,
+    PIPELINE_POD,
+    PRODUCTION,
+    SITE,
+    named,
+    roles,
+)
 from support.deployment.promql import Matcher, groupings, selectors
 
 # RabbitMQ's own metrics, as its documentation names them: queues on /metrics/detailed (the
@@ -38,6 +46,13 @@ RABBITMQ: Final = {
     "rabbitmq_disk_space_available_bytes": set(),
     "rabbitmq_disk_space_available_limit_bytes": set(),
 }
+KUBE_STATE_METRICS: Final = {
+    f"kube_cronjob_{name}": {"cronjob"}
+    for name in (
+        *("created", "status_active"),
+        *("status_last_schedule_time", "status_last_successful_time"),
+    )
+}
 # Labels that Prometheus and its operator add; `role` is the PodMonitor's.
 ADDED: Final = {"role", "pod", "namespace", "job", "instance"}
 UPLOADS_REFUSED: Final = (
@@ -51,6 +66,7 @@ def _known() -> dict[str, set[str]]:
     """Return the label names of every series by its name."""
     metrics = Metrics()
     known = {name: set(labels) for name, labels in RABBITMQ.items()} | {"up": set()}
+    known |= KUBE_STATE_METRICS
     for metric in vars(metrics).values():
         if isinstance(metric, Counter | Gauge | Histogram):
             labels = set(metric._labelnames)
@@ -68,7 +84,7 @@ def _known() -> dict[str, set[str]]:
 
 
 def _rules() -> list[Any]:
-    groups = named(PRODUCTION, "PrometheusRule", "photo-pipeline")["spec"]["groups"]
+    groups = named(SITE, "PrometheusRule", "photo-pipeline")["spec"]["groups"]
     return [rule for group in groups for rule in group["rules"]]
 
 
@@ -170,10 +186,18 @@ def test_every_alert_has_a_remedy() -> None:
         assert rule["expr"].count("(") == rule["expr"].count(")")
 
 
-def test_alerts_pass_the_tests_of_promtool(tmp_path: Path) -> None:
-    rules = named(PRODUCTION, "PrometheusRule", "photo-pipeline")["spec"]
+def test_alert_on_backups_needs_their_component() -> None:
+    assert "PhotoBackupFails" in {rule["alert"] for rule in _rules()}
+    assert "PhotoBackupFails" not in str(named(PRODUCTION, "PrometheusRule", "photo-pipeline"))
+
+
+@pytest.mark.parametrize(
+    ("folder", "file"), [(PRODUCTION, "alert_cases.yaml"), (SITE, "backup_alert_cases.yaml")]
+)
+def test_alerts_pass_the_tests_of_promtool(tmp_path: Path, folder: str, file: str) -> None:
+    rules = named(folder, "PrometheusRule", "photo-pipeline")["spec"]
     (tmp_path / "rules.json").write_text(json.dumps(rules))
-    cases = tmp_path / "alert_cases.yaml"
+    cases = tmp_path / file
     cases.write_text(Path(__file__).with_name(cases.name).read_text())
     call = ["promtool", "test", "rules", cases]
     result = subprocess.run(call, check=False, capture_output=True, text=True)

@@ -11,6 +11,7 @@ from support.deployment.manifests import (
     ON_PGVECTOR,
     OVERLAYS,
     RENDERED,
+    SITES,
     Object,
     of_kind,
     roles,
@@ -39,7 +40,7 @@ def test_namespace_enforces_the_restricted_standard() -> None:
         assert labels[f"pod-security.kubernetes.io/{mode}"] == "restricted"
 
 
-@pytest.mark.parametrize("folder", [*RENDERED, ON_PGVECTOR])
+@pytest.mark.parametrize("folder", [*RENDERED, ON_PGVECTOR, *SITES])
 def test_every_pod_meets_the_restricted_standard(folder: str) -> None:
     pods = list(_pods(folder))
     assert len(pods) >= (8 if folder == "base" else 10)
@@ -70,7 +71,7 @@ def _faults(pod: Object) -> list[str]:
     return faults
 
 
-@pytest.mark.parametrize("folder", [*RENDERED, ON_PGVECTOR])
+@pytest.mark.parametrize("folder", [*RENDERED, ON_PGVECTOR, *SITES])
 def test_our_pods_are_stricter_than_the_standard(folder: str) -> None:
     for workload in workloads(folder):
         assert workload.pod["automountServiceAccountToken"] is False

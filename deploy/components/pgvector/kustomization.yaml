@@ -5,8 +5,9 @@
 #   kubectl -n photo-pipeline create secret generic photo-search --from-literal=password="$password" \
 #     --from-literal=url="postgresql://photo_pipeline:$password@pgvector:5432/photo_search"
 #
-# Memory and volume in server.yaml are for a million photos; patch them in your overlay. The server has no replica and no
-# TLS. It needs no backup, because the role `search` refills an empty database from MongoDB.
+# Memory and volume in server.yaml are for a million photos; patch them in your overlay. The server has no TLS and no
+# replica, so searches by description get 503 while it restarts. It needs no backup, because the role `search` refills an
+# empty database from MongoDB. This component is checked only against Kubernetes' schemas, not in a cluster.
 #
 # To use a server of your own, such as a managed one or a cluster of an operator, put only its `url` into the Secret. Allow
 # its pods or IP addresses in the network policy search-to-pgvector, and add this to your overlay:

@@ -1,5 +1,5 @@
-# Mounts your own presets. Put presets.toml, with its logos and fonts, in a folder "presets". This command creates or
-# updates the ConfigMap:
+# Mounts your own presets in a cluster without the component site. Put presets.toml, with its logos and fonts, in a folder
+# "presets". This command creates or updates the ConfigMap:
 #
 #   kubectl -n photo-pipeline create configmap photo-presets --from-file=presets --dry-run=client -o yaml \
 #     | kubectl apply --server-side -f -

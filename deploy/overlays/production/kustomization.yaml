@@ -1,5 +1,5 @@
 # Three RabbitMQ nodes and three MongoDB members, run by their operators, with autoscaling, metrics and alerts.
-# docs/operations/kubernetes.md#production has the commands. The cluster needs:
+# docs/operations/kubernetes.md#install has the commands. The cluster needs:
 #
 # - at least three nodes, a network plugin that enforces network policies, and an ingress controller;
 # - no Linux 6.19 to 7.0.13 on MongoDB's nodes: docs/operations/containers.md#mongodb-and-the-kernel;
@@ -9,16 +9,16 @@
 #   roles there;
 # - metrics-server, and KEDA 2.17 or newer in the namespace keda;
 # - the Prometheus operator in the namespace monitoring, selecting the monitors and rules of all namespaces (in
-#   kube-prometheus-stack: …SelectorNilUsesHelmValues: false), and Grafana with the dashboard sidecar;
+#   kube-prometheus-stack: …SelectorNilUsesHelmValues: false), kube-state-metrics, and Grafana with the dashboard sidecar;
 # - a storage class photo-pipeline-rwx with ReadWriteMany, fsync and atomic rename, such as NFS 4, CephFS, EFS or
 #   Filestore. The component s3 replaces it. Give the volume "archive" a different storage class than the photos.
 #
 # If RabbitMQ's operator, KEDA, Prometheus or the ingress controller run in other namespaces, add those to
 # base/network.yaml and servers/network.yaml.
 #
-# Set these in your own overlay: the image, the host (PHOTO_PUBLIC_URL, and a patch like patches/ingress.yaml) and its
-# certificate. Set the sizes and storage classes in your copy of volumes.yaml. If you set PHOTO_TOPOLOGY_PREFIX, also add it
-# to the queue names in components/.
+# Set the image and the host in your own overlay; without the component site, also PHOTO_PUBLIC_URL. The Secret photos-tls
+# must have the host's certificate. Set the sizes and storage classes in your copy of volumes.yaml. If you set
+# PHOTO_TOPOLOGY_PREFIX, also add it to the queue names in components/.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 

@@ -1,5 +1,12 @@
 # Everything on one node of a plain cluster (kind, k3s, minikube): one RabbitMQ, one MongoDB, one pod per role.
 # No custom resources, no shared storage class; survives restarts of pods, but not the loss of the node.
+#
+# To choose the storage class of the servers, add this to your overlay before their first start:
+#
+#   patches:
+#     - target: {kind: StatefulSet}
+#       patch: |
+#         - {op: add, path: /spec/volumeClaimTemplates/0/spec/storageClassName, value: retained}
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 
@@ -26,7 +33,7 @@ configMapGenerator:
 patches:
   - path: patches/requests.yaml
     target: {kind: Deployment}
-  # It would publish the API, and its keys, without encryption: docs/operations/kubernetes.md#single-node.
+  # It would publish the API, and its keys, without encryption.
   - patch: |
       $patch: delete
       apiVersion: networking.k8s.io/v1

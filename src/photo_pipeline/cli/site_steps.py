@@ -1,6 +1,7 @@
-"""The steps that ``./photo-pipeline`` runs in the image. They are no interface for other programs.
+"""The steps that ``./photo-pipeline`` and ``deploy/restore-site`` run in the image.
 
-Nothing is imported before it is needed, because one command runs several steps.
+They are no interface for other programs. Nothing is imported before it is needed, because one
+command runs several steps.
 """
 
 import io
@@ -20,7 +21,7 @@ from photo_pipeline.tools.site_folder import PHOTOS_VOLUME
 if TYPE_CHECKING:
     from photo_pipeline.tools.site.env_file import EnvFile
 
-WITH_PROBLEMS: Final = 3  # the script has these exit statuses too
+WITH_PROBLEMS: Final = 3  # the scripts have these exit statuses too
 ALREADY_DONE: Final = 4
 UNUSED_DATABASE: Final = 5
 PATIENCE: Final = "20s"  # the servers of a busy site may miss the time limit of one check
@@ -253,6 +254,26 @@ def unpack() -> None:
     from photo_pipeline.tools.site import growing
 
     growing.unpack(sys.stdin.buffer)
+
+
+@steps.command
+def print_site() -> None:
+    """Print the files of a lost site as a tar archive; standard input has its backup.env."""
+    from photo_pipeline.tools.site import cluster
+
+    cluster.pack_site(_read_backup_settings(), sys.stdout.buffer)
+
+
+@steps.command
+def restore_cluster(
+    *, snapshot: str | None = None, yes: Annotated[bool, Parameter(negative=())] = False
+) -> int:
+    """Restore the database and the photos of a site in Kubernetes."""
+    from photo_pipeline.cli.environment import run_interruptible, set_up
+    from photo_pipeline.tools.site import cluster
+
+    status = run_interruptible(cluster.restore_cluster(set_up(quiet=True), snapshot, yes=yes))
+    return WITH_PROBLEMS if status == 1 else status
 
 
 def _read_backup_settings() -> "EnvFile":

@@ -73,10 +73,17 @@ async def open_verified(url: str, purpose: Purpose, database: Database) -> Blobs
     return identity.blobs
 
 
+async def accept_storage(url: str, purpose: Purpose, settings: StoreSettings) -> bool:
+    """Make the storage at *url* the right one; return whether it was wrong before."""
+    async with open_database(settings.mongo_url) as database:
+        identity = storage_identity(url, purpose, database)
+        if await identity.find_problem(may_claim=False) is None:
+            return False
+        await identity.accept()
+        return True
+
+
 async def use_storage(settings: StoreSettings) -> None:
     """Record the configured storage in the database, even if it has none of the photos."""
-    async with open_database(settings.mongo_url) as database:
-        identity = storage_identity(settings.storage_url, PHOTOS, database)
-        if await identity.find_problem(may_claim=False):
-            await identity.accept()
+    await accept_storage(settings.storage_url, PHOTOS, settings)
     print(f"{settings.storage_url} is the photo storage of this installation")  # noqa: T201

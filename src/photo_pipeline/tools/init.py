@@ -42,6 +42,7 @@ _RECOMMENDATION: Final = (
 _COMPOSE_STEPS: Final = """\
 Next, start the site. For TLS and a nightly backup, see docs/operations/containers.md#options.
   ./photo-pipeline up"""
+_CLUSTER_STEPS: Final = "Next, deploy the folder: docs/operations/kubernetes.md#install."
 
 
 def init_site(
@@ -188,6 +189,8 @@ def _write(path: Path, text: str, mode: int) -> None:
 def _next_steps(folder: Path) -> str:
     if folder.name == "site" and folder.with_name("compose.yml").exists():
         return _COMPOSE_STEPS
+    if folder.name == "site" and folder.with_name("kustomization.yaml").exists():
+        return _CLUSTER_STEPS
     setting = f"PHOTO_SETTINGS_FILE={shlex.quote(str(folder / SETTINGS_FILE))}"
     return f"Next, start the roles and run every command with this setting:\n  {setting}"
 

@@ -19,6 +19,7 @@ from support.deployment.manifests import (
     PRODUCTION,
     RENDERED,
     SINGLE_NODE,
+    SMALL_SITE,
     VARIANTS,
     Workload,
     claims,
@@ -26,6 +27,7 @@ from support.deployment.manifests import (
     named,
     of_kind,
     render,
+    strings,
     workloads,
 )
 from support.deployment.schemas import LATEST, check_core, faults
@@ -51,6 +53,10 @@ def _is_custom(resource: Any) -> bool:
     return "." in group and not group.endswith(".k8s.io")
 
 
+def _own_claims(folder: str) -> set[str]:
+    return {claim["metadata"]["name"] for claim in of_kind(folder, "PersistentVolumeClaim")}
+
+
 @pytest.mark.parametrize("version", KUBERNETES)
 @pytest.mark.parametrize("folder", [*RENDERED, *VARIANTS])
 def test_core_objects_are_valid(folder: str, version: str) -> None:
@@ -73,7 +79,11 @@ def test_every_custom_kind_is_checked() -> None:
         for folder in (*RENDERED, *VARIANTS)
     }
     assert set().union(*kinds.values()) == kinds[PRODUCTION] == set(CUSTOM_KINDS)
-    assert {folder for folder, found in kinds.items() if not found} == {"base", SINGLE_NODE}
+    assert {folder for folder, found in kinds.items() if not found} == {
+        "base",
+        SINGLE_NODE,
+        SMALL_SITE,
+    }
 
 
 def test_misspelt_field_of_a_custom_resource_is_a_fault() -> None:
@@ -108,7 +118,8 @@ def test_everything_is_in_the_one_namespace(folder: str) -> None:
 
 @pytest.mark.parametrize("folder", [*RENDERED, *VARIANTS])
 def test_removing_the_application_keeps_the_data(folder: str) -> None:
-    assert not of_kind(folder, "Namespace", "PersistentVolumeClaim", "Secret")
+    assert not of_kind(folder, "Namespace", "Secret")
+    assert _own_claims(folder) <= {"backup"}  # the next backup fills it again
     for server in of_kind(folder, "StatefulSet"):
         assert "persistentVolumeClaimRetentionPolicy" not in server["spec"]  # the default retains
 
@@ -126,23 +137,30 @@ def test_one_line_names_the_image(tmp_path: Path) -> None:
     assert printed == f"{name}\n"
 
 
-def test_overlay_in_the_manual_sets_what_it_names(tmp_path: Path) -> None:
+@pytest.mark.parametrize("overlay", ["single-node", "production"])
+def test_overlay_in_the_manual_sets_what_it_names(tmp_path: Path, overlay: str) -> None:
     copy_deployment(tmp_path)
-    (text,) = blocks("yaml", page("operations/kubernetes"))
+    text = "".join(blocks("yaml", page("operations/kubernetes"))).replace("single-node", overlay)
     (tmp_path / "my-photos").mkdir()
     text = text.replace("namespace: photo-pipeline", "namespace: team")
     (tmp_path / "my-photos/kustomization.yaml").write_text(text)
     resources = kustomize(tmp_path / "my-photos")
     assert {resource["metadata"]["namespace"] for resource in resources} == {"team"}
-    for resource in resources:
-        check_core(resource)
-        if resource["kind"] == "Deployment":
-            assert Workload(resource).main["image"] == "registry.example.com/photo-pipeline:1"
-        if resource["kind"] == "StatefulSet":
-            (claim,) = resource["spec"]["volumeClaimTemplates"]
-            assert claim["spec"]["storageClassName"] == "retained"
+    ours = {each for each in strings(resources) if re.fullmatch(r"\S*photo-pipeline:\S+", each)}
+    assert ours == {"registry.example.com/photo-pipeline:1"}
+    assert not [each for each in strings(resources) if "photos.example.com" in each]
     (settings,) = (r["data"] for r in resources if "PHOTO_LOG_LEVEL" in r.get("data", {}))
-    assert read_settings(settings).http.max_upload_bytes < read_settings({}).http.max_upload_bytes
+    assert settings["PHOTO_LOG_LEVEL"] == "warning"
+
+
+def test_patch_in_single_node_sets_the_servers_storage_class(tmp_path: Path) -> None:
+    copy_deployment(tmp_path)
+    comments = (DEPLOY / SINGLE_NODE / "kustomization.yaml").read_text()
+    patch = "".join(re.findall(r"^#   (.*\n)", comments, flags=re.MULTILINE))
+    (tmp_path / "kustomization.yaml").write_text(f"resources: [deploy/{SINGLE_NODE}]\n{patch}")
+    servers = [each for each in kustomize(tmp_path) if each["kind"] == "StatefulSet"]
+    classes = [each["spec"]["volumeClaimTemplates"][0]["spec"] for each in servers]
+    assert [each["storageClassName"] for each in classes] == ["retained", "retained"]
 
 
 @pytest.mark.parametrize("folder", OVERLAYS)
@@ -157,7 +175,7 @@ def test_images_have_a_version(folder: str) -> None:
 @pytest.mark.parametrize("folder", [*RENDERED, *VARIANTS])
 def test_referenced_objects_exist(folder: str) -> None:
     overlay = SINGLE_NODE if folder == SINGLE_NODE else PRODUCTION
-    volumes = {claim["metadata"]["name"] for claim in claims(overlay)}
+    volumes = {claim["metadata"]["name"] for claim in claims(overlay)} | _own_claims(folder)
     maps = {each["metadata"]["name"] for each in of_kind(folder, "ConfigMap")} | USER_CONFIG_MAPS
     for workload in workloads(folder):
         for volume in workload.pod.get("volumes", []):

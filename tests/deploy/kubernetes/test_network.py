@@ -13,6 +13,9 @@ from support.deployment.manifests import (
     PIPELINE_POD,
     PRODUCTION,
     SINGLE_NODE,
+    SITE,
+    SMALL_SITE,
+    backup_job,
     commands,
     of_kind,
     roles,
@@ -183,6 +186,18 @@ def test_with_s3_every_role_reaches_the_agent_with_its_credentials() -> None:
         for ip in ("169.254.170.23", "fd00:ec2::23"):  # of EKS Pod Identity
             assert _allowed(IN_S3, _role(role), address(ip), 80)
             assert not _allowed(IN_S3, _role(role), address(ip), 443)
+
+
+@pytest.mark.parametrize("folder", [SMALL_SITE, SITE])
+def test_backup_reaches_the_servers_and_public_https(folder: str) -> None:
+    job = Peer(backup_job(folder).labels)
+    assert _allowed(folder, job, MONGODB, 27017)
+    assert _allowed(folder, job, DNS[0], 53, "UDP")
+    for ip in WEB:
+        assert _allowed(folder, job, address(ip), 443)
+        assert not _allowed(folder, _role("resize"), address(ip), 443)
+    for target in (*map(address, INSIDE), API_SERVER):
+        assert not _allowed(folder, job, target, 443), target
 
 
 def test_only_search_and_commands_reach_pgvector() -> None:

@@ -15,6 +15,7 @@ from support.deployment.manifests import (
     OWN_SERVERS,
     PRODUCTION,
     SINGLE_NODE,
+    SMALL_SITE,
     claims,
     commands,
     environment,
@@ -184,7 +185,8 @@ def test_single_node_can_update_on_the_stated_machine() -> None:
     largest_surge = max(map(in_bytes, requests(additional, "memory")))
     assert memory + largest_surge + in_bytes(SYSTEM_MEMORY) <= memory_gib << 30
     servers = [s["spec"]["volumeClaimTemplates"][0] for s in of_kind(SINGLE_NODE, "StatefulSet")]
-    sizes = [c["spec"]["resources"]["requests"]["storage"] for c in claims(SINGLE_NODE) + servers]
+    volumes = [*claims(SINGLE_NODE), *servers, *of_kind(SMALL_SITE, "PersistentVolumeClaim")]
+    sizes = [each["spec"]["resources"]["requests"]["storage"] for each in volumes]
     assert sum(map(in_bytes, sizes)) == disk_gib << 30
 
 

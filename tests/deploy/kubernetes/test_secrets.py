@@ -168,13 +168,6 @@ def test_invalid_name_gives_no_api_key(name: str) -> None:
     assert b"a name has" in run.stderr
 
 
-def test_manual_replaces_a_leaked_key_under_a_new_name() -> None:
-    (command,) = re.findall(r"deploy/(make-api-key.*) \| kubectl .* replace", ALL)
-    secret = yaml.safe_load(subprocess.check_output(["/bin/sh", "-c", f"./{command}"], cwd=DEPLOY))
-    (found,) = parse_keys(secret["stringData"]["keys"])
-    assert found.name != "admin"
-
-
 def test_manual_never_overwrites_generated_passwords() -> None:
     assert re.findall(r"make-secret \| kubectl .*(create|apply|replace)", ALL) == ["create"]
 

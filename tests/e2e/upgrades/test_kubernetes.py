@@ -3,6 +3,7 @@
 import base64
 import shutil
 from collections.abc import AsyncIterator
+from dataclasses import replace
 from pathlib import Path
 from uuid import uuid4
 
@@ -11,7 +12,12 @@ import yaml
 
 from released.pin import unpack
 from released.releases import has_commit, latest_first, since
-from support.deployment.installation import TRIAL, Installation
+from support.deployment.installation import (
+    LAST_WITHOUT_FOLDER,
+    TRIAL,
+    Installation,
+    released_manual,
+)
 from support.deployment.manifests import IMAGE
 from support.manual import blocks, page, section
 from support.servers.kubernetes_api import kubernetes_api
@@ -60,6 +66,12 @@ def _install(cluster: Installation, release: str) -> None:
     lines = blocks("sh", section(manual, "Single node"))[0].splitlines()
     script = "\n".join(line for line in lines if "kubectl" in line and "port-forward" not in line)
     cluster.run(cluster.localize(script).replace(f"-k {TRIAL}", "-k my-photos"))
+
+
+def _released_installation(cluster: Installation) -> str:
+    if not has_commit(LAST_WITHOUT_FOLDER):
+        pytest.skip("needs the repository with its history")
+    return replace(cluster, manual=released_manual()).commands("Single node")
 
 
 def _upgrade(cluster: Installation) -> None:
@@ -118,7 +130,7 @@ def test_upgrade_with_prune_keeps_the_data(cluster: Installation, release: str) 
         assert thing["metadata"]["annotations"] == expected["annotations"]
 
     # Repeating the installation neither turns on the trash nor ends the protection.
-    cluster.attempt(cluster.commands("Single node"), stop_at_error=False)
+    cluster.attempt(_released_installation(cluster), stop_at_error=False)
     assert _trash_s(cluster) is None
     cluster.run(prune)
     cluster.run(cluster.commands("Remove"))
@@ -165,9 +177,11 @@ def test_copies_can_leave_the_overlay(cluster: Installation) -> None:
     assert _data(cluster) == before
 
 
-def test_new_installation_has_a_trash_and_survives_prune(cluster: Installation) -> None:
+def test_installation_without_a_folder_has_a_trash_and_survives_prune(
+    cluster: Installation,
+) -> None:
     cluster.check_out()
-    cluster.run(cluster.commands("Single node"))
+    cluster.run(_released_installation(cluster))
     assert _trash_s(cluster) == "604800"
     cluster.run(cluster.commands("Upgrade and rollback", 1))
     assert set(_data(cluster)) == DATA

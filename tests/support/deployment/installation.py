@@ -1,6 +1,7 @@
 """Run the commands of the Kubernetes manual in a real cluster."""
 
 import asyncio
+import base64
 import json
 import os
 import re
@@ -11,6 +12,7 @@ from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any, Final
 from uuid import uuid4
 
@@ -19,15 +21,26 @@ import aiohttp
 from photo_pipeline.tools.embedded.ports import free_ports
 from support.deployment.manifests import DEPLOY, IMAGE, SINGLE_NODE
 from support.manual import blocks, page, section
+from support.paths import ROOT
 from support.servers.compose_stack import show
 from support.waiting import until
 
 MANUAL: Final = page("operations/kubernetes")
 TRIAL: Final = f"deploy/{SINGLE_NODE}"
+LAST_WITHOUT_FOLDER: Final = "50d6067"
+"""The last release whose manual installed a cluster without the folder of `init`."""
+UNSAFE_MODEL_VARIABLE: Final = "CLUSTER_CHECK_UNSAFE_MODEL"
+"""Names the image's NSFW model, if it lacks the default one."""
 SLOW_S: Final = 600
 """The deadline for anything that starts pods."""
 
 _NAMESPACE: Final = re.compile(r"(?<=-n )photo-pipeline|(?<=namespace[: ]) ?photo-pipeline")
+
+
+def released_manual() -> str:
+    """Return the page that the section "A cluster without a folder" refers to."""
+    (command,) = re.findall(rf"`(git show {LAST_WITHOUT_FOLDER}:\S+)`", MANUAL)
+    return subprocess.check_output(command.split(), cwd=ROOT, text=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,6 +50,7 @@ class Installation:
     namespace: str
     folder: Path
     image: str
+    manual: str = MANUAL
 
     def localize(self, text: str) -> str:
         """Replace the manual's namespace in *text* with ours."""
@@ -48,14 +62,26 @@ class Installation:
         shutil.rmtree(own, ignore_errors=True)
         shutil.copytree(deploy, own)
         for file in (*own.rglob("*.yaml"), *own.rglob("make-secret"), *own.rglob("image.yml")):
-            text = self.localize(file.read_text()).replace(IMAGE, self.image)
+            text = self.localize(file.read_text())
+            if file.name == "image.yml":
+                text = re.sub(r":-.*}", f":-{self.image}}}", text)
             if file.name == "namespace.yaml":
                 text = text.replace(" name: photo-pipeline", f" name: {self.namespace}")
             file.write_text(text)
+        shutil.copy(ROOT / "Makefile", self.folder)  # it names the image
+        settings = own / "base/settings.env"
+        model = f"PHOTO_UNSAFE_MODEL={os.environ.get(UNSAFE_MODEL_VARIABLE, '')}\n"
+        settings.write_text(settings.read_text().replace("PHOTO_UNSAFE_MODEL=\n", model))
+
+    def check_out_release(self, commit: str) -> None:
+        archive = subprocess.check_output(["git", "archive", commit, "deploy"], cwd=ROOT)
+        with TemporaryDirectory() as folder:
+            subprocess.run(["tar", "--extract"], input=archive, cwd=folder, check=True)
+            self.check_out(Path(folder, "deploy"))
 
     def commands(self, heading: str, index: int = 0) -> str:
         """Return a shell block of the manual."""
-        return self.localize(blocks("sh", section(MANUAL, heading))[index])
+        return self.localize(blocks("sh", section(self.manual, heading))[index])
 
     def attempt(self, script: str, *, stop_at_error: bool = True) -> subprocess.CompletedProcess:
         options = ["-e", "-o", "pipefail"] if stop_at_error else []
@@ -97,13 +123,37 @@ class Installation:
         self.kubectl(f"wait --for=condition=Available deployment --all --timeout={SLOW_S}s")
 
     def api_key(self) -> str:
-        return self.run(self.commands("Single node", 1).splitlines()[0]).strip()
+        """Return the key of deploy/run-job."""
+        (secret,) = self.get("secret photo-api-keys")
+        return base64.b64decode(secret["data"]["admin"]).decode()
+
+    def run_job(self, arguments: str) -> str:
+        return self.run(f"deploy/run-job -n {self.namespace} {arguments}")
+
+    def start_pod(self, name: str, template: Any, *command: str) -> None:
+        """Run *command* in a pod like *template*."""
+        pod = {"apiVersion": "v1", "kind": "Pod", **template}
+        pod["metadata"]["name"] = name
+        pod["spec"]["restartPolicy"] = "Never"
+        (container,) = pod["spec"]["containers"]
+        container["command"] = command
+        container["resources"]["requests"]["memory"] = "64Mi"
+        (self.folder / "pod.json").write_text(json.dumps(pod))
+        self.kubectl("create -f pod.json")
+        self.kubectl(f"wait --for=condition=Ready pod/{name} --timeout={SLOW_S}s")
+
+    def command_template(self) -> Any:
+        (commands,) = self.get("deployment commands")
+        return commands["spec"]["template"]
 
     @asynccontextmanager
-    async def api(self, key: str | None = None) -> AsyncIterator[aiohttp.ClientSession]:
-        """Forward a port as the manual does, and yield a client for it."""
+    async def api(
+        self, key: str | None = None, *, service: str = "api", probe: str = "/readyz"
+    ) -> AsyncIterator[aiohttp.ClientSession]:
+        """Forward a port as the manual does, and yield a client for it once *probe* succeeds."""
         (port,) = free_ports(1)
-        forward = self.commands("Single node", 1).splitlines()[1].replace("8000", str(port))
+        (forward,) = re.findall(r"kubectl .* port-forward .*", self.localize(MANUAL))
+        forward = forward.replace("service/api 8000", f"service/{service} {port}")
         headers = {"Authorization": f"Bearer {key or self.api_key()}"}
         process = await asyncio.create_subprocess_shell(
             forward, stdout=subprocess.DEVNULL, start_new_session=True
@@ -114,7 +164,7 @@ class Installation:
                 async def ready() -> bool:
                     assert process.returncode is None, forward
                     try:
-                        async with http.get("/readyz") as response:
+                        async with http.get(probe) as response:
                             return response.ok
                     except aiohttp.ClientConnectionError:
                         return False
@@ -128,10 +178,10 @@ class Installation:
 
 
 @contextmanager
-def new_installation(folder: Path) -> Iterator[Installation]:
+def new_installation(folder: Path, manual: str = MANUAL) -> Iterator[Installation]:
     """Yield an installation whose namespace does not exist yet, and delete it afterwards."""
     image = os.environ.get("PIPELINE_IMAGE") or IMAGE
-    installation = Installation(f"photo-check-{uuid4().hex[:8]}", folder, image)
+    installation = Installation(f"photo-check-{uuid4().hex[:8]}", folder, image, manual)
     context = installation.run("kubectl config current-context").strip()
     show(f"\ncontext {context}, namespace {installation.namespace}, image {image}")
     try:

@@ -27,7 +27,11 @@ IN_S3: Final = "overlays/production + s3"
 SIGNED: Final = "overlays/production + credentials + trust-list + check"
 OWN_PRESETS: Final = "overlays/production + presets"
 ON_PGVECTOR: Final = "overlays/production + pgvector"
-VARIANTS: Final = (ENCRYPTED, OWN_SERVERS, IN_S3, SIGNED, OWN_PRESETS, ON_PGVECTOR)
+SMALL_SITE: Final = "overlays/single-node + site + backup"
+SITE: Final = "overlays/production + site + backup"
+SITE_IN_S3: Final = "overlays/production + tls + s3 + site + check + backup"
+SITES: Final = (SMALL_SITE, SITE, SITE_IN_S3)
+VARIANTS: Final = (ENCRYPTED, OWN_SERVERS, IN_S3, SIGNED, OWN_PRESETS, ON_PGVECTOR, *SITES)
 """The same with optional components, as somebody would combine them."""
 S3_SETTINGS: Final = (
     "PHOTO_STORAGE_URL=s3://my-bucket/photos?region=eu-central-1",
@@ -44,7 +48,7 @@ Object = Mapping[str, Any]
 
 @dataclass(frozen=True, slots=True)
 class Workload:
-    """One of our Deployments or StatefulSets."""
+    """One of our Deployments, StatefulSets or Jobs."""
 
     manifest: Object
 
@@ -133,18 +137,26 @@ def named(folder: str, kind: str, name: str) -> Object:
 
 def workloads(folder: str) -> list[Workload]:
     """Return all workloads that need no operator."""
-    return [Workload(thing) for thing in of_kind(folder, "Deployment", "StatefulSet")]
+    found = [Workload(thing) for thing in of_kind(folder, "Deployment", "StatefulSet")]
+    return [*found, backup_job(folder)] if folder in SITES else found
 
 
 def roles(folder: str) -> dict[str, Workload]:
     """Return the Deployments of the roles by name."""
-    ours = (w for w in workloads(folder) if PIPELINE_POD.items() <= w.labels.items())
+    deployments = map(Workload, of_kind(folder, "Deployment"))
+    ours = (w for w in deployments if PIPELINE_POD.items() <= w.labels.items())
     return {w.name: w for w in ours if w.name != COMMANDS}
 
 
 def commands(folder: str) -> Workload:
     """Return the template for the Jobs of deploy/run-job."""
     return Workload(named(folder, "Deployment", COMMANDS))
+
+
+def backup_job(folder: str) -> Workload:
+    """Return the Job of the component backup."""
+    cronjob = named(folder, "CronJob", "photo-backup")
+    return Workload(cronjob["spec"]["jobTemplate"] | {"metadata": cronjob["metadata"]})
 
 
 def claims(overlay: str) -> list[Object]:

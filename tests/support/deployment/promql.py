@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 
-_METRIC: Final = re.compile(r"\b((?:photo|rabbitmq|process)_\w+|up)\b(?:\{(.*?)\})?")
+_METRIC: Final = re.compile(r"\b((?:photo|rabbitmq|process|kube)_\w+|up)\b(?:\{(.*?)\})?")
 _MATCHER: Final = re.compile(r'(\w+)\s*(=~|!~|!=|=)\s*("(?:[^"\\]|\\.)*")')
 _BY: Final = re.compile(r"\b(?:by|on)\s*\(([^)]*)\)")
 

@@ -32,4 +32,4 @@ def test_compose_has_the_scaled_stage_and_the_management_user() -> None:
 
 def test_kubernetes_command_is_that_of_the_manual() -> None:
     *_, command = blocks("sh", DEPLOY)
-    assert command in section(page("operations/kubernetes"), "Single node")
+    assert command in section(page("operations/kubernetes"), "Install")

@@ -89,6 +89,7 @@ class BackupSnapshot(BaseModel, frozen=True):
     short_id: str
     time: datetime
     tags: tuple[str, ...] = ()
+    paths: tuple[Path, ...] = ()  # the folder that restic has read
 
     @property
     def storage_id(self) -> str | None:
@@ -107,6 +108,11 @@ class BackupSnapshot(BaseModel, frozen=True):
     @property
     def has_photos(self) -> bool:
         return _NO_PHOTOS_TAG not in self.tags
+
+    @property
+    def is_of_bucket(self) -> bool:
+        """Whether the site's photos were in a bucket. Its copy is named by the storage id."""
+        return not self.has_photos or any(path.name == self.storage_id for path in self.paths)
 
     def __str__(self) -> str:
         return f"{self.short_id} from {self.time.astimezone(UTC):%F %T} UTC"

@@ -107,7 +107,7 @@ async def restore(
     repository = Repository.from_environment()
     mongorestore = await find_mongo_tool("mongorestore")
     snapshots = await repository.snapshots()
-    snapshot = _choose(snapshots, snapshot_id)
+    snapshot = choose_snapshot(snapshots, snapshot_id)
     two_servers = describe_two_servers(snapshots)
     if two_servers and snapshot_id.strip().lower() == LATEST:
         show(f"warning: {two_servers}. If the earlier one was the live site, restore its snapshot")
@@ -195,7 +195,7 @@ async def restore_snapshot(
     return has_problems
 
 
-def _choose(snapshots: Sequence[BackupSnapshot], snapshot_id: str) -> BackupSnapshot:
+def choose_snapshot(snapshots: Sequence[BackupSnapshot], snapshot_id: str) -> BackupSnapshot:
     wanted = snapshot_id.strip().lower()
     if wanted == LATEST:
         matches = [latest_snapshot(snapshots)] if snapshots else []

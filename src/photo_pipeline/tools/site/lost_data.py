@@ -10,7 +10,7 @@ from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
 from photo_pipeline.tools.backup.repository import Repository, latest_snapshot
 from photo_pipeline.tools.backup.restore import describe_two_servers
-from photo_pipeline.tools.site.clone import BACKUP_SETTINGS, SETTINGS, SITE, note
+from photo_pipeline.tools.site.clone import BACKUP_SETTINGS, SITE, note
 from photo_pipeline.tools.site.compose_files import STORAGE_URL
 
 
@@ -35,7 +35,7 @@ async def refuse_two_servers(repository: Repository) -> None:
         raise BackupError(
             f"{two_servers}\nNo data was restored. Repeat the command with --snapshot and the id "
             f"of the live site's snapshot. The files in {SITE} are those of the later server, so "
-            f"for the earlier one, first correct {SETTINGS}, above all {STORAGE_URL}"
+            f"for the earlier one, first correct the settings, above all {STORAGE_URL}"
         )
 
 

@@ -1,0 +1,40 @@
+# Cases for "promtool test rules", with the component backup.
+rule_files: [rules.json]
+tests:
+  - name: a nightly backup runs for an hour and fails, and one by hand succeeds
+    interval: 5m
+    input_series:
+      - {series: 'kube_cronjob_created{namespace="photos", cronjob="photo-backup"}', values: 0x60}
+      - {series: 'kube_cronjob_status_last_schedule_time{namespace="photos", cronjob="photo-backup"}', values: _x2 600x58}
+      - {series: 'kube_cronjob_status_active{namespace="photos", cronjob="photo-backup"}', values: 0x1 1x11 0x46}
+      - {series: 'kube_cronjob_status_last_successful_time{namespace="photos", cronjob="photo-backup"}', values: _x36 10800x24}
+    alert_rule_test:
+      - {eval_time: 60m, alertname: PhotoBackupFails, exp_alerts: []}
+      - eval_time: 120m
+        alertname: PhotoBackupFails
+        exp_alerts:
+          - exp_labels: {namespace: photos, severity: warning}
+            exp_annotations: &backup
+              summary: The nightly backup has failed, or has not run
+              description: A loss would now take more than a day's changes with it. The alert also fires without kube-state-metrics.
+              action: Run deploy/run-job -n photo-pipeline backup, and read its errors. See whether the CronJob photo-backup is suspended.
+      - {eval_time: 200m, alertname: PhotoBackupFails, exp_alerts: []}
+  - name: the CronJob of a restored site stays suspended
+    interval: 5m
+    input_series:
+      - {series: 'kube_cronjob_created{namespace="photos", cronjob="photo-backup"}', values: 0x600}
+      - {series: 'kube_cronjob_status_active{namespace="photos", cronjob="photo-backup"}', values: 0x600}
+    alert_rule_test:
+      - {eval_time: 47h, alertname: PhotoBackupFails, exp_alerts: []}
+      - eval_time: 49h
+        alertname: PhotoBackupFails
+        exp_alerts:
+          - {exp_labels: {namespace: photos, severity: warning}, exp_annotations: *backup}
+  - name: nothing reports the CronJob
+    interval: 1m
+    input_series: []
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: PhotoBackupFails
+        exp_alerts:
+          - {exp_labels: {cronjob: photo-backup, severity: warning}, exp_annotations: *backup}
