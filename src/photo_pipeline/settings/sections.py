@@ -37,7 +37,7 @@ from photo_pipeline.settings.field_types import (
     WebPage,
     WebUrl,
 )
-from photo_pipeline.settings.safeguards import Release, has_rules
+from photo_pipeline.settings.safeguards import Safeguard, safeguards_of
 from photo_pipeline.urls.public_url import UNKNOWN
 from photo_pipeline.urls.signed_urls import Signer
 
@@ -236,15 +236,16 @@ class AccessSettings(Section):
             )
         return self
 
-    def has_safeguards(self, release: Release) -> bool:
-        """Return whether the site has accepted the rules that *release* adds."""
-        return has_rules(self.safeguards, release)
+    @property
+    def active_safeguards(self) -> frozenset[Safeguard]:
+        return safeguards_of(self.safeguards)
 
     @property
     def signer(self) -> Signer:
         secrets = tuple(each.get_secret_value().encode() for each in self.signing_secrets)
         lifetime_s = int(self.signing_lifetime_s)
-        return Signer(secrets=secrets, lifetime_s=lifetime_s, signs_private=not self.safeguards)
+        signs_private = Safeguard.UNSIGNED_PRIVATE_LINKS not in self.active_safeguards
+        return Signer(secrets=secrets, lifetime_s=lifetime_s, signs_private=signs_private)
 
     @property
     def key_headers(self) -> dict[str, str]:

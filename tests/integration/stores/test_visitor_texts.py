@@ -47,9 +47,9 @@ def photo_with(stages, **sources) -> Photo:
     return Photo.model_validate(dict(photo) | fields | layers.shown | layers.stored)
 
 
-def photos_and_texts(*, safeguards: bool):
+def photos_and_texts(*, only_kept_texts: bool):
     for stages, without_setting, with_setting in PRESETS:
-        of_file = with_setting if safeguards else without_setting
+        of_file = with_setting if only_kept_texts else without_setting
         for source in ("embedded", "inherited", "sidecar"):
             yield photo_with(stages, **{source: TEXTS}), of_file
         for source in ("upload", "edits"):
@@ -62,15 +62,17 @@ def photos_and_texts(*, safeguards: bool):
         yield early.model_copy(update=changes), ALL - {"title"}
 
 
-@pytest.mark.parametrize("safeguards", [True, False])
-async def test_visitors_find_exactly_what_they_read(database, safeguards: bool) -> None:
+@pytest.mark.parametrize("only_kept_texts", [True, False])
+async def test_visitors_find_exactly_what_they_read(database, only_kept_texts: bool) -> None:
     photos = MongoPhotos(database)
     await photos.ensure_indexes()
     expected = {}
-    for photo, names in photos_and_texts(safeguards=safeguards):
+    for photo, names in photos_and_texts(only_kept_texts=only_kept_texts):
         await photos.insert(photo)
         expected[photo.id] = names
-    view = Selection(statuses=NOT_DELETED, public=True, for_visitors=True, safeguards=safeguards)
+    view = Selection(
+        statuses=NOT_DELETED, public=True, for_visitors=True, only_kept_texts=only_kept_texts
+    )
 
     async def items(**terms):
         rows = await photos.summaries(replace(view, **terms), 100, UNKNOWN)

@@ -72,11 +72,11 @@ async def test_only_the_ban_is_recorded_and_names_no_owner(site: FakeSite) -> No
     assert "bob" not in str(record)
 
 
-@pytest.mark.parametrize(("safeguards", "revoked"), [(True, ["bob"]), (False, [])])
-async def test_repeated_ban_revokes_tokens_with_safeguards(site, safeguards, revoked) -> None:
+@pytest.mark.parametrize(("has_rule", "revoked"), [(True, ["bob"]), (False, [])])
+async def test_repeated_ban_revokes_tokens_with_safeguards(site, has_rule, revoked) -> None:
     tokens = {"ada": site.owner, "bob": await site.operator.token("bob")}
     await set_limits(site, 0)
-    await restore(site, safeguards=safeguards)
+    await restore(site, ban_revokes_access=has_rule)
     assert [name for name in tokens if await tokens[name].status("/photos") == 401] == revoked
 
 

@@ -44,7 +44,7 @@ from photo_pipeline.domain.runs.job import FAILED_IN_A_ROW, JobAction, JobState,
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan, stage_named
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, OneOf, matching, read_body, read_query
-from photo_pipeline.settings import AccessSettings
+from photo_pipeline.settings.safeguards import Safeguard
 
 log = structlog.get_logger()
 
@@ -127,14 +127,14 @@ async def create_job(request: web.Request) -> web.Response:
     if body.action == JobAction.ARCHIVE and not await services.has_archive():
         raise _invalid("no process runs the role archive with PHOTO_ARCHIVE_URL", "action")
     action = JobAction(body.action)
-    access = services.settings.access
+    safeguards = services.settings.access.active_safeguards
     is_paused = body.state == JobState.PAUSED
     plan, from_stage = _plan_and_first_stage(body, services.plans)
-    if access.safeguards and not is_paused:
+    if Safeguard.CONFIRM_BROAD_JOB in safeguards and not is_paused:
         names = term_names(body.photos, services)
         _refuse_broad_undo(action, names)
-        _refuse_broad_preset_change(body.to, names, access)
-    is_exempt = may_select_all(action, body.to, safeguards=access.safeguards)
+        _refuse_broad_preset_change(body.to, names, safeguards)
+    is_exempt = may_select_all(action, body.to, safeguards)
     confirmation = Confirmation(is_given=is_paused or is_exempt, remedy=_HOW_TO_CONFIRM)
     photos = await photos_of_job(action, body.photos, confirmation, services, now)
     words = ambiguous_words(body.photos, services)
@@ -159,7 +159,7 @@ async def create_job(request: web.Request) -> web.Response:
         deleted_by_job=job_in(body.photos, "deleted_by_job", services),
         hidden_by_job=job_in(body.photos, "hidden_by_job", services),
         undone_claim=photos.undone_claim,
-        obeys_bans=action is JobAction.UNHIDE and access.has_safeguards("0.10"),
+        obeys_bans=action is JobAction.UNHIDE and Safeguard.BAN_KEEPS_PHOTOS_PRIVATE in safeguards,
         state=JobState(body.state),
         total=0,
         created_at=now,
@@ -182,8 +182,10 @@ def _refuse_broad_undo(action: JobAction, names: set[str]) -> None:
         raise _invalid(f"{danger}. {remedy}. {_HOW_TO_CONFIRM}", "photos")
 
 
-def _refuse_broad_preset_change(to: str | None, names: set[str], access: AccessSettings) -> None:
-    if may_replace_any_preset(to, names, safeguards=access.safeguards):
+def _refuse_broad_preset_change(
+    to: str | None, names: set[str], safeguards: frozenset[Safeguard]
+) -> None:
+    if may_replace_any_preset(to, names, safeguards):
         danger = (
             "this would replace the preset of each matching photo, and so may publish signed "
             "photos, or remove a blur or a watermark"

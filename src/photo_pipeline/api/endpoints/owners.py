@@ -29,6 +29,7 @@ from photo_pipeline.imaging.decode.probe import probe
 from photo_pipeline.imaging.watermark.logo import MAX_LOGO_BYTES, MAX_LOGO_PIXELS
 from photo_pipeline.settings import MIB
 from photo_pipeline.settings.field_types import Bytes
+from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.workflows.takedowns import record_ban, record_owner_erasure, unless_unavailable
 
 MAX_QUOTA: Final = 2**53  # the largest integer that every JSON parser reads exactly
@@ -194,16 +195,17 @@ async def put_owner(request: web.Request) -> web.StreamResponse:
     fields = {name: getattr(body, name) for name in body.model_fields_set}
     services = request.app[SERVICES]
     owners = services.stores.owners
+    safeguards = services.settings.access.active_safeguards
     sets_ban = body.max_per_day == 0
     replaces_ban = "max_per_day" in fields and await owners.is_banned(owner)
     if sets_ban:
         fields["banned_at"] = utc_now()
     await owners.put(owner, fields)
-    if sets_ban and services.settings.access.safeguards:
+    if sets_ban and Safeguard.BAN_REVOKES_ACCESS in safeguards:
         await owners.revoke(owner)
     if sets_ban or replaces_ban:  # a repeated ban too, because its first record may be missing
         await record_ban(owner, services.all_stores, services.blobs, lifted=not sets_ban)
-    if sets_ban and services.settings.access.has_safeguards("0.9"):
+    if sets_ban and Safeguard.BAN_RESTRICTS_NEW_ACCESS in safeguards:
         await wait_for_uploads(owner, services.stores)
     return await get_owner.handler(request)
 

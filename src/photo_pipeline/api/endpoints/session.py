@@ -20,7 +20,6 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
-from photo_pipeline.settings.safeguards import release_of
 from photo_pipeline.storage.mongo.access.credentials import SESSION_LIFETIME
 
 
@@ -104,8 +103,8 @@ def _response(request: web.Request, caller: Caller) -> web.Response:
     notice = request.app[ACCESS].notice() if Scope.OPERATE in scopes else None
     document = CallerDocument(name=caller.name, scopes=scopes, owner=caller.owner, notice=notice)
     settings = request.app[SERVICES].settings
-    if Scope.OPERATE in scopes and settings.access.has_safeguards("0.9"):
-        document.safeguards = release_of(settings.access.safeguards)
+    if Scope.OPERATE in scopes and isinstance(settings.access.safeguards, str):  # not `true`
+        document.safeguards = settings.access.safeguards
     if scopes:
         document.trash_s = settings.store.trash_s
         document.search_by_description = settings.work.understanding == "search"

@@ -22,6 +22,7 @@ from photo_pipeline.domain.runs.editing import (
 )
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.errors import NotFinishedError
+from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.edit_files import edit_files
 from photo_pipeline.storage.sizes import remove_sizes
 from photo_pipeline.workflows.blocklist_matching import label_to_hold
@@ -107,7 +108,8 @@ async def _edit_change(
 
 def must_review_uncovering(photo: Photo, edit: PhotoEdit | None, services: Services) -> bool:
     """Return whether *edit* lacks a region that *photo* has covered, and the site reviews that."""
-    return loses_cover(photo.edit, edit) and services.settings.access.has_safeguards("0.10")
+    reviews_uncovering = Safeguard.REVIEW_UNCOVERING in services.settings.access.active_safeguards
+    return reviews_uncovering and loses_cover(photo.edit, edit)
 
 
 def start_run(photo: Photo, services: Services) -> None:

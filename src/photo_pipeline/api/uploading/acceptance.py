@@ -48,6 +48,7 @@ from photo_pipeline.domain.trace_context import TRACE_HEADERS, trace_of
 from photo_pipeline.http.middleware import METRICS
 from photo_pipeline.http.validation import PRIVATE
 from photo_pipeline.imaging.decode.probe import Probe, probe
+from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.blobs import Upload, Written, original_key
 from photo_pipeline.storage.mongo.access.credentials import StoredUploadUrl
 from photo_pipeline.storage.photos import find_photo
@@ -258,7 +259,7 @@ async def _read_upload(
         max_bytes = min(max_bytes, url.max_bytes)
     limits = FileLimits(max_bytes, services.refused_formats)
     await read_form(request, body, form, upload, limits)
-    if services.settings.access.safeguards:
+    if Safeguard.REFUSE_IGNORED_PRIVACY in services.settings.access.active_safeguards:
         refuse_ignored_privacy(request, form)
     if url and (form.preset or form.metadata):
         raise errors.InvalidRequestError(

@@ -18,6 +18,7 @@ from photo_pipeline.domain.uploads.batch import parse_batch
 from photo_pipeline.errors import InvalidRequestError, PresetNotAllowedError, UnknownPresetError
 from photo_pipeline.http.validation import BODY_BYTES
 from photo_pipeline.imaging.metadata.items import one_line
+from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.text.user_input import find_word
 
 FIXED_TEXTS: Final = ("creator", "credit", "copyright", "usage_terms")
@@ -67,7 +68,7 @@ def apply_fixed_fields(form: Form, services: Services) -> None:
     _apply_fixed_texts(form, user)
     if named_preset and named_preset != form.preset:
         form.note_ignored_preset(PRESET, named_preset)
-        if services.settings.access.has_safeguards("0.9"):
+        if Safeguard.REFUSE_STRICTER_PRESET in services.settings.access.active_safeguards:
             _refuse_stricter_preset(named_preset, form, services.plans.presets)
 
 

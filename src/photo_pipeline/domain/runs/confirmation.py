@@ -3,25 +3,26 @@
 A client confirms a job by creating it paused, and then starting it. The selection of photos refuses
 to select all of them unconfirmed, so ``may_select_all`` lists only the exceptions.
 
-*safeguards* is the site's value of PHOTO_SAFEGUARDS, and *to* is the new preset of a job.
+*safeguards* are the site's active rules, and *to* is the new preset of a job.
 """
 
 from collections.abc import Collection
 from typing import Final
 
 from photo_pipeline.domain.runs.job import JobAction
-from photo_pipeline.settings.safeguards import has_rules
+from photo_pipeline.settings.safeguards import Safeguard
 
 UNDO_TERMS: Final = {JobAction.RESTORE: "deleted_by_job", JobAction.UNHIDE: "hidden_by_job"}
 _ID_TERMS: Final = ("ids", "id")
-_EXEMPT_IN_0_8: Final = (JobAction.REPROCESS, JobAction.ARCHIVE, JobAction.READ_METADATA)
+# With only CONFIRM_BROAD_JOB, these jobs may select all photos.
+_EXEMPT_ACTIONS: Final = (JobAction.REPROCESS, JobAction.ARCHIVE, JobAction.READ_METADATA)
 
 
-def may_select_all(action: JobAction, to: str | None, *, safeguards: bool | str) -> bool:
+def may_select_all(action: JobAction, to: str | None, safeguards: frozenset[Safeguard]) -> bool:
     """Return whether a job needs no confirmation for all photos."""
-    if has_rules(safeguards, "0.9"):
+    if Safeguard.CONFIRM_JOB_WITHOUT_TERMS in safeguards:
         return action is JobAction.REPROCESS and not to
-    return action in _EXEMPT_IN_0_8
+    return action in _EXEMPT_ACTIONS
 
 
 def may_undo_too_much(action: JobAction, term_names: Collection[str]) -> bool:
@@ -31,8 +32,8 @@ def may_undo_too_much(action: JobAction, term_names: Collection[str]) -> bool:
 
 
 def may_replace_any_preset(
-    to: str | None, term_names: Collection[str], *, safeguards: bool | str
+    to: str | None, term_names: Collection[str], safeguards: frozenset[Safeguard]
 ) -> bool:
     """Return whether a job must confirm that it also ends presets which it does not name."""
     names_no_preset = {"preset", *_ID_TERMS}.isdisjoint(term_names)
-    return bool(to) and names_no_preset and has_rules(safeguards, "0.10")
+    return bool(to) and names_no_preset and Safeguard.CONFIRM_PRESET_CHANGE in safeguards

@@ -74,7 +74,9 @@ class VisitorPhoto(TolerantModel, frozen=True, extra="ignore"):
     score: float | None = _optional("The similarity, in searches with `about` and similar photos.")
 
 
-def visitor_photo(photo: Photo, public_url: PublicUrl, *, safeguards: bool = False) -> VisitorPhoto:
+def visitor_photo(
+    photo: Photo, public_url: PublicUrl, *, only_kept_texts: bool = False
+) -> VisitorPhoto:
     """Return the view of *photo*, which must be ``public``."""
     served = document.rendition_documents(photo, public_url)
     renditions = [each for each in served if not each.reserved]
@@ -89,34 +91,36 @@ def visitor_photo(photo: Photo, public_url: PublicUrl, *, safeguards: bool = Fal
         **document.srcsets(photo, renditions, public_url),
         "picture_version": document.picture_version(photo),
         "placeholder": document.placeholder(photo),
-        **visitor_texts(photo, safeguards=safeguards),
+        **visitor_texts(photo, only_kept_texts=only_kept_texts),
         "tags": [each["name"] for each in tags],
         "camera": photo.camera,
     }
     return VisitorPhoto.model_validate(fields)
 
 
-def visitor_texts(photo: Photo, *, safeguards: bool) -> dict[str, Any]:
+def visitor_texts(photo: Photo, *, only_kept_texts: bool) -> dict[str, Any]:
     """Return the texts that visitors may read. ``queries/visitor_texts.py`` does so in a search."""
     stages = photo.preset.stages
     texts = {name: text for name in PUBLISHED_TEXTS if (text := getattr(photo, name))}
     hidden = {
-        name for name in texts if not _shows_text_of_file(name, stages, safeguards=safeguards)
+        name
+        for name in texts
+        if not _shows_text_of_file(name, stages, only_kept_texts=only_kept_texts)
     }
     if hidden:  # each use of `layers` builds them anew
         hidden.difference_update(photo.layers.given)
     return {name: text for name, text in texts.items() if name not in hidden}
 
 
-def _shows_text_of_file(name: str, stages: StoredStages, *, safeguards: bool) -> bool:
+def _shows_text_of_file(name: str, stages: StoredStages, *, only_kept_texts: bool) -> bool:
     if name in DESCRIPTIONS and renditions_to_blur(stages):
         return False
-    group = required_group(name, safeguards=safeguards)
+    group = required_group(name, only_kept_texts=only_kept_texts)
     return group is None or group in kept_groups(stages)
 
 
-def required_group(name: str, *, safeguards: bool) -> Group | None:
+def required_group(name: str, *, only_kept_texts: bool) -> Group | None:
     """Return the metadata that a preset must keep so that visitors get this text of a file."""
-    if safeguards or name == CREATOR:
+    if only_kept_texts or name == CREATOR:
         return FIELDS.get(name)  # None for the date taken
     return None

@@ -75,7 +75,7 @@ def _chooses_presets(key: ApiKey) -> bool:
 
 
 async def check_safeguards(access: AccessSettings) -> Finding:
-    if access.has_safeguards(LATEST):
+    if access.safeguards == LATEST:
         return ok(f"turned on, with the rules of {LATEST}")
     if access.safeguards:
         release = release_of(access.safeguards)

@@ -23,7 +23,7 @@ from photo_pipeline.domain.runs.confirmation import (
 )
 from photo_pipeline.domain.runs.job import JobAction
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.settings.safeguards import LATEST
+from photo_pipeline.settings.safeguards import LATEST, Safeguard, safeguards_of
 from photo_pipeline.text.user_input import find_similar, find_word
 from photo_pipeline.tools.client.connection import Headers, Json, open_service, with_retries
 from photo_pipeline.tools.client.console import (
@@ -76,10 +76,10 @@ def run_job(
     body |= {name: value for name, value in fields.items() if value is not None}
     to = fields.get("to")
     needs_confirmation = partial(_needs_confirmation, JobAction(action), selection, to)
-    is_broad = needs_confirmation(safeguards=LATEST)
+    is_broad = needs_confirmation(safeguards_of(LATEST))
     if ask and action == _REPROCESS:  # scripts need --yes only where the site wants a confirmation
-        safeguards = is_broad and asyncio.run(_read_safeguards(url, headers))
-        ask = needs_confirmation(safeguards=safeguards)
+        safeguards = asyncio.run(_read_safeguards(url, headers)) if is_broad else frozenset()
+        ask = needs_confirmation(safeguards)
     if ask:
         _require_terminal(action, is_broad=is_broad)
     err = standard_error()
@@ -108,14 +108,17 @@ def run_job(
 
 
 def _needs_confirmation(
-    action: JobAction, selection: Mapping[str, object], to: str | None, *, safeguards: bool | str
+    action: JobAction,
+    selection: Mapping[str, object],
+    to: str | None,
+    safeguards: frozenset[Safeguard],
 ) -> bool:
     """Return whether a site with these *safeguards* wants a confirmation of the job."""
     if not selection:
-        return not may_select_all(action, to, safeguards=safeguards)
+        return not may_select_all(action, to, safeguards)
     if may_undo_too_much(action, selection):
         return True
-    return may_replace_any_preset(to, selection, safeguards=safeguards)
+    return may_replace_any_preset(to, selection, safeguards)
 
 
 def _require_terminal(action: str, *, is_broad: bool) -> None:
@@ -192,10 +195,10 @@ async def _read_session(url: str, headers: Headers) -> Json:
         return await service.call("GET", "session")
 
 
-async def _read_safeguards(url: str, headers: Headers) -> bool | str:
-    """Return the site's safeguards; False for those of 0.8, which the service does not report."""
+async def _read_safeguards(url: str, headers: Headers) -> frozenset[Safeguard]:
+    """Return the site's safeguards; none for `true`, which the service does not report."""
     session = await _read_session(url, headers)
-    return str(session["safeguards"]) if "safeguards" in session else False
+    return safeguards_of(session.get("safeguards", False))
 
 
 async def _read_trash_s(url: str, headers: Headers) -> float:

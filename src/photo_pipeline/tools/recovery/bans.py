@@ -14,7 +14,7 @@ async def repeat_bans(
     sources: MongoTakedownSources,
     *,
     dry_run: bool = False,
-    safeguards: bool = False,
+    ban_revokes_access: bool = False,
 ) -> list[str]:
     """Ban owners again; return a line for each owner whose limit differed from their record."""
     owners = missing.stores.owners
@@ -34,7 +34,7 @@ async def repeat_bans(
         elif dry_run:
             lines.append(f"owner {owner!r}: would be banned again")
         else:
-            if safeguards:  # the backup may have tokens that the ban has revoked
+            if ban_revokes_access:  # the backup may have tokens that the ban has revoked
                 await owners.revoke(owner)
             await owners.put(owner, {"max_per_day": 0, "banned_at": record.at})
             lines.append(f"owner {owner!r}: banned again, with max_per_day 0")

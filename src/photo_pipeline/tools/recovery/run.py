@@ -14,6 +14,7 @@ from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.roles.resources import mongo_stores
 from photo_pipeline.roles.storages import open_verified, storage_identity
 from photo_pipeline.settings import Settings
+from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.identity.notes import other_databases
 from photo_pipeline.storage.identity.purpose import ARCHIVE, PHOTOS
 from photo_pipeline.storage.identity.takedown_count import TakedownCount
@@ -103,7 +104,7 @@ async def recover(
             other_dbs,
             skipped=len(photo_ids),
             halted_jobs=halted_jobs,
-            safeguards=bool(settings.access.safeguards),
+            ban_revokes_access=Safeguard.BAN_REVOKES_ACCESS in settings.access.active_safeguards,
         )
 
 
@@ -124,7 +125,7 @@ async def _takedown_recovery(
         plans=plans,
         max_pixels=settings.work.max_pixels,
         hiding_events=settings.broker.hiding_events,
-        reviews_uncovering=settings.access.has_safeguards("0.10"),
+        reviews_uncovering=Safeguard.REVIEW_UNCOVERING in settings.access.active_safeguards,
     )
 
 
@@ -135,7 +136,7 @@ async def _repair(
     *,
     skipped: int,
     halted_jobs: Sequence[str],
-    safeguards: bool,
+    ban_revokes_access: bool,
 ) -> int:
     """Run the repairs, print their results, and return the exit status.
 
@@ -181,7 +182,9 @@ async def _repair(
     if archive and backed_up_at and not other_dbs:
         archived = await only_in_archive(archive, takedowns.missing, since=backed_up_at)
     # Repeat the bans only now, because the database knows some owners only from later uploads.
-    bans = await repeat_bans(takedowns.missing, takedowns.sources, safeguards=safeguards)
+    bans = await repeat_bans(
+        takedowns.missing, takedowns.sources, ban_revokes_access=ban_revokes_access
+    )
     # Recount usage: a dump reads collections one by one, so its counts may be inconsistent.
     await documents.usage.invalidate()
     # Note that the database has all recorded changes. Do this last: the roles then resume work.

@@ -13,6 +13,7 @@ import pytest
 from photo_pipeline.cli import jobs as commands
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.settings import read_settings
+from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.tools.check.finding import Severity
 from photo_pipeline.tools.check.public_site import check_safeguards
 from support.api import PHOTO
@@ -55,7 +56,7 @@ def has_rule(setting) -> bool:
 def test_setting_has_the_rules_of_its_release_and_of_earlier_ones(text, releases):
     access = read_settings({"PHOTO_SAFEGUARDS": text}).access
 
-    assert [each for each in ("0.8", "0.9", "0.10") if access.has_safeguards(each)] == releases
+    assert access.active_safeguards == {rule for rule in Safeguard if rule.release in releases}
     assert bool(access.safeguards) is bool(releases)
 
 

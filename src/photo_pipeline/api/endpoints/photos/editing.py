@@ -47,6 +47,7 @@ from photo_pipeline.domain.texts.fields import EDITABLE, EDITABLE_DETAILS, PLAIN
 from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.imaging.metadata.items import unique_keywords
+from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.upload_records import update_upload_record
 from photo_pipeline.workflows.takedowns import record_text_names, unless_unavailable
 
@@ -226,7 +227,7 @@ async def edit_photo(request: web.Request) -> web.Response:
 
 async def _may_publish(photo: Photo, body: Edits, services: Services) -> bool:
     """Return whether ``private`` may end: not while the present or the next owner is banned."""
-    if not services.settings.access.has_safeguards("0.10"):
+    if Safeguard.BAN_KEEPS_PHOTOS_PRIVATE not in services.settings.access.active_safeguards:
         return True
     owners = services.all_stores.owners
     return not (await owners.is_banned(photo.owner) or await owners.is_banned(body.owner))

@@ -38,6 +38,7 @@ from photo_pipeline.domain.runs.reprocessing import (
 )
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.validation import BODY_BYTES, read_body
+from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.photos import update_even_in_trash
 from photo_pipeline.text.user_input import clean
 from photo_pipeline.workflows.blocklist_matching import label_to_hold
@@ -72,8 +73,8 @@ async def reprocess_photo(request: web.Request) -> web.Response:
     body = await read_body(request, ReprocessBody, limit=REPROCESS_BODY_BYTES)
     services = request.app[SERVICES]
     preset_name = body.preset
-    if services.settings.access.has_safeguards("0.10"):  # an empty name would mean `default`
-        preset_name = clean(preset_name or "") or None
+    if Safeguard.EMPTY_NAME_KEEPS_PRESET in services.settings.access.active_safeguards:
+        preset_name = clean(preset_name or "") or None  # an empty name would mean `default`
 
     async def decide(photo: Photo) -> list[Change]:
         changes = await start_run(photo)

@@ -46,6 +46,7 @@ from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_body
+from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.mongo.access.credentials import Download
 
 LIFETIME: Final = timedelta(hours=1)  # This is long enough to retry an interrupted download.
@@ -146,7 +147,8 @@ def _confirmation(request: web.Request, body: DownloadBody) -> Confirmation:
     """Only a back end must confirm, because it may pass the file on to one of its users."""
     access = request.app[SERVICES].settings.access
     may_be_back_end = is_from_back_end(request) or caller_of(request) is ANYBODY
-    is_exempt = not (access.has_safeguards("0.9") and may_be_back_end)
+    must_confirm = Safeguard.CONFIRM_DOWNLOAD_OF_ALL in access.active_safeguards
+    is_exempt = not (must_confirm and may_be_back_end)
     remedy = 'If you mean all photos, send "all": true beside "photos"'
     return Confirmation(is_given=body.all or is_exempt, remedy=remedy)
 

@@ -42,6 +42,7 @@ from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Candidate, Photo
 from photo_pipeline.domain.runs import replacing, reprocessing
 from photo_pipeline.domain.runs.new_photo import first_slots
+from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.blobs import replacement_key
 from photo_pipeline.workflows.takedowns import record_text_names
 
@@ -97,12 +98,14 @@ async def _receive(
 ) -> Candidate:
     """Read the request into *form*, and store its file as a candidate for *photo*."""
     services = request.app[SERVICES]
+    safeguards = services.settings.access.active_safeguards
     limiter = request.app[UPLOAD_LIMITER]
     limits = FileLimits(services.settings.http.max_upload_bytes, services.refused_formats)
     admission = limiter.admit(request.content, request.content_length, sender=sender.slot_holder)
     async with admission as body, services.blobs.upload() as upload:
         await read_form(request, body, form, upload, limits)
-        if services.settings.access.safeguards and form.private and not photo.private:
+        ignores_privacy = form.private and not photo.private
+        if ignores_privacy and Safeguard.REFUSE_IGNORED_PRIVACY in safeguards:
             raise errors.InvalidRequestError(
                 "the field 'private' would be ignored, and the new file would be public; first "
                 'send {"private": true} to PATCH /photos/{id}'

@@ -46,6 +46,7 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.path_prefix import PUBLIC_URL, public_path
 from photo_pipeline.http.problems import problem_of
 from photo_pipeline.http.validation import PRIVATE
+from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.mongo.access.resumable_uploads import (
     IDLE_AFTER_S,
     MAX_UNFINISHED,
@@ -81,7 +82,7 @@ async def create_resumable_upload(request: web.Request) -> web.Response:
         length = _read_length(request)
         form = await read_tus_metadata(request.headers.get("Upload-Metadata", ""))
         read_query_fields(request, form)
-        if services.settings.access.safeguards:
+        if Safeguard.REFUSE_IGNORED_PRIVACY in services.settings.access.active_safeguards:
             refuse_ignored_privacy(request, form)
         upload = await _new_upload(request, length, form)
         await services.stores.resumable_uploads.add(upload)

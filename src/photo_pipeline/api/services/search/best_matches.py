@@ -129,7 +129,7 @@ class BestMatches:
                 match.photo,
                 public_url,
                 for_visitors=self.selection.for_visitors,
-                safeguards=self.selection.safeguards,
+                only_kept_texts=self.selection.only_kept_texts,
             )
             items.append(item.model_copy(update={"score": score}))
         if self.selection.public:

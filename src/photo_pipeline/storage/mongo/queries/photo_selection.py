@@ -195,7 +195,7 @@ def _visitor_conditions(selection: Selection) -> list[Document]:
     # The creator is the only exact value that a visitor may search for.
     conditions += [_in_visible_text(CREATOR, keys, selection) for keys in selection.keys]
     if selection.without_alt_text:
-        is_readable = readable_condition(ALT_TEXT, safeguards=selection.safeguards)
+        is_readable = readable_condition(ALT_TEXT, only_kept_texts=selection.only_kept_texts)
         conditions.append({"$or": [WITHOUT_ALT_TEXT, {"$nor": [is_readable]}]})
     return conditions
 
@@ -209,7 +209,8 @@ def _visible_word(word: str, selection: Selection) -> Document:
 
 
 def _in_visible_text(name: str, keys: Sequence[object], selection: Selection) -> Document:
-    return _in_source(name, keys) | readable_condition(name, safeguards=selection.safeguards)
+    is_readable = readable_condition(name, only_kept_texts=selection.only_kept_texts)
+    return _in_source(name, keys) | is_readable
 
 
 def _in_source(source: str, keys: Sequence[object]) -> Document:

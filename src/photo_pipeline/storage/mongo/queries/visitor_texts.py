@@ -28,12 +28,12 @@ _HAS_LEGACY_ALT_TEXT: Final[Document] = {
 }
 
 
-def readable_condition(name: str, *, safeguards: bool) -> Document:
+def readable_condition(name: str, *, only_kept_texts: bool) -> Document:
     """Return the condition for photos whose text *name* visitors may read, if it has a value."""
     shows_text_of_file: Document = {}
     if name in DESCRIPTIONS:
         shows_text_of_file |= _NOT_BLURRED
-    if group := required_group(name, safeguards=safeguards):
+    if group := required_group(name, only_kept_texts=only_kept_texts):
         shows_text_of_file |= _keeps(group)
     return {"$or": [shows_text_of_file, *_given_by_client(name)]}
 
